@@ -1,7 +1,7 @@
-/// Keeps a large value on the heap, as `indirect` does for the case of an enum.
+/// A box that keeps a large value on the heap, as `indirect` does for an enum case.
 ///
-/// The compiler spells out every field wherever a struct is copied or passed, and then optimises all that code. Each
-/// change allocates, so this suits values that seldom change.
+/// The compiler generates code for every field wherever a struct is copied or passed, and then has to optimise all that
+/// code. The box avoids that. Each mutation allocates, so it suits values that seldom change.
 @propertyWrapper enum Indirect<Value> {
   indirect case stored(Value)
 

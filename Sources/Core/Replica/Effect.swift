@@ -4,7 +4,8 @@ import Membership
 import OrderBook
 import Primitives
 
-/// Numbers the commits of one run of a node, from 1. Commit 0 is what was on disk at the start.
+/// The sequence number of a disk commit. It counts from 1 at each start of the node; 0 stands for the state that was on
+/// disk at the start.
 public typealias CommitNumber = UInt64
 
 /// An event that a replica handles.
@@ -68,7 +69,7 @@ public enum Input: Sendable {
   case inject(DamageKind)
 }
 
-/// Damage that a replica does to itself, to show that it is found.
+/// A kind of corruption that a replica injects into itself, to demonstrate that it is detected.
 public enum DamageKind: Equatable, Sendable {
   /// One bit of the book in memory flips.
   case flipBookBit(seed: UInt64)
@@ -82,7 +83,7 @@ public enum DamageKind: Equatable, Sendable {
   case pause(milliseconds: UInt64)
 }
 
-/// Commands of one client, in order.
+/// The commands that one client has submitted, in order.
 public struct Submission: Sendable {
   public var session: SessionID
   /// Number of the first request; the others follow it.
@@ -114,7 +115,7 @@ public struct Submission: Sendable {
   }
 }
 
-/// Why a node does not take a request. It may be sent again, to this node or another one.
+/// Why a node refuses a request. The client may retry the request, at this node or at another.
 public enum RefusalReason: Equatable, Sendable {
   /// It has not read its log yet, has not heard how far the others hold it, or has not sent its void tail again.
   case notReady
@@ -134,9 +135,9 @@ public enum RefusalReason: Equatable, Sendable {
   case olderRules
 }
 
-/// Actions that the runtime must carry out, in order.
+/// An action that a replica returns. The runtime must carry out the actions in order.
 ///
-/// `after` is a commit: the effect MUST NOT be carried out before that commit is durable.
+/// `after` is a commit number: the effect MUST NOT be carried out before that commit is durable.
 public enum Effect: Sendable {
   /// Part of the next commit.
   case append(Batch)
@@ -336,7 +337,7 @@ public indirect enum Notice: Equatable, Sendable, CustomStringConvertible {
   }
 }
 
-/// How notices call nodes: by the names that people gave them, where they are known.
+/// The node names that notices use: the names that operators have assigned, where they are known.
 public struct NoticeNames: Sendable {
   private let register: Register?
   private let linkNames: [PeerIndex: String]

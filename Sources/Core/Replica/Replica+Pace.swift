@@ -21,7 +21,8 @@ extension Replica {
     else { return false }
     let doze = Self.dozeMicroseconds / 1_000
     if let oldest = orderedLog.oldestTentative, oldest.milliseconds + doze <= now.wallMilliseconds { return false }
-    // In the largest views a turn to publish is shorter than a doze, but longer than half of one.
+    // In the largest views, a writer's publishing slot is shorter than an idle tick (`dozeMicroseconds`), but longer
+    // than half of one. So checking two instants cannot miss the slot.
     let publishesSoon = isTurnToPublish(inMilliseconds: doze / 2) || isTurnToPublish(inMilliseconds: doze)
     return !(publishesSoon && unpublished > 0) && isInOrder
   }

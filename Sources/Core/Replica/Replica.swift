@@ -4,12 +4,14 @@ import Membership
 import OrderBook
 import Primitives
 
-/// One node's whole state: logs, book, gossip, clients' orders. Values in, effects out.
+/// The deterministic state machine of one node: its logs, book, gossip and clients' orders. It takes inputs and returns
+/// effects.
 ///
-/// `step` is the only way in. It reads no clock, draws no randomness but from its seed, and touches neither disk nor
-/// network: it says what must happen, and which commit must be durable before.
+/// `step` is the only entry point. It reads no clock, derives all randomness from its seed, and performs no disk or
+/// network I/O. Its effects say what must happen, and which commit must be durable first.
 ///
-/// A turn is any number of inputs followed by `.flush`; the shell then carries out the effects in order.
+/// A *turn* (one event-loop iteration) is any number of inputs followed by `.flush`. The runtime then carries out the
+/// effects in order.
 public struct Replica: ~Copyable {
   /// Entries applied in one step, so that no step is long. `TurnBudget` bounds expensive ones.
   static let applicationsPerStepMax = 1_024

@@ -2,7 +2,8 @@ import EventLog
 import Membership
 import Primitives
 
-/// Figures for people and tools. Those of `work` may be asked for by name: `status.rollbacks`.
+/// A replica's counters and state, for operators and tools. The fields of `work` can be read directly:
+/// `status.rollbacks`.
 @dynamicMemberLookup
 public struct ReplicaStatus: Equatable, Sendable {
   public var view: UInt64
@@ -52,7 +53,7 @@ public struct ReplicaStatus: Equatable, Sendable {
   }
 }
 
-/// How often entries were applied to the book, and undone.
+/// Counts how often entries were applied to the book, and how often they were rolled back.
 public struct ApplicationCounts: Equatable, Sendable {
   /// Entries applied, again or not.
   public var applications: UInt64 = 0

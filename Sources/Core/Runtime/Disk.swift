@@ -14,7 +14,7 @@ package struct DiskWrite: Sendable {
   init() {}
 }
 
-/// How far a write got.
+/// The state of a disk write: durable, in flight or failed.
 package enum DiskProgress: Sendable {
   /// How long a node waits for a write before it continues without it.
   package static let patienceMicroseconds: UInt64 = 5_000
@@ -28,8 +28,8 @@ package enum DiskProgress: Sendable {
 
 /// A node's storage: logs, records, snapshots, and the history derived from them.
 ///
-/// At a start, errors end the start. While a node runs, the disk deals with its own errors: an answer of nil or false
-/// says only that something was not done.
+/// During start-up, an error aborts the start. While the node runs, the implementation handles its own errors: a result
+/// of nil or false means only that the operation was not performed.
 package protocol Disk: AnyObject {
   associatedtype Reader: LogReader
 
@@ -103,7 +103,7 @@ package protocol Disk: AnyObject {
   func compact(retaining entries: UInt64, of unneeded: [UInt64])
 }
 
-/// Reads a stored log in order of (first stamp, origin), each batch checked.
+/// Reads a stored log in order of (first timestamp, origin), and verifies each batch.
 package protocol LogReader {
   mutating func next() throws -> Batch?
   /// The damage found in the part read so far.

@@ -2,9 +2,9 @@ import EventLog
 import Primitives
 import Replica
 
-/// The work that waits for the disk, in order: commits, and effects that need every earlier commit on disk.
+/// The ordered queue of work that waits for the disk: commits, and effects that need all earlier commits to be durable.
 ///
-/// Adjacent commits are merged, so a slow disk catches up with one sync.
+/// Adjacent commits are merged, so a slow disk catches up with one fsync.
 struct DiskQueue {
   /// Beyond this many bytes of batches that are not durable, a node takes in no more of them.
   static let bytesMax = 64 << 20
@@ -98,7 +98,7 @@ struct DiskQueue {
   }
 }
 
-/// The end of the final entries at some moment.
+/// The position of the newest final entry at a given moment.
 package struct FinalPosition: Equatable, Sendable {
   package var key = OrderKey.zero
   package var entries: UInt64 = 0

@@ -4,7 +4,7 @@ import Membership
 import Primitives
 import Replica
 
-/// The process around a runtime: its disk, clocks and network, and the receiver of its notices.
+/// The environment of a `Runtime`: its disk, clocks and network, and the receiver of its notices.
 package protocol Host: AnyObject {
   associatedtype File: Disk
   var disk: File { get }
@@ -42,7 +42,7 @@ package protocol Host: AnyObject {
   func handedOver()
 }
 
-/// An event of recovery or of the disk.
+/// An event that concerns recovery or the disk.
 package enum RuntimeEvent: Sendable {
   case snapshotDamaged(number: UInt64, reason: String)
   /// The log does not begin at its start, and there is no snapshot: both are set aside.

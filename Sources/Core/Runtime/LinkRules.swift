@@ -12,8 +12,10 @@ package enum LinkRules {
   }
 }
 
-/// How long a node's links may be silent. A node that has stalled gives its peers time to be heard: an overloaded host
-/// stalls them too, and new handshakes would add to its load.
+/// The idle timeout of a node's links.
+///
+/// A node that has stalled extends the timeout for a while. An overloaded host stalls the node's peers too, and
+/// reconnecting would add handshakes to the load.
 package struct LinkTimeout: Sendable {
   /// A longer time between two checks is a stall.
   static let stallMicroseconds: UInt64 = 1_000_000

@@ -107,7 +107,7 @@ extension Runtime {
   }
 }
 
-/// When the stored log is checked next.
+/// Schedules the next scrub of the stored log.
 struct ScrubPace {
   /// Between two slices: of small batches some 2,000 a second, more than single orders make.
   private static let sliceMicroseconds: UInt64 = 50_000

@@ -3,14 +3,16 @@ import Gossip
 import Primitives
 import Replica
 
-/// Carries out a replica's effects: commits, links, serving peers, snapshots, and recovery from disk.
+/// Carries out a replica's effects: disk commits, links, serving peers, snapshots, and recovery from disk.
 ///
-/// The server runs it over a file, sockets and the system's clock; the simulator over virtual ones. So what is
-/// simulated is what ships. A host gives inputs as they come, and ends the turn when there are no more for the moment;
-/// effects are then carried out in order, each after the commit that it waits for. Turns continue while the disk
-/// syncs.
+/// The server runs it on a real file, real sockets and the system clock; the simulator runs it on virtual ones. So the
+/// simulator tests the code that ships.
 ///
-/// Not thread-safe: a host uses it from one thread, or one event loop.
+/// The host passes in inputs as they arrive, and ends the turn (one event-loop iteration) when no more are pending. The
+/// runtime then carries out the effects in order, each after the commit on which it depends. Turns continue while an
+/// fsync is in flight.
+///
+/// Not thread-safe: a host uses it from one thread or one event loop.
 package final class Runtime<Machine: Host> {
   package var replica: Replica
   private unowned(unsafe) var owner: Machine?

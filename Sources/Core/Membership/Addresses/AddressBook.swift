@@ -1,6 +1,6 @@
 import Primitives
 
-/// Where a member says that it listens, signed by it; the newest boot wins.
+/// A member's signed announcement of the address on which it listens. The record from its newest start wins.
 public struct AddressRecord: Equatable, Sendable, ByteRecord {
   public let origin: OriginIndex
   /// Wall-clock milliseconds at which the member started.
@@ -49,10 +49,11 @@ public struct AddressRecord: Equatable, Sendable, ByteRecord {
   }
 }
 
-/// Where members were last heard to listen.
+/// The last known listening addresses of the members.
 ///
-/// A member that listens on all of its host's addresses is seen under another one from each network, and under loopback
-/// from its own host. Each of them is a record, and those of its newest start add up.
+/// A member that listens on all of its host's addresses appears under a different address from each network, and under
+/// loopback from its own host. Each address is a separate record, and all records from the member's newest start are
+/// kept.
 public struct AddressBook: Sendable {
   /// The limit per member.
   public static let addressesMax = 4
@@ -153,7 +154,7 @@ extension AddressRecord {
   }
 }
 
-/// The addresses of a connection's two ends, as the connection shows them.
+/// The addresses at which the two ends of a connection can dial each other, as far as the connection reveals them.
 public struct LinkEnds: Equatable, Sendable {
   /// `host:port` at which the other side can dial this node, which listens on several addresses; empty if it tells one
   /// address to everybody.

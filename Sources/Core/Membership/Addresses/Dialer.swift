@@ -1,6 +1,7 @@
 import Primitives
 
-/// Decides whom to dial and when: exponential backoff with jitter, one attempt at a time for an address.
+/// Decides which address to dial and when. It uses exponential backoff with jitter, and one attempt at a time per
+/// address.
 public struct Dialer: Sendable {
   public static let backoffMicrosecondsMin: UInt64 = 50_000
   public static let backoffMicrosecondsMax: UInt64 = 2_000_000

@@ -19,10 +19,10 @@ extension SilenceWatch {
   }
 }
 
-/// A rumour about a member.
+/// A SWIM rumour about whether a member is alive.
 ///
-/// `refutations` is SWIM's incarnation number: how often the subject has refuted, as the speaker knows. Only the
-/// subject raises it; it has nothing to do with an origin's incarnation.
+/// `refutations` is SWIM's incarnation number: how often the subject has refuted a suspicion, as far as the sender
+/// knows. Only the subject increments it. It is unrelated to an origin's incarnation.
 public enum DetectorUpdate: Hashable, Sendable {
   /// "`accuser` cannot reach `subject`, neither itself nor through others."
   case suspect(OriginIndex, refutations: UInt32, accuser: OriginIndex)

@@ -7,7 +7,9 @@ enum DetectorLimits {
   static let ageMillisecondsMax: UInt64 = 60_000
 }
 
-/// A question about a silent member, or its answer. Pings, rumours and updates serve released nodes only.
+/// A failure detector's query about a member that has not been heard, or the reply.
+///
+/// Pings, rumours and updates exist only for older nodes, which use SWIM.
 ///
 /// ```
 /// 0x18 ping          view varint, sequence varint, updates

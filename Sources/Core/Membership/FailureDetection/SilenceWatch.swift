@@ -1,6 +1,6 @@
 import Primitives
 
-/// The questions, answers and findings of a `SilenceWatch`.
+/// An output of `SilenceWatch`: a message to send, or a change in whether a member is considered reachable.
 package enum WatchAction: Equatable, Sendable {
   case send(to: OriginIndex, DetectorMessage)
   case suspected(OriginIndex)
@@ -10,7 +10,7 @@ package enum WatchAction: Equatable, Sendable {
   case gaveUp(OriginIndex, Silence)
 }
 
-/// The evidence for a verdict.
+/// The evidence on which a member is declared unreachable.
 public struct Silence: Equatable, Sendable {
   /// Without this node's own stalls.
   public var microseconds: UInt64
@@ -18,13 +18,14 @@ public struct Silence: Equatable, Sendable {
   public var isRefused: Bool
 }
 
-/// The table of when each member was last heard, and the timeout that gives a silent one up.
+/// The failure detector. It records when each member was last heard, and declares a member unreachable after a timeout.
 ///
-/// A cut link must not look like a death. So after a third of the timeout, this node asks another member, the source,
-/// for the time in its table. Relayed heartbeats cannot serve for this: those of an idle member never change.
+/// A broken link must not look like a crashed node. So after a third of the timeout, this node asks another member (the
+/// source) when that member last heard the missing one. Relayed heartbeats cannot replace this query, because an idle
+/// member's heartbeats never change.
 ///
-/// Nothing is sent while all are heard. However many are silent, a node asks at most 50 questions a second, and each
-/// causes one answer.
+/// The detector sends nothing while it hears all members. However many members are missing, a node sends at most 50
+/// queries per second, and each query causes one reply.
 /// - Source: `docs/internals/views.md`.
 package struct SilenceWatch: Sendable {
   /// Heartbeats come every 200 ms at the latest. A pause of a second, after one that was due, must fit.

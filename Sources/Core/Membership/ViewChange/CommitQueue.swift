@@ -1,4 +1,6 @@
-/// Commits that a view change has asked for, and the messages to itself that wait for them, as others' do.
+/// Tracks the disk commits that a view change has requested.
+///
+/// It holds back this node's messages to itself until their commit is durable, just as messages to other nodes wait.
 struct CommitQueue: Sendable {
   /// Asked for last.
   private(set) var last: PersistNumber = 0

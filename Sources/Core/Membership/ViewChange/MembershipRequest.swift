@@ -53,10 +53,11 @@ public struct MembershipRequest: Equatable, Sendable {
   }
 }
 
-/// How a member that is no writer can become one. It holds for the successor of the view in which it was made.
+/// A non-writing member's offer to become a writer, either by resuming its log or under a new origin.
 ///
-/// Only the member knows whether it has signed anything past its base. If it has, those batches are void, and may
-/// still be on their way: that log must never be opened again.
+/// The offer is valid only for the successor of the view in which it was made. Only the member knows whether it has
+/// signed batches past the base of its closed log. If it has, those batches are void but may still be in flight, so
+/// that log must never be reopened.
 public struct WriterOffer: Equatable, Sendable {
   public let member: OriginIndex
   /// The token of the new origin that is to take its place; nil if it continues its log.

@@ -1,6 +1,6 @@
 import Primitives
 
-/// A member's request for the next view, and the ballot under which it proposes it.
+/// The Paxos proposer state of a member: the changes that it wants in the next view, and its current ballot.
 struct Proposer: Sendable {
   struct Proposal: Sendable {
     let ballot: Ballot
@@ -110,7 +110,7 @@ extension ViewChange {
   /// - Returns: nil if it is worth waiting for more promises.
   private func wished(_ current: Proposer.Proposal) -> ViewValue? {
     let heard = current.promises.map(\.member)
-    // A node that has lost its disk is not there as the member that it was.
+    // A node that has lost its disk may vote for its former identity, but that member does not count as alive.
     let alive = current.promises.filter { !$0.facts.isForgotten }.map(\.member)
     let until = current.startedMicroseconds + ViewLimits.promiseMicroseconds
     // If nobody else has made either branch of a forked log final, its author's branch stays: wait for the author.

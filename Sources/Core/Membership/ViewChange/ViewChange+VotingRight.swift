@@ -1,15 +1,15 @@
 import Primitives
 
-/// As what a node votes on the successor of its view.
+/// The role in which a node votes on the next view.
 ///
-/// A majority of a view's members decides on the next view. Two kinds of nodes vote without being members; neither
-/// changes how many votes are needed.
+/// A majority (quorum) of a view's members decides the next view. Two kinds of nodes vote without being members.
+/// Neither changes how many votes are needed.
 ///
-/// - **Successor of a lost disk.** In a view of two without a tie-breaker, a node whose disk is gone speaks for the
-///   member that it was, and adds nothing: no acks, no accepted value, no ceiling. The other member has acked all that
-///   was final, so it can decide alone. In any other view two halves could decide differently, and such a node is
-///   silent.
-/// - **Tie-breaker**, under the first rules only: `FirstRules.swift`.
+/// - **Successor of a lost disk.** In a view of two members without a tie-breaker, a node that has lost its disk votes
+///   in place of its former identity. It reports no acks, no accepted value and no clock ceiling. The other member has
+///   acked every final entry, so its state alone is enough for the decision. In any other view, two halves of the
+///   cluster could decide differently, so such a node does not vote.
+/// - **Tie-breaker**, in protocol version 1 only: see `FirstRules.swift`.
 /// - Source: `docs/internals/views.md`, rules 27 and 28.
 enum VotingRight: Equatable, Sendable {
   case member(OriginIndex)

@@ -1,6 +1,7 @@
 import Primitives
 
-/// Numbers the commits that a view change asks for in one run of a node, from 1. 0 is what was on disk at the start.
+/// The sequence number of a disk commit that `ViewChange` requests. It counts from 1 at each start of the node; 0
+/// stands for the state that was on disk at the start.
 public typealias PersistNumber = UInt64
 
 public enum ViewInput: Sendable {
@@ -34,7 +35,7 @@ public enum ViewInput: Sendable {
   case tick
 }
 
-/// Actions that the caller must carry out, in order.
+/// An action that `ViewChange` returns. The caller must carry out the actions in order.
 public enum ViewEffect: Equatable, Sendable {
   /// Make these durable in one commit, then give `.durable`. Commits become durable in order.
   case persist(PersistNumber, [ViewRecord])
@@ -59,20 +60,21 @@ public enum ViewEffect: Equatable, Sendable {
   case leaseTaken(LeaseBallot)
 }
 
-/// The way from one view to the next: wedge, decide, flush; and the way in and out.
+/// The state machine that takes a node from one view to the next, and by which nodes join and leave.
 ///
-/// Single-decree Paxos among the members of a view decides on its successor. Values in, effects out; no clock, no disk,
-/// no network.
+/// The members of a view decide its successor by single-decree Paxos. The type takes inputs and returns effects; it has
+/// no clock, disk or network.
 ///
 /// ```
-/// PREPARE(v, b)      → wedged: beats and acks stop; promise durable; PROMISE with what is held and promised
-/// ACCEPT(v, b, x)    → base of x held here; promise and x durable; ACCEPTED, signed
-/// majority ACCEPTED  → DECIDED with the signatures; every node that has it sends it to nodes that are behind
-/// DECIDED            → base held; view durable; beats and acks start in v + 1
+/// PREPARE(v, b)      → stop heartbeats and acks; persist the promise; send PROMISE with what is held and promised
+/// ACCEPT(v, b, x)    → fetch the logs up to the base of x; persist the promise and x; send a signed ACCEPTED
+/// majority ACCEPTED  → DECIDED with the signatures; every node that has it forwards it to nodes that are behind
+/// DECIDED            → fetch the logs up to the base; persist the view; start heartbeats and acks in v + 1
 /// ```
-/// A durable promise wedges, also after a restart. A member that stays wedged for 200 ms proposes by itself.
-/// Source: `docs/internals/views.md`; Lamport, "Paxos Made Simple", 2001; the rules are those that `Tests/Models/Spin`
-/// checks.
+/// A member that has persisted a promise is *wedged*: it sends no heartbeats or acks, even after a restart. A member
+/// that stays wedged for 200 ms starts its own ballot.
+///
+/// Source: `docs/internals/views.md`; Lamport, "Paxos Made Simple", 2001. `Tests/Models/Spin` checks these rules.
 public struct ViewChange: Sendable {
   /// Never set. See `MatchingEngine.passedByAddress`.
   private let passedByAddress: (any Sendable)? = nil

@@ -1,13 +1,14 @@
 import Primitives
 
-/// Sender or receiver of a message of the view change: an origin that was admitted once, or a node by its key.
+/// The sender or receiver of a `ViewMessage`: either an origin that some view has admitted, or a node identified by its
+/// key.
 public enum ViewPeer: Equatable, Sendable {
   case origin(OriginIndex)
   case node(PublicKey)
 }
 
-/// A message of the view change, between members and joiners. The raw frame types are part of the
-/// protocol.
+/// A message of the view-change protocol, exchanged by members and joining nodes. The frame type numbers are part of
+/// the wire format.
 ///
 /// ```
 /// 0x20 prepare   view, ballot, fenced u8, [lease ballot]
@@ -20,13 +21,13 @@ public enum ViewPeer: Equatable, Sendable {
 /// 0x26 ask       view
 /// 0x27 lease     view, lease ballot
 /// 0x28 grant     view, lease ballot, vote 64
-/// 0x29 denied    view, lease ballot, highest lease ballot, µs left of what stands in the way
+/// 0x29 denied    view, lease ballot, highest lease ballot, µs until the obstacle expires
 /// 0x2a release   view, lease ballot
 /// 0x2b join      view, lease ballot, name, token u64, certificate
 /// ```
-/// Numbers are varints; a ballot is round and rank, a lease ballot round and node id (32 bytes). A fork is origin,
-/// head, flags u8 (1 has a branch, 2 final), [hash 32].
-/// Source: `docs/internals/views.md`.
+/// Numbers are varints. A ballot is a round and a rank. A lease ballot is a round and a node id (32 bytes). A fork is
+/// origin, head, flags u8 (1 has a branch, 2 final), [hash 32].
+/// - Source: `docs/internals/views.md`.
 public indirect enum ViewMessage: Hashable, Sendable {
   case prepare(view: UInt64, Ballot, fence: LeaseBallot?)
   case promise(view: UInt64, Ballot, ViewFacts, accepted: Accepted?)
@@ -123,7 +124,7 @@ public indirect enum ViewMessage: Hashable, Sendable {
   }
 }
 
-/// A message with its sender and signature, as it travels.
+/// A `ViewMessage` with its sender and signature, as it is sent over the network.
 ///
 /// ```
 /// sender kind u8 (0 origin varint, 1 public key 32), signature 64, message

@@ -1,8 +1,9 @@
 import EventLog
 import Primitives
 
-/// The time in which a node neither beats nor acks, as its view is being changed, and when a member ends it by a ballot
-/// of its own.
+/// Tracks the period in which a node sends no heartbeats or acks because a view change is in progress.
+///
+/// It also holds the timeout after which a member starts its own ballot to end that period.
 struct Wedge: Sendable {
   var isActive = false
   private var sinceMicroseconds: UInt64?
@@ -47,7 +48,7 @@ struct Wedge: Sendable {
   }
 }
 
-/// New members that have not beaten yet, and when each of them is proposed for removal.
+/// Tracks new members that have not sent a heartbeat yet, and the deadline at which each is proposed for removal.
 /// - Source: `docs/internals/views.md`.
 struct NewcomerWatch: Sendable {
   private var deadlines: [(member: OriginIndex, atMicroseconds: UInt64)] = []

@@ -1,6 +1,7 @@
 import Primitives
 
-/// Transfers pages of the archive of origins to a node that has missed views.
+/// A message that requests or carries pages of the archive of origins (see `OriginTable`), for a node that missed
+/// views.
 ///
 /// ```
 /// 0x35 request  first page varint
@@ -46,10 +47,11 @@ public enum ArchiveMessage: Hashable, Sendable {
   }
 }
 
-/// Fetches the archive pages that a node needs to read a decision, from the peer that has shown the decision.
+/// Fetches the archive pages that a node needs to decode a view decision, from the peer that sent the decision.
 ///
-/// The decision names the archive's hash, so the pages need no signatures. There is no timer: peers keep showing their
-/// newest decision to a node that is behind, and the first that does so after a silence takes over.
+/// The decision contains the archive's hash, so the pages need no signatures. There is no retry timer: peers keep
+/// sending their newest decision to a node that is behind. If the current peer stops answering, the next peer that
+/// sends the decision takes over.
 public struct ArchiveFetch<Peer: Equatable & Sendable>: Sendable {
   public enum Step: Equatable {
     case wait

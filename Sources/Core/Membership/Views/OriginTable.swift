@@ -1,13 +1,13 @@
 import EventLog
 import Primitives
 
-/// One origin with its base, as views and archive pages list it.
+/// An origin and the base of its log, as they are encoded in views and archive pages.
 ///
 /// ```
 /// public key 32, incarnation varint, [lease round varint if that is not 0], name prefixed, base sequence varint,
 /// [base hash 32 if the sequence is not 0]
 /// ```
-/// The place is written elsewhere.
+/// The origin's index is encoded separately.
 struct ListedOrigin: Hashable, Sendable {
   var place: OriginIndex
   let registered: RegisteredOrigin
@@ -34,10 +34,10 @@ extension ListedOrigin {
   }
 }
 
-/// Sealed origins that one view change has moved into the archive together. A page never changes.
+/// An immutable group of sealed origins that one view change moved into the archive together.
 ///
 /// ```
-/// 4 × (place varint, origin as a view lists it)
+/// 4 × (origin index varint, `ListedOrigin`)
 /// ```
 public struct ArchivePage: Hashable, Sendable, ByteCodable {
   /// Fewer sealed origins than this stay in the view's list.
@@ -76,11 +76,11 @@ public struct ArchivePage: Hashable, Sendable, ByteCodable {
 
 extension ArchivePage: ByteMessage {}
 
-/// All origins that a view knows, and the base of each.
+/// All origins that a view knows, each with its base: the position up to which the view guarantees that origin's log.
 ///
-/// A view *lists* its members and the origins that were sealed lately. The others are in the *archive*, a list of pages
-/// that only grows. The view's bytes name the archive by its length and hash, so their size does not depend on the
-/// cluster's age. A table that was read from bytes lacks the archive until `completed` adds it.
+/// A view *lists* its members and the recently sealed origins. All other origins are in the *archive*, an append-only
+/// list of pages. An encoded view contains only the archive's length and hash, so its size does not grow with the
+/// cluster's age. A decoded table lacks the archive until `completed` adds it.
 ///
 /// Source: `docs/internals/formats.md`.
 struct OriginTable: Sendable {

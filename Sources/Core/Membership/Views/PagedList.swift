@@ -1,7 +1,7 @@
-/// An array whose copies share all pages that neither has changed.
+/// An array with copy-on-write pages: its copies share all pages that they have not changed.
 ///
-/// Each view's value has a list of all origins, and differs from the one before in a few of them. With pages, making
-/// the next value copies a page or two, however old the cluster is.
+/// Each `ViewValue` has a list of all origins, and differs from its predecessor in only a few of them. So building the
+/// next value copies only one or two pages, however old the cluster is.
 public struct PagedList<Element>: RandomAccessCollection, MutableCollection, ExpressibleByArrayLiteral {
   private static var pageLength: Int { 256 }
 

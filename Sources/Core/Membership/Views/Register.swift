@@ -1,6 +1,6 @@
 import Primitives
 
-/// One origin as every replica knows it.
+/// An origin's record in the `Register`. It is the same on every replica.
 public struct RegisteredOrigin: Hashable, Sendable {
   public let origin: Origin
   public let publicKey: PublicKey
@@ -10,10 +10,10 @@ public struct RegisteredOrigin: Hashable, Sendable {
   public internal(set) var leaseRound: UInt64 = 0
 }
 
-/// All origins that any view ever admitted, each at its agreed place.
+/// All origins that any view has ever admitted, each at an index on which the cluster has agreed.
 ///
-/// Places are given out in order of admission (the members of view 0 by node id, then those of each later view by node
-/// id) and never again, so an `OriginIndex` means the same on every replica.
+/// Indices are assigned in order of admission: first the members of view 0 by node id, then the new origins of each
+/// later view by node id. An index is never reused, so an `OriginIndex` means the same on every replica.
 public struct Register: Equatable, Sendable {
   public private(set) var origins: PagedList<RegisteredOrigin> = []
   /// The newest origin of each node, ascending. A member counts as newer than the sealed origins of its node.
@@ -78,7 +78,7 @@ public struct View: Equatable, Sendable {
   }
 }
 
-/// The members of view 0 and the restores since, from which the cluster's id follows.
+/// The members of view 0 and all later restores. The cluster id is derived from them.
 public struct Genesis: Hashable, Sendable {
   public struct Member: Hashable, Sendable {
     public let publicKey: PublicKey

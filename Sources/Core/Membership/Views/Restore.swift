@@ -1,9 +1,9 @@
 import EventLog
 import Primitives
 
-/// The founding of a new cluster on the log of an earlier one.
+/// The record of a restore, which founds a new cluster on the log of an earlier cluster.
 ///
-/// The log stays as it is, so all of it can still be verified. One node forces a view in which it is the only member.
+/// The log is not changed, so all of it can still be verified. One node forces a view in which it is the only member.
 /// - Source: `docs/internals/views.md`, rule 38.
 public struct Restore: Hashable, Sendable {
   /// The key of the origins that a restore skips. Nobody holds it.

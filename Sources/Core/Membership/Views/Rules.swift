@@ -1,8 +1,8 @@
 import Primitives
 
-/// The version of the rules by which a view is run and changed.
+/// The protocol version that a view follows, both while it runs and when it is changed.
 ///
-/// It rises by an ordinary view change, once every voter has a program that knows it.
+/// An ordinary view change upgrades the version, once every voter runs a binary that supports the new version.
 /// - Source: `docs/internals/views.md`.
 public struct Rules: RawRepresentable, Hashable, Comparable, Sendable, CustomStringConvertible, ByteRecord {
   public let rawValue: UInt8

@@ -19,7 +19,7 @@ extension ByteReader {
   mutating func readViewNumber() throws(CodecError) -> UInt64 { try readVarint("view", max: ViewLimits.numberMax) }
 }
 
-/// A head as views write it: the start of a log has no hash.
+/// A `Head` as it is encoded in a view. The hash is omitted for an empty log.
 struct ViewHead: ByteRecord {
   let head: Head
 

@@ -1,6 +1,6 @@
 import Primitives
 
-/// Signatures of more than half of some members under the same bytes.
+/// A quorum certificate: signatures over the same bytes from more than half of a set of members.
 public struct Certificate: Hashable, Sendable, ByteRecord {
   public struct Vote: Hashable, Sendable {
     public let member: OriginIndex
@@ -45,7 +45,7 @@ extension [Certificate.Vote] {
   func contains(_ member: OriginIndex) -> Bool { contains { $0.member == member } }
 }
 
-/// A view that was decided, with the proof: what more than half of the view before have signed.
+/// A decided view with its proof: the signed votes of more than half of the previous view's members.
 ///
 /// ```
 /// value, electors count varint, origin varint…, ballot round varint, rank varint, certificate
@@ -122,7 +122,9 @@ public struct AcceptedRecord: Equatable, Sendable {
   public let value: ViewValue
 }
 
-/// One durable record; the newest of a key counts. Those of a view that is over are not removed but ignored.
+/// One durable record of the view-change protocol. The newest record for each key is the valid one.
+///
+/// Records of a past view are ignored, not deleted.
 ///
 /// Source: `docs/internals/views.md`, "State".
 public indirect enum ViewRecord: Equatable, Sendable {
@@ -253,18 +255,18 @@ public struct ViewRecords: Equatable, Sendable {
   }
 }
 
-/// The entries that this node wrote past the ends of its sealed logs, and how many it has resubmitted.
+/// The durable progress of resubmitting void entries, which this node wrote past the ends of its sealed logs.
 ///
 /// ```
 /// tails count varint, each: origin varint, first varint, last varint, next varint; first ≤ next ≤ last
 /// ```
 ///
-/// Tails in the order of resubmission. If a node is sealed again before it has finished, the newest tail comes first:
-/// its entries precede those that are left in the older one.
+/// The tails are listed in the order of resubmission. If a node is sealed again before it has finished, the newest tail
+/// comes first, because its commands precede the commands that remain in the older tail.
 ///
 /// Source: `docs/internals/views.md`, "State" and rule 22.
 public struct ResubmissionRecord: Equatable, Sendable {
-  /// Entries of one sealed log, all of them void.
+  /// The void entries at the end of one sealed log.
   public struct Tail: Equatable, Sendable {
     public let origin: OriginIndex
     public let first: UInt64

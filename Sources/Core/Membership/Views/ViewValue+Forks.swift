@@ -1,7 +1,7 @@
 import EventLog
 import Primitives
 
-/// Where a log that forks has to end.
+/// The decision on where a forked log must end.
 enum BranchChoice: Equatable, Sendable {
   case ends(Head)
   /// Two of them may be final, as far as those who have promised know; or somebody does not know of the fork yet.

@@ -1,7 +1,7 @@
 import EventLog
 import Primitives
 
-/// Every bound of the view change. Times are units of the logical clock that `step` is given.
+/// All limits of the view-change protocol. Times are in units of the logical clock that is passed to `step`.
 public enum ViewLimits {
   /// Origins that one cluster may ever admit: as many as an order id can name.
   public static let admissionsMax = Limits.originsMax
@@ -54,7 +54,8 @@ public enum ViewLimits {
   public static let firstBeatDoublingsMax: UInt64 = 4
 }
 
-/// Random 64 bits, written once when a store is made: tells a node's disk from one that it lost.
+/// 64 random bits that are written once, when a data store is created. They distinguish a node's current disk from a
+/// disk that it has lost.
 ///
 /// Source: `docs/internals/views.md`, rule 15.
 public struct StoreToken: Hashable, Sendable, CustomStringConvertible, ByteRecord {
@@ -72,7 +73,9 @@ public struct StoreToken: Hashable, Sendable, CustomStringConvertible, ByteRecor
   }
 }
 
-/// Orders the attempts to decide on one view's successor. No two members share one, and no member uses one twice.
+/// A Paxos ballot number, which orders the attempts to decide a view's successor.
+///
+/// No two members share a ballot, and no member uses a ballot twice.
 public struct Ballot: Hashable, Comparable, Sendable, CustomStringConvertible {
   public let round: UInt64
   /// The proposing member's place in the view that is changed.
@@ -99,7 +102,7 @@ public struct ViewMember: Hashable, Sendable, ByteRecord {
   }
 }
 
-/// A node that asks to become a member, as a new origin.
+/// A node's request to become a member, under a new origin.
 public struct Admission: Equatable, Sendable {
   public let publicKey: PublicKey
   /// At most `Limits.nameBytesMax` bytes.
@@ -122,7 +125,7 @@ public struct CheckpointReport: Hashable, Sendable, ByteRecord {
   }
 }
 
-/// A member's state of a forked log, whose author is proven to have signed two batches for one sequence.
+/// What one member holds of a forked log: a log whose author provably signed two batches for one sequence number.
 public struct ForkReport: Hashable, Sendable, ByteRecord {
   public let origin: OriginIndex
   /// Where the log forks: its end before that.
@@ -147,7 +150,8 @@ public struct ForkReport: Hashable, Sendable, ByteRecord {
   }
 }
 
-/// A member's state, as reported in a PROMISE. It must be read after beats and acks have stopped.
+/// A member's state, as reported in a PROMISE. It must be read after the member has stopped sending heartbeats and
+/// acks.
 public struct ViewFacts: Hashable, Sendable, ByteRecord {
   /// For each of the view's `listedOrigins`, how far its log is durable, contiguous and not beyond a cut. May be short
   /// at the end.
@@ -173,9 +177,10 @@ public struct ViewFacts: Hashable, Sendable, ByteRecord {
   }
 }
 
-/// The value that a view change decides: a view, and the state that it starts from.
+/// The value that a view change decides: the new view, and the state from which that view starts.
 ///
-/// It names everything that was ever decided and still counts (all origins, all cuts), so that views may be skipped.
+/// It contains every earlier decision that still matters (all origins and all truncation points), so a node may skip
+/// views.
 ///
 /// Source: `docs/internals/views.md`.
 public struct ViewValue: Hashable, Sendable {

@@ -2,11 +2,11 @@ import EventLog
 import OrderBook
 import Primitives
 
-/// Closes checkpoints, keeps them, and holds what members attest against them.
+/// Closes and stores checkpoints, and compares them with the attestations of the members.
 ///
-/// It is given every final entry in key order, and told at each boundary what the book is.
+/// The caller passes it every final entry in sort-key order, and the state of the book at each checkpoint boundary.
 package struct CheckpointKeeper: ~Copyable {
-  /// One member's attestations.
+  /// What is known of one member's attestations.
   struct Member: Hashable, Sendable {
     /// The newest checkpoint of which it said the same as was derived here. Equal hashes mean equal histories, so it
     /// speaks for all before.
@@ -15,7 +15,7 @@ package struct CheckpointKeeper: ~Copyable {
     var early: CheckpointAttestation?
   }
 
-  /// An attestation that is not what was derived here.
+  /// An attestation that disagrees with the checkpoint that this node computed.
   package struct Difference: Equatable, Sendable {
     var number: UInt64
     var origin: OriginIndex

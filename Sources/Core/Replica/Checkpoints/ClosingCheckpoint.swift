@@ -1,8 +1,9 @@
 import OrderBook
 
-/// The work on the final book that precedes a checkpoint. For a large book it takes several turns.
+/// The work on the final book that must finish before a checkpoint closes. For a large book it takes several event-loop
+/// iterations.
 ///
-/// No further entry becomes final meanwhile, so every slice sees the same book.
+/// No further entry becomes final meanwhile, so every slice of the work sees the same book.
 struct ClosingCheckpoint {
   /// A slice of hashing grows by its first size within so many turns.
   private static let slicesPerGrowth = 32

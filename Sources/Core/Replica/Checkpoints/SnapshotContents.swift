@@ -6,21 +6,25 @@ import Primitives
 /// A snapshot's verified contents: everything that a replica needs to continue from a checkpoint's boundary.
 ///
 /// ```
-/// snapshot  "rialto.snapshot.1", cluster id 32, book as `EngineFormat` has it, final orders, newest attested number,
-///           checkpoints as `CheckpointList` has them; logs, each: sequence, [hash 32, last stamp]; the last not 0;
+/// snapshot  "rialto.snapshot.1", cluster id 32, book as in `EngineFormat`, final orders, newest attested number,
+///           checkpoints as in `CheckpointList`; logs, each: sequence, [hash 32, last timestamp]; the last not 0;
 ///           members, each: agrees through, has-early u8, [number, fills, book hash 32, checkpoint hash 32];
 ///           homes, each: flags u8 (1 trimmed, 2 has forgotten fills), [highest sequence of their takers],
 ///           fills that wait, fills compared last; the last is not empty;
 ///           admin entries, unless there are none
 /// fill      maker, taker: origin, sequence; price, quantity
 /// ```
-/// Numbers are varints. Logs are by place in the register, each up to the last batch below the boundary; a sequence of
-/// 0 has nothing after it. Members say what their attestations are known to agree with, and the newest that came too
-/// early to be compared. Homes have what `FillLedger` holds of them: the final fills whose entries are not final yet,
-/// and the last ones whose entries are, by which a repetition is told from a mistake.
+/// Numbers are varints.
+/// - Logs are listed by origin index, each up to its last batch below the boundary. A sequence of 0 has no further
+///   fields.
+/// - Each member has the newest checkpoint with which its attestations are known to agree, and its newest attestation
+///   that arrived too early to be compared.
+/// - A home is the origin of a fill's taker. Each home has its state in `FillLedger`: the final fills whose fill
+///   entries are not final yet, and the latest fills whose entries are final. The latter distinguish a duplicate from
+///   an error.
 ///
-/// All of it follows from the final entries below the boundary. A node gets everything else, such as its own later
-/// entries, from its own log.
+/// All of this is derived from the final entries below the boundary. A node reads everything else, such as its own
+/// later entries, from its own log.
 public struct SnapshotContents: ~Copyable {
   public let info: SnapshotInfo
   /// Final fills below the boundary.
@@ -107,7 +111,7 @@ public struct SnapshotContents: ~Copyable {
     return rest
   }
 
-  /// The parts that follow the book.
+  /// The sections of a snapshot that follow the book.
   private struct Rest {
     var checkpoints: CheckpointList
     var newestAttested: UInt64

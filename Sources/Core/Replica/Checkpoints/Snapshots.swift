@@ -3,8 +3,9 @@ import Gossip
 import OrderBook
 import Primitives
 
-/// Snapshots of one replica: the one that is being made, those on disk, and the one that is fetched because the entries
-/// that are missing are kept nowhere.
+/// A replica's snapshots: the one being created, those on disk, and the one being fetched from peers.
+///
+/// A replica fetches a snapshot when no node retains the entries that it is missing.
 struct Snapshots {
   /// From one question to the members to the next, while a snapshot is needed.
   static let queryMicroseconds: UInt64 = 250_000
@@ -23,7 +24,7 @@ struct Snapshots {
   /// Snapshots that a majority had and that could not be read; the oldest is forgotten.
   static let refusedMax = 8
 
-  /// Begun at a boundary, then encoded and hashed in slices.
+  /// A snapshot in progress. It begins at a checkpoint boundary, and is then encoded and hashed incrementally.
   struct Making {
     var number: UInt64
     var checkpointHash: Hash256

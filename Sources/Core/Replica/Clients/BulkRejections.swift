@@ -2,10 +2,11 @@ import DequeModule
 import OrderBook
 import Primitives
 
-/// Tells clients that submit in bulk what the book has rejected for good, and nothing else.
+/// Reports final rejections, and nothing else, to clients that submit in bulk.
 ///
-/// `FollowedOrders` follows each order through its life, which takes longer than to match it. This type knows entries
-/// of a client as stretches of this node's log, and looks at each once, when it becomes final.
+/// `FollowedOrders` tracks each order through its lifecycle, which takes longer than matching the order. This type
+/// instead records a client's entries as ranges of this node's log, and inspects each entry once, when it becomes
+/// final.
 struct BulkRejections: Sendable {
   private struct Stretch: Sendable {
     let first: Dot

@@ -2,7 +2,7 @@ import EventLog
 import OrderBook
 import Primitives
 
-/// The orders and stamps that this node's clients follow or wait for.
+/// The orders that this node's clients follow, and the timestamps for which they wait.
 struct Clients: ~Copyable {
   var orders = FollowedOrders()
   /// The commit for which the newest reports wait.

@@ -1,7 +1,7 @@
 import OrderBook
 import Primitives
 
-/// Values by the dots of entries. A search that finds nothing is cheap, and growing never moves all values at once.
+/// A map keyed by entry id. A failed lookup is cheap, and resizing never moves all values at once.
 struct DotMap<Value>: ~Copyable {
   private static var pageSize: Int { 1_024 }
 

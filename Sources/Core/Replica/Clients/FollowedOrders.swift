@@ -1,7 +1,7 @@
 import OrderBook
 import Primitives
 
-/// Names one client connection of this node.
+/// Identifies one client connection of this node.
 public struct SessionID: Hashable, Comparable, Sendable {
   public let value: UInt64
   public init(_ value: UInt64) { self.value = value }
@@ -32,12 +32,12 @@ public struct OrderReport: Equatable, Sendable {
   }
 }
 
-/// Tells clients what became of their orders, and corrects it when a rollback changed what was told.
+/// Reports the outcomes of orders to their clients, and corrects a report when a rollback has changed the outcome.
 ///
-/// For each entry of a listening client it keeps the events that concern it, as they stand on the tape now, and how
-/// many of them were told. A rollback removes events; the next report is the difference. Tentative events are reported
-/// again, unchanged, once all of them are final. Events that are final and told are summed up and dropped, so a report
-/// costs only the new events, however often its order has traded.
+/// For each entry of a client that wants reports, it keeps the entry's current events and the number already reported.
+/// A rollback removes events; the next report contains the difference. Tentative events are reported again, unchanged,
+/// once all of them are final. Events that are final and reported are folded into totals and discarded. So the cost of
+/// a report depends only on the new events, however often the order has traded.
 struct FollowedOrders: ~Copyable {
   enum Kind: Sendable {
     case order
@@ -310,7 +310,7 @@ struct FollowedOrders: ~Copyable {
   }
 }
 
-/// Counts the followed entries of each session, and remembers a closed session only while it has some.
+/// Counts the followed entries of each session. A closed session is remembered only while it has followed entries.
 private struct FollowingSessions: ~Copyable {
   private var counts = SlotIndex()
   private var closed = SlotIndex()

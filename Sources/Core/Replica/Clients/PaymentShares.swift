@@ -2,12 +2,13 @@ import DequeModule
 import OrderBook
 import Primitives
 
-/// Keeps a payment out of the log if its account has used its share of the cluster's transfer ids.
+/// Refuses a payment before it is logged if its account has used up its quota of the cluster's transfer ids.
 ///
-/// The book cannot do that. It must record every refusal that can pass, or a late copy of the payment would succeed.
-/// Nodes judge at the same time, so an account can exceed its share by the payments that are between nodes.
+/// The book cannot enforce this quota. It must record every refusal whose cause is temporary, or a delayed duplicate of
+/// the payment would succeed. Nodes check concurrently, so an account can exceed its quota by the payments that are
+/// still in flight between nodes.
 struct PaymentShares {
-  /// An account's transfers that this node has logged and its book has not applied.
+  /// An account's transfers that this node has logged but not yet applied to its book.
   private struct Pending: Equatable {
     var ids: Set<TransferID> = []
     /// How many of those payments the book would have refused.

@@ -13,7 +13,7 @@ extension Replica {
     var builder: BookImage.Builder
   }
 
-  /// A book with exactly the final entries up to a requested stamp.
+  /// A copy of the book with exactly the final entries up to a requested timestamp applied.
   public struct CapturedBook: Sendable {
     public let id: UInt64
     /// Everything final up to here is in it.

@@ -4,15 +4,16 @@ import Membership
 import OrderBook
 import Primitives
 
-/// The void tails of this node's logs, until all their commands are in a log again.
+/// Resubmits the commands in the void tails of this node's logs, until all of them have been logged again.
 ///
-/// The newest tail comes first, because it holds what an older one had sent. A tail is in memory from its cut, or from
-/// a restart, until it is done.
+/// A void tail is the part of a log that lies past the point at which a view change closed or sealed it. The newest
+/// tail is resubmitted first, because it holds the commands that were already resubmitted from an older tail. A tail
+/// stays in memory from its truncation, or from a restart, until it is done.
 struct Resubmitter: Sendable {
   /// A writer has this long to make commands final; twice as long with each further attempt, 16 times at most.
   static let patienceMicroseconds: UInt64 = 250_000
 
-  /// Commands of the first tail that a writer was asked to log.
+  /// The commands of the first tail that this node has asked a writer to log.
   private struct Request: Sendable {
     var places: [Int]
     var attempt: Int

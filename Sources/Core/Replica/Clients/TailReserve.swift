@@ -1,6 +1,8 @@
 import OrderBook
 
-/// Shares out the entries that a node takes beyond its limit of tentative ones. It counts nothing below that limit.
+/// Gives each account a quota of the entries that a node accepts beyond its limit on tentative entries.
+///
+/// It counts nothing while the node is below that limit.
 package struct TailReserve: Sendable {
   static let entriesMax = 65_536
   package static let share = 256

@@ -3,10 +3,10 @@ import Membership
 import OrderBook
 import Primitives
 
-/// The commands of one void tail of this node's, and which of them are in a log again.
+/// The commands in one void tail of this node's logs, and which of them have been logged again.
 ///
-/// Cancels and cancel-alls come first, so that no order can trade before its own cancel. Orders and lists follow in log
-/// order.
+/// Cancels and cancel-alls are resubmitted first, so that no order can trade before its own cancel. Orders and lists
+/// follow in log order.
 struct VoidTail: Sendable {
   struct Item: Sendable {
     /// The dot of the void entry; for a list, that of its first order.
@@ -20,7 +20,7 @@ struct VoidTail: Sendable {
     var copies: [VoidCommands.Item] { orders + [copy] }
   }
 
-  /// The part of a command that every copy of it has.
+  /// Identifies a command by the fields that all its copies share.
   private enum Key: Hashable, Sendable {
     case order(Dot)
     case cancel(AccountID, OrderReference)

@@ -2,34 +2,36 @@ import Gossip
 import Membership
 import Primitives
 
-/// Keeps this node's time close to that of most others: of three clocks or more, one that is wrong harms nobody, not
-/// even its own node.
+/// Computes cluster time from the median of the members' clocks. With three or more clocks, one wrong clock harms no
+/// node, not even its own.
 ///
-/// Every heartbeat says what its sender's clock shows. The median of the members' clocks, this node's among them and
-/// the others' carried on by the monotonic clock since they came, is what most of them take for the time; the own clock
-/// counts only as far as it lies within 250 ms of that. With an even number of clocks the median is all that lies
-/// between the middle two: of two that differ, nobody can tell which is right, and each goes by its own.
+/// Every heartbeat carries its sender's clock reading. This node extrapolates each reading with its monotonic clock,
+/// and takes the median of all members' clocks, including its own. It then uses its own clock, clamped to within 250 ms
+/// of that median. With an even number of clocks, the median is the whole interval between the middle two. So if two
+/// clocks disagree, nobody can tell which is right, and each node follows its own.
 ///
-/// When most clocks go back together, as they do where nodes share one, this node's time does not: it advances at half
-/// its speed until they have caught up. Otherwise all that was stamped and promised before would lie in the future for
-/// everybody, and nobody's orders would be believed.
+/// If most clocks jump backwards together, as when nodes share one clock, this node's time does not go back. It
+/// advances at half speed until the clocks have caught up. Otherwise all earlier timestamps and promises would lie in
+/// the future for every node, and no node's orders would be trusted.
 ///
-/// A node that starts meanwhile has not seen the jump, and one that was away for a moment has seen it late. So every
-/// heartbeat also carries its sender's time, and a node keeps its time within 250 ms of the majority's.
+/// A node that starts in that period has not seen the jump, and a node that was briefly away has seen it late. So every
+/// heartbeat also carries its sender's cluster time, and a node keeps its time within 250 ms of the majority's.
 ///
-/// Only raw clock readings determine the time. Stamps and promises follow a clock that is ahead, so with them that
-/// clock would hear its own echo from the others and pull all of them ahead step by step.
+/// Only raw clock readings determine the time. Timestamps and promises follow a clock that is ahead. If they counted,
+/// that clock would hear its own echo from the other nodes, and would pull all of them ahead step by step.
+///
 /// Source: `docs/internals/protocol.md`.
 struct MedianClock: Sendable {
   static let reachMilliseconds: Int64 = 250
   /// Clocks that went back together are as far apart as this at most.
   private static let togetherMilliseconds: Int64 = 1_000
-  /// A message that was on its way for long shows an old time: of about two of these the highest counts.
+  /// The length of a sampling window. A delayed message shows an old time, so use the maximum over the last two
+  /// windows.
   static let spanMicroseconds: UInt64 = 1_000_000
   /// A reading that has been extrapolated for longer than this no longer counts.
   static let memoryMicroseconds: UInt64 = 600_000_000
 
-  /// A time that some node has used. It advances at half speed at least.
+  /// A time that some node has already used. It keeps advancing at no less than half speed.
   private struct Held: Sendable {
     /// By how many milliseconds it was ahead of the monotonic clock here.
     var ahead: Int64

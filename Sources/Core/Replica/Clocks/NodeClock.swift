@@ -2,7 +2,7 @@ import EventLog
 import Gossip
 import Primitives
 
-/// The time that this node goes by, and the stamps that it gives.
+/// This node's cluster time, and the timestamps that it assigns.
 struct NodeClock: Sendable {
   /// The time according to most members.
   var median: MedianClock

@@ -2,10 +2,11 @@ import Gossip
 import Membership
 import Primitives
 
-/// Compares the disk, after a start, with what this member may have acked, as far as the others know.
+/// Checks after a start that the disk still holds everything that this member has acked, as far as its peers know.
 ///
-/// A promise reports the acks on disk, and a base that lacks one may void final entries. A disk that was set back shows
-/// in a writer's own log, but the log of a member that does not write stands still.
+/// A PROMISE reports the acks on disk. If an ack were missing, the next view could truncate a log too early and void
+/// final entries. A writer notices from its own log that its disk was reverted to an older copy. A non-writing member
+/// cannot notice it that way, because its log does not grow.
 /// - Source: `docs/internals/views.md`, rule 15.
 struct AckCheck: Sendable {
   /// Anybody can claim anything: an answer that cannot be covered, or does not come, holds the vote up for this long

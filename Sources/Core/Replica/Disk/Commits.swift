@@ -99,11 +99,11 @@ struct Commits: Sendable {
   }
 }
 
-/// Keeps effects until the commit that they wait for is durable.
+/// Holds back each effect until the commit on which it depends is durable.
 ///
-/// The runtime asks `admit` for each effect, in order, and carries out at once what passes.
-/// When a commit is durable, what `open` returns comes next, before the replica is told with `Input.committed`. An
-/// effect that waits for nothing overtakes those that wait.
+/// The runtime calls `admit` for each effect, in order, and immediately carries out those that pass. When a commit
+/// becomes durable, the runtime first carries out the effects that `open` returns, and then notifies the replica with
+/// `Input.committed`. An effect that depends on no commit overtakes the waiting effects.
 public struct CommitGate: Sendable {
   /// The newest commit that is durable.
   public private(set) var committed: CommitNumber = 0

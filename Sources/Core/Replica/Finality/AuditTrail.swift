@@ -38,11 +38,12 @@ struct AuditTrail: ~Copyable {
   mutating func forgetNotices() { noticedCheckpoint = nil }
 }
 
-/// The entries that this node must publish: attestations of checkpoints, and the fills of the homes that it speaks for.
+/// Tracks the entries that this node must publish: checkpoint attestations, and the fills of the origins for which it
+/// is responsible (see `FillLedger`).
 ///
-/// Both are entries of its own log and follow the same rules as clients' entries. Both are attestations: readers
-/// compare them, and no book depends on them. An entry that the log already has is not written again when its cause
-/// becomes final again after a restart.
+/// Both kinds are entries in this node's own log, and follow the same rules as clients' entries. Both are attestations:
+/// readers compare them, but no book depends on them. After a restart, an entry that is already in the log is not
+/// written again when its cause becomes final a second time.
 struct Publisher: Sendable {
   /// The pause between two batches that hold nothing else. A batch of client commands takes pending entries along.
   static let restMicroseconds: UInt64 = 250_000

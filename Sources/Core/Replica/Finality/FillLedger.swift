@@ -2,11 +2,12 @@ import DequeModule
 import EventLog
 import Primitives
 
-/// Fills as they are derived here, against fills as members publish them.
+/// Compares the fills that this node computes with the fills that members publish in their logs.
 ///
-/// A fill's home is the origin of its taker's dot. A home publishes its fills in the order of execution, so its
-/// published fills are a prefix of the derived ones, and lookups are rare. The first member publishes for a sealed
-/// home, and may repeat fills from the sealed log. Equal fills are indistinguishable, which does no harm.
+/// A fill's *home* is the origin that logged its taker's order. A home publishes its fills in execution order, so its
+/// published fills are a prefix of the computed ones, and a search is rarely needed. The first member publishes on
+/// behalf of a sealed home, and may repeat fills from the sealed log. Identical fills cannot be told apart, which does
+/// no harm.
 struct FillLedger: Sendable {
   struct Home: Sendable {
     /// Final fills whose entries are not final yet, in the order of execution.

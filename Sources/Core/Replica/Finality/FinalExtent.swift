@@ -3,10 +3,10 @@ import Gossip
 import OrderBook
 import Primitives
 
-/// How far a node's final history reaches.
+/// How far a node's final history reaches. Nodes compare extents to detect lost history.
 ///
-/// All nodes have the same final entries up to any stamp. A majority that was set back to older copies breaks that: it
-/// makes a time final without the entries that it has forgotten.
+/// Normally all nodes have the same final entries up to any timestamp. That no longer holds if the disks of a majority
+/// are reverted to older copies: the majority then finalises a period without the entries that it has lost.
 /// - Source: `docs/internals/views.md`, rule 40.
 package struct FinalExtent: Equatable, Sendable, ByteRecord, ByteMessage {
   /// Above what a `CheckpointList` keeps.

@@ -4,7 +4,7 @@ import Primitives
 
 /// Derives checkpoints and fills from final entries, and checks the members' attestations against them.
 ///
-/// `HistoryReplay` and `Rebuild` both use it. A running replica takes the same steps on packed entries, in
+/// `HistoryReplay` and `Rebuild` both use it. A running replica performs the same steps on packed entries, in
 /// `Replica.takeFinal`.
 struct FinalHistory: ~Copyable {
   var keeper: CheckpointKeeper
@@ -51,7 +51,7 @@ struct FinalHistory: ~Copyable {
   }
 }
 
-/// An entry attests something that the log does not lead to.
+/// A mismatch between an attestation and the result of replaying the log.
 package enum HistoryDifference: Equatable, Sendable {
   /// A member published a fill that did not happen.
   case fill(entry: Dot, FillAttestation)

@@ -2,9 +2,11 @@ import EventLog
 import OrderBook
 import Primitives
 
-/// The final transfers that this node would take for tentative after a crash.
+/// The final transfers whose finality is not on disk yet, so that this node would treat them as tentative after a
+/// crash.
 ///
-/// A majority that was set back could void those unnoticed. So a node stores their finality before it tells anybody.
+/// A majority whose disks were reverted to older copies could void those transfers unnoticed. So a node persists a
+/// transfer's finality before it reports the transfer as final.
 /// - Source: `docs/internals/views.md`, rule 42.
 struct FinalTransfers: Sendable {
   /// Those that no commit has yet.

@@ -2,12 +2,12 @@ import EventLog
 import OrderBook
 import Primitives
 
-/// Replays a stored log: derives every book, fill and checkpoint, without a network, a disk or a clock.
+/// Replays a stored log to derive every book, fill and checkpoint. It uses no network, disk or clock.
 ///
-/// `rialto verify`, `diff` and `replay` use it, and so does a node whose audit tables are behind.
+/// `rialto verify`, `diff` and `replay` use it, and so does a node whose history tables lag.
 ///
-/// Batches arrive in the order of their first stamps, as `LogRecovery` returns them. Their entries are merged and
-/// applied in key order. Nothing is ever rolled back, so memory holds only the book and the batches of one second.
+/// Batches arrive in the order of their first timestamps, as `LogRecovery` returns them. Their entries are merged and
+/// applied in sort-key order. Nothing is ever rolled back, so memory holds only the book and the batches of one second.
 ///
 /// ```swift
 /// var replay = HistoryReplay(cluster: cluster, finalThrough: stamp)
@@ -216,7 +216,7 @@ extension HistoryObserver {
   package mutating func differs(_ difference: HistoryDifference) throws {}
 }
 
-/// Ignores everything.
+/// A `HistoryObserver` that ignores all results.
 package struct NoObserver: HistoryObserver {
   package init() {}
 }

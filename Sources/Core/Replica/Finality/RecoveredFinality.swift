@@ -1,17 +1,17 @@
 import EventLog
 import Primitives
 
-/// How much of a log that is read back at a start may be taken for final at once.
+/// Determines how much of the stored log a starting node may treat as final immediately.
 ///
-/// The audit tables hold final entries only, so the log up to their position is final again. But they may know entries
-/// that the log has lost. Then it must be read twice: the second time nothing is final that a lost entry may belong
-/// before, else it would be refused when peers send it again. The tables keep what they have; it was derived from the
-/// whole log.
+/// The history tables hold only final entries, so the log is final up to their position. But the tables may contain
+/// entries that the log has lost. In that case the log must be read a second time, with a lower final timestamp, so
+/// that no lost entry sorts before a final one. Otherwise the node would refuse the lost entry when peers send it
+/// again. The tables keep their rows, which were derived from the complete log.
 ///
 /// ```swift
 /// var finality = RecoveredFinality(origins: register.count, auditPosition: position, auditedEntries: entries)
-/// configuration.finalStamp = finality.finalStamp       // for the first reading, which gives `read` every batch
-/// if let lowered = finality.loweredFinalStamp { … }    // for a second one, with a new replica
+/// configuration.finalStamp = finality.finalStamp       // for the first pass, which gives `read` every batch
+/// if let lowered = finality.loweredFinalStamp { … }    // for a second pass, with a new replica
 /// ```
 public struct RecoveredFinality: Sendable {
   /// Everything at or before it is final, if the log has lost nothing of that: `ReplicaConfiguration.finalStamp`.

@@ -1,6 +1,6 @@
 import Primitives
 
-/// How far the writers have come with the batches that are not final. A host times its next batch and commit by it.
+/// The writers' progress on the batches that are not final yet. The host uses it to time its next batch and commit.
 package struct RoundState: Equatable, Sendable {
   /// The stamp of this node's newest entry.
   package var newest = Stamp.zero

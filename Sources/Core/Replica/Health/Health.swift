@@ -2,7 +2,7 @@ import EventLog
 import OrderBook
 import Primitives
 
-/// Whether a replica may be believed, as far as it knows itself.
+/// A replica's own assessment of whether its state can be trusted.
 public enum Health: UInt8, Hashable, Sendable, CaseIterable, CustomStringConvertible {
   /// Nothing speaks against it.
   case sound = 1
@@ -27,7 +27,8 @@ public enum Health: UInt8, Hashable, Sendable, CaseIterable, CustomStringConvert
   }
 }
 
-/// Something that should not be: what was noticed, by whom, where, and what was done about it.
+/// The record of corruption or disagreement that a node has detected: what it was, who noticed it, where, and what was
+/// done about it.
 public struct Finding: Equatable, Sendable {
   public enum Cause: UInt8, Hashable, Sendable, CaseIterable {
     /// The scrubber found memory that is not what was hashed.
@@ -222,19 +223,19 @@ extension Finding: CustomStringConvertible {
   }
 }
 
-/// The newest findings of a node, on disk as one record.
+/// A node's newest findings, stored on disk as one record.
 ///
 /// ```
 /// findings  version 4 u8, total varint, count varint, each, oldest first
 /// finding   number, cause u8, state u8, noticed, changed, origin + 1 or 0, checkpoint, mine 32, theirs 32,
-///           damage u8, instrument dot, side + 1 or 0, price, orders count, each dot, entry dot, attempts, differences,
-///           differences count, each: dot, flags u8 (1 here, 2 there), then of each side that is there
-///           instrument dot, account, side u8, price, stop price, open, filled, visible; whether a fill was missing
-///           u8, then maker dot, taker dot, price, quantity; last sequence; balances, balances count, each: here, there
+///           damage u8, instrument id, side + 1 or 0, price, orders count, each id, entry id, attempts, differences,
+///           differences count, each: id, flags u8 (1 here, 2 there), then for each side that is present
+///           instrument id, account, side u8, price, stop price, open, filled, visible; whether a fill was missing
+///           u8, then maker id, taker id, price, quantity; last sequence; balances, balances count, each: here, there
 /// ```
-/// Numbers are varints, those that may be negative as their 64 bits. A dot is origin, sequence. Version 3 has no
-/// balances, and is written while no finding has any: 0.1.0 reads it. Version 2 also lacks the last sequence, and
-/// version 1 the fill.
+/// Numbers are varints; a number that may be negative is encoded as its 64-bit pattern. An id (`Dot`) is an origin and
+/// a sequence number. Version 3 has no balances. It is written as long as no finding has balances, because Rialto 0.1.0
+/// can read it. Version 2 also lacks the last sequence, and version 1 also lacks the fill.
 public struct FindingLog: Equatable, Sendable {
   public static let kept = 64
   /// Oldest first.

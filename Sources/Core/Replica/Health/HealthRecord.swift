@@ -4,7 +4,7 @@ import Membership
 import OrderBook
 import Primitives
 
-/// A replica's findings about its own health, and its remedies in progress.
+/// A replica's findings about its own health, and the repairs that are in progress.
 struct HealthRecord: ~Copyable {
   var state = Health.sound
   var findings: FindingLog
@@ -27,7 +27,7 @@ struct HealthRecord: ~Copyable {
   var isStopped: Bool { !state.serves && !bookRepair.isProving }
 }
 
-/// How far the scrubber has come with the book in memory.
+/// The progress of the scrubber, the background self-check of the book in memory.
 struct Scrubbing: Sendable {
   /// So much faster it is when somebody waits for it.
   static let hurry: UInt64 = 16
@@ -59,7 +59,7 @@ struct Scrubbing: Sendable {
 
 /// Peers' claims that contradict this node's results, kept until it is known which side is wrong.
 struct Disputes: Sendable {
-  /// A member's attestation of another checkpoint.
+  /// A member's attestation that contradicts this node's checkpoint.
   struct Contrary: Sendable {
     var number: UInt64
     var origin: OriginIndex
@@ -70,7 +70,7 @@ struct Disputes: Sendable {
     var sinceMicroseconds: UInt64?
   }
 
-  /// A node's digest that names another book for the same entries.
+  /// A peer's digest that reports a different book hash for the same applied entries.
   struct Mismatch: Sendable {
     var peer: PeerIndex
     var origin: OriginIndex?
@@ -148,7 +148,7 @@ struct Disputes: Sendable {
   }
 }
 
-/// A book that is rebuilt from the log, to check the present one or to replace it.
+/// A rebuild of the book from the log, which verifies or replaces the current book.
 struct BookRepair: ~Copyable {
   static let attemptsMax: UInt64 = 3
   /// Between attempts, times the square of their number.
@@ -217,7 +217,7 @@ struct BookRepair: ~Copyable {
   func isDue(nowMicroseconds now: UInt64) -> Bool { made == nil && !isReading && now >= nextAttemptMicroseconds }
 }
 
-/// Faults that somebody has asked for, to see that they are found.
+/// Faults that were injected on request, to demonstrate that they are detected.
 struct InjectedDamage: Sendable {
   static let pauseMillisecondsMax: UInt64 = 600_000
 

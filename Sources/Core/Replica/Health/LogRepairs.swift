@@ -26,7 +26,7 @@ struct LogRepairs: Sendable {
   }
 }
 
-/// A part of the stored log that is fetched again.
+/// A damaged part of the stored log that is being fetched again from peers.
 struct LogRepair: Sendable {
   /// The interval between requests. Each goes to a different peer.
   static let askMicroseconds: UInt64 = 300_000

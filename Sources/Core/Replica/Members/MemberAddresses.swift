@@ -2,7 +2,7 @@ import Gossip
 import Membership
 import Primitives
 
-/// Where members are reached, and whom this node dials.
+/// The addresses at which members can be reached, and which of them this node dials.
 struct MemberAddresses: Sendable {
   /// Addresses are told again once in so many digests.
   private static let roundsPerTelling: UInt64 = 16

@@ -2,14 +2,14 @@ import Gossip
 import Membership
 import Primitives
 
-/// Leases of the join mutex that a majority has granted to this node since it started.
+/// Counts the leases of the join mutex that a majority has granted to this node since it started.
 public struct LeaseCounts: Equatable, Sendable {
   public var taken: UInt64 = 0
   /// Under which it became a member. The others ran out, or ended with their view.
   public var used: UInt64 = 0
 }
 
-/// A replica's state about views, apart from the view change itself.
+/// A replica's membership state, other than the state of `ViewChange` itself.
 struct MembershipState: Sendable {
   /// Under which this node joins.
   var name: String
@@ -81,7 +81,7 @@ struct MembershipState: Sendable {
   }
 }
 
-/// The nodes that this one must wait for.
+/// The unreachable voters for which this node is waiting, and how many of them it needs.
 public struct AwaitedNodes: Equatable, Sendable {
   /// Nodes with a vote on the next view that are not heard: `n3 (127.0.0.1:7003)`, or the name alone.
   public var nodes: [String]

@@ -2,14 +2,14 @@ import Gossip
 import Membership
 import Primitives
 
-/// The sender of a batch. Its link may be down, or be another's, before the batch is taken.
+/// The sender of a batch. By the time the batch is processed, the sender's link may be down or belong to another node.
 struct BatchSource: Sendable {
   var peer: PeerIndex
   /// The newest origin of that node; nil for one that only follows.
   var origin: OriginIndex?
 }
 
-/// Which node is at the other end of each link, and as whom it speaks.
+/// Maps each link to the node at its other end, and to the origin under which that node acts.
 struct PeerDirectory: Sendable {
   private struct Peer: Sendable {
     var key: PublicKey

@@ -1,9 +1,10 @@
 import Primitives
 
-/// Times how long the members take to answer this writer's own batches, one batch at a time.
+/// Detects late members by timing how long each takes to answer this writer's own batches, one batch at a time.
 ///
-/// Only an own batch makes a whole round trip to every member, so all are measured alike however far away they are. A
-/// member is late only by comparison with a majority that has answered: when all are slow, nobody is.
+/// Only this writer's own batches make a full round trip to every member, so all members are measured alike, however
+/// far away they are. A member is late only relative to a majority that has answered: if all members are slow, none is
+/// late.
 /// - Source: `docs/internals/views.md`.
 struct LagWatch: Sendable {
   /// A member is late after so many times as long as a majority needs.

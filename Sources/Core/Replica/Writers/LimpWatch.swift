@@ -1,10 +1,11 @@
 import Primitives
 
-/// Finds a writer of a large view that holds finality up again and again, each time too briefly to be late.
+/// Detects a writer in a large view that delays finality repeatedly, but each time too briefly for `LagWatch` to
+/// notice.
 ///
-/// A writer gets a strike whenever its promise comes long after those of a majority. It limps if it has far more
-/// strikes than the others, and yet answers a batch of this node quickly. On a busy machine all writers get strikes,
-/// and a distant writer is never quick.
+/// A writer gets a strike whenever its promise arrives long after the promises of a majority. It *limps* if it has far
+/// more strikes than the other writers, and yet answers one of this node's batches quickly. The two conditions prevent
+/// false alarms: on a busy machine all writers get strikes, and a distant writer never answers quickly.
 /// - Source: `docs/internals/views.md`.
 struct LimpWatch: Sendable {
   /// A writer limps with so many strikes, plus this factor times the `usualStrikes`.
@@ -18,7 +19,7 @@ struct LimpWatch: Sendable {
   /// An answer that takes longer is not quick by any measure.
   static let probeMicrosecondsMax: UInt64 = 200_000
 
-  /// The wait for the promises that make one stamp final.
+  /// The wait for the promises that make one timestamp final.
   private struct Wait: Sendable {
     let stamp: Stamp
     let sinceMicroseconds: UInt64

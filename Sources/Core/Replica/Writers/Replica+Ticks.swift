@@ -1,7 +1,7 @@
 import OrderBook
 import Primitives
 
-/// When the queued orders get their next budget.
+/// Decides when to log the next tick entry, which gives queued orders (such as triggered stops) a new matching budget.
 struct QueuePace {
   /// The pause after a budget is so many times as long as that took to become final. It leaves room for other orders.
   static let pauseFactor: UInt64 = 2

@@ -3,14 +3,16 @@ import Gossip
 import Membership
 import Primitives
 
-/// The time in which a node writes as one origin, and whether its batches may leave before they are on its disk.
+/// The state of a node's term, the period in which it writes as one origin. It determines whether the node may send a
+/// batch before the batch is on its own disk.
 ///
 /// ```
 /// author   sign, send, sync ············ promise ······ final with the first ack
-/// others               take it in, sync ······ ack
+/// others               receive, sync ········· ack
 /// ```
-/// A crash may then lose a batch that others hold. The next start cannot know, and must not write another one in its
-/// place: so the term is over, and the node continues as a new origin.
+/// If the node sends early, a crash may lose a batch that other nodes hold. After the restart, the node cannot know
+/// whether that happened, and must not sign a different batch for the same position. So the term ends, and the node
+/// continues as a new origin.
 /// - Source: `docs/internals/views.md`, rules 29 to 31.
 enum Term: Equatable, Sendable {
   /// Batches wait for their sync.

@@ -1,4 +1,4 @@
-/// When writers are dropped, and members removed. Safety rests on none of these.
+/// Settings for when writers are dropped and members are removed. Safety does not depend on any of them.
 public struct WriterConfiguration: Equatable, Sendable {
   /// The least time for which a writer has held finality up when it is dropped.
   public var dropAfterMicroseconds: UInt64 = 50_000

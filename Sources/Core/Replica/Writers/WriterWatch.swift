@@ -2,7 +2,7 @@ import Gossip
 import Membership
 import Primitives
 
-/// A writer's knowledge of the other members: who holds finality up, and who could write instead.
+/// A writer's observations of the other members: which writers delay finality, and which members could replace them.
 struct WriterWatch: Sendable {
   /// Nodes start at different times. From when a majority is heard, the rest have this long.
   static let startMicroseconds: UInt64 = 3_000_000
