@@ -1,7 +1,8 @@
 import OrderBook
 import Primitives
 
-/// The book of a replica at one point of its history, held still to be asked about.
+/// An immutable copy of a replica's book at one point of its history, which queries can read while the replica
+/// continues.
 public struct BookCapture: Sendable {
   public private(set) var summary: BookSummary
   /// By rising price.
@@ -136,7 +137,7 @@ public struct BookCapture: Sendable {
   }
 }
 
-/// A captured book as a whole.
+/// The summary of a whole `BookCapture`.
 public struct BookSummary: Hashable, Sendable {
   public var id: UInt64
   /// Everything final up to here is in it.
@@ -154,7 +155,7 @@ public struct BookSummary: Hashable, Sendable {
   }
 }
 
-/// One instrument in a captured book.
+/// The summary of one instrument in a `BookCapture`: its id, its last trade price and a hash of its queues.
 public struct BookName: Hashable, Sendable {
   public var instrument: Dot
   public var lastTradeTicks: Int64
@@ -162,7 +163,7 @@ public struct BookName: Hashable, Sendable {
   public var hash: Hash256
 }
 
-/// Levels in a row.
+/// The summary of consecutive price levels: their number, price range and hash.
 public struct LevelRange: Hashable, Sendable {
   public var levels: UInt64
   public var lowest: Int64
@@ -171,13 +172,13 @@ public struct LevelRange: Hashable, Sendable {
   public var hash: Hash256
 }
 
-/// One queue of an instrument, with all its levels.
+/// The summary of all price levels in one of an instrument's queues.
 public struct QueueOutline: Hashable, Sendable {
   public var kind: BookQueue
   public var range: LevelRange
 }
 
-/// An open order as it is compared.
+/// An open order, with the fields that a comparison of two books checks.
 public struct ComparedOrder: Hashable, Sendable {
   public var resting: RestingOrder
   /// Open and filled lots, in a book; what is written there, in a table.

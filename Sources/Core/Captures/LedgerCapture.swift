@@ -1,7 +1,7 @@
 import OrderBook
 import Primitives
 
-/// The ledger of a captured book, as a tree of digests over its items' keys.
+/// The ledger of a `BookCapture`, arranged as a tree of digests over the keys of its items.
 package struct LedgerCapture: Sendable {
   package let summary: LedgerSummary
   private let image: LedgerImage
@@ -35,7 +35,7 @@ package struct LedgerCapture: Sendable {
   }
 }
 
-/// A captured ledger as a whole.
+/// The summary of a whole `LedgerCapture`.
 public struct LedgerSummary: Hashable, Sendable, ByteRecord {
   private static let partsMax = 16
 
@@ -65,7 +65,7 @@ public struct LedgerSummary: Hashable, Sendable, ByteRecord {
   }
 }
 
-/// Some items of a ledger, in any order.
+/// The count and checksum of a set of ledger items. It does not depend on their order.
 public struct LedgerDigest: Hashable, Sendable, ByteRecord {
   public var count: UInt64 = 0
   /// The sum of their marks' digests.
@@ -80,7 +80,7 @@ public struct LedgerDigest: Hashable, Sendable, ByteRecord {
   }
 }
 
-/// The items of one part whose keys begin with certain hexadecimal digits.
+/// A subtree of a captured ledger: the items of one `LedgerPart` whose keys share a hexadecimal prefix.
 public struct LedgerBranch: Hashable, Sendable, ByteRecord {
   package static let children = 16
   package static let depthMax: UInt8 = 16
@@ -109,7 +109,7 @@ public struct LedgerBranch: Hashable, Sendable, ByteRecord {
   }
 }
 
-/// An item with the key by which two sides match it.
+/// A ledger item, with the key that pairs it with the same item in the other ledger of a comparison.
 public struct KeyedItem: Hashable, Sendable, ByteCodable {
   public var key: UInt64
   public var item: LedgerFact

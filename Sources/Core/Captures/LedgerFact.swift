@@ -1,7 +1,9 @@
 import OrderBook
 import Primitives
 
-/// The parts of a `LedgerImage`, with those that its frozen enum lacks. The raw value is part of the wire.
+/// A section of a `LedgerImage` that is compared separately. The raw value is part of the wire format.
+///
+/// It has more cases than the public `LedgerImage.Part`, which cannot be extended.
 public enum LedgerPart: UInt8, Hashable, Sendable, CaseIterable, ByteCodable {
   case listings, transfers, balances, deadlines, supplies, accounts
   // One for each `ItemGroup`. Tables and nodes of version 0.4.0 have none.
@@ -31,7 +33,7 @@ public enum LedgerFact: Hashable, Sendable {
   case item(ComparedItem)
 }
 
-/// Lets a public enum carry a `StateItem`.
+/// A public wrapper that lets a public enum carry the non-public `StateItem`.
 public struct ComparedItem: Hashable, Sendable {
   package var state: StateItem
 }

@@ -1,10 +1,10 @@
 import OrderBook
 import Primitives
 
-/// Entries in key order, each with what applying it did to the book.
+/// A sequence of applied entries in sort-key order, each with the events that it caused in the book.
 ///
-/// Two flat arrays rather than an array an entry: final entries pass through here by the million. Entries and events
-/// stay packed as in their batch and on their tape, and are unpacked for the reader who asks.
+/// Millions of final entries pass through this type, so it uses two flat arrays instead of one array per entry. Entries
+/// and events keep the packed form of their batch and of the `EventTape`, and are unpacked only when they are read.
 public struct AppliedRun: Sendable {
   /// A payload that does not fit a `PackedEntry`.
   @usableFromInline final class Other: Sendable {
@@ -60,7 +60,7 @@ public struct AppliedRun: Sendable {
     public func hash(into hasher: inout Hasher) { hasher.combine(dot) }
   }
 
-  /// Marks the first run of a repaired book.
+  /// Marks the first `AppliedRun` after a book has been repaired, and says from where the log is replayed.
   public struct Rewind: Hashable, Sendable {
     /// The number of the snapshot from which the book was rebuilt; 0 for the start of the log.
     public var snapshot: UInt64

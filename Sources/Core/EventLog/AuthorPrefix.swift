@@ -1,10 +1,11 @@
 import OrderBook
 import Primitives
 
-/// The bytes before a batch whose commands an admin has sent: `0xF0 · length u8 · key name · [key name]`.
+/// The prefix of a batch of admin commands, which names the key that sent them: `0xF0 · length u8 · key name · [key
+/// name]`.
 ///
-/// The prefix is a link of its own in the hash chain. So the signature covers it, and a reader that knows no prefix can
-/// still check the rest.
+/// The prefix is a separate link in the hash chain. So the signature covers it, and a reader that does not understand
+/// prefixes can still verify the rest.
 enum AuthorPrefix {
   /// No batch version and no payload begins with it.
   static let mark: UInt8 = 0xF0

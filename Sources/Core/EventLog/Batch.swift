@@ -1,9 +1,9 @@
 import Primitives
 
-/// Consecutive entries of one origin, written, hashed and signed at once.
+/// Consecutive entries of one origin's log, which are written, hashed and signed as a unit.
 ///
-/// Immutable and shared: the log, every peer's queue and the sequencer refer to one copy. No batch spans two seconds of
-/// stamp time, so none straddles a checkpoint boundary.
+/// A batch is immutable and shared: the log, every peer's queue and the sequencer refer to one copy. All its timestamps
+/// fall within the same second, so a batch never straddles a checkpoint boundary.
 public final class Batch: Sendable {
   public let origin: OriginIndex
   public let firstSequence: UInt64
@@ -46,7 +46,7 @@ public final class Batch: Sendable {
   public var sealed: SealedBatch { SealedBatch(bytes: bytes, view: view, signature: signature) }
 }
 
-/// A batch whose bytes have not been looked into yet.
+/// A signed batch in its encoded form, whose entries have not been decoded yet.
 ///
 /// ```
 /// view varint, signature 64 bytes, length varint, canonical bytes
@@ -75,7 +75,7 @@ public struct SealedBatch: Hashable, Sendable, ByteCodable {
   }
 }
 
-/// Where an origin's log stands: its last sequence and the hash of the chain up to it.
+/// The end of an origin's log: its last sequence number, and the hash of the chain up to that entry.
 public struct Head: Hashable, Sendable {
   public var sequence: UInt64
   public var hash: Hash256
@@ -85,7 +85,8 @@ public struct Head: Hashable, Sendable {
   }
 }
 
-/// The hash chain of one cluster's logs: start values, links, and what a head's signature covers.
+/// Defines the hash chains of a cluster's logs: their initial values, their links, and the bytes that are signed for a
+/// head.
 public enum HashChain {
   /// `SHA-256("rialto.chain.1" ‖ cluster id ‖ node id ‖ incarnation u32)`.
   public static func start(cluster: Hash256, origin: Origin, _ sha: SHA256) -> Hash256 {
@@ -123,7 +124,7 @@ public enum HashChain {
   }
 }
 
-/// A batch as a place in a log, or a run of batches.
+/// The position of a batch, or of consecutive batches, in an origin's log, with the chain hash at its end.
 public struct LogPosition: Hashable, Sendable, ByteRecord {
   public var origin: OriginIndex
   public var firstSequence: UInt64

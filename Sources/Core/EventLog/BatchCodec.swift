@@ -11,10 +11,10 @@ public struct BatchHeader: Equatable, Sendable {
   public var lastSequence: UInt64 { firstSequence + UInt64(count) - 1 }
 }
 
-/// Writes one batch, entry by entry, in format 1.
+/// Encodes one batch, entry by entry, in format 1.
 ///
-/// `docs/internals/formats.md` says every byte. Start a new batch when `canTake` is false: for another second, or when
-/// full.
+/// `docs/internals/formats.md` specifies the bytes. Start a new batch when `canTake` is false: either the batch is
+/// full, or the entry's timestamp is in another second.
 public struct BatchBuilder: Sendable {
   public static let formatVersion: UInt8 = 1
   public let origin: OriginIndex
@@ -129,7 +129,7 @@ public struct BatchBuilder: Sendable {
   }
 }
 
-/// State that payloads of one batch share.
+/// The codec state that carries over from one payload of a batch to the next.
 struct PayloadContext: Sendable {
   var command = CommandContext()
   var maker: UInt64 = 0

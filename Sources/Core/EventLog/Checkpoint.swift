@@ -1,24 +1,22 @@
 import Primitives
 
-/// One second of stamp time, closed: its entries, its fills and the book at its end, in one hash that chains all
-/// before.
+/// A hash over one second of final history: its entries, its fills, the book at its end, and the previous checkpoint.
 ///
-/// Checkpoint `n` has its boundary at `n` seconds since 1970. Its interval is the second before: the entries with
-/// stamps from `n - 1` s on and below `n` s, which is what `Batch` means by one second. It is closed once all of them
-/// are final.
+/// Checkpoint `n` has its boundary at `n` seconds since 1970. Its interval is the second before the boundary: the
+/// entries with timestamps from `n - 1` s up to, but excluding, `n` s. A `Batch` lies within one such interval. The
+/// checkpoint is closed once all those entries are final.
 ///
-/// A second without a final entry has no checkpoint, so which ones there are follows from the final log alone. The
-/// chain passes over such seconds: `previous` is the checkpoint of the last second that held anything, however long
-/// ago, and the numbers of the two say how many are between them. An order that expires in a second without entries is
-/// missing from the book of the next checkpoint. All replicas so have the same checkpoints, and two equal ones have
-/// equal histories.
+/// A second without a final entry has no checkpoint, so the final log alone determines which checkpoints exist. The
+/// chain skips empty seconds: `previous` is the checkpoint of the last second that had entries, however long ago, and
+/// the two numbers show the size of the gap. An order that expires in an empty second is missing from the book of the
+/// next checkpoint. So all replicas have the same checkpoints, and two equal checkpoints imply equal histories.
 ///
 /// ```
 /// hash  = SHA-256("rialto.checkpoint.1" ‖ previous ‖ number u64 ‖ book hash ‖ log hash ‖ fills hash)
 /// ```
-/// `previous` of the first one is the cluster id. Numbers are little-endian. The book hash is of the book with exactly
-/// the entries below the boundary applied, without the good-till-date orders that are due at the boundary;
-/// `CheckpointInterval` has the log hash and the fills hash.
+/// For the first checkpoint, `previous` is the cluster id. Numbers are little-endian. The book hash covers the book
+/// with exactly the entries below the boundary applied, and without the good-till-date orders that are due at the
+/// boundary. `CheckpointInterval` computes the log hash and the fills hash.
 ///
 /// - Source: `docs/internals/checkpoints.md`.
 public struct Checkpoint: Hashable, Sendable {

@@ -1,10 +1,12 @@
 import OrderBook
 import Primitives
 
-/// Hashes one interval's final entries, their outcomes and their fills as they come, in key order.
+/// Incrementally hashes the final entries of one checkpoint's interval, their outcomes and their fills, in sort-key
+/// order.
 ///
-/// `docs/internals/formats.md` says over which bytes. A fill has what a fill entry has, so a reader of the log that
-/// does not match can check it. Every node hashes every entry once for this: what is short here is fast.
+/// `docs/internals/formats.md` specifies the hashed bytes. A fill is hashed with the same fields that a fill entry has,
+/// so a reader of the log can verify the hash without running the matching engine. Every node hashes every entry once
+/// here, so a short encoding saves time.
 public struct CheckpointInterval: ~Copyable {
   /// Bytes that are put together before they are hashed: one call for many entries.
   private static let bufferBytes = 8_192

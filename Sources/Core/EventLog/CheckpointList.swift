@@ -1,17 +1,18 @@
 import Primitives
 
-/// The checkpoints that a replica keeps: all recent ones, and older ones at gaps that grow with their age.
+/// The checkpoints that a replica retains: all recent ones, and older ones at intervals that grow with their age.
 ///
-/// Two replicas find the first checkpoint at which they differ by bisection, so they must keep the same ones. The
-/// choice therefore depends only on the checkpoints' numbers. Restarts and the time of closing do not affect it.
+/// Two replicas use bisection to find the first checkpoint at which they differ, so they must retain the same
+/// checkpoints. The selection therefore depends only on the checkpoint numbers, not on restarts or on when a checkpoint
+/// was closed.
 ///
 /// ```
 /// age  a = newest - number
 /// kept if it is one of the newest `recentMax`, or the newest of its block of 2^j numbers, 2^j · 8 ≤ a < 2^j · 16
 /// ```
 /// Blocks begin at multiples of their size, so the newest checkpoint of a block is also the newest of its half. When
-/// two blocks merge, the rule therefore never asks for a dropped checkpoint. For the same reason a replica that lags
-/// has, up to its newest number, every checkpoint that a replica ahead of it still keeps.
+/// two blocks merge, the rule therefore never needs a checkpoint that was already evicted. For the same reason, a
+/// lagging replica has every checkpoint, up to its own newest, that a replica ahead of it still retains.
 public struct CheckpointList: Hashable, Sendable {
   /// How many of the newest are all kept.
   public static let recentMax = 64

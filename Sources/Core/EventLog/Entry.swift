@@ -1,9 +1,9 @@
 import OrderBook
 import Primitives
 
-/// Immutable record in one origin's log.
+/// An immutable record in one origin's log.
 ///
-/// Its sequence is its place in the log; origin and sequence together are its dot.
+/// Its sequence number is its position in the log. Origin and sequence number together form the entry id (`Dot`).
 public struct Entry: Hashable, Sendable {
   public var stamp: Stamp
   @usableFromInline package var payload: Payload
@@ -35,7 +35,7 @@ public struct Entry: Hashable, Sendable {
   case checkpoint(CheckpointAttestation)
 }
 
-/// A final fill, published by the taker's home node.
+/// A log record of a final fill, published by the node that logged the taker's order.
 public struct FillAttestation: Hashable, Sendable {
   public var maker: Dot
   public var taker: Dot
@@ -49,7 +49,7 @@ public struct FillAttestation: Hashable, Sendable {
   }
 }
 
-/// The checkpoint that a member derived at the end of a second of stamp time.
+/// A log record in which a member states the checkpoint that it computed at the end of a second of cluster time.
 public struct CheckpointAttestation: Hashable, Sendable, ByteCodable {
   /// Boundary in seconds since 1970.
   public var number: UInt64

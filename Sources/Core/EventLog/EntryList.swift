@@ -1,10 +1,10 @@
 import OrderBook
 import Primitives
 
-/// The entries of a batch, packed.
+/// The entries of a batch, in packed form.
 ///
-/// The most common entries are applied and written in packed form, and become an `Entry` only on request. Payloads that
-/// do not fit are stored in a second array.
+/// The most common entries are applied and encoded in packed form, and are converted to an `Entry` only on request.
+/// Payloads that do not fit the packed form are stored in a second array.
 public struct EntryList: RandomAccessCollection, Sendable {
   @usableFromInline var packed: ContiguousArray<PackedEntry>
   @usableFromInline var others: ContiguousArray<Payload> = []

@@ -1,10 +1,11 @@
 import Primitives
 
-/// Puts the entries of several logs into key order: batches go in by their first keys, entries come out one by one.
+/// Merges several logs into sort-key order. The caller adds batches in the order of their first keys, and reads entries
+/// one by one.
 ///
-/// Holds the batches that overlap, which lie within one second.
+/// It buffers only the batches whose key ranges overlap. These all lie within one second.
 public struct EntryMerge: Sendable {
-  /// An entry in its turn.
+  /// The next entry of the merge, with its id.
   public struct Item: Sendable {
     public var dot: Dot
     public var entry: Entry

@@ -1,14 +1,14 @@
 import Primitives
 
-/// Proof that an author has signed two different batches for one place of its log.
+/// Proof that an origin has signed two different batches for the same position in its log.
 ///
-/// Both continue the same head, so the author's key is enough to check the proof, without any log.
+/// Both batches continue the same head, so the origin's public key is enough to verify the proof. No log is needed.
 ///
 /// ```
 /// origin varint, sequence varint, hash of the chain before it 32, batch, batch
 /// ```
-/// The batches are sealed ones, that with the lower chain hash first.
-/// Source: `docs/internals/integrity.md`.
+/// Each batch is encoded as a `SealedBatch`. The batch with the lower chain hash comes first.
+/// - Source: `docs/internals/integrity.md`.
 public struct Equivocation: Hashable, Sendable, ByteRecord {
   public let origin: OriginIndex
   /// The first one of which there are two.

@@ -1,6 +1,6 @@
 import Primitives
 
-/// Hybrid logical clock: later than everything it has stamped or seen, close to the node's own time.
+/// A hybrid logical clock. Each timestamp is later than all that it has issued or seen, and close to the node's time.
 ///
 /// Source: `docs/internals/protocol.md`; Kulkarni et al., "Logical Physical Clocks", 2014.
 public struct HybridClock: Sendable {

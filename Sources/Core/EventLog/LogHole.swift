@@ -46,7 +46,7 @@ public struct LogHole: Equatable, Sendable {
   }
 }
 
-/// Collects batches from peers for a hole, in order. A running node and `rialto verify --repair` both use it.
+/// Collects batches from peers, in order, to fill a `LogHole`. A running node and `rialto verify --repair` both use it.
 package struct HoleFiller: Sendable {
   package let hole: LogHole
   /// The caller adds what `next` returned, and checks signatures.

@@ -11,11 +11,11 @@ public enum LogRecoveryError<Failure: Error>: Error {
 
 extension LogRecoveryError: Equatable where Failure: Equatable {}
 
-/// Reads a stored log in order of (first stamp, origin) and checks every batch.
+/// Reads a stored log in order of (first timestamp, origin) and verifies every batch.
 ///
-/// It stops reading an origin at the first damaged batch: peers have the rest, and a log can only continue where it is
-/// intact. Damage to the node's own log is an error. So is an intact batch of a newer version, because dropping it
-/// would lose acknowledged entries.
+/// It stops reading an origin's log at the first damaged batch: peers have the rest, and a log can only be continued
+/// from an intact prefix. Damage to the node's own log is an error. An intact batch in a newer format is an error too,
+/// because discarding it would lose acknowledged entries.
 ///
 /// ```swift
 /// var recovery = try LogRecovery(source, own: me, chainStart: { starts[$0.int] })
@@ -23,8 +23,9 @@ extension LogRecoveryError: Equatable where Failure: Equatable {}
 /// recovery.report
 /// ```
 ///
-/// It deletes nothing. Before the caller appends to a damaged log, it MUST delete that origin's rows from the damage's
-/// `sequence` on, and only after `next` has returned nil: after an error all rows stay, as evidence.
+/// It deletes nothing. Before the caller appends to a damaged log, the caller MUST delete that origin's rows from the
+/// damage's `sequence` onwards. It may do so only after `next` has returned nil: after an error, all rows stay as
+/// evidence.
 public struct LogRecovery<Source: LogSource> {
   /// Index entries of one origin that are held in memory.
   public static var placesMax: Int { 256 }

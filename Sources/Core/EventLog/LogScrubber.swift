@@ -1,9 +1,9 @@
 import Primitives
 
-/// Scans a stored log in slices, origin by origin, and checks each batch against the hash chain.
+/// Scans a stored log incrementally, origin by origin, and verifies each batch against the hash chain.
 ///
 /// It finds corrupted and lost rows before they are needed. Disks lose sectors and pages, not single batches, so a hole
-/// ends only at a proven batch: one whose bytes continue a hash that the author has signed. The first intact batch
+/// ends only at a proven batch: a batch whose bytes continue a hash that the author has signed. The first intact batch
 /// after the damage may therefore be part of the hole.
 public struct LogScrubber: Sendable {
   private static let placesMax = 64
@@ -22,7 +22,7 @@ public struct LogScrubber: Sendable {
   /// Bytes of this pass so far.
   public private(set) var bytes: UInt64 = 0
 
-  /// Where the pass stands in one log.
+  /// The position of the scan in one origin's log.
   private struct Cursor {
     /// End of the last row, as it is stored.
     var head: Head

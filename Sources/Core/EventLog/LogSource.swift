@@ -13,9 +13,9 @@ public struct LogPlace: Equatable, Sendable {
   }
 }
 
-/// One stored batch as it is found: bytes, and the columns beside them.
+/// One stored batch as it was read from disk: its bytes, and the other columns of its row.
 ///
-/// It is unchecked until `verdict` is called, so it can hold values that no batch can.
+/// A row is not validated until `verdict` is called, so it may hold values that are impossible for a batch.
 public struct LogRow: Equatable, Sendable {
   public var origin: Int64
   public var firstSequence, lastSequence: UInt64
@@ -55,9 +55,9 @@ public struct LogRow: Equatable, Sendable {
   package var sealed: SealedBatch? { signature.map { SealedBatch(bytes: bytes, view: view, signature: $0) } }
 }
 
-/// A stored log that `LogRecovery` can read: rows, one a batch, found by origin and first sequence.
+/// A stored log that `LogRecovery` can read. It has one row per batch, keyed by origin and first sequence number.
 ///
-/// It returns rows without checking them. They MUST NOT change during a recovery.
+/// It returns rows without validating them. The rows MUST NOT change during a recovery.
 public protocol LogSource {
   /// Why a read failed; that is never damage to a batch.
   associatedtype Failure: Error

@@ -1,9 +1,10 @@
 import OrderBook
 import Primitives
 
-/// Hashes the events of an interval's entries. Every table and report follows from the entries and these.
+/// Hashes the events that the entries of a checkpoint's interval caused. All history tables and reports are derived
+/// from the entries and these events.
 ///
-/// It takes the words of the tape as they are: packing them would cost more than hashing them.
+/// It hashes the raw words of the `EventTape`, because packing them would cost more than hashing them.
 struct OutcomesHash: ~Copyable {
   private static let tag = Array("rialto.checkpoint.outcomes.1".utf8)
   private static var bufferWords: Int { 1_024 }

@@ -1,13 +1,13 @@
 import OrderBook
 import Primitives
 
-/// The bytes before a batch that has protective orders, lists or amends with a new id:
-/// `0xF1 · length u32 · records`.
+/// The prefix of a batch that contains protective orders, order lists, or amends with a new client order id: `0xF1 ·
+/// length u32 · records`.
 ///
-/// Customers share batches, and released programs must still read and check those of their own orders. So the batch
-/// itself has each such command in its nearest form, and a record adds the rest: `place varint · protection`,
-/// `place varint · 0 · list entry` for a tick, or `place varint · 16 · id` for an amend. Like an `AuthorPrefix`, it is
-/// a link of its own in the hash chain.
+/// Customers share batches, and older binaries must still be able to read and verify the batches that hold their own
+/// orders. So the batch itself encodes each such command as the closest older command, and a record in the prefix adds
+/// the missing fields: `index varint · protection`, `index varint · 0 · list entry` for a tick, or `index varint · 16 ·
+/// id` for an amend. Like an `AuthorPrefix`, this prefix is a separate link in the hash chain.
 struct ProtectionPrefix: Sendable {
   static let mark: UInt8 = 0xF1
   static let headBytes = 5

@@ -1,9 +1,10 @@
 import Primitives
 
-/// Names a snapshot: everything that follows from the final entries below a checkpoint's boundary, in canonical bytes.
+/// Identifies a snapshot: the canonical encoding of all state that results from the final entries below a checkpoint's
+/// boundary.
 ///
-/// Those bytes are a function of the final log and of nothing else: not of who wrote them, nor of restarts. So all
-/// nodes that are right have the same snapshot of a number, and the hash of one says that another one is genuine.
+/// A snapshot's bytes depend only on the final log, not on the node that wrote them or on its restarts. So all correct
+/// nodes have the same snapshot for a checkpoint number, and one node's hash can verify another node's snapshot.
 public struct SnapshotInfo: Hashable, Sendable, ByteRecord {
   /// The checkpoint's number: its boundary in seconds since 1970.
   public let number: UInt64
@@ -47,7 +48,7 @@ public struct SnapshotInfo: Hashable, Sendable, ByteRecord {
   }
 }
 
-/// A snapshot, whole: pieces of `Limits.snapshotPieceBytes`, the last one as long as it is.
+/// A complete snapshot, split into pieces of `Limits.snapshotPieceBytes`. The last piece may be shorter.
 public struct Snapshot: Equatable, Sendable {
   public let info: SnapshotInfo
   /// Up to where it stands for an origin's log, by place in the register; its bytes have the same.
@@ -69,7 +70,7 @@ public struct Snapshot: Equatable, Sendable {
   }
 }
 
-/// Where an origin's log begins to be kept as entries: what is below is part of a snapshot.
+/// The position in an origin's log from which entries are retained. A snapshot covers all earlier entries.
 public struct LogBase: Equatable, Sendable {
   /// End of the last batch below.
   public let head: Head

@@ -1,6 +1,7 @@
 import Primitives
 
-/// Highest contiguous sequence held of each origin; origins that are not listed stand at 0, and take no memory.
+/// The highest contiguous sequence number held of each origin's log. An unlisted origin counts as 0, and uses no
+/// memory.
 public struct VersionVector: Hashable, Sendable, ByteCodable {
   /// The last entry of each log that has one, ascending by origin.
   public private(set) var ends: [Dot] = []

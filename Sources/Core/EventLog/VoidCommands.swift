@@ -1,7 +1,7 @@
 import OrderBook
 import Primitives
 
-/// Commands whose entries became void, on their way from their node to a writer, which logs them in this order.
+/// Commands whose entries became void, which their node sends to a writer to be logged again, in this order.
 ///
 /// ```
 /// count varint, 1 … 2,048; (first stamp varint, command as in a batch)…

@@ -1,7 +1,7 @@
 import EventLog
 import Primitives
 
-/// The changes that become durable atomically.
+/// A set of changes that become durable atomically.
 package struct JournalCommit: Equatable, Sendable {
   /// Each follows its origin's log, or the row of that origin before it here.
   package var rows: [LogRow]

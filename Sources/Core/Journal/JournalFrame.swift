@@ -1,7 +1,7 @@
 import EventLog
 import Primitives
 
-/// Where a commit is in the journal.
+/// The position of a commit in the journal.
 package struct JournalPlace: Equatable, Sendable {
   /// Commits count from 1.
   package let number: UInt64
@@ -10,10 +10,11 @@ package struct JournalPlace: Equatable, Sendable {
   package let byteCount: Int
 }
 
-/// A commit as bytes that prove themselves: the journal's id, the commit's number, the length of its content, the
-/// content, and the first eight bytes of the SHA-256 of all that.
+/// The checksummed encoding of a commit: the journal's id, the commit's number, the content's length, the content, and
+/// the first eight bytes of the SHA-256 of all those fields.
 ///
-/// Each start draws a new id. It marks where frames begin, and invalidates the frames of earlier starts.
+/// The journal gets a new id at each start. The id marks where frames begin, and invalidates the frames of earlier
+/// starts.
 package enum JournalFrame {
   private static let headerBytes = 20
   private static let checkBytes = 8

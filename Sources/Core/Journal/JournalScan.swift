@@ -1,8 +1,8 @@
 import Primitives
 
-/// Finds the commits of a journal that the tables lack, after a crash.
+/// Scans the journal after a crash for commits that have not reached the database tables.
 ///
-/// A commit is written only after the previous one is durable. So only the newest can be torn; it was never
+/// A commit is written only after the previous commit is durable. So only the newest commit can be torn; it was never
 /// acknowledged, and is skipped. If an intact commit follows a damaged one, the disk has lost acknowledged data.
 package struct JournalScan {
   private let id: UInt64

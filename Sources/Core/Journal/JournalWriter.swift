@@ -1,11 +1,11 @@
 import Primitives
 
-/// Says where each commit is written: in the pages after the one before, or at the start of a free segment if that
-/// one's is full.
+/// Chooses where in the journal each commit is written: in the pages after the previous commit, or at the start of a
+/// free segment if the current segment is full.
 ///
-/// No two commits share a page, because a power cut may spoil the whole page that is being written.
-/// Segments are written over once the tables have their commits. A file that has its blocks already syncs in half the
-/// time of one that grows. Each commit MUST be durable before the next one is written: see `JournalScan`.
+/// No two commits share a page, because a power failure may corrupt the whole page that is being written. A segment is
+/// overwritten once its commits are in the database tables: an fsync of already allocated blocks takes half as long as
+/// an fsync of a growing file. Each commit MUST be durable before the next is written: see `JournalScan`.
 package struct JournalWriter {
   package let id: UInt64
   private let segmentBytes: Int

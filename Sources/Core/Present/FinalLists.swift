@@ -1,7 +1,8 @@
 import OrderBook
 import Primitives
 
-/// The lists of the orders in memory. A list stays as long as one of its orders, and is found through them.
+/// The order lists of the orders in the read model. A list is found through its orders, and is kept as long as any of
+/// them.
 struct FinalLists: ~Copyable {
   private var rows = Rows<(list: ListState, orders: Int)>()
   private var free = FreeSlots()

@@ -2,7 +2,7 @@ import DequeModule
 import OrderBook
 import Primitives
 
-/// An order as final entries have made it, with the sums of its fills.
+/// An order's state after all final entries, with the totals of its fills.
 package struct FinalOrder: Equatable, Sendable {
   package var state: OrderState
   /// Price × quantity, in ticks × lots. If the order has no stamp, both sums lack the fills before the snapshot.
@@ -22,9 +22,9 @@ package struct FinalOrder: Equatable, Sendable {
   }
 }
 
-/// Every open order, and those that ended last, by dot and by account.
+/// All open orders and the most recently closed orders, indexed by order id and by account.
 struct FinalOrders: ~Copyable {
-  /// The fields that find and forget an order. They take half a cache line; the whole order takes five.
+  /// The fields needed to look up and evict an order. They take half a cache line, whereas the whole order takes five.
   struct Link {
     /// The `slotKey` of the order's dot. Keys sort as dots do.
     let key: UInt64

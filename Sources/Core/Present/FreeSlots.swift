@@ -1,7 +1,7 @@
-/// Unused slots, handed out lowest first.
+/// A free list that allocates the lowest unused slot first.
 ///
-/// New orders then fill memory front to back, and move closer together when there are few. Slots in the order of
-/// their release would each lie on another page.
+/// New orders therefore fill memory sequentially, and stay close together when there are few. If slots were reused in
+/// the order of their release, each would be on a different page.
 struct FreeSlots: ~Copyable {
   /// A bit for each slot, and a bit for each of those words that is not zero.
   private var words = Rows<UInt64>()

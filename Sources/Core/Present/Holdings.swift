@@ -10,7 +10,7 @@ package struct Holding: Equatable, Sendable {
   package var soldValue: UInt128 = 0
 }
 
-/// The holdings of all accounts, by the slots of account and instrument.
+/// The holdings of all accounts, indexed by account slot and instrument slot.
 struct Holdings: ~Copyable {
   private var all = Rows<Holding>()
   private var index = SlotIndex()

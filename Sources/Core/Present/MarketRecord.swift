@@ -2,9 +2,9 @@ import DequeModule
 import OrderBook
 import Primitives
 
-/// The trading history of one instrument: its newest trades, and its newest candles of each length.
+/// The recent trading history of one instrument: its newest trades, and its newest candles for each interval.
 struct MarketRecord: Sendable {
-  /// The candles of one length that have trades, oldest first.
+  /// The candles of one interval length, oldest first. Intervals without trades are omitted.
   struct Series: Sendable {
     var candles: Deque<Candle> = []
     /// Older trades are in none of them, and the first one may lack some.

@@ -1,4 +1,4 @@
-/// A copy of a present, which any thread may turn into bytes.
+/// A copy of the read model (`PresentState`), which any thread may encode.
 package struct PresentImage: @unchecked Sendable {
   /// Nothing changes it. It has the rows, but none of the indexes that find them.
   fileprivate let state: PresentState

@@ -3,13 +3,14 @@ import EventLog
 import OrderBook
 import Primitives
 
-/// The state that traders need, as of the newest final entry: open orders with what they have traded, the sums
-/// traded in unfunded instruments, and the newest trades and candles. It also keeps the orders that ended last.
+/// The read model: the in-memory state that traders query, as of the newest final entry.
 ///
-/// A node answers from it without its tables, however far behind they are. It takes every final entry, in order.
-/// - Source: `docs/internals/storage.md`, "The present and the past".
+/// It holds the open orders with their fill totals, the most recently closed orders, the totals traded in unfunded
+/// instruments, and the newest trades and candles. It consumes every final entry, in order. A node answers queries from
+/// it without the history tables, however far those lag.
+/// - Source: `docs/internals/storage.md`.
 package final class PresentState {
-  /// How much of the past memory keeps.
+  /// Limits on how much history the read model keeps in memory.
   package struct Bounds: Sendable {
     /// How many entries and fills the tables have. Memory keeps only the very newest of those.
     package var stored: (entries: UInt64, fills: UInt64) = (0, 0)
@@ -80,7 +81,7 @@ package final class PresentState {
     package internal(set) var rejection: (reason: RejectCause, order: Dot)?
   }
 
-  /// The effects of a run.
+  /// The changes that one `AppliedRun` made to the read model.
   package struct News {
     package internal(set) var changes: [Change] = []
     package internal(set) var fills: [StoredFill] = []
@@ -156,7 +157,7 @@ package final class PresentState {
   private static var entriesPerTrim: Int { 128 }
   private static var changesSearched: Int { 8 }
 
-  /// An item is large, and is read where it lies.
+  /// A pointer to an item of a run. Items are large, so they are read in place instead of being copied.
   private typealias Item = UnsafePointer<AppliedRun.Item>
 
   @inline(__always) private func take(_ item: Item, _ events: EngineEvents, _ news: inout News) {

@@ -2,7 +2,7 @@ import DequeModule
 import OrderBook
 import Primitives
 
-/// Names a trade by its number and its stamp. Zero is before all trades.
+/// Identifies a trade by its number and timestamp. The zero value precedes all trades.
 package struct TradeMark: Equatable, Sendable {
   package var number: UInt64 = 0
   package var stamp = Stamp.zero

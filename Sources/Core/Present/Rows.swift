@@ -3,10 +3,10 @@ import CMemory
 /// A slot that names nothing.
 @inline(__always) var noSlot: UInt32 { .max }
 
-/// A list of plain values that neither growing nor copying moves all at once.
+/// A list of plain values that can grow and be copied without moving all its values at once.
 ///
-/// A large one grows by remapping its pages. It is copied in steps; meanwhile each write to a copied row goes to the
-/// copy too. So the copy equals the list at the moment when it is complete.
+/// A large list grows by remapping its pages. Copying is incremental: while it is in progress, each write to an already
+/// copied row also goes to the copy. So the copy equals the list at the moment when the copy completes.
 struct Rows<Row>: ~Copyable {
   private struct Memory {
     var base: UnsafeMutablePointer<Row>

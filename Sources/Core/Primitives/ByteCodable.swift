@@ -1,8 +1,9 @@
-/// A value that has one form in messages and stored records. The log and the engine's state have their own codecs.
+/// A value with one canonical encoding for messages and stored records. The log and the engine's state have their own
+/// codecs.
 ///
 /// | value | bytes |
 /// |---|---|
-/// | unsigned number, stamp, origin | varint |
+/// | unsigned number, timestamp, origin | varint |
 /// | `Int64` | zigzag varint |
 /// | `UInt128` | low 64 bits, then high 64 bits, as varints |
 /// | flag, byte, case of an enumeration | u8 |
@@ -12,19 +13,20 @@
 /// | list | count varint, then the elements |
 /// | `ByteRecord` | its fields in order |
 ///
-/// Texts, lists and counts are only encodable: code that reads one must state its limit.
+/// Texts, lists and counts are encodable but not `ByteCodable`, because the code that decodes them must specify a
+/// limit.
 ///
 /// These protocols are public only so that the compiler can specialise them in other modules.
 public protocol ByteEncodable {
   func write(to writer: inout ByteWriter)
 }
 
-/// A value that can also be read back. Reading refuses every form but the one that writing produces.
+/// A `ByteEncodable` value that can also be decoded. The decoder refuses every non-canonical encoding.
 public protocol ByteCodable: ByteEncodable {
   init(from reader: inout ByteReader) throws(CodecError)
 }
 
-/// A value that travels or is stored as a whole byte array.
+/// A value that is sent or stored as a complete byte array.
 package protocol ByteMessage: ByteCodable {}
 
 extension ByteMessage {

@@ -1,4 +1,4 @@
-/// A struct that lists its fields once, in the order of their bytes. The same list writes and reads it:
+/// A struct that lists its fields once, in encoding order. The same list serves for encoding and decoding:
 ///
 /// ```swift
 /// init(coding field: inout FieldCoder<Self>) throws(CodecError) {
@@ -28,10 +28,10 @@ extension ByteRecord {
   }
 }
 
-/// Writes or reads the fields of a `ByteRecord`.
+/// Encodes or decodes the fields of a `ByteRecord`.
 ///
-/// Every method returns the field's value: when writing, the one that it has just written. Later fields can therefore
-/// depend on earlier ones in both directions. Limits and requirements apply only to reading.
+/// Every method returns the field's value, even when encoding. So later fields can depend on earlier fields in both
+/// directions. Limits and requirements are checked only when decoding.
 public struct FieldCoder<Record> {
   /// The record to write; nil when reading. A value would be copied for each field.
   @usableFromInline let source: UnsafePointer<Record>?

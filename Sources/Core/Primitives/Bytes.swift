@@ -10,7 +10,7 @@ public enum CodecError: Error, Equatable, Sendable {
   case unknown(field: StaticName, value: UInt64)
 }
 
-/// A name known at compile time; keeps `CodecError` free of allocation and comparable.
+/// A name that is known at compile time. It keeps `CodecError` comparable and free of allocations.
 public struct StaticName: ExpressibleByStringLiteral, Equatable, Sendable, CustomStringConvertible {
   public let text: StaticString
   public init(stringLiteral value: StaticString) { text = value }
@@ -80,7 +80,7 @@ public struct ByteWriter: Sendable {
   }
 }
 
-/// Puts canonical fields down where there is room for them; see `ByteWriter.write(atMost:_:)`.
+/// Writes canonical fields into space that has already been reserved; see `ByteWriter.write(atMost:_:)`.
 public struct ByteCursor {
   @usableFromInline let room: UnsafeMutableBufferPointer<UInt8>
   @usableFromInline var used = 0
@@ -138,9 +138,9 @@ public struct ByteCursor {
   }
 }
 
-/// Reads canonical fields; checks every length against what remains before it allocates or moves.
+/// Decodes canonical fields. It checks every length against the remaining bytes before it allocates or advances.
 ///
-/// Valid only inside the `withUnsafeBytes` that gave it its buffer.
+/// A reader is valid only inside the `withUnsafeBytes` call that provided its buffer.
 public struct ByteReader {
   @usableFromInline let base: UnsafeRawBufferPointer
   @usableFromInline var position: Int

@@ -53,16 +53,19 @@ public struct PublicKey: Hashable, Sendable, CustomStringConvertible {
   public var nodeID: NodeID { NodeID(SHA256().hash(Array("rialto.node".utf8) + bytes)) }
 }
 
-/// Signs for a node and verifies the signatures of others.
+/// Signs on behalf of a node, and verifies the signatures of other nodes.
 ///
-/// A protocol so that a simulation of many nodes may use one that costs less than Ed25519's 50 to 80 µs a verification.
+/// It is a protocol so that a simulation of many nodes can use a cheaper scheme than Ed25519, which takes 50 to 80 µs
+/// per verification.
 public protocol Signatures: Sendable {
   var publicKey: PublicKey { get }
   func sign(_ message: [UInt8]) -> Signature
   func isValid(_ signature: Signature, of message: [UInt8], by key: PublicKey) -> Bool
 }
 
-/// Ed25519 over libsodium: 20 to 30 µs a signature, 50 to 80 µs a check, half of what OpenSSL's libcrypto takes.
+/// Ed25519 signatures, implemented with libsodium.
+///
+/// Signing takes 20 to 30 µs and verifying takes 50 to 80 µs, which is half as long as with OpenSSL's libcrypto.
 public final class Ed25519: Signatures {
   public static let seedByteCount = 32
   public let publicKey: PublicKey

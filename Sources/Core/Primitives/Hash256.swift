@@ -1,7 +1,7 @@
 /// A 32-byte SHA-256 value.
 ///
-/// Four big-endian words rather than an array: no allocation, one comparison a word, and the order of values is
-/// the order of their bytes.
+/// It is stored as four big-endian words instead of an array. So it needs no allocation, is compared a word at a time,
+/// and sorts in the same order as its bytes.
 public struct Hash256: Hashable, Comparable, Sendable, CustomStringConvertible {
   public var word0, word1, word2, word3: UInt64
 

@@ -1,7 +1,7 @@
-/// An IP address read from text, to tell where it leads.
+/// An IP address, parsed from text to determine from where it is reachable.
 ///
-/// Pure code needs this: an address that one node passes to another is text, and a wildcard or loopback address means
-/// something else on each host.
+/// The deterministic core needs this type because nodes pass addresses to each other as text, and a wildcard or
+/// loopback address means something different on each host.
 public struct IPAddress: Hashable, Sendable, CustomStringConvertible {
   /// 16 bytes. An IPv4 address is mapped into IPv6: `::ffff:a.b.c.d`.
   public let bytes: [UInt8]
@@ -111,7 +111,7 @@ public struct IPAddress: Hashable, Sendable, CustomStringConvertible {
   }
 }
 
-/// How far a host, as text, leads those who dial it.
+/// From where a host name or address can be dialled.
 public enum HostReach: Hashable, Sendable {
   /// A wildcard, which one can only listen on, or an address that needs an interface beside it.
   case nowhere

@@ -6,9 +6,9 @@ public struct NodeID: Hashable, Comparable, Sendable, CustomStringConvertible {
   public static func < (left: NodeID, right: NodeID) -> Bool { left.hash < right.hash }
 }
 
-/// The author of a log: a node and the view that admitted it.
+/// The author of a log: a node, and the number of the view that admitted it.
 ///
-/// A node that was sealed or lost its disk comes back as another origin.
+/// A node whose log was sealed, or that lost its disk, rejoins as a new origin.
 public struct Origin: Hashable, Sendable {
   public let node: NodeID
   /// Number of the view that admitted the node.
@@ -19,11 +19,11 @@ public struct Origin: Hashable, Sendable {
   }
 }
 
-/// An origin's place in the cluster's register of origins, from 0.
+/// An origin's zero-based index in the cluster's register of origins.
 ///
-/// The register lists the members of view 0 by node id, then those that each later view admitted, by node id. Views are
-/// agreed, so a place means the same origin on every replica; that makes it fit for order keys, hashes and wires, where
-/// a 36-byte origin would not be.
+/// The register lists the members of view 0 by node id, then the origins that each later view admitted, by node id. All
+/// replicas agree on the views, so an index means the same origin everywhere. Sort keys, hashes and messages can
+/// therefore use the index instead of the 36-byte origin.
 public struct OriginIndex: Hashable, Comparable, Sendable, CustomStringConvertible {
   public let value: UInt32
   @inlinable public init(_ value: UInt32) { self.value = value }
@@ -32,7 +32,7 @@ public struct OriginIndex: Hashable, Comparable, Sendable, CustomStringConvertib
   @inlinable public static func < (left: OriginIndex, right: OriginIndex) -> Bool { left.value < right.value }
 }
 
-/// Names one entry, and so one order: the log it stands in and its place there.
+/// The id of an entry, and so of an order: the origin whose log holds the entry, and its sequence number in that log.
 public struct Dot: Hashable, Comparable, Sendable, CustomStringConvertible {
   public var sequence: UInt64
   public var origin: OriginIndex
@@ -66,7 +66,7 @@ public struct Dot: Hashable, Comparable, Sendable, CustomStringConvertible {
   }
 }
 
-/// Hybrid-logical-clock time: 48 bits of milliseconds since 1970, 16 bits of counter.
+/// A timestamp of the hybrid logical clock: 48 bits of milliseconds since 1970, and a 16-bit counter.
 ///
 /// Source: Kulkarni et al., "Logical Physical Clocks", 2014.
 public struct Stamp: Hashable, Comparable, Sendable, CustomStringConvertible {
@@ -88,7 +88,7 @@ public struct Stamp: Hashable, Comparable, Sendable, CustomStringConvertible {
   @inlinable public static func < (left: Stamp, right: Stamp) -> Bool { left.value < right.value }
 }
 
-/// (stamp, origin): the total order of all entries.
+/// An entry's sort key, (timestamp, origin), which defines the total order of all entries.
 public struct OrderKey: Hashable, Comparable, Sendable, CustomStringConvertible {
   public var stamp: Stamp
   public var origin: OriginIndex
@@ -103,8 +103,8 @@ public struct OrderKey: Hashable, Comparable, Sendable, CustomStringConvertible 
   }
 }
 
-/// Logical time that the core is given with every input: milliseconds of the wall clock, and of a clock that never
-/// goes back.
+/// The time that is passed to the deterministic core with every input: a reading of the wall clock, and a reading of a
+/// monotonic clock.
 public struct LogicalTime: Hashable, Sendable {
   /// Milliseconds since 1970 by the node's own clock; may jump.
   public var wallMilliseconds: UInt64

@@ -1,4 +1,5 @@
-/// Bounds that several modules need; any other one stands with what it bounds. Units are in the names.
+/// Limits that several modules need. Every other limit is declared next to the code that it limits. Names include the
+/// units.
 public enum Limits {
   // Values
   public static let priceTicksMax: Int64 = 1 << 62

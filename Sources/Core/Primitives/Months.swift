@@ -1,6 +1,6 @@
 /// Converts between days and months of the Gregorian calendar, both counted from January 1970.
 ///
-/// Years are counted from March on, so that a leap day is the last day of its year.
+/// The calculation starts each year in March, so that a leap day is the last day of its year.
 /// - Source: Howard Hinnant, "chrono-Compatible Low-Level Date Algorithms".
 package enum Months {
   private static let daysBefore1970: UInt64 = 719_468

@@ -1,8 +1,9 @@
 import COpenSSL
 
-/// A reusable SHA-256 computation over OpenSSL's libcrypto.
+/// A reusable SHA-256 context, implemented with OpenSSL's libcrypto.
 ///
-/// One instance belongs to one thread at a time. `begin`, any number of `update`, `finish`; then again.
+/// Only one thread may use an instance at a time. For each hash, call `begin`, then `update` any number of times, then
+/// `finish`.
 public final class SHA256 {
   private let context = UnsafeMutablePointer<SHA256_CTX>.allocate(capacity: 1)
 

@@ -1,9 +1,9 @@
-/// Lets a test replace a value that the core has computed.
+/// A test hook that can replace a value that the core has computed.
 ///
-/// `seam(.point, value)` returns `value`. A node never installs a hook, so it pays one comparison with nil. Each
-/// replica carries its own seam, so simulations in parallel threads share nothing.
+/// Without a hook, `seam(.point, value)` returns `value`. A real node never installs a hook, so it pays only for one
+/// comparison with nil. Each replica has its own seam, so simulations in parallel threads share nothing.
 @usableFromInline package struct Seam: Sendable {
-  /// Names a call of the seam. Search for a name to find its value and context.
+  /// Identifies a call site of the seam. Search for a case's name to find the value and context that it passes.
   @usableFromInline package enum Point: Sendable {
     // The book and the log
     case keyOrder, tombstone, rollback, batchBytes, finalBook, openCheckpoint, fill, attestation, snapshotFills

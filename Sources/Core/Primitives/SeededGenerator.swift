@@ -1,4 +1,4 @@
-/// A seeded generator: the same seed gives the same numbers on every machine, in every process.
+/// A deterministic random number generator: the same seed gives the same numbers on every machine and in every process.
 ///
 /// SplitMix64 (Steele, Lea, Flood, "Fast splittable pseudorandom number generators", 2014).
 public struct SeededGenerator: RandomNumberGenerator, Sendable {

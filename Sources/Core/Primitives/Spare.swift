@@ -1,4 +1,4 @@
-/// The storage of an array between two uses, so that a list which lives for a moment needs no allocation.
+/// Keeps an array's storage between uses, so that a short-lived list needs no allocation.
 @usableFromInline package struct Spare<Element> {
   @usableFromInline var array: [Element] = []
   @usableFromInline let capacityMax: Int

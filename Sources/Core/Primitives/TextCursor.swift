@@ -1,4 +1,5 @@
-/// Puts text down where there is room for it. An array would check its room and its owner for every byte.
+/// Writes text into space that has already been reserved. An array would check its capacity and uniqueness for every
+/// byte.
 @usableFromInline package struct TextCursor {
   /// The digits of the largest `UInt64`.
   package static let digitsMax = 20
