@@ -1,4 +1,4 @@
-/// Cuts a stream of bytes into messages. After garbled bytes it continues at the next `8=FIX`.
+/// Splits a byte stream into FIX messages. After garbled bytes it resynchronises at the next `8=FIX`.
 package struct FIXDecoder: Sendable {
   package enum Item: Equatable, Sendable {
     case message(FIXMessage)

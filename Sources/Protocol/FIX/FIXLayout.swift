@@ -1,4 +1,4 @@
-/// The body of a message that Rialto takes: the part of FIX 4.4 that docs/reference/fix.md describes.
+/// The layout of a message body that Rialto accepts: the subset of FIX 4.4 that docs/reference/fix.md describes.
 struct FIXLayout: Sendable {
   /// Parties, other ids and events of an instrument, allocations with their parties, sessions, and attributes.
   private static let groupMembers: [Int32] = [

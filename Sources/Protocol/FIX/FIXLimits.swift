@@ -1,4 +1,4 @@
-/// The bounds of a session. docs/reference/fix.md#limits says what happens beyond each.
+/// The limits of a FIX session. docs/reference/fix.md#limits says what happens when each is exceeded.
 package enum FIXLimits {
   static let bodyBytesMax = 16 * 1024
   /// For the ids that many answers repeat.

@@ -1,4 +1,4 @@
-/// A received message whose length and checksum are right.
+/// A received FIX message whose length and checksum are valid.
 package struct FIXMessage: Equatable, Sendable {
   package struct Field: Equatable, Sendable {
     package let tag: Int32

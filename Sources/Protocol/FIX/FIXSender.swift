@@ -1,6 +1,7 @@
 import DequeModule
 
-/// The sending half of a session: numbers and frames messages, and keeps the newest reports for a ResendRequest.
+/// The sending half of a FIX session. It numbers and frames messages, and keeps the newest reports to answer a
+/// ResendRequest.
 struct FIXSender: Sendable {
   var target = ""
   private(set) var output: [UInt8] = []

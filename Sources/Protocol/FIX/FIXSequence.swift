@@ -1,6 +1,6 @@
 import DequeModule
 
-/// The receiving half of a session: the next MsgSeqNum, and the messages that have come before their turn.
+/// The receiving half of a FIX session: the next expected MsgSeqNum, and the messages that arrived out of sequence.
 struct FIXSequence: Sendable {
   var expected = 1
   /// Ascending by number.

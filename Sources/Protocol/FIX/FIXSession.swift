@@ -1,7 +1,8 @@
 /// The acceptor's side of one FIX 4.4 connection, as a state machine without I/O.
 ///
-/// Its owner gives it bytes and the time, takes its steps one by one, and writes its output. So the owner decides how
-/// much work a client gets in a row. Sequence numbers start at 1 on every connection.
+/// The owner passes in received bytes and the time, processes the session's steps one by one, and writes its output. So
+/// the owner controls how much work it does for one client at a stretch. Sequence numbers start at 1 on every
+/// connection.
 /// - Source: FIX 4.4, volume 2; docs/reference/fix.md#session.
 package struct FIXSession: Sendable {
   static let compID = "RIALTO"

@@ -1,6 +1,6 @@
-/// A JSON object whose members stay readable, in the order in which they were added. `JSON` writes its text.
+/// A JSON object whose members can be read back, in insertion order. `JSON` serialises it.
 package struct JSONLine {
-  /// A member's value, which a table or a metric can show as well.
+  /// The value of a JSON member. A table or a metric can display it too.
   package enum Value {
     case text(String)
     case texts([String])

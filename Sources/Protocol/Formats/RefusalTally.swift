@@ -1,6 +1,6 @@
 import Primitives
 
-/// Counts refusals by their reason, and says when they are worth a line in the log: at once, then once a minute.
+/// Counts refusals by reason, and rate-limits logging them: the first immediately, then once per minute.
 package struct RefusalTally: Sendable {
   private static let pause = Duration.seconds(60)
 

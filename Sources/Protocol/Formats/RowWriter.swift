@@ -1,4 +1,4 @@
-/// Writes the rows of exports and statements, as CSV or as JSON objects. Put a value for each column, then end the row.
+/// Writes the rows of exports and statements, as CSV or as JSON objects. Add a value for each column, then end the row.
 package struct RowWriter {
   package enum Layout: Sendable {
     case csv

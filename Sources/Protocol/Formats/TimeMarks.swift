@@ -1,4 +1,6 @@
-/// Where the times stand in a JSON text. The first two, which the answer to a new order has, need no array.
+/// The offsets of the time values in a JSON text.
+///
+/// The first two are stored inline, so the response to a new order, which has two, needs no array.
 struct TimeMarks: Hashable, Sendable, RandomAccessCollection {
   struct Mark: Hashable, Sendable {
     /// The offset after its last digit.

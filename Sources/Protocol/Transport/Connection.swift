@@ -2,7 +2,7 @@ import NIOCore
 import Primitives
 import Wire
 
-/// Receives a connection's events; all calls come on the connection's event loop.
+/// Receives a connection's events. All its methods are called on the connection's event loop.
 public protocol ConnectionOwner: AnyObject {
   func connectionEstablished(_ connection: Connection, _ established: Handshake.Established)
   func connection(_ connection: Connection, received frame: Frame)
@@ -14,10 +14,10 @@ public protocol ConnectionOwner: AnyObject {
   func connectionClosed(_ connection: Connection, reason: String)
 }
 
-/// One TCP connection: frames in and out, the handshake before anything else.
+/// One TCP connection, which performs the handshake and then sends and receives frames.
 ///
-/// Lives on its channel's event loop. Frames are length-limited from the first byte; what does not finish its handshake
-/// in time is closed, and so is what breaks the protocol.
+/// It is confined to its channel's event loop. Frame lengths are limited from the first byte. The connection is closed
+/// if the peer does not finish the handshake in time, or violates the protocol.
 public final class Connection: ChannelInboundHandler {
   public typealias InboundIn = ByteBuffer
   public typealias OutboundOut = ByteBuffer

@@ -3,12 +3,12 @@ import NIOPosix
 import Primitives
 import Wire
 
-/// A name of a host that leads nowhere now.
+/// A host name that currently cannot be resolved.
 public struct LookupError: Error, CustomStringConvertible {
   public let description: String
 }
 
-/// From a host and port to all places that they mean: a name may have several addresses, and others later on.
+/// Resolves a host and port to all their socket addresses. A name may have several addresses, and they may change.
 public enum HostLookup {
   /// Asks the system, off the event loop; an address in figures is there at once.
   public static func places(of address: Address, on loop: any EventLoop) -> EventLoopFuture<[SocketAddress]> {

@@ -3,7 +3,7 @@ import NIOCore
 import Primitives
 import Wire
 
-/// The sockets on which a node listens: one, or one for each address of the name that it was given.
+/// The sockets on which a node listens: a single socket, or one for each address of the configured host name.
 public struct Listeners: Sendable {
   /// How often a port that the system has picked for the first address is tried for the others.
   private static let attemptsMax = 8
@@ -75,7 +75,7 @@ public struct Listeners: Sendable {
   }
 }
 
-/// The address of this host on the network.
+/// Finds this host's network address.
 public enum HostAddress {
   /// That of the interface over which everything goes for which there is no better one, else of the only one there is;
   /// nil if it cannot be told.

@@ -3,7 +3,8 @@ import NIOCore
 import NIOPosix
 import Primitives
 
-/// Opens sockets for Rialto: no Nagle, reads that grow with the traffic, a bounded queue of unsent bytes.
+/// Opens sockets with Rialto's options: Nagle's algorithm off, read buffers that grow with the traffic, and a bounded
+/// queue of unsent bytes.
 public enum Sockets {
   /// A connection keeps its buffer, so a thousand quiet clients must not each have the largest one.
   private static let reads = AdaptiveRecvByteBufferAllocator(minimum: 4 * 1024, initial: 4 * 1024, maximum: 256 * 1024)

@@ -1,8 +1,9 @@
 import Primitives
 
-/// The abilities of one side of a client's connection. Each side names its own once, right after the handshake.
+/// The features that one side of a client connection supports. Each side announces them once, right after the
+/// handshake.
 ///
-/// The frame's body is the bits as a varint. A side ignores the bits that it does not know.
+/// The frame's body is the feature bits as a varint. A side ignores bits that it does not know.
 package struct Features: OptionSet, Hashable, Sendable, ByteMessage {
   package static let frameType: UInt8 = 0x05
 

@@ -30,7 +30,7 @@ public struct Frame: Equatable, Sendable {
   }
 }
 
-/// Why a stream of bytes cannot be cut into frames any further. The connection is of no more use.
+/// Why a byte stream cannot be split into further frames. After this error the connection is unusable.
 public enum FrameError: Error, Equatable, Sendable, CustomStringConvertible {
   /// A length above the limit of this phase of the connection, in bytes of type and body.
   case tooLong(length: Int, limit: Int)

@@ -1,8 +1,8 @@
 import Primitives
 
-/// HMAC-SHA256, as RFC 2104 defines it. Belongs to one thread.
+/// HMAC-SHA256, as RFC 2104 defines it. An instance is confined to one thread.
 ///
-/// OpenSSL's own allocates six times for each code.
+/// OpenSSL's implementation is not used, because it allocates six times for each HMAC.
 @usableFromInline package final class HMAC {
   @usableFromInline static let blockBytes = 64
   @usableFromInline let sha = SHA256()

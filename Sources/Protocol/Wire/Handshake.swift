@@ -28,7 +28,7 @@ import Primitives
   @available(*, deprecated, message: "internal to Rialto; use RialtoClient")
 #endif
 public struct Handshake: Sendable {
-  /// A step for the caller to perform. Steps come in order.
+  /// A step of the handshake that the caller must perform. Steps must be performed in order.
   public enum Action: Equatable, Sendable {
     case send(type: UInt8, body: [UInt8])
     /// The handshake is over; frames that follow are not its concern. Raise the frame limit to the role's.

@@ -1,9 +1,9 @@
 import Primitives
 
-/// Supplies one side's evidence in a handshake, and checks the other side's.
+/// Authenticates a handshake: it supplies this side's proof, and verifies the other side's.
 ///
-/// Evidence travels only over TLS, and whatever proves a secret covers the session's binding. So it is worth nothing on
-/// any other connection.
+/// Proofs are sent only over TLS, and every proof of a secret covers the TLS session's channel binding. So a proof
+/// cannot be replayed on another connection.
 package protocol HandshakeGate: Sendable {
   func evidence(for peer: Hello, binding: Hash256) -> [UInt8]
 

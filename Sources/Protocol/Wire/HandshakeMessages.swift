@@ -37,7 +37,7 @@ public struct Hello: Equatable, Sendable {
   public static let formatVersion: UInt16 = 1
   public static let nonceByteCount = 32
 
-  /// Whom the hello speaks of.
+  /// The identity of a hello's sender: a node or a client.
   public enum Sender: Equatable, Sendable {
     /// A node of the cluster, whether or not it is a member of the present view.
     /// - `boot`: random per process start, so that a restart is told from a second connection.
@@ -128,7 +128,8 @@ public struct Hello: Equatable, Sendable {
   }
 }
 
-/// The responder's last frame, type `0x03`: `node name prefixed · origin index + 1, or 0, varint · stamp u64`.
+/// The responder's last handshake frame, type `0x03`: `node name prefixed · origin index + 1, or 0, varint · timestamp
+/// u64`.
 public struct Welcome: Equatable, Sendable, ByteRecord, ByteMessage {
   /// For people, at most `Limits.nameBytesMax` bytes.
   public var nodeName: String
@@ -158,8 +159,8 @@ public struct Welcome: Equatable, Sendable, ByteRecord, ByteMessage {
   }
 }
 
-/// The bytes that a proof signs. They show that the key's holder has seen the verifier's fresh nonce, for this cluster
-/// and this role.
+/// The bytes that a handshake proof signs. The signature shows that the key's holder has seen the verifier's fresh
+/// nonce, for this cluster and this role.
 enum Proof {
   static let tag: [UInt8] = Array("rialto.handshake.1".utf8)
 

@@ -1,6 +1,6 @@
 import Primitives
 
-/// Why a handshake ended without a connection. The raw value is part of the wire.
+/// Why a handshake was refused. The raw value is part of the wire format.
 public enum RefusalCode: UInt8, Hashable, Sendable, CaseIterable {
   /// The two speak different formats: upgrade the older one.
   case version = 1
@@ -22,9 +22,9 @@ public enum RefusalCode: UInt8, Hashable, Sendable, CaseIterable {
   case notReady = 9
 }
 
-/// A refusal and its reason, for a person to act on.
+/// A refused handshake, with a message that tells a person what to do.
 ///
-/// Frame `0x04`: `code u8, text prefixed`. The sender closes the connection after it.
+/// Frame `0x04`: `code u8, text prefixed`. The sender closes the connection after this frame.
 public struct Refusal: Error, Hashable, Sendable, CustomStringConvertible {
   /// The part of a text that says that the refused side's cluster was restored as another.
   package static let restoreWords = "was replaced by a restore"

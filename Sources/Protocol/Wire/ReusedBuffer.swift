@@ -1,6 +1,6 @@
 import NIOCore
 
-/// Makes the buffers for a channel's small writes in the same memory, as long as the channel sends each one at once.
+/// Reuses one buffer for a channel's small writes, as long as the channel sends each write immediately.
 package struct ReusedBuffer {
   /// A short write may wait in so much memory, and limits on queues count only its bytes.
   package static let bytesMax = 4_096

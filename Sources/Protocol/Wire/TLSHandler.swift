@@ -1,17 +1,18 @@
 import NIOCore
 import Primitives
 
-/// TLS at the head of a channel's pipeline.
+/// The TLS handler at the head of a channel's pipeline.
 ///
-/// It fires `Settled` before the first bytes, and handlers behind it write nothing before that. At a server it tells a
-/// plain connection by its first bytes, and leaves the pipeline then: what becomes of that is for its owner to say.
+/// It fires `Settled` before it passes on any bytes, and later handlers write nothing before that event. On a server,
+/// it recognises a plaintext connection by its first bytes and then removes itself from the pipeline. The connection's
+/// owner decides whether to allow plaintext.
 package final class TLSHandler: ChannelDuplexHandler, RemovableChannelHandler {
   package typealias InboundIn = ByteBuffer
   package typealias InboundOut = ByteBuffer
   package typealias OutboundIn = ByteBuffer
   package typealias OutboundOut = ByteBuffer
 
-  /// It is known now how the connection speaks.
+  /// The event that says whether the connection uses TLS or plaintext.
   package struct Settled: Sendable {
     /// See `TLSSession.binding`; nil for a plain connection.
     package let binding: Hash256?

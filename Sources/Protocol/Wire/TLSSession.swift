@@ -12,7 +12,7 @@ package struct TLSError: Error, Hashable, CustomStringConvertible {
   fileprivate static func last() -> TLSError { TLSError(description: "TLS: " + String(cString: rialto_tls_reason())) }
 }
 
-/// The settings that all sessions of one side share. Any thread may use it.
+/// The TLS settings that all sessions of one side (client or server) share. It is thread-safe.
 package final class TLSContext: @unchecked Sendable {
   fileprivate let pointer: OpaquePointer
   let isServer: Bool
@@ -49,7 +49,7 @@ package final class TLSContext: @unchecked Sendable {
   }
 }
 
-/// One TLS session without its socket. Belongs to one thread.
+/// The state of one TLS session, without socket I/O. It is confined to one thread.
 package final class TLSSession {
   /// Bytes of plain text in a record, at most.
   static let recordBytesMax = 16_384

@@ -1,10 +1,10 @@
 import Glibc
 
-/// The limits of CPU and memory that a process has from its cgroups, of version 1 or 2.
+/// The CPU and memory limits that a process's cgroups (version 1 or 2) impose.
 ///
-/// Containers and systemd set them. The machine's own figures, such as those in `/proc/stat`, do not show them.
+/// Containers and systemd set these limits. Machine-wide figures, such as those in `/proc/stat`, do not reflect them.
 package struct ControlGroup: Sendable {
-  /// One cgroup's limit, and the memory of all its processes that the kernel cannot reclaim.
+  /// One cgroup's memory limit, and the unreclaimable memory of all its processes.
   package struct Memory: Equatable, Sendable {
     package var limitBytes: Int
     package var usedBytes: Int

@@ -3,7 +3,7 @@ import Dispatch
 import Glibc
 import Synchronization
 
-/// How near a process is to its memory limit.
+/// How close a process is to its memory limit.
 package struct MemoryUse: Equatable, Sendable {
   package enum Pressure: Int, Sendable {
     case low = 0
@@ -40,7 +40,7 @@ package struct MemoryUse: Equatable, Sendable {
   package var text: String { "\(usedBytes >> 20) of \(limitBytes >> 20) MiB" }
 }
 
-/// Follows this process's memory in the background, so that no event loop reads the kernel's files.
+/// Monitors this process's memory use in the background, so that no event loop has to read the kernel's files.
 package final class MemoryWatch: Sendable {
   private static let nearMilliseconds = 50
   private static let farMilliseconds = 250
