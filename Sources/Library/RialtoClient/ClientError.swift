@@ -1,4 +1,4 @@
-/// Why the client library could not do what it was asked, and what to do next.
+/// Why a call to the client library failed, and what to do next.
 public enum ClientError: Error, Equatable, Sendable {
   /// No connection came about.
   case connectFailed(Address, reason: String)

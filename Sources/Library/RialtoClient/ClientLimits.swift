@@ -1,4 +1,5 @@
-/// Bounds of the client protocol that follow from `Limits.clientFrameBytesMax`: a message at its bound fits one frame.
+/// Limits of the client protocol. They are derived from `Limits.clientFrameBytesMax`, so that the largest allowed
+/// message fits in one frame.
 public enum ClientLimits {
   /// Levels of one side in a book answer or a market snapshot; 28 bytes each at worst, since prices are finite.
   public static let levelsPerSideMax = 4_096

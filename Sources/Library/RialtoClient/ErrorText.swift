@@ -2,7 +2,7 @@ import Foundation
 import NIOCore
 import NIOPosix
 
-/// Describes errors of the system and of libraries for people: the cause, without the names of types.
+/// Formats system and library errors for people: it gives the cause, without type names.
 package enum ErrorText {
   /// Our own errors say themselves what they are to say.
   package static func words(_ error: any Error) -> String {

@@ -1,7 +1,7 @@
 import NIOCore
 import Synchronization
 
-/// A connection to one node, for any number of tasks at once.
+/// A client connection to one node. Any number of tasks may use it concurrently.
 ///
 /// ```swift
 /// import RialtoClient
@@ -15,13 +15,17 @@ import Synchronization
 /// }
 /// ```
 ///
-/// Requests are pipelined: nobody waits for anybody else's answer, and what is asked within one turn of the event loop
-/// goes out together. At most `Limits.clientRequestsInFlightMax` requests are unanswered at a time; further ones wait
-/// their turn. A call that is not answered in time, or whose connection ends, fails with a `ClientError` that says what
-/// is known of it. The connection closes when the client and its market streams are released. A client reconnects only
-/// if `connect(toAny:)` was given a `ReconnectPolicy`.
+/// A `Dot` is the id of a log entry, and so of an order or an instrument. A `Stamp` is an entry's timestamp.
+///
+/// Requests are pipelined: no call waits for another call's answer, and requests made within one event-loop iteration
+/// are sent together. At most `Limits.clientRequestsInFlightMax` requests are in flight at a time; further requests are
+/// queued. If a call times out or its connection ends, it fails with a `ClientError` that says what is known about its
+/// outcome.
+///
+/// The connection closes when the client and its market streams are released. A client reconnects only if
+/// `connect(toAny:)` was given a `ReconnectPolicy`.
 public final class RialtoClient: Sendable {
-  /// Where calls go.
+  /// Where the client sends its calls.
   enum Route: Sendable {
     case direct(NodeLink)
     case reconnecting(CallRouter)

@@ -1,4 +1,4 @@
-/// A fault that a node of a demo cluster is told to have; any other node refuses it (`notADemo`).
+/// A fault to inject into a node of a demo cluster. Any other node refuses it with `notADemo`.
 ///
 /// | kind u8 | fault | fields |
 /// |---|---|---|
@@ -6,7 +6,8 @@
 /// | 2 | corrupt | what u8 (`Corruption`) · seed varint |
 /// | 3 | pause | milliseconds varint |
 ///
-/// Cut links hold until the next ones, or until the node stops; damage is for the node to find.
+/// A partition lasts until the next `links` fault replaces it, or until the node stops. The node has to detect injected
+/// corruption by itself.
 public enum InjectedFault: Hashable, Sendable, ByteCodable {
   /// From which other nodes this one is cut off; none ends it.
   case links([CutLink])
@@ -59,7 +60,7 @@ extension RawRepresentable<UInt8> {
   var spelled: String { "\(self)".reduce(into: "") { $0 += $1.isUppercase ? "-" + $1.lowercased() : String($1) } }
 }
 
-/// One other node, as a partition has it.
+/// A link that an injected partition blocks: the node at the other end, and the direction.
 public struct CutLink: Hashable, Sendable, ByteRecord {
   public enum Direction: UInt8, Hashable, Sendable, CaseIterable, ByteCodable {
     /// Its messages are lost. It still hears this node, until this one gives up a connection on which nothing comes.

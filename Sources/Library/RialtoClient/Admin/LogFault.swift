@@ -1,4 +1,4 @@
-/// Damage to a run of neighbours in the file of a demo cluster's node.
+/// A fault that corrupts adjacent batches or pages in the file of a demo cluster's node.
 ///
 /// `0 u8 · what u8 (LogCorruption) · run varint, 1 to LogCorruption.runMax · seed varint`.
 public struct LogFault: Hashable, Sendable, ByteRecord, ByteMessage {
@@ -24,7 +24,7 @@ public struct LogFault: Hashable, Sendable, ByteRecord, ByteMessage {
   }
 }
 
-/// Damage to adjacent data in a node's file: disks lose sectors and pages, not single batches.
+/// A kind of corruption of adjacent data in a node's file. Real disks lose sectors and pages, not single batches.
 public enum LogCorruption: UInt8, Hashable, Sendable, CaseIterable, ByteCodable {
   /// A bit of each of some batches flips that follow each other in one log.
   case bitflipLog = 1

@@ -1,6 +1,7 @@
 import NIOCore
 
-/// The channel's side of a connection: handshake, frames, timers; what is said is the sessions' concern.
+/// The NIO handler of a client connection. It runs the handshake, framing and timers, and leaves the content of
+/// messages to the sessions.
 final class ClientHandler: ChannelInboundHandler {
   typealias InboundIn = ByteBuffer
   typealias OutboundOut = ByteBuffer
@@ -246,7 +247,7 @@ final class ClientHandler: ChannelInboundHandler {
   }
 }
 
-/// How long things may take.
+/// The timeouts of a client connection.
 struct ClientTimeouts: Sendable {
   var connectMilliseconds: Int64
   var requestMilliseconds: Int64

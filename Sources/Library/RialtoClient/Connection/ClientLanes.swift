@@ -1,6 +1,7 @@
-/// The sessions that share one connection. Lane 0 is the session of the handshake. No NIO, no clock.
+/// Multiplexes several sessions, called lanes, over one connection. It uses neither NIO nor a clock.
 ///
-/// In each direction, a `lane` frame says whose the following frames are.
+/// Lane 0 is the session that performed the handshake. In each direction, a `lane` frame selects the lane to which the
+/// following frames belong.
 final class ClientLanes {
   final class Lane {
     let id: UInt64

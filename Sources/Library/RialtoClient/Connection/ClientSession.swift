@@ -1,11 +1,14 @@
 import DequeModule
 
-/// Tracks the unanswered requests of one lane: calls and messages in, frames out. No NIO, no clock.
+/// Tracks the in-flight requests of one lane. It takes calls and received messages, and produces frames. It uses
+/// neither NIO nor a clock.
 ///
-/// Belongs to the event loop of its connection. Frames gather in `output` until the handler sends them.
+/// It is confined to its connection's event loop. Frames are buffered in `output` until the handler sends them.
 final class ClientSession {
-  /// A question that waits for its answer. Only the session calls `answer`, so that needs no weak reference, which
-  /// would slow every change of the session's reference count.
+  /// A query that awaits its answer.
+  ///
+  /// Only the session calls `answer`, so the closure needs no weak reference to the session. A weak reference would
+  /// slow down every change of the session's reference count.
   private struct Question {
     let deadlineMilliseconds: UInt64
     let answer: (Result<QueryAnswer, ClientError>) -> Void
@@ -29,7 +32,7 @@ final class ClientSession {
     }
   }
 
-  /// A subscription that is answered again and again, under one request number.
+  /// A subscription: one request number under which the node sends a stream of answers.
   private struct Feed {
     let id: UInt64
     let tell: (Result<FeedMessage, ClientError>) -> Void

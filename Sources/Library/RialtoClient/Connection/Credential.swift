@@ -1,12 +1,12 @@
-/// The secret with which a client proves that it may connect. The secret itself never travels.
+/// The secret with which a client authenticates. The secret itself is never sent.
 ///
 /// ```swift
 /// let client = try await RialtoClient.connect(
 ///   to: address, account: AccountID(7), credential: Credential(key: "market-bot", secret: secret))
 /// ```
 ///
-/// With one, a client speaks TLS or nothing. The node proves that it knows the secret, too: so nobody else can pass for
-/// it.
+/// A client with a credential connects only over TLS. Authentication is mutual: the node also proves that it knows the
+/// secret, so nobody without the secret can impersonate the node.
 public struct Credential: Sendable {
   package typealias Login = (key: String, secret: [UInt8])
 
@@ -76,7 +76,7 @@ extension Credential: HandshakeGate {
   }
 }
 
-/// The body of a client's proof frame; an empty one shows nothing.
+/// The body of a client's proof frame in the handshake. An empty body presents no credential.
 ///
 /// ```
 /// 1 · name of the key prefixed · HMAC-SHA256 of the message, keyed with the secret
@@ -84,7 +84,7 @@ extension Credential: HandshakeGate {
 /// message = "rialto.client.1" ‖ role of the prover u8 ‖ binding
 /// ```
 ///
-/// To kind 1 the node replies with the same code for its own role.
+/// For kind 1, the node replies with the same HMAC, computed for its own role.
 package enum ClientEvidence: Equatable, Sendable, ByteMessage {
   case account(key: String, code: Hash256)
   case node(PublicKey, Signature)

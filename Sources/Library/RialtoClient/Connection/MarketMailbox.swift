@@ -9,10 +9,10 @@ public enum MarketEvent: Equatable, Sendable {
   case change(MarketChange)
 }
 
-/// Market events between the event loop, which puts them in, and the one task that reads them.
+/// A bounded buffer of market events between the event loop, which writes them, and the one task that reads them.
 ///
-/// Bounded: when the reader is `ClientLimits.marketEventsBufferedMax` behind, what waits is thrown away, and the
-/// subscription rests until the reader comes back; then it starts again from a fresh snapshot.
+/// If the reader falls `ClientLimits.marketEventsBufferedMax` events behind, the buffered events are discarded and the
+/// subscription pauses. When the reader reads again, the subscription restarts from a fresh snapshot.
 final class MarketMailbox: Sendable {
   private struct State {
     var events: Deque<MarketEvent> = []
@@ -81,7 +81,7 @@ final class MarketMailbox: Sendable {
   }
 }
 
-/// Keeps a subscription, and the client under it, alive as long as its stream is.
+/// Keeps a subscription and its client alive for as long as the subscription's stream exists.
 final class SubscriptionHandle: Sendable {
   let mailbox = MarketMailbox()
   private let id: UInt64

@@ -33,17 +33,18 @@ enum ClientCall: Sendable {
   }
 }
 
-/// What a subscription to final events brings.
+/// A message from a subscription to final events.
 enum FeedMessage: Sendable {
   case update([UInt8])
   case position(FeedPosition?)
 }
 
-/// Carries calls to the event loop: many calls, one turn of the loop, one write.
+/// Queues calls for the event loop, so that many calls share one event-loop iteration and one socket write.
 final class Outbox: Sendable {
   typealias Wake = @Sendable () -> Void
 
-  /// A closure that passes through the lock's generic result would be wrapped at each call.
+  /// Boxes the closure that wakes the event loop. A bare closure would be wrapped again each time it passed through the
+  /// lock's generic result.
   private final class Waker: Sendable {
     let wake: Wake
 

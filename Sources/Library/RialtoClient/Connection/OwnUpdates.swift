@@ -1,6 +1,6 @@
 import Synchronization
 
-/// Carries the updates of a client's own entries to its callback, or to one stream for each connection.
+/// Delivers the updates of a client's own entries, either to its callback or to one stream per connection.
 final class OwnUpdates: Sendable {
   private struct Connection {
     let stream: AsyncStream<OrderUpdate>

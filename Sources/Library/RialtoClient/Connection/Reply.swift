@@ -1,9 +1,9 @@
 import Synchronization
 
-/// One answer that one task waits for; the first resolution counts.
+/// A one-shot future that one task awaits. Only the first resolution counts.
 ///
-/// It always comes: the other end resolves it when the answer is there, when the time is up, or when the connection
-/// ends. A cancelled task stops waiting at once.
+/// It is always resolved: when the answer arrives, when the request times out, or when the connection ends. A cancelled
+/// task stops waiting immediately.
 final class Reply<Value: Sendable>: Sendable {
   private struct State {
     var result: Result<Value, ClientError>?

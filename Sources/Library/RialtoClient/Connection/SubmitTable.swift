@@ -1,6 +1,6 @@
 import DequeModule
 
-/// One `submit` call, as the connection's event loop keeps it.
+/// The state of one `submit` call on the connection's event loop.
 final class SubmitBatch {
   enum Sink: Sendable {
     /// Told outcome by outcome, on the event loop.
@@ -69,11 +69,13 @@ final class SubmitBatch {
   }
 }
 
-/// Submitted commands that wait for their answers: which request number is which command of which call.
+/// The submitted commands that are in flight. It maps each request number to its call, and to the command within that
+/// call.
 ///
-/// Requests are kept as runs of consecutive numbers, not one by one: an answer of a thousand requests costs one search.
+/// Requests are stored as ranges of consecutive numbers, so an answer that covers a thousand requests needs only one
+/// lookup.
 struct SubmitTable {
-  /// Consecutive request numbers that are consecutive commands of one call.
+  /// A range of request numbers that maps to consecutive commands of one call.
   private struct Segment {
     let firstRequest: UInt64
     let count: Int

@@ -1,8 +1,8 @@
 import NIOCore
 
-/// A timer that can be set again and again. Unlike a scheduled task, it allocates nothing.
+/// A reusable timer. Unlike scheduling a task, setting it allocates nothing.
 ///
-/// Belongs to its event loop.
+/// It is confined to its event loop.
 package final class Alarm: NIOScheduledCallbackHandler, @unchecked Sendable {
   private let loop: any EventLoop
   private var pending: (deadline: NIODeadline, callback: NIOScheduledCallback, body: () -> Void)?

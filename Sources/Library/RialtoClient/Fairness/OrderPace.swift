@@ -1,6 +1,6 @@
 import NIOCore
 
-/// Holds an account to its orders a second. An account that rests saves up one second of them.
+/// A rate limiter for an account's orders per second. An idle account saves up a burst of at most one second's orders.
 package struct OrderPace: Sendable {
   private static let secondNanoseconds: Int64 = 1_000_000_000
 

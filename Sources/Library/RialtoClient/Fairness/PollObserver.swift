@@ -1,7 +1,7 @@
 import NIOCore
 import NIOPosix
 
-/// Tells `afterPoll` when an event loop looks at its sockets. Give it to the loop's group as its delegate.
+/// Notifies `afterPoll` whenever an event loop polls its sockets. Install it as the delegate of the event loop group.
 package struct PollObserver: NIOEventLoopMetricsDelegate {
   package init() {}
 
@@ -13,7 +13,8 @@ package struct PollObserver: NIOEventLoopMetricsDelegate {
   }
 }
 
-/// The slices that wait for one loop to poll. They share a timer, since many timers would keep the loop from polling.
+/// The slices of work that wait for an event loop's next poll. They share one timer, because many timers would keep the
+/// loop from polling.
 private final class WaitingSlices: @unchecked Sendable {
   typealias Slice = (isWanted: () -> Bool, run: () -> Void)
 

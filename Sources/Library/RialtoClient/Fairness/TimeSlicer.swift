@@ -1,12 +1,12 @@
 import DequeModule
 import NIOCore
 
-/// Shares an event loop's time among the reads of accounts. Belongs to that loop.
+/// Shares an event loop's time fairly among the read requests of accounts. It is confined to that loop.
 ///
-/// A read runs at once while reads take little time. Otherwise each account's reads wait in order, the accounts take
-/// turns, and the loop serves its sockets after every slice.
+/// While reads take little time, each read runs immediately. Otherwise each account's reads wait in a queue, the
+/// accounts are served round robin, and the loop polls its sockets after every time slice.
 package final class TimeSlicer: @unchecked Sendable {
-  /// Does a piece of a read, and returns whether that was the last one.
+  /// Performs one piece of a read, and returns whether the read is complete.
   package typealias Step = () -> Bool
 
   /// The loop looks at its sockets only while no task is due.

@@ -1,4 +1,6 @@
-/// Lets its holder act for an account, over the native protocol and over HTTP. Nodes and gateways have them in a file.
+/// An API key that lets its holder act for an account, over the native protocol and over HTTP.
+///
+/// Nodes and gateways read account keys from a file.
 public struct AccountKey: Hashable, Sendable {
   public struct Scopes: OptionSet, Hashable, Sendable {
     public let rawValue: UInt8

@@ -1,7 +1,7 @@
 import CSodium
 
 extension AccountPublicKey {
-  /// Why a text is not a usable public key, and what to do. It repeats nothing of the text, which may be a secret.
+  /// Why a text is not a usable public key, and how to fix that. It never quotes the text, which may be a secret.
   public struct Flaw: Error, Hashable, Sendable, CustomStringConvertible {
     /// Follows the name of the file or parameter.
     package let finding: String

@@ -4,6 +4,8 @@ import COpenSSL
 public struct AccountPublicKey: Hashable, Sendable {
   package enum Algorithm: String, Sendable { case ed25519, rsa }
 
+  /// The fixed DER layout of one kind of public key.
+  ///
   /// DER has one encoding for each value, so all keys of one kind differ only in their point or modulus.
   struct Layout {
     let algorithm: Algorithm

@@ -1,4 +1,5 @@
-/// The records that have changed at one process after a serial number: `through · is last u8 · records`.
+/// A page of the key records that have changed in one process since a given serial number: `through · is last u8 ·
+/// records`.
 package struct KeyPage: Hashable, Sendable, ByteMessage {
   /// So many of the longest records fit a client's frame.
   static let recordsMax = 256
@@ -19,9 +20,9 @@ extension KeyPage {
   }
 }
 
-/// An administrator's or a gateway's request: `kind u8 · …`.
+/// A key-management request from an admin or a gateway: `kind u8 · …`.
 ///
-/// A gateway appends the `caller`, the admin for whom it asks.
+/// A gateway appends the `caller`: the admin on whose behalf it sends the request.
 package enum KeyRequest: Equatable, Sendable, ByteMessage {
   /// 1, or 5 with a public key. The node makes key and secret, so a client gives nothing away to a false node.
   case add(
@@ -93,7 +94,7 @@ package enum KeyRequest: Equatable, Sendable, ByteMessage {
   }
 }
 
-/// The result of a change, and how far it has spread: `record, if any · limits · members`.
+/// The result of a key change, and the members to which it has been replicated: `record, if any · limits · members`.
 package struct KeyOutcome: Equatable, Sendable, ByteMessage {
   package enum Progress: UInt8, Sendable, ByteCodable {
     /// It has the change on disk.

@@ -1,4 +1,4 @@
-/// One fact about the account keys that members share.
+/// One replicated record of the account keys and limits that members share.
 ///
 /// ```
 /// 1 · key · secret · account · scopes u8 · comment · version
@@ -15,7 +15,7 @@ package enum KeyRecord: Hashable, Sendable, ByteMessage {
   package static let commentBytesMax = 200
   static let secretBytesMax = 64
 
-  /// Two records with the same subject compete.
+  /// What a record is about. Of two records with the same subject, only one is kept.
   package enum Subject: Hashable, Sendable {
     case key(String)
     case limit(AccountID, LimitChange.Kind)

@@ -1,4 +1,4 @@
-/// An account key as a list shows it: without its secret.
+/// An account key as it appears in a listing, without its secret.
 public struct ListedKey: Hashable, Sendable {
   public let key: String
   /// Nil for a key whose name somebody has written into a key file.
@@ -29,7 +29,9 @@ public struct ListedKey: Hashable, Sendable {
   }
 }
 
-/// How far a change of keys has spread. It is in force at the members that have it, and they pass it on.
+/// Reports which members have stored a key change.
+///
+/// The change is in force at those members, and they forward it to the others.
 public struct KeyReceipt: Hashable, Sendable {
   /// The names of the members that have the change on disk.
   public let storedBy: [String]

@@ -1,7 +1,8 @@
-/// The account keys and limits that the members of a secure cluster share.
+/// The account keys and limits that the members of a secure cluster replicate.
 ///
-/// For each subject it keeps the record that beats all others. So copies that have merged the same records are equal,
-/// whatever the order. Each change gets a serial number, by which a follower asks for what it lacks.
+/// For each subject it keeps the one record that takes precedence over all others. So copies that have merged the same
+/// records are equal, whatever the order of merging. Each change gets a serial number, which a follower uses as a
+/// cursor to request the changes that it is missing.
 package struct SharedKeys: Sendable {
   /// Keys, removed keys and limits from which a node refuses to add more.
   package static let recordsMax = 50_000

@@ -5,9 +5,9 @@
 
 /// A message from a client to a node.
 ///
-/// The client numbers its requests. Numbers start where the client likes, ascend over the connection, and are never
-/// used twice. Answers may come in any order. A new kind of frame MUST begin with a request number, so that a node
-/// which does not know it can refuse it.
+/// The client numbers its requests. It may start at any number, but numbers increase throughout the connection and are
+/// never reused. Answers may arrive in any order. A new kind of frame MUST begin with a request number, so that a node
+/// that does not know the kind can still refuse the request.
 package enum Request: Equatable, Sendable {
   package enum Kind: UInt8 {
     case features = 0x05

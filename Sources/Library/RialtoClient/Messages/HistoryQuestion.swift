@@ -1,14 +1,14 @@
-/// A question about what is final, of this account or of everybody: `255 · kind u8 · fields`.
+/// A query of the final history, of this account or of the whole market: `255 · kind u8 · fields`.
 ///
-/// | kind | asks | fields |
+/// | kind | returns | fields |
 /// |---|---|---|
-/// | 1 | an order of the account | u8 1 by its dot, 2 by the client's id · that |
+/// | 1 | an order of the account | u8 1 by order id, 2 by client order id · that id |
 /// | 2 | orders of the account | instrument · `HistoryWindow` |
 /// | 3 | trades of the account | instrument · order or none · `HistoryWindow` |
-/// | 4 | trades of everybody | instrument · `HistoryWindow` |
-/// | 5 | what the account has traded in all | |
-/// | 6 | the newest checkpoints up to one | its number, varint |
-/// | 7 | orders of the account by time, from a stamp on | instrument · `HistoryWindow` · stamp |
+/// | 4 | trades of all accounts | instrument · `HistoryWindow` |
+/// | 5 | the account's traded totals | |
+/// | 6 | the newest checkpoints up to a given one | its number, varint |
+/// | 7 | orders of the account by time, from a timestamp | instrument · `HistoryWindow` · timestamp |
 public enum HistoryQuestion: Hashable, Sendable, ByteMessage {
   case order(OrderReference)
   case orders(instrument: Dot, HistoryWindow)
@@ -60,10 +60,11 @@ public enum HistoryQuestion: Hashable, Sendable, ByteMessage {
   }
 }
 
-/// Which rows of a long list: `first · since · until · count`, all varints.
+/// Selects a page of a long list. It is encoded as `first · since · until · count`, all varints.
 ///
-/// With `first`, those from that number on; else with `since`, those of that time and later; else the last ones up to
-/// `until`. Always ascending, and never beyond `until`.
+/// If `first` is set, the page starts at the row with that number. Otherwise, if `since` is set, it starts at that
+/// time. Otherwise it holds the last rows up to `until`. Rows are always in ascending order, and never later than
+/// `until`.
 public struct HistoryWindow: Hashable, Sendable, ByteRecord {
   public static let countMax = 1_000
 

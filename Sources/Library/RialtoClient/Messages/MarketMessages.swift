@@ -1,4 +1,4 @@
-/// One price of one side of a book.
+/// One price level on one side of a book.
 public struct MarketLevel: Hashable, Sendable, ByteRecord {
   public var priceTicks: Int64
   /// Visible open quantity; in a change, 0 takes the level away.
@@ -19,7 +19,9 @@ public struct MarketLevel: Hashable, Sendable, ByteRecord {
   }
 }
 
-/// A level of one side, as it is now. (`LevelChange` of the book names its instrument by dot.)
+/// The new state of a price level on one side of a book.
+///
+/// Unlike the engine's `LevelChange`, it does not carry an instrument id.
 public struct MarketLevelChange: Hashable, Sendable, ByteRecord {
   public var side: Side
   public var level: MarketLevel
@@ -33,7 +35,7 @@ public struct MarketLevelChange: Hashable, Sendable, ByteRecord {
   }
 }
 
-/// One trade, as everybody may see it.
+/// A trade, as public market data shows it.
 public struct MarketTrade: Hashable, Sendable {
   public var symbol: Symbol
   public var maker: Dot
@@ -83,14 +85,16 @@ public struct MarketTrade: Hashable, Sendable {
   }
 }
 
-/// The levels of both sides, best first: the list of bids, then the list of asks. A level is
+/// The price levels of both sides of a book, best first: the list of bids, then the list of asks.
+///
+/// Each level is encoded as these varints:
 ///
 /// ```
 /// price · quantity, low 64 bits · quantity, high 64 bits · orders
 /// ```
 ///
-/// all varints; the first price of a side is signed, each further one the distance (≥ 1) from the one before, away from
-/// the best.
+/// The first price of a side is signed. Each further price is encoded as its distance (≥ 1) from the previous price,
+/// moving away from the best.
 public struct MarketSides: Hashable, Sendable, ByteCodable {
   /// Descending in price; at most `ClientLimits.levelsPerSideMax`.
   public var bids: [MarketLevel]
@@ -147,11 +151,12 @@ public struct MarketSides: Hashable, Sendable, ByteCodable {
   }
 }
 
-/// The whole market in one instrument, to start from. Frame `0x44`, node to client:
-/// `subscription · symbol · sequence u64 · book hash 32 bytes · sides`.
+/// A snapshot of one instrument's market data, to which later `MarketChange`s apply.
 ///
-/// The sides are empty if the subscription is for trades only; deeper levels than `ClientLimits.levelsPerSideMax` are
-/// left out until they change. The change that follows it has the next sequence.
+/// Frame `0x44`, node to client: `subscription · symbol · sequence u64 · book hash 32 bytes · sides`.
+///
+/// The sides are empty if the subscription is for trades only. Levels deeper than `ClientLimits.levelsPerSideMax` are
+/// omitted until they change. The first change after the snapshot has the next sequence number.
 public struct MarketSnapshot: Hashable, Sendable, ByteRecord {
   /// Request number of the subscription.
   public var subscription: UInt64
@@ -175,18 +180,20 @@ public struct MarketSnapshot: Hashable, Sendable, ByteRecord {
   }
 }
 
-/// The changes in one instrument. Frame `0x45`, node to client:
+/// An incremental update of one instrument's market data. Frame `0x45`, node to client:
 ///
 /// ```
 /// subscription · symbol · sequence u64 · flags u8 (1: book hash) · [book hash 32 bytes]
 /// · changed levels: list of (side u8 · price signed · quantity low 64 bits · quantity high 64 bits · orders)
-/// · trades withdrawn · trades: list of (maker dot · taker dot · taker side u8 · price signed · quantity · stamp)
+/// · trades withdrawn · trades: list of (maker id · taker id · taker side u8 · price signed · quantity · timestamp)
 /// ```
 ///
-/// Sequences of one subscription and symbol are consecutive; a gap means that the node left something out for a slow
-/// reader: unsubscribe and subscribe again. Levels are absolute: they replace what was known, quantity 0 takes away.
-/// Trades withdrawn counts the newest reported trades that a rollback has undone. Remove them before adding the new
-/// ones.
+/// Sequence numbers are consecutive for each subscription and symbol. A gap means that the node skipped updates because
+/// the reader was slow: unsubscribe and subscribe again.
+///
+/// Levels are absolute values, not deltas: each replaces the previous level at its price, and a quantity of 0 removes
+/// the level. "Trades withdrawn" is the number of most recently reported trades that a rollback has undone. Remove
+/// those trades before you add the new ones.
 public struct MarketChange: Hashable, Sendable, ByteRecord {
   public var subscription: UInt64
   public var symbol: Symbol

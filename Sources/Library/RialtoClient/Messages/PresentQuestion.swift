@@ -1,10 +1,10 @@
-/// A question about what a node keeps in memory: `kind u8 · fields`.
+/// A query of the state that a node keeps in memory: `kind u8 · fields`.
 ///
-/// | kind | asks | fields |
+/// | kind | returns | fields |
 /// |---|---|---|
 /// | 1 | the newest candles of an instrument before a period | instrument · length u8 · period |
-/// | 2 | a piece of the node's whole present | offset; 0 takes a new copy |
-/// | 3 | where logs begin and end, from an origin on | origin |
+/// | 2 | a piece of the node's encoded read model | offset; 0 makes a new copy |
+/// | 3 | where logs begin and end, starting at an origin | origin |
 package enum PresentQuestion: Equatable, Sendable, ByteMessage {
   case candles(instrument: Dot, CandleLength, before: UInt64)
   case piece(offset: UInt64)
@@ -33,13 +33,13 @@ package enum PresentQuestion: Equatable, Sendable, ByteMessage {
   }
 }
 
-/// The answer to `PresentQuestion.candles`:
-/// `number of the last trade · stamp of the first · older u8 · list of Candle`.
+/// The answer to `PresentQuestion.candles`: `number of the last trade · timestamp of the first trade · older u8 · list
+/// of Candle`.
 package struct CandlePage: Equatable, Sendable, ByteRecord, ByteMessage {
   /// So many fit a frame.
   package static let candlesMax = 1_500
 
-  /// The data that precedes the first candle.
+  /// The kind of data that exists before the page's first candle.
   package enum Older: UInt8, Sendable, ByteCodable {
     case nothing = 0
     /// The node has more candles.

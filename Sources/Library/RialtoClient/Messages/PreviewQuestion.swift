@@ -1,4 +1,5 @@
-/// Asks what the tentative book would do with an order: `order, as in a submit frame · dot to cancel first, or none`.
+/// A query for what the tentative book would do with an order: `order, as in a submit frame · id of an order to cancel
+/// first, or none`.
 package struct PreviewQuestion: Equatable, Sendable, ByteCodable {
   package let order: Order
   package let replaced: Dot

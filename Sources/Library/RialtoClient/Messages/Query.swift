@@ -1,6 +1,6 @@
-/// How settled an answer must be.
+/// The consistency level of a read: whether the answer may include tentative results or must be final.
 ///
-/// `level u8 · (2 only: stamp · milliseconds to wait, 1 … ClientLimits.waitMillisecondsMax)`
+/// `level u8 · (2 only: timestamp · milliseconds to wait, 1 … ClientLimits.waitMillisecondsMax)`
 public enum ReadLevel: Hashable, Sendable, ByteCodable {
   /// 0: everything that the node has applied, including what a rollback may still undo.
   case tentative
@@ -32,32 +32,33 @@ public enum ReadLevel: Hashable, Sendable, ByteCodable {
   }
 }
 
-/// A question to the node. Frame `0x21`, client to node: `request number · kind u8 · what the kind asks for`.
+/// A query to the node. Frame `0x21`, client to node: `request number · kind u8 · fields`.
 ///
-/// | kind | asks | fields | answer |
+/// | kind | requests | fields | answer |
 /// |---|---|---|---|
-/// | 1 | book | symbol · depth (levels a side, 1 … `ClientLimits.levelsPerSideMax`) · `ReadLevel` | 1 |
-/// | 2 | order by id | dot · `ReadLevel` | 2 |
+/// | 1 | book | symbol · depth (levels per side, 1 … `ClientLimits.levelsPerSideMax`) · `ReadLevel` | 1 |
+/// | 2 | order by id | order id · `ReadLevel` | 2 |
 /// | 3 | order by the account's client order id | length · bytes (1 … 36) · `ReadLevel` | 2 |
-/// | 4 | open orders of the account, ascending by dot | dot to start after, none at first · `ReadLevel` | 4 |
+/// | 4 | open orders of the account, ascending by id | id to start after, none at first · `ReadLevel` | 4 |
 /// | 5 | newest trades, newest first | symbol or empty · count (1 … `ClientLimits.tradesMax`) · `ReadLevel` | 5 |
 /// | 6 | status | | 6 |
 /// | 7 | instruments | | 7 |
 /// | 8 | peers | | 8 |
-/// | 10 | the stamp up to which everything is final | `ReadLevel` | 10 |
-/// | 11 | a fault, of a demo cluster's node | `InjectedFault` | 11; 15 if there is something to tell |
+/// | 10 | the timestamp up to which everything is final | `ReadLevel` | 10 |
+/// | 11 | inject a fault into a demo cluster's node | `InjectedFault` | 11; 15 if there is something to report |
 /// | 12 | the cases from `briefStatus` to `members` | see `enveloped` | 12, unless the case names another |
 /// | 13 | stored batches of one origin's log | origin, from, through: sequences, from 1 … through | 13 |
-/// | 14 | what the node has found to be wrong | | 14 |
+/// | 14 | the node's findings | | 14 |
 /// | 16 | whether the node is current | whether a majority must confirm it | 12: `FreshnessAnswer` |
-/// | 17 | how far the log and the tables have come | | 12: `NodeProgress` |
+/// | 17 | the progress of the log and the history tables | | 12: `NodeProgress` |
 /// | 18 | admin entries, newest first | [number to end before] · count (1 … `AdminPage.countMax`) | 12: `AdminPage` |
 /// | 19 | order lists of the account | `ListQuestion` | 12: `ListPage` |
 /// | 20 | flip a bit of a demo node's state | `StateFlip` · seed | as for a fault |
 /// | 21 | what the book would do with an order | `PreviewQuestion` | 12: `OrderVerdict` |
 ///
-/// Refused with `unknownSymbol` or `notFound` where that applies (an order of another account is not found; at a final
-/// level, neither is one that is not final yet; a log that is not kept from there on any more).
+/// The node refuses a query with `unknownSymbol` or `notFound` where that applies. `notFound` also covers another
+/// account's order, an order that is not final yet if the read level is final, and a part of a log that is no longer
+/// retained.
 package indirect enum Query: Equatable, Sendable, ByteMessage {
   case book(Symbol, depth: Int, ReadLevel)
   case order(OrderReference, ReadLevel)
@@ -183,15 +184,16 @@ package indirect enum Query: Equatable, Sendable, ByteMessage {
   }
 }
 
-/// Asks for the market in one instrument or all. Frame `0x22`, client to node:
-/// `request number · symbol (empty = all) · bits u8`.
+/// A request to subscribe to the market data of one instrument or of all. Frame `0x22`, client to node: `request number
+/// · symbol (empty = all) · bits u8`.
 ///
-/// The request number names the subscription in everything that follows it. Answered by a `subscribed` answer, then one
-/// `MarketSnapshot` for each instrument (with `all`, also for each that is defined later), then `MarketChange`s.
-/// Refused with `unknownSymbol` or `tooMany`.
+/// The request number identifies the subscription in all later messages. The node sends a `subscribed` answer, then one
+/// `MarketSnapshot` for each instrument, then `MarketChange`s. A subscription to all instruments also gets a snapshot
+/// of each instrument that is defined later. The node may refuse the request with `unknownSymbol` or `tooMany`.
 ///
-/// All bits but `levels` and `trades` stand alone and without a symbol. Each is answered by a `subscribed` answer:
-/// `ownRejections` then by `OrderUpdate`s, the others by `record` answers to the same request number.
+/// Each bit other than `levels` and `trades` must be set alone, and without a symbol. The node sends a `subscribed`
+/// answer for these too. It then sends `OrderUpdate`s for `ownRejections`, and `record` answers with the same request
+/// number for the other bits.
 public struct SubscribeRequest: Equatable, Sendable, ByteRecord {
   public struct Content: OptionSet, Hashable, Sendable {
     public let rawValue: UInt8

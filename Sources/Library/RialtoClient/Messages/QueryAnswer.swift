@@ -4,7 +4,8 @@
 /// request number · kind u8 · body
 /// ```
 ///
-/// Kinds are those of the queries (2 answers 3 also); 9 is `subscribed` and 11 `done`, without a body.
+/// An answer has the same kind as its query, but kind 2 also answers query 3. Kinds 9 (`subscribed`) and 11 (`done`)
+/// have no body.
 ///
 /// | kind | body |
 /// |---|---|
@@ -13,13 +14,13 @@
 /// | 4 | list of `OrderDetail` without their fills · u8 1 = there are more |
 /// | 5 | list of (symbol · trade as in `MarketChange`), newest first |
 /// | 6 | JSON text of a `NodeStatus` |
-/// | 7 | list of (dot · symbol · tick mantissa · tick scale u8 · lot mantissa · lot scale u8), ascending by dot |
+/// | 7 | list of (id · symbol · tick mantissa · tick scale u8 · lot mantissa · lot scale u8), ascending by id |
 /// | 8 | JSON text of a list of `PeerStatus` |
-/// | 10 | stamp up to which everything is final and applied |
+/// | 10 | timestamp up to which everything is final and applied |
 /// | 12 | length · bytes |
 /// | 13 | last sequence that the node has stored · list of `LoggedBatch`, ascending, without a gap |
 /// | 14 | JSON text of a list of `NodeFinding`, oldest first |
-/// | 15 | what a fault has done, as text of at most `ClientLimits.jsonBytesMax` bytes |
+/// | 15 | the effect of an injected fault, as text of at most `ClientLimits.jsonBytesMax` bytes |
 package enum QueryAnswer: Equatable, Sendable, ByteMessage {
   indirect case book(BookAnswer)
   indirect case order(OrderDetail)
@@ -110,7 +111,9 @@ package enum QueryAnswer: Equatable, Sendable, ByteMessage {
   }
 }
 
-/// A book as its node has it: `symbol · u8 1 = final · stamp u64 · book hash 32 bytes · sides` (see `MarketSides`).
+/// One instrument's order book, as the answering node has it.
+///
+/// `symbol · u8 1 = final · timestamp u64 · book hash 32 bytes · sides` (see `MarketSides`).
 public struct BookAnswer: Hashable, Sendable, ByteRecord {
   public var symbol: Symbol
   /// Whether it is the book of what is final, without anything tentative.
@@ -140,7 +143,7 @@ public struct BookAnswer: Hashable, Sendable, ByteRecord {
   }
 }
 
-/// The definition of an instrument and the dot by which orders name it.
+/// An instrument's definition, and the id (`dot`) by which orders refer to it.
 public struct InstrumentRecord: Hashable, Sendable, ByteRecord {
   public var dot: Dot
   public var instrument: Instrument
@@ -155,9 +158,10 @@ public struct InstrumentRecord: Hashable, Sendable, ByteRecord {
   }
 }
 
-/// A batch of an origin's log as it is stored: `view varint · signature 64 bytes · length varint · canonical bytes`.
+/// A stored batch of an origin's log: `view varint · signature 64 bytes · length varint · canonical bytes`.
 ///
-/// It need not be trusted: a reader can verify it with the author's key and the preceding chain hash.
+/// A reader does not have to trust the node: it can verify the batch with the author's public key and the preceding
+/// chain hash.
 public struct LoggedBatch: Hashable, Sendable, ByteRecord {
   /// In which the author signed.
   public var view: UInt64

@@ -1,18 +1,20 @@
-/// Commands to take into the node's log. Frame `0x20`, client to node.
+/// A request to append commands to the node's log. Frame `0x20`, client to node.
 ///
 /// ```
-/// first request number · after-stamp · count (1 … Limits.requestsPerFrameMax) · that many commands ·
+/// first request number · after-timestamp · count (1 … Limits.requestsPerFrameMax) · that many commands ·
 /// the caller's key name, if there is one
 /// ```
 ///
-/// Commands are in the log's own codec, with one `CommandContext` for the frame; the n-th (from 0) has request number
-/// first + n. The after-stamp asks for stamps later than it (what the client has seen before it sent this); 0 asks for
-/// nothing. Every command is answered once, accepted (`AcceptedRun`) or refused (`RefusedRun`), perhaps not in order.
-/// The commands of a list must be in one frame, and get one answer.
+/// Commands use the log's codec, with one `CommandContext` for the whole frame. Command n (from 0) has the request
+/// number first + n. The node assigns timestamps later than the after-timestamp, which is the newest that the client
+/// had seen before sending; 0 imposes no constraint.
 ///
-/// Accepted means durable on the node's disk, under an order id that stays; what the book makes of it, tells an
-/// `OrderUpdate`. Refused means that it is in no log. After a lost connection neither is known: submit it again,
-/// anywhere, with the same client order id.
+/// The node answers every command exactly once, as accepted (`AcceptedRun`) or refused (`RefusedRun`), but not
+/// necessarily in order. The commands of an order list must be in one frame, and get one answer.
+///
+/// An accepted command is durable on the node's disk, under an order id that does not change. An `OrderUpdate` then
+/// reports its outcome in the book. A refused command is in no log. If the connection is lost before the answer, the
+/// outcome is unknown: submit the command again, to any node, with the same client order id.
 public struct SubmitRequest: Equatable, Sendable {
   public var firstRequest: UInt64
   public var after: Stamp
@@ -102,15 +104,17 @@ struct SubmitFrameBuilder {
   }
 }
 
-/// Consecutive requests that went into the node's log as consecutive entries. Frame `0x40`, node to client, is a list
-/// of at most `Limits.requestsPerFrameMax` runs.
+/// Consecutive requests that the node has accepted into its log as consecutive entries.
+///
+/// Frame `0x40`, node to client, is a list of at most `Limits.requestsPerFrameMax` runs:
 ///
 /// ```
-/// first request number · count (≥ 1) · first dot · first stamp · count − 1 stamp deltas (≥ 1)
+/// first request number · count (≥ 1) · first entry id · first timestamp · count − 1 timestamp deltas (≥ 1)
 /// ```
 ///
-/// Sent once the entries are on the node's disk. Request `first + n` has dot `first dot + n` (for an order, its id) and
-/// the n-th stamp. Entries are tentative until told otherwise.
+/// The node sends it once the entries are on its disk. Request `first + n` has the entry id `first entry id + n`, which
+/// is also the order id of an order, and the n-th timestamp. The entries are tentative until the node reports
+/// otherwise.
 public struct AcceptedRun: Equatable, Sendable {
   public var firstRequest: UInt64
   public var firstDot: Dot
@@ -171,7 +175,7 @@ extension ByteWriter {
   }
 }
 
-/// Why a request was not done. The raw value is part of the wire.
+/// Why a node refused a request. The raw value is part of the wire format.
 public struct RefusalCause: OpenEnum {
   public let rawValue: UInt8
   @inlinable public init(rawValue: UInt8) { self.rawValue = rawValue }
@@ -209,7 +213,7 @@ public struct RefusalCause: OpenEnum {
   public static let fallback = RequestRefusalCode.unsupported
 }
 
-/// A refusal and its reason, for a person to act on. Nothing of the request has taken effect.
+/// A refusal, with a message that tells a person what to do. No part of the request has taken effect.
 public struct RequestRefusal: Error, Hashable, Sendable, CustomStringConvertible {
   public let cause: RefusalCause
   /// At most `Limits.reasonBytesMax` bytes of UTF-8.
@@ -249,7 +253,7 @@ public struct RefusedRun: Equatable, Sendable, ByteRecord {
   }
 }
 
-/// Where a command stands in the log.
+/// Confirms that a node has accepted a command, and gives the command's position in the log.
 public struct Acceptance: Hashable, Sendable {
   /// Names the entry; for an order, the order id.
   public var dot: Dot

@@ -1,4 +1,4 @@
-/// An account's money, from the ledger.
+/// An account's balances in the ledger.
 public struct AccountFunds: Hashable, Sendable, ByteRecord {
   public var account: AccountID
   /// At a final level, the stamp up to which everything is final; else the newest stamp that the node has seen.
@@ -19,7 +19,7 @@ public struct AccountFunds: Hashable, Sendable, ByteRecord {
   }
 }
 
-/// The sums of every asset in the final ledger.
+/// The totals of every asset in the final ledger.
 public struct FundsAudit: Hashable, Sendable, ByteRecord {
   /// Everything up to this stamp is counted.
   public var stamp: Stamp
@@ -36,7 +36,7 @@ public struct FundsAudit: Hashable, Sendable, ByteRecord {
   }
 }
 
-/// The final outcome of a command that is no order.
+/// The final outcome of a command other than an order.
 public struct FinalOutcome: Hashable, Sendable {
   public var acceptance: Acceptance
   /// Nil if it took effect.
@@ -77,9 +77,10 @@ public struct TransferPage: Hashable, Sendable, ByteRecord {
   }
 }
 
-/// Final changes of an account's money: `stamp · list of Balance · list of TransferRecord · u8 1 = more follows`.
+/// Final changes to an account's balances: `timestamp · list of Balance · list of TransferRecord · u8 1 = more
+/// follows`.
 ///
-/// The first update has every balance that is not empty. A later one may cover several entries.
+/// The first update contains every non-empty balance. A later update may cover several entries.
 public struct FundsUpdate: Hashable, Sendable, ByteRecord, ByteMessage {
   /// Balances in one update, and transfers, at most.
   package static let rowsMax = 512
@@ -114,7 +115,9 @@ public struct Catalog: Hashable, Sendable {
   public init(listings: [Listing] = [], assets: [Asset] = []) { (self.listings, self.assets) = (listings, assets) }
 }
 
-/// New or changed listings, and new assets; at first all of them: `list of Listing · list of Asset · u8 1 = more`.
+/// New or changed listings, and new assets: `list of Listing · list of Asset · u8 1 = more`.
+///
+/// The first update contains all listings and assets.
 package struct CatalogUpdate: Equatable, Sendable, ByteRecord, ByteMessage {
   /// So many listings with terms fit a frame beside as many assets. A node of 0.3.0 sends more.
   package static let rowsMax = 1_024

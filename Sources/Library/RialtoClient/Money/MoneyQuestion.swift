@@ -1,10 +1,10 @@
-/// A question about the ledger or the listings: `kind u8 · fields`.
+/// A query of the ledger or the listings: `kind u8 · fields`.
 ///
-/// | kind | asks | fields |
+/// | kind | returns | fields |
 /// |---|---|---|
-/// | 1 | listings, ascending by dot | dot to start after, none at first · `ReadLevel` |
+/// | 1 | listings, ascending by id | id to start after, none at first · `ReadLevel` |
 /// | 2 | an account's balances | account · [asset to start after] · `ReadLevel` |
-/// | 3 | the first transfer of an id | id · [owner] |
+/// | 3 | the first transfer with an id | id · [owner] |
 /// | 4 | an account's transfers, newest first | account · [number to end before] · count |
 /// | 5 | the audit | [asset to start after] |
 /// | 6 | an account's terms and usage | account |

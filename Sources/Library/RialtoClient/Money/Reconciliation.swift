@@ -1,7 +1,9 @@
 import OrderBook
 import Primitives
 
-/// Why nodes refuse a new withdrawal until an admin has booked those that were paid out.
+/// The messages with which nodes refuse new withdrawals when the history may lack some that were already paid out.
+///
+/// The refusals last until an admin has recorded the missing withdrawals.
 package enum Reconciliation {
   package static let refusalText =
     "the cluster was restored and may lack withdrawals that were paid out; new ones wait for `rialto funds reconcile`"

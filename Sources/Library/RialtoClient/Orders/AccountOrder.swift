@@ -1,8 +1,8 @@
-/// An order as its final entries have made it, with the sums and times that its owner's books need.
+/// An order's state after all final entries, with the totals and times that its owner needs for bookkeeping.
 ///
 /// ```
 /// OrderDetail without fills · filled value, low 64 bits, high 64 bits · prevented · triggered · changed
-/// · first order of the client order id, or none
+/// · first order with the client order id, or none
 /// ```
 public struct AccountOrder: Hashable, Sendable, ByteRecord {
   /// Without its fills. Its `dot` is the first that the order ever had: its client knows it by that, though its node
@@ -57,10 +57,10 @@ public struct AccountOrder: Hashable, Sendable, ByteRecord {
   }
 }
 
-/// A final trade as one of its two orders sees it:
+/// A final trade, from the perspective of one of its two orders.
 ///
 /// ```
-/// number · stamp · order · counterparty · u8 side | maker << 1 | has a fee << 2 | in a list << 3
+/// number · timestamp · order · counterparty · u8 side | maker << 1 | has a fee << 2 | in a list << 3
 /// · price signed · quantity · [fee rate, not 0] · [list]
 /// ```
 public struct AccountTrade: Hashable, Sendable, ByteRecord {
@@ -121,8 +121,9 @@ public struct AccountTrade: Hashable, Sendable, ByteRecord {
   }
 }
 
-/// An account's totals in one instrument: `instrument · bought lots, value · sold lots, value`, each in two
-/// parts of 64 bits.
+/// The totals that an account has bought and sold in one instrument.
+///
+/// `instrument · bought lots, value · sold lots, value`. Each total is encoded as two 64-bit halves.
 public struct AccountHolding: Hashable, Sendable, ByteRecord {
   public var instrument: Dot
   public var boughtLots: UInt128

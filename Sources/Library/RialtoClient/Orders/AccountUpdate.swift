@@ -1,16 +1,16 @@
-/// An update for a connection that follows its account's orders. It travels in a `record` answer to the
-/// subscription.
+/// An update from a subscription to an account's orders. It is sent in a `record` answer to the subscription.
 ///
 /// ```
-/// 1 · list of AccountOrder · u8 1 = there are more · trades so far · stamp
+/// 1 · list of AccountOrder · u8 1 = there are more · trades so far · timestamp
 /// 2 · list of AccountEntry
 /// ```
 ///
-/// First come all orders that are open, in as many parts as it takes; then, entry by entry in their final order, what
-/// becomes of the account's orders, through whatever node it came. None of it is ever rolled back.
+/// The subscription starts with a snapshot of all open orders, in as many parts as needed. It then reports each final
+/// entry that affects the account's orders, in final order, whichever node received the entry. No update is ever rolled
+/// back.
 ///
-/// A good-till-date order is told as expired when a final entry takes it out of the book, which may be long after its
-/// date if nobody trades. Until then it counts as open.
+/// A good-till-date order is reported as expired when a final entry removes it from the book. If nobody trades, that
+/// may be long after its expiry time. Until then it counts as open.
 public enum AccountUpdate: Hashable, Sendable, ByteMessage {
   /// - Parameters:
   ///   - trades: number of the cluster's last trade before what follows.
@@ -62,9 +62,11 @@ public enum AccountUpdate: Hashable, Sendable, ByteMessage {
   }
 }
 
-/// The effect of one final entry on the orders of an account: `entry · stamp · list of AccountEvent · u8 reject reason
-/// or 0
-/// · order concerned, or none · u8 1 = more of it follows`.
+/// The effect of one final entry on the orders of an account.
+///
+/// ```
+/// entry · timestamp · list of AccountEvent · u8 reject reason or 0 · order concerned, or none · u8 1 = more follows
+/// ```
 public struct AccountEntry: Hashable, Sendable, ByteRecord {
   /// An entry of the account itself or of somebody whose order traded with its own. A resubmitted order is named by its
   /// first dot.
@@ -118,7 +120,7 @@ public struct AccountEntry: Hashable, Sendable, ByteRecord {
   }
 }
 
-/// One thing that happened to an order: `kind u8 · AccountOrder · quantity · AccountTrade, if it is a trade`.
+/// One event in an order's lifecycle: `kind u8 · AccountOrder · quantity · AccountTrade, if it is a trade`.
 public struct AccountEvent: Hashable, Sendable, ByteRecord {
   public enum Kind: UInt8, Hashable, Sendable, CaseIterable, ByteCodable {
     /// It entered the book, waits for its stop price or is held; what it traded at once follows.
@@ -133,7 +135,7 @@ public struct AccountEvent: Hashable, Sendable, ByteRecord {
     case expired = 7
     case rejected = 8
   }
-  /// Kinds that `Kind` cannot name, because it never gets another case.
+  /// Newer kinds of event. They are separate because the public `Kind` can never get another case.
   package enum LaterKind: UInt8 {
     case tracking = 9
     case released = 10
@@ -187,8 +189,10 @@ public struct AccountEvent: Hashable, Sendable, ByteRecord {
   }
 }
 
-/// Trades of all instruments as they become final, in bytes of a `record` answer to a subscription to the tape:
-/// `number of the last trade up to here · list of StoredFill`. The first one has no trades.
+/// An update from a subscription to the trade tape: the trades of all instruments, as they become final.
+///
+/// It is sent in a `record` answer: `number of the last trade so far · list of StoredFill`. The first update has no
+/// trades.
 public struct TapeUpdate: Hashable, Sendable, ByteRecord, ByteMessage {
   /// Numbers are consecutive, from one update to the next, too.
   public var through: UInt64

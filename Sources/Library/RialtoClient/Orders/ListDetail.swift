@@ -1,11 +1,12 @@
-/// An order list that the book has taken, as final entries have made it.
+/// The state of an accepted order list after all final entries.
 ///
 /// ```
-/// dot · instrument · symbol · kind u8 · client id · stamp · changed · done u8 · list of (dot · client order id)
+/// id · instrument · symbol · kind u8 · client id · timestamp · changed · done u8 · list of (order id · client order id)
 /// ```
 /// - Source: `docs/protection.md`.
 public struct ListDetail: Hashable, Sendable, ByteRecord {
-  /// The names of one of its orders. `RialtoClient.finalOrder` has the rest.
+  /// The order id and client order id of one order in the list. `RialtoClient.finalOrder` returns the order's other
+  /// fields.
   public struct Member: Hashable, Sendable, ByteRecord {
     public var dot: Dot
     public var clientOrderID: ClientOrderID
@@ -52,15 +53,15 @@ public struct ListDetail: Hashable, Sendable, ByteRecord {
   }
 }
 
-/// A question about the account's final order lists: `kind u8 · fields`.
+/// A query of the account's final order lists: `kind u8 · fields`.
 ///
-/// | kind | asks | fields |
+/// | kind | returns | fields |
 /// |---|---|---|
-/// | 1 | a list by its id | dot |
+/// | 1 | a list by its id | list id |
 /// | 2 | a list by its client id | length · bytes |
-/// | 3 | open lists, ascending by id | dot to start after, none at first |
+/// | 3 | open lists, ascending by id | id to start after, none at first |
 /// | 4 | lists, open or done | `HistoryWindow` |
-/// | 5 | the same by time, from a stamp on | `HistoryWindow` · stamp |
+/// | 5 | the same by time, from a timestamp | `HistoryWindow` · timestamp |
 package enum ListQuestion: Equatable, Sendable, ByteCodable {
   case one(OrderReference)
   case open(after: Dot)

@@ -1,4 +1,5 @@
-/// A stop or take-profit that a request has asked for, and that the account does not have, or has only in part.
+/// A requested stop or take-profit that does not protect the account: it is closed, or open for less than the requested
+/// quantity.
 public struct MissingStop: Hashable, Sendable {
   /// It has ended, or it is open for less than `askedLots`.
   public let order: OrderDetail

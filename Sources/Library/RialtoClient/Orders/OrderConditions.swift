@@ -1,4 +1,6 @@
-/// What the book would judge a new order by, apart from money and the other orders. A node reads it in O(1).
+/// The conditions against which the book would validate a new order, other than funds and the other orders.
+///
+/// A node reads them in O(1).
 package struct OrderConditions: Equatable, Sendable, ByteRecord {
   /// Its `openOrders` is 0 unless the account has terms of its own.
   package var usage = AccountUsage()

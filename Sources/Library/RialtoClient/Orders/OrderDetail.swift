@@ -1,13 +1,13 @@
-/// Everything a node knows of one order.
+/// Everything that a node knows about one order.
 ///
 /// ```
-/// dot · stamp · client order id (length, bytes) · symbol · account
+/// order id · timestamp · client order id (length, bytes) · symbol · account
 /// · u8 side | type << 1 | time-in-force << 3 | post-only << 5 | final << 6
 /// · u8 self-trade prevention | waits << 3 | has a quote value << 4 | has an instrument << 5
 ///   | is protective << 6
 /// · price signed · quantity · stop price signed · display · expiry · open · filled
-/// · status u8 · reason u8 · fills not told here · [quote value signed, not 0] · [instrument]
-/// · [protection, not 0 · held u8 · tracking stamp · extreme signed · the list's client id]
+/// · status u8 · reason u8 · fills omitted here · [quote value signed, not 0] · [instrument]
+/// · [protection, not 0 · held u8 · tracking timestamp · extreme signed · the list's client id]
 /// ```
 public struct OrderDetail: Hashable, Sendable, ByteRecord {
   public var dot: Dot

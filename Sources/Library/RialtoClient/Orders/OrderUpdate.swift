@@ -14,17 +14,19 @@ extension OrderFill {
   }
 }
 
-/// The new state of an entry of this connection. Frame `0x42`, node to client, is a list of at most
-/// `ClientLimits.updatesMax` of them, in the order in which they happened; unasked, unless turned off (`0x25`).
+/// The new state of an entry that was submitted over this connection.
+///
+/// Frame `0x42`, node to client, is a list of at most `ClientLimits.updatesMax` updates, in the order in which they
+/// happened. The node pushes them unless the client turns them off (frame `0x25`).
 ///
 /// ```
-/// dot · state u8 · reason u8 · other dot (or none) · open · filled · fills standing
-/// · new fills: list of (price signed · quantity · counterparty dot · u8 1 = maker) · flags u8
+/// entry id · state u8 · reason u8 · other entry id (or none) · open · filled · fills standing
+/// · new fills: list of (price signed · quantity · counterparty order id · u8 1 = maker) · flags u8
 /// ```
 ///
-/// The list of an order's fills, as its client keeps it, is: the first `fillsStanding` of those told so far, then
-/// `newFills`. If fewer stand than were reported, a rollback has undone some: entries with earlier keys have
-/// arrived from another node, and tentative results were recomputed.
+/// To maintain an order's list of fills, keep the first `fillsStanding` of the fills reported so far, and append
+/// `newFills`. If `fillsStanding` is less than the number reported so far, a rollback has undone the other fills:
+/// earlier entries arrived from another node, and the tentative results were recomputed.
 public struct OrderUpdate: Hashable, Sendable {
   /// The order, or the cancel, amend, cancel-all or instrument entry.
   public var entry: Dot

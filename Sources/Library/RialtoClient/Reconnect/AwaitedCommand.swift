@@ -1,16 +1,19 @@
 import NIOCore
 
-/// The caller of a command who waits for its final entry.
+/// A caller that waits for its command's entry to become final.
 package protocol FinalityWaiter: AnyObject {
   var isAwaited: Bool { get }
   /// An earlier copy of the command may have taken effect.
   func noteRepeat()
 }
 
-/// A command with a `FinalityWaiter`. While it is awaited, it is sent again after each move, whether or not it was
-/// accepted, and gets another outcome.
+/// A command that has a `FinalityWaiter`.
 ///
-/// It belongs to the router's event loop. It has not come through the outbox, so its caller bounds how many wait.
+/// While the caller waits, the command is sent again after each failover, whether or not it was accepted, and gets a
+/// new outcome each time.
+///
+/// It is confined to the router's event loop. It bypasses the `Outbox`, so its caller must limit how many commands
+/// wait.
 final class AwaitedCommand: RoutedCall, @unchecked Sendable {
   let ticket: UInt64
   let deadline: NIODeadline

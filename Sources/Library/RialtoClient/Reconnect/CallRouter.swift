@@ -15,9 +15,9 @@ protocol RoutedCall: AnyObject {
   func giveUp(_ end: ClientError?)
 }
 
-/// Passes one account's calls to its lane at the current node, and keeps those that need another attempt.
+/// Routes one account's calls to its lane at the current node, and keeps the calls that must be retried.
 ///
-/// Its state belongs to the event loop of its `MovingConnection`.
+/// Its state is confined to the event loop of its `MovingConnection`.
 final class CallRouter: @unchecked Sendable {
   /// Commands that the current connection has not answered yet.
   var commandsInFlight = 0

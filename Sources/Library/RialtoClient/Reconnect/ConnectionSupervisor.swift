@@ -1,7 +1,8 @@
-/// Gets the next node while the connection leaves the last one. Returns a step to take just before calls go there.
+/// A failover hook. It receives a client of the next node while the connection is leaving the previous node, and
+/// returns a closure to run just before calls are routed to the next node.
 package typealias MovePreparation = @Sendable (RialtoClient) async -> @Sendable () async -> Void
 
-/// Watches the node of a `MovingConnection`, and moves the connection to a better one when that fails.
+/// Monitors the node of a `MovingConnection`, and fails over to a better node when that node fails.
 actor ConnectionSupervisor {
   /// A node that is being left has this long to answer the commands that it has. It holds them for up to 3 s.
   private static let drainMillisecondsMax: Int64 = 4_000

@@ -1,5 +1,5 @@
 extension RequestRefusalCode {
-  /// What has to change before the same request is accepted.
+  /// What must change for a retry of the request to be accepted: the node, the time, or the request itself.
   fileprivate enum Cause { case node, moment, request }
 
   fileprivate var cause: Cause {

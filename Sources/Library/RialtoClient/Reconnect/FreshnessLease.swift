@@ -1,8 +1,9 @@
 import NIOCore
 
-/// Remembers how long the node of a `SharedConnection` counts as current, so that most reads need no question.
+/// A lease during which the node of a `SharedConnection` counts as up to date, so that most reads need no freshness
+/// query.
 ///
-/// The lease runs out by itself, so a node that hangs cannot pass for current.
+/// The lease expires by itself, so a hung node cannot appear to be up to date.
 actor FreshnessLease {
   /// Longer than a node's own wait for a majority.
   private static let silenceMilliseconds = FreshnessAnswer.waitMilliseconds + 1_000

@@ -1,4 +1,4 @@
-/// Where a connection may move.
+/// The nodes to which a connection may fail over.
 package enum NodeChoice: Sendable {
   /// To any of these addresses, which are asked for before each search.
   case any(@Sendable () -> [Address])
@@ -6,7 +6,8 @@ package enum NodeChoice: Sendable {
   case home(Address)
 }
 
-/// Names and dials the nodes of a `NodeChoice`. It keeps to the cluster of the first node that was used.
+/// Lists and dials the nodes of a `NodeChoice`. It accepts only nodes of the same cluster as the first node that was
+/// used.
 actor KnownNodes {
   typealias Dial = @Sendable (NodeDialler, Address) async throws(ClientError) -> RialtoClient
 

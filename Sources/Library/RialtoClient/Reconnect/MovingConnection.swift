@@ -1,9 +1,10 @@
 import NIOCore
 import Synchronization
 
-/// The connection that a `ConnectionSupervisor` moves from node to node, and the routers of the accounts that use it.
+/// A connection that a `ConnectionSupervisor` fails over from node to node, with the routers of the accounts that use
+/// it.
 ///
-/// Its state belongs to the event loop, which all of its connections share.
+/// Its state is confined to one event loop, which all its underlying connections share.
 final class MovingConnection: @unchecked Sendable {
   private static let tickMilliseconds: Int64 = 250
   private static let ticksPerReview = 4

@@ -2,7 +2,7 @@ import NIOCore
 import NIOPosix
 import Synchronization
 
-/// How useful a node is to a client, worst first.
+/// How suitable a node is for a client. The cases are ordered from worst to best.
 enum NodeFitness: Comparable, Sendable {
   case silent
   /// It only tells its status.
@@ -16,9 +16,9 @@ enum NodeFitness: Comparable, Sendable {
   case ready
 }
 
-/// A node's condition, as one of its connections shows it.
+/// A node's condition, as reported over one connection to it.
 ///
-/// It is a class because a status is large: every copy of one compiles to kilobytes of code.
+/// It is a class because a status is large: each copy of a status compiles to kilobytes of code.
 final class NodeCondition: Sendable {
   let fitness: NodeFitness
   /// Why it is not ready.
@@ -66,7 +66,7 @@ final class NodeCondition: Sendable {
   }
 }
 
-/// Connects to all addresses of a list at once, and collects the nodes as they answer.
+/// Connects to all addresses in a list concurrently, and collects the nodes as they answer.
 package struct NodeSearch: Sendable {
   package typealias Connect = @Sendable (Address) async throws(ClientError) -> RialtoClient
   typealias Resolve = @Sendable (Address) async -> [Address]

@@ -1,27 +1,30 @@
-/// Makes a client move to another node of its cluster when its own stops, falls silent, is cut off or is not ready.
+/// Makes a client fail over to another node of its cluster when its current node stops, does not respond, is
+/// partitioned or is not ready.
 ///
-/// The client looks its names up again for each attempt. It takes no node of another cluster, and none of a version
-/// that keeps no money if its first node did. It stays with a node until that fails.
+/// The client resolves its host names again for each attempt. It never uses a node of another cluster. If its first
+/// node supported funds, it never uses a node whose version does not. It stays with a node until that node fails.
 ///
-/// | under way | after the move |
+/// | in flight | after the failover |
 /// |---|---|
-/// | a read | asked again |
+/// | a read | retried |
 /// | a command that was refused or not sent yet | sent to the new node, in order |
 /// | an unanswered order with a client order id | sent again; it takes effect once while the book remembers its id |
 /// | an unanswered list with a client id | sent again, whole; it takes effect once, like such an order |
 /// | an unanswered transfer | sent again; it takes effect once, and `isRepeat` may be true |
 /// | any other unanswered command | fails with `connectionLost` or `goodbye`: its outcome is unknown |
 /// | `subscribe`, `accountUpdates`, `catalogUpdates` | continue with a new snapshot |
-/// | `tape`, `fundsUpdates` | continue without a gap or a repeat, or throw |
+/// | `tape`, `fundsUpdates` | continue without a gap or a duplicate, or throw |
 /// | `updates` | ends; the property then has a new stream |
 ///
-/// If the first copy of an order did arrive, the second is rejected as `repeated`. `order` and `Cancel` accept the
-/// dot of either. No call is sent after its request timeout; a command that no node has taken by then is refused.
-/// Calls that mean one particular node, such as `leaveCluster`, are refused as `unsupported`.
+/// The client order id makes an order idempotent: if the first copy did arrive, the second is rejected as `repeated`.
+/// `order` and `Cancel` accept the order id of either copy. No call is sent after its request timeout; a command that
+/// no node has accepted by then is refused. Calls that address one particular node, such as `leaveCluster`, are refused
+/// as `unsupported`.
 ///
-/// The book remembers the id of an ended order for 10 minutes, if it is among the newest 1,000,000 ids of all accounts
-/// or, under rules 4, among the newest 100 of its own account. A later copy is a new order. At 100,000 orders with ids
-/// a second, a million last 10 seconds: keep the request timeout below that span if your account is busy.
+/// The book remembers the client order id of a closed order for 10 minutes, provided that the id is among the newest
+/// 1,000,000 ids of all accounts or, from protocol version 4, among the newest 100 of its own account. A copy that
+/// arrives later is a new order. At 100,000 orders with ids per second, a million ids cover only 10 seconds: if your
+/// account is busy, keep the request timeout below that span.
 public struct ReconnectPolicy: Sendable {
   public enum Event: Equatable, Sendable {
     /// The connection has ended, or the client has left it. No further updates of its entries come.

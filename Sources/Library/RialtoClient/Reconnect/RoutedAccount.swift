@@ -1,6 +1,6 @@
 import NIOCore
 
-/// A place in the final order of entries, which is the same at every node.
+/// A position in the total order of final entries. It means the same at every node.
 package struct FeedPosition: Equatable, Sendable, ByteRecord {
   /// How many entries are final up to here.
   package var entries: UInt64
@@ -14,7 +14,7 @@ package struct FeedPosition: Equatable, Sendable, ByteRecord {
   }
 }
 
-/// What a `SharedConnection` tells about an account.
+/// An event that a `SharedConnection` reports about an account.
 package enum AccountFeedEvent: Equatable, Sendable {
   /// All open orders. If it is not the first event, entries were missed.
   /// - Parameter more: the rest of many orders, encoded as in `moreEntries`.
@@ -29,8 +29,9 @@ package enum AccountFeedEvent: Equatable, Sendable {
   case ended(ClientError)
 }
 
-/// Joins an account's subscriptions at successive nodes. It passes updates on only when the node has named their
-/// position, so that it always knows where to resume.
+/// Merges an account's subscriptions at successive nodes into one feed.
+///
+/// It forwards updates only once the node has reported their position, so it always knows where to resume.
 struct AccountFeed {
   /// Further updates before a position stay encoded: decoded, they take five times the memory.
   private static let decodedUpdatesMax = 2
@@ -89,7 +90,7 @@ struct AccountFeed {
   }
 }
 
-/// An `AccountFeed` of a reconnecting client. It belongs to the router's event loop.
+/// An `AccountFeed` of a reconnecting client. It is confined to the router's event loop.
 final class RoutedAccount: RoutedCall, @unchecked Sendable {
   let ticket: UInt64
   private(set) var deadline: NIODeadline

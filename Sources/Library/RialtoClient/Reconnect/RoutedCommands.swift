@@ -1,6 +1,6 @@
 import NIOCore
 
-/// One `submit` call of a reconnecting client. It belongs to the router's event loop.
+/// One `submit` call of a reconnecting client. It is confined to the router's event loop.
 final class RoutedSubmission: RoutedCall, @unchecked Sendable {
   let ticket: UInt64
   let deadline: NIODeadline
@@ -80,7 +80,7 @@ extension Outcome {
   var doubt: ClientError? { if case .unknown(let error) = self { error } else { nil } }
 }
 
-/// One `execute` call of a reconnecting client. It belongs to the router's event loop.
+/// One `execute` call of a reconnecting client. It is confined to the router's event loop.
 final class RoutedExecution: RoutedCall, @unchecked Sendable {
   let ticket: UInt64
   let deadline: NIODeadline

@@ -1,6 +1,6 @@
 import NIOCore
 
-/// A read of a reconnecting client. It belongs to the router's event loop.
+/// A read of a reconnecting client. It is confined to the router's event loop.
 final class RoutedRead<Value: Sendable>: RoutedCall, @unchecked Sendable {
   let ticket: UInt64
   let deadline: NIODeadline
@@ -42,9 +42,10 @@ final class RoutedRead<Value: Sendable>: RoutedCall, @unchecked Sendable {
   }
 }
 
-/// A market subscription of a reconnecting client. Each connection begins it with snapshots, which show the gap.
+/// A market subscription of a reconnecting client. After each reconnect it restarts with snapshots, which tell the
+/// reader that there was a gap.
 ///
-/// It belongs to the router's event loop.
+/// It is confined to the router's event loop.
 final class RoutedMarket: RoutedCall, @unchecked Sendable {
   let ticket: UInt64
   private(set) var deadline: NIODeadline

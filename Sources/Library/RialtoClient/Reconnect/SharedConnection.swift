@@ -1,9 +1,10 @@
 import NIOCore
 
-/// One connection for any number of accounts, which moves to another node as a client with a `ReconnectPolicy` does.
+/// One connection that any number of accounts share. It fails over to another node like a client with a
+/// `ReconnectPolicy`.
 ///
-/// Each account has a lane: its own request numbers, subscriptions, queues and limits, at both ends. Use it only on its
-/// event loop.
+/// Each account has a *lane*, with its own request numbers, subscriptions, queues and limits at both ends. Use the
+/// connection only on its event loop.
 package final class SharedConnection: @unchecked Sendable {
   package enum Event: Sendable {
     /// A node was dialled; with the error if that failed.

@@ -1,4 +1,5 @@
-/// Joins the feed of a new connection to what a stream of final data has told so far.
+/// Resumes a stream of final data after a reconnect, by joining the new connection's feed to the updates already
+/// delivered.
 protocol StreamResumer: Sendable {
   associatedtype Update: Sendable
 
@@ -23,7 +24,8 @@ extension RialtoClient {
   }
 }
 
-/// Reads one feed after another. It passes on only whole updates, so a lost connection cuts none in half.
+/// A stream that reads the feeds of successive connections. It forwards only complete updates, so a lost connection
+/// never leaves the reader with half an update.
 actor ResumedStream<Resumer: StreamResumer> {
   typealias Update = Resumer.Update
   typealias Feed = AsyncThrowingStream<Update, any Error>
@@ -102,14 +104,14 @@ actor ResumedStream<Resumer: StreamResumer> {
   }
 }
 
-/// Every update is the whole catalog.
+/// Resumes a catalog stream. Every update contains the whole catalog, so there is no gap to fill.
 struct CatalogResumer: StreamResumer {
   static func isPart(_ update: Catalog) -> Bool { false }
   func note(_ update: Catalog) {}
   func bridge(to first: [Catalog], at client: RialtoClient) -> [Catalog]? { first }
 }
 
-/// A second `open` tells the reader of the gap.
+/// Resumes an account's stream. A second `open` snapshot tells the reader that there was a gap.
 struct AccountResumer: StreamResumer {
   private var told = Stamp.zero
 
@@ -132,7 +134,7 @@ struct AccountResumer: StreamResumer {
   }
 }
 
-/// Fetches the trades that were missed from the history of each instrument.
+/// Resumes the trade tape, by fetching the missed trades from each instrument's history.
 struct TapeResumer: StreamResumer {
   /// The number of the last trade that the reader knows; nil before the first update.
   private var told: UInt64?
@@ -167,7 +169,7 @@ struct TapeResumer: StreamResumer {
   }
 }
 
-/// Turns the new feed's balances into changes, and adds the transfers that were missed.
+/// Resumes a funds stream. It converts the new feed's balances into changes, and adds the missed transfers.
 struct FundsResumer: StreamResumer {
   /// Nil before the first update.
   private var told: Stamp?

@@ -1,9 +1,10 @@
 /// An account's opening balances, its movements in a period, and its closing balances.
 ///
-/// Iterate over it for the movements, oldest first. They come in pages, so memory does not grow with their number. The
-/// iteration ends without an error only if they have led from `opening` to `closing`.
+/// Iterate over the statement to read the movements, oldest first. They are fetched in pages, so memory use does not
+/// grow with their number. The iteration ends without an error only if the movements account for the difference between
+/// `opening` and `closing`.
 public struct AccountStatement: AsyncSequence, Sendable {
-  /// Asks a node. Each question may go to another one.
+  /// Sends a query to a node. Successive queries may go to different nodes.
   package typealias Source = @Sendable (MoneyQuestion) async throws(ClientError) -> MoneyAnswer
 
   /// The check of the opening balances gives up beyond so many earlier movements.
@@ -97,7 +98,7 @@ public struct AccountStatement: AsyncSequence, Sendable {
   }
 }
 
-/// Reads a range page by page.
+/// Reads a range of movements page by page.
 private struct MovementPages: Sendable {
   /// How long to keep asking a node whose tables are behind, or whose queue is full.
   private static let patience = Duration.seconds(20)
@@ -150,7 +151,8 @@ private struct MovementPages: Sendable {
   }
 }
 
-/// Units of 10^-18 for each asset. They wrap, so a sum below 0 lies above `Amount.max`.
+/// A running sum for each asset, in units of 10^-18. The sums wrap, so a negative sum appears as a value above
+/// `Amount.max`.
 private struct AssetSums {
   var units: [Asset: UInt128] = [:]
   /// Of the movements that were added.

@@ -1,5 +1,5 @@
 extension AccountStatement {
-  /// An account's free and locked money in one asset, together.
+  /// The sum of an account's free and locked funds in one asset.
   public struct Total: Hashable, Sendable, ByteRecord {
     public var asset: Asset
     public var amount: Amount
@@ -34,7 +34,7 @@ extension AccountStatement {
     public var description: String { rawValue < Self.names.count ? Self.names[Int(rawValue)] : "unknown\(rawValue)" }
   }
 
-  /// One change of an account's money in one asset.
+  /// One change to an account's balance in one asset.
   public struct Movement: Hashable, Sendable, ByteRecord {
     public var stamp: Stamp
     public var kind: Kind

@@ -15,7 +15,7 @@ package struct LedgerPoint: Equatable, Sendable, ByteRecord {
   }
 }
 
-/// An account's totals in the book's own ledger, at an exact point.
+/// An account's total balances in the book's own ledger, at an exact `LedgerPoint`.
 package struct LedgerTotals: Equatable, Sendable, ByteRecord {
   var point: LedgerPoint
   /// No entry up to this stamp comes after the point.
@@ -33,10 +33,13 @@ package struct LedgerTotals: Equatable, Sendable, ByteRecord {
   }
 }
 
-/// The place of a transfer or a fill in a statement.
+/// The position of a transfer or a fill in a statement.
 package struct MovementPlace: Comparable, Sendable, ByteRecord {
-  /// Entries of several nodes can share a stamp, and a fill does not name the entry that caused it. So within a stamp
-  /// money comes in first and leaves last, which keeps every running balance at or above 0.
+  /// The order of movements that have the same timestamp.
+  ///
+  /// Entries of several nodes can share a timestamp, and a fill does not record the entry that caused it. So within one
+  /// timestamp, incoming funds are listed first and outgoing funds last. That keeps every running balance at or above
+  /// 0.
   package enum Rank: UInt8, Sendable, ByteCodable {
     case deposit, paymentIn, fill, paymentOut, withdrawal
   }
@@ -60,7 +63,8 @@ package struct MovementPlace: Comparable, Sendable, ByteRecord {
   }
 }
 
-/// Asks for an account's next movements: after a place, before a stamp, and not beyond a point.
+/// A query for an account's next movements: after a `MovementPlace`, before a timestamp, and not beyond a
+/// `LedgerPoint`.
 package struct MovementRange: Equatable, Sendable, ByteRecord {
   package var account: AccountID
   package var after: MovementPlace
@@ -92,7 +96,7 @@ package struct MovementPage: Equatable, Sendable, ByteRecord {
   }
 }
 
-/// Asks for an account's deposits or withdrawals that took effect, newest first.
+/// A query for an account's successful deposits or withdrawals, newest first.
 package struct ExternalTransferSearch: Equatable, Sendable, ByteRecord {
   package var account: AccountID
   package var isDeposit: Bool

@@ -1,6 +1,8 @@
-/// The hashes of one closed second of the log. Nodes whose `hash` is equal have had equal histories up to its end.
+/// The hashes of a checkpoint, which covers one second of the final log.
 ///
-/// `number varint · fills varint · hash · book hash · log hash · fills hash`, 32 bytes each.
+/// Nodes with the same `hash` have the same history up to the end of that second.
+///
+/// `number varint · fills varint · hash · book hash · log hash · fills hash`. Each hash has 32 bytes.
 public struct CheckpointHashes: Hashable, Sendable, ByteRecord {
   /// How many one answer has at most.
   public static let countMax = 4

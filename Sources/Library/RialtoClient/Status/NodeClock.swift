@@ -4,11 +4,11 @@
   import Foundation
 #endif
 
-/// The time that a node stamps orders with, carried on from when it was asked for.
+/// An estimate of a node's cluster time: the time that the node reported, plus the time that has elapsed since.
 ///
-/// Whatever an order says of time, its node and all others compare with their time and not with this machine's: when
-/// the client made the order (`Order.clientTimeMilliseconds`) and when it leaves (`Order.expiry`). So take both from
-/// here. Clocks drift: ask again after some minutes.
+/// The nodes compare an order's times with cluster time, not with the client machine's clock. That applies to the
+/// order's creation time (`Order.clientTimeMilliseconds`) and to its expiry (`Order.expiry`). So derive both from this
+/// clock. Clocks drift, so query the node again after a few minutes.
 public struct NodeClock: Sendable {
   private let milliseconds: UInt64
   private let asked: ContinuousClock.Instant

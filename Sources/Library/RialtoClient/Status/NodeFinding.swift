@@ -1,5 +1,6 @@
-/// Something that a node has found to be wrong: what, where, and what was done about it. JSON on the wire, so that
-/// fields may be added.
+/// Corruption or disagreement that a node has detected: what it was, where, and what was done about it.
+///
+/// It is sent as JSON, so that fields can be added.
 public struct NodeFinding: Codable, Equatable, Sendable {
   /// An order that differs between the damaged book and the rebuilt one; nil on a side that lacks it.
   public struct Difference: Codable, Equatable, Sendable {
@@ -13,7 +14,7 @@ public struct NodeFinding: Codable, Equatable, Sendable {
     }
   }
 
-  /// An order as one book has it.
+  /// The order's state in one of the two books.
   public struct Side: Codable, Equatable, Sendable {
     public var symbol: String
     /// `buy` or `sell`.
@@ -33,7 +34,7 @@ public struct NodeFinding: Codable, Equatable, Sendable {
     }
   }
 
-  /// A fill that the node had not derived, and that is one.
+  /// A genuine fill that the node had failed to compute.
   public struct Fill: Codable, Equatable, Sendable {
     public var maker: String
     public var taker: String

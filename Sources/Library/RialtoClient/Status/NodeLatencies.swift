@@ -1,4 +1,4 @@
-/// How long things have taken at a node since it started.
+/// The latencies that a node has measured since it started.
 public struct NodeLatencies: Codable, Equatable, Sendable {
   /// For each command of its clients: from its arrival until it was on this node's disk.
   public var accepted = DurationCounts()
@@ -10,7 +10,7 @@ public struct NodeLatencies: Codable, Equatable, Sendable {
   public init() {}
 }
 
-/// Durations, counted by their length.
+/// A histogram of durations.
 public struct DurationCounts: Codable, Equatable, Sendable {
   /// Upper bounds of the buckets, ascending. They travel with the counts, so a later version may choose others.
   public private(set) var boundsMicroseconds: [UInt64]

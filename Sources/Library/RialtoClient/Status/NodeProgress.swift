@@ -1,6 +1,7 @@
 import Primitives
 
-/// The answer to `Query.progress`: the few counters of a status that a load watches. It costs a node almost nothing.
+/// The answer to `Query.progress`: the few status counters that a load generator polls. It is very cheap for a node to
+/// answer.
 package struct NodeProgress: Equatable, Sendable, ByteRecord, ByteMessage {
   package var finalEntries: UInt64
   /// Final entries that are not in the tables yet.

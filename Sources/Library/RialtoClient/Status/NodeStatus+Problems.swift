@@ -1,4 +1,4 @@
-/// A node that the cluster counts on and lacks: it is down or cut off, and has neither left nor been expelled.
+/// A node that the cluster expects but cannot reach: it is down or partitioned, and has neither left nor been expelled.
 public struct MissingNode: Codable, Hashable, Sendable {
   public var name: String
   /// Where it listened last, `host:port`; empty if that is not known.

@@ -4,9 +4,10 @@
   import Foundation
 #endif
 
-/// A node's status, for people and dashboards; JSON on the wire, so that fields may be added.
+/// A node's status, for operators and dashboards. It is sent as JSON, so that fields can be added.
 ///
-/// Every field of a part is one of the status, too: `status.finalStamp`. The JSON has no parts.
+/// The fields are grouped into parts, but each can also be read directly from the status: `status.finalStamp`. The JSON
+/// is not grouped into parts.
 @dynamicMemberLookup
 public struct NodeStatus: Codable, Equatable, Sendable {
   public var identity: Identity
@@ -96,7 +97,7 @@ extension NodeStatus {
     public var tellsAccounts: Bool?
   }
 
-  /// The entries that it holds, and the state of its book.
+  /// The entries that the node holds, and the state of its book.
   public struct History: Codable, Equatable, Sendable {
     /// Entries held, of all origins.
     public var entries: UInt64
@@ -177,7 +178,7 @@ extension NodeStatus {
     public var clientOrderIDSeconds: UInt64?
   }
 
-  /// The cluster as it sees it.
+  /// The cluster as the node sees it.
   public struct Cluster: Codable, Equatable, Sendable {
     public var view: UInt64
     /// Names of the view's members, also of those that are down.
@@ -236,7 +237,7 @@ extension NodeStatus {
     public var duplicateBatches: UInt64 = 0
   }
 
-  /// Its health and performance.
+  /// The node's health and performance.
   public struct Condition: Codable, Equatable, Sendable {
     /// Takes orders.
     public var ready = false
@@ -280,7 +281,7 @@ extension NodeStatus {
   }
 }
 
-/// Everything that a node's event loop did between two polls of its sockets.
+/// The duration and main work of one iteration of a node's event loop, between two polls of its sockets.
 package struct NodeTurn: Codable, Equatable, Sendable {
   package var processorMicroseconds: UInt64
   package var wallMicroseconds: UInt64
@@ -295,7 +296,7 @@ package struct NodeTurn: Codable, Equatable, Sendable {
   }
 }
 
-/// A node that was a member once.
+/// A node that is no longer a member.
 public struct FormerMember: Codable, Hashable, Sendable {
   public var name: String
   /// The first digits of its node id.
@@ -304,7 +305,7 @@ public struct FormerMember: Codable, Hashable, Sendable {
   public init(name: String, id: String) { (self.name, self.id) = (name, id) }
 }
 
-/// The join mutex as one member sees it.
+/// The state of the join mutex, the lease that lets one node join at a time, as one member sees it.
 public struct JoinMutexStatus: Codable, Equatable, Sendable {
   /// Node id, in 64 hexadecimal digits, of the node that holds this member's vote; nil if none does.
   public var holder: String?
@@ -352,7 +353,7 @@ public struct QueueStatus: Codable, Equatable, Sendable {
   public init() {}
 }
 
-/// Something that a node has seen.
+/// A membership event that a node has observed, such as a suspected member or a new view.
 public struct NodeEvent: Codable, Hashable, Sendable {
   public enum Kind: String, Codable, Sendable {
     /// A member did not answer, nor through others.
@@ -403,7 +404,8 @@ extension KeyedDecodingContainer {
   }
 }
 
-/// A member has stopped or resumed writing. This is no `NodeEvent`, because earlier clients reject unknown kinds.
+/// Records that a member has stopped or resumed writing. It is not a `NodeEvent`, because older clients reject unknown
+/// kinds of event.
 public struct WriterChange: Codable, Hashable, Sendable {
   public var member: String
   /// Whether it is a writer from this view on.
@@ -417,7 +419,7 @@ public struct WriterChange: Codable, Hashable, Sendable {
   }
 }
 
-/// A time in which something waited and nothing became final.
+/// A period in which nothing became final although something was waiting for finality.
 public struct FinalityPause: Codable, Hashable, Sendable {
   /// By the node's clock, microseconds since 1970.
   public var from: UInt64
