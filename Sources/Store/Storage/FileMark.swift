@@ -1,8 +1,10 @@
 import EventLog
 import OrderBook
 
-/// Marks a file whose contents earlier programs would take for damage. The mark is the file's format, so they refuse to
-/// open it. It only ever rises. The raw values are part of backups.
+/// Records that a file has contents that older releases would mistake for corruption.
+///
+/// The mark sets the file's format version, so those releases refuse to open the file. A file's mark never decreases.
+/// Backups store the raw values.
 package enum FileMark: UInt8, Comparable, CaseIterable, Sendable {
   case plain
   /// An entry of money, or tables from which old rows were dropped.

@@ -1,8 +1,8 @@
 import Foundation
 
-/// An open file, read and written at offsets. It closes when the last reference goes.
+/// An open file that is read and written at explicit offsets. It is closed when its last reference is released.
 ///
-/// Closing any descriptor of a file drops this process's SQLite locks on that file.
+/// Closing any descriptor of a file releases all of this process's SQLite locks on that file.
 final class RawFile {
   private let path: String
   private let descriptor: Int32

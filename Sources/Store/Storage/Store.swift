@@ -16,10 +16,11 @@ public struct StoreIdentity: Hashable, Sendable {
   }
 }
 
-/// One node's SQLite file: its log, its protocol records, and the audit tables derived from final entries.
+/// One node's SQLite file: its log, its protocol records, and the history tables that are derived from final entries.
 ///
-/// While a node runs, commits go into its journal first and are copied ("filed") from there. Anyone may read the file
-/// with `sqlite3` meanwhile; only one `Store` may write. It hands out the parts of the file.
+/// A running node writes each commit to its journal first. The commit is copied ("filed") into this file later. Any
+/// process may read the file with `sqlite3` meanwhile, but only one `Store` may write it. The store provides the
+/// objects that read and write the file's parts.
 /// - Important: used from one thread at a time.
 public final class Store {
   public static let fileName = "node.sqlite"

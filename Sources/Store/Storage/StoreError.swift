@@ -1,7 +1,7 @@
 import EventLog
 import Primitives
 
-/// An error with a node's file. Every description says what to do.
+/// An error in opening, reading or writing a node's file. Every description says what the operator should do.
 public enum StoreError: Error, Equatable, Sendable {
   // Opening
   /// Another process, or another `Store` of this one, has the directory open for writing.

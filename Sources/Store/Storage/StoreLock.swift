@@ -2,8 +2,8 @@ import Foundation
 
 /// An advisory lock on a file next to the database, held as long as the store is open.
 ///
-/// Not SQLite's exclusive locking mode, which would keep out a person with `sqlite3` as well. The kernel drops the lock
-/// when the process ends, however it ends; the file stays.
+/// SQLite's exclusive locking mode is not used, because it would also lock out a user of `sqlite3`. The kernel releases
+/// the lock however the process exits. The lock file is never deleted.
 package final class StoreLock {
   private static let triesMax = 10
   private var descriptor: Int32

@@ -1,7 +1,7 @@
 import EventLog
 import Primitives
 
-/// The progress of the writing store, for other threads.
+/// A summary of what the store has written so far, for other threads to read.
 package struct StoreProgress: Sendable {
   /// The newest journal commit that the tables hold, and the newest of those that is synced.
   package internal(set) var filed: UInt64 = 0

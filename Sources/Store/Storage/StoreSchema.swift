@@ -1,4 +1,4 @@
-/// The tables of a node's file.
+/// The SQL schema of a node's file.
 enum StoreSchema {
   // `DerivedTable` has the tables that follow from the log.
   static let log = TableSQL("log", in: logSQL)

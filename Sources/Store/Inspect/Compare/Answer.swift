@@ -3,12 +3,13 @@ import EventLog
 import OrderBook
 import Primitives
 
-/// The answer to a `Question`.
+/// A replica's response to a comparison query (`Question`).
 ///
 /// ```
 /// answer  kind u8 as the question's, or 0; its fields
 /// ```
-/// 0 is followed by a text: why it cannot be answered. `Records.swift` has the fields in their order.
+/// Kind 0 is followed by a text that says why the replica cannot answer. `Records.swift` lists the fields in their
+/// order.
 public enum Answer: Hashable, Sendable {
   case unavailable(String)
   case overview(Overview)
@@ -193,7 +194,7 @@ public struct CheckpointName: Hashable, Sendable {
   }
 }
 
-/// A batch as it is stored, with what it takes to check it.
+/// A batch as a node stores it, with the hashes and the public key that are needed to verify it.
 public struct StoredBatch: Hashable, Sendable {
   public var origin: Origin
   public var name: String
@@ -207,7 +208,7 @@ public struct StoredBatch: Hashable, Sendable {
   public var sealed: SealedBatch
 }
 
-/// The stamp columns of a stored batch. They must match the stamps in its bytes.
+/// The timestamp columns of a stored batch. They must match the timestamps in the batch's bytes.
 public struct RowStamps: Hashable, Sendable {
   public var first: Stamp
   public var last: Stamp

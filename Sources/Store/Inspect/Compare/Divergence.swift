@@ -11,7 +11,7 @@ public struct Divergence: Sendable {
     case undetermined
   }
 
-  /// Why they differ.
+  /// The reason why two replicas differ.
   public enum Cause: String, Sendable {
     /// One lacks what the other has.
     case missing
@@ -64,7 +64,7 @@ public struct Divergence: Sendable {
     }
   }
 
-  /// An entry that one side has otherwise, or not at all.
+  /// An entry that differs between the two replicas, or that only one of them has.
   public struct EntryDifference: Sendable {
     public var dot: Dot
     /// Name of its author.
@@ -80,7 +80,7 @@ public struct Divergence: Sendable {
     }
   }
 
-  /// A stored batch, held against its own hash and its author's signature.
+  /// A stored batch, with the results of verifying its stored hash and its author's signature.
   public struct CheckedBatch: Sendable {
     public var batch: StoredBatch
     public var entries = EntryList()
@@ -115,7 +115,7 @@ public struct Divergence: Sendable {
     public var fills: Pair<StoredFill>
   }
 
-  /// Where two books differ first.
+  /// The first difference between two books.
   public struct BookDifference: Sendable {
     public var point: BookPoint
     public var roots: Pair<Hash256>
@@ -133,7 +133,7 @@ public struct Divergence: Sendable {
     public var state: [LedgerDifference] = []
   }
 
-  /// The first item in which a part of two ledgers differs.
+  /// The first item that differs in one part of two ledgers, such as their transfers or their balances.
   public struct LedgerDifference: Sendable {
     public var part: LedgerPart
     /// Nil on a side that lacks it; on both if the search did not reach it.

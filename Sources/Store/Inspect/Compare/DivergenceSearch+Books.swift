@@ -12,7 +12,7 @@ import Primitives
 /// | two directories | each snapshot that both have; the tables, if both stand at one entry |
 /// | a directory by itself | its snapshots and tables, where nobody else has them: with what its log leads to |
 extension DivergenceSearch {
-  /// Two books that may be compared, and who is asked about them.
+  /// Two books that can be compared, and the sources that answer queries about them.
   struct Pair {
     var point: BookPoint
     var left: BookSummary
@@ -24,7 +24,7 @@ extension DivergenceSearch {
     var remark: String?
   }
 
-  /// The two books to compare.
+  /// The choice of the two books to compare.
   private enum Plan {
     case both(BookPoint)
     /// A directory's stored book, and the one replayed from its own log.

@@ -2,9 +2,9 @@ import EventLog
 import Primitives
 
 extension Divergence {
-  /// An author that has signed two versions of its log, and which of them either side keeps now.
+  /// A log whose author has signed two conflicting versions, and the version that each replica now keeps.
   public struct Fork: Sendable {
-    /// Which of the two batches a side has in its log.
+    /// Which of the two conflicting batches a replica has in its log.
     public enum Kept: Hashable, Sendable {
       case first
       case second

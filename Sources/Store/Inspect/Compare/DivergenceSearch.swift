@@ -1,18 +1,20 @@
 import EventLog
 import Primitives
 
-/// Finds the first thing in which two replicas differ: the checkpoint, the entry or the fill, the level and the order.
+/// Finds the first difference between two replicas: the checkpoint, then the entry or fill, then the level and order.
 ///
-/// It asks both the same questions and narrows ranges sixteenfold with each pair of answers; what it asks grows with
-/// the logarithm of the history. Nothing that is not final on both sides is compared, so tentative tails never count.
+/// The search sends the same queries to both replicas, and each pair of answers narrows a range sixteenfold. So the
+/// number of queries grows with the logarithm of the history's length. The search compares only data that is final on
+/// both replicas, so tentative entries never count as a difference.
 ///
+/// It compares these things, in this order:
 /// ```
-/// checkpoints   hashes of kept ones, until the first that differs is between two that both have
-/// forks         logs that are known to have been signed twice, and which of the two versions either has
-/// logs          of the origins that have entries there, or everywhere where nothing but bytes on a disk is at hand:
-///               the batch at which the hash chains part; its bytes, hash and signature on both sides
-/// fills         if the logs are alike: prefixes of the tables
-/// book          if these are alike, too: at one point of both histories, instrument, queue, level, order
+/// checkpoints   the hashes of retained checkpoints, until two that both replicas have enclose the first difference
+/// forks         the logs that are known to have two signed versions, and which version each replica has
+/// logs          the logs with entries in that range, or all logs if only the bytes on a disk are available:
+///               the batch at which the hash chains diverge, and its bytes, hash and signature on both replicas
+/// fills         if the logs are equal: prefixes of the history tables
+/// book          if the fills are equal too: instrument, queue, level and order, at one point of both histories
 /// ledger        at the same point: instruments' terms, transfers, balances, cancel-afters, supplies
 /// ```
 public struct DivergenceSearch: Sendable {
@@ -102,7 +104,7 @@ public struct DivergenceSearch: Sendable {
 
   // MARK: Checkpoints
 
-  /// Stamps between which the first difference lies, as far as checkpoints tell.
+  /// The range of timestamps that contains the first difference, according to the checkpoints.
   struct Range {
     /// Everything before is the same as it was derived; zero if nothing is known.
     var after: Stamp

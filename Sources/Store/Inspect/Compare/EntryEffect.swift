@@ -1,7 +1,7 @@
 import OrderBook
 import Primitives
 
-/// The part of an entry's outcome that `OrderOutcome` lacks, according to one node's tables.
+/// The part of an entry's outcome that `OrderOutcome` does not cover, according to one node's history tables.
 public struct EntryEffect: Hashable, Sendable, ByteRecord {
   /// Whether it is a definition, transfer, change or cancel-after that took effect.
   public var isDone = false
@@ -20,7 +20,8 @@ public struct EntryEffect: Hashable, Sendable, ByteRecord {
   /// Nil if it would be empty. Version 0.3.0 neither sends nor reads it.
   public var controls: Controls?
 
-  /// The part that an operator's controls have played.
+  /// How an operator's controls affected the entry: its rebates, and the changes of terms that rejected or cancelled
+  /// it.
   public struct Controls: Hashable, Sendable, ByteRecord {
     /// An order's rebates in all its fills.
     public var rebates: Amount?

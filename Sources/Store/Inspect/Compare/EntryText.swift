@@ -2,7 +2,8 @@ import EventLog
 import OrderBook
 import Primitives
 
-/// Entries and what they say, for people: names instead of places, decimals instead of ticks and lots.
+/// Formats entries as readable text. It prints node names instead of origin indexes, and decimals instead of ticks and
+/// lots.
 public struct EntryText: Sendable {
   /// By place in the register; an origin without a name is shown by its place.
   public var names: [String]

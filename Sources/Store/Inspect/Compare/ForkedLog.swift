@@ -1,7 +1,8 @@
 import EventLog
 import Primitives
 
-/// A log of which its author has signed two versions: the proof, and where the log was ended for it.
+/// A log whose author has signed two conflicting versions. It holds both batches as proof, and the point at which a
+/// view change has ended the log.
 public struct ForkedLog: Hashable, Sendable {
   public var origin: OriginIndex
   /// The first one of which there are two.

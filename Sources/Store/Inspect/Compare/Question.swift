@@ -2,14 +2,14 @@ import Captures
 import OrderBook
 import Primitives
 
-/// A question to a replica, for comparing it with another one.
+/// A query to a replica, used to compare that replica with another replica.
 ///
-/// Answers are small and bounded, whatever the history's length: a search narrows a range sixteenfold with each.
+/// Answers are small and bounded, however long the history is. With each answer, a search narrows a range sixteenfold.
 ///
 /// ```
 /// question  kind u8, its fields
 /// ```
-/// `after` is left out, `through` is in.
+/// A range excludes `after` and includes `through`.
 public enum Question: Hashable, Sendable {
   case overview
   /// Numbers and hashes of kept checkpoints in a range, evenly spread, the last of them too.
@@ -150,7 +150,7 @@ extension ByteReader {
   }
 }
 
-/// At which point of the history a book is asked for.
+/// The point in the history at which a query wants to see the book.
 public enum BookPoint: Hashable, Sendable, ByteCodable {
   /// 0: what is final at the moment; a node that is asked twice may answer with two books.
   case now
@@ -190,7 +190,7 @@ public enum BookPoint: Hashable, Sendable, ByteCodable {
   }
 }
 
-/// Which hashes of levels are asked for.
+/// Whether a query wants the cached hashes of price levels, or hashes that are recomputed from the orders.
 public enum BookHashing: UInt8, Hashable, Sendable, CaseIterable, ByteCodable {
   /// Those that a replica keeps, which hide what has changed in memory by itself.
   case kept = 0
@@ -202,7 +202,9 @@ public enum BookHashing: UInt8, Hashable, Sendable, CaseIterable, ByteCodable {
   case rawWithNames = 3
 }
 
-/// Which hashes of a chain are asked for: `u8, of 2: hash`.
+/// Whether a query wants a log's stored chain hashes, or hashes that are recomputed from the stored rows.
+///
+/// The encoding is a u8, followed by a hash if the u8 is 2.
 public enum Chain: Hashable, Sendable, ByteCodable {
   /// 0: those that are stored.
   case stored

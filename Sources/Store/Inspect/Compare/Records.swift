@@ -86,7 +86,9 @@ extension NamedInstrument: ByteRecord {
   }
 }
 
-/// A fill in an answer. Clients get another form, which cannot carry the negative quantity of a damaged fill.
+/// A fill, as the answer to a comparison query encodes it.
+///
+/// Clients receive fills in another encoding, which cannot represent the negative quantity of a corrupted fill.
 struct ComparedFill {
   let fill: StoredFill
 }

@@ -1,4 +1,4 @@
-/// One of those that are compared: a running node, or the directory of one.
+/// One side of a comparison of replicas: a running node, or a node's data directory.
 public protocol ReplicaSource: Sendable {
   /// As people know it.
   var label: String { get }
@@ -8,7 +8,7 @@ public protocol ReplicaSource: Sendable {
   func ask(_ question: Question) async throws -> Answer
 }
 
-/// Counts what a search asks.
+/// The number of queries that a `DivergenceSearch` has sent, and the bytes that it has exchanged.
 public struct SearchCost: Hashable, Sendable {
   /// Questions that were put, to either side.
   public var exchanges = 0

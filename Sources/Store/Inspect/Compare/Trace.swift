@@ -38,16 +38,17 @@ public struct EntryTrace: Hashable, Sendable {
   }
 }
 
-/// The outcome of an order, according to one node's tables.
+/// The outcome of an order, according to one node's history tables.
 public struct OrderOutcome: Hashable, Sendable {
-  /// A fill, and the entry with which the taker's home node published it.
+  /// A fill, and the log entry that published it. The node that received the taker order writes that entry.
   public struct AttestedFill: Hashable, Sendable {
     public var fill: StoredFill
     public var attestation: Dot?
     public var attestedStamp: Stamp
   }
 
-  /// How an order waits, or has waited, other than for a stop price.
+  /// The waiting state of an order, other than waiting for a stop price. The order is held by its order list, or is a
+  /// trailing stop that has begun to track the price.
   package struct Wait: Hashable, Sendable {
     /// The working order of its list has not released it.
     package var isHeld: Bool
@@ -79,7 +80,7 @@ public struct OrderOutcome: Hashable, Sendable {
   package var wait: Wait?
 }
 
-/// The fate of an entry that is void because its log was sealed before it.
+/// What happened to a void entry: an entry that has no effect because its log was sealed before it.
 public struct VoidEntry: Hashable, Sendable {
   public var end: UInt64
   /// Nil if that was more than an hour ago, or before this node was started.

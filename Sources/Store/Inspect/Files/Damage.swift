@@ -127,7 +127,7 @@ public struct VerificationReport: Sendable {
   mutating func count(_ kind: Damage.Kind, _ more: UInt64) { counted[kind, default: 0] += more }
 }
 
-/// How far a verification has come.
+/// The progress of a verification.
 public struct VerificationProgress: Sendable {
   public enum Phase: String, Sendable {
     case log = "checking the log"

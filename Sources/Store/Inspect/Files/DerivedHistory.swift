@@ -4,7 +4,8 @@ import Primitives
 import Replica
 import Storage
 
-/// Replays a node's stored log up to any key, and beyond its end with batches from another node.
+/// Replays a node's stored log up to a given sort key. It can continue past the end of that log, with batches from
+/// another node.
 struct DerivedHistory {
   private let file: NodeFile
   /// The file is trusted up to here. Its later entries may never have become final.
@@ -13,7 +14,7 @@ struct DerivedHistory {
   private var later: [Batch] = []
   private let sha = SHA256()
 
-  /// Collects up to `fillsMax` fills, from number `fillsFrom` on.
+  /// Collects up to `fillsMax` fills from a replay, starting at fill number `fillsFrom`.
   struct FillCollector: HistoryObserver {
     var fillsFrom: UInt64 = .max
     var fillsMax = 0

@@ -6,7 +6,7 @@ import Primitives
 import Replica
 import Storage
 
-/// One side of a comparison that answers from a node's directory.
+/// One side of a comparison of replicas, which answers queries from a node's data directory.
 public actor DirectorySource: ReplicaSource {
   public nonisolated let label: String
   /// See `NodeFile.clusterID`.
@@ -24,7 +24,7 @@ public actor DirectorySource: ReplicaSource {
   private var later: Later?
   private var newestFollowing: BookCapture?
 
-  /// Fetches another node's batches after `held`, each origin's in order.
+  /// Fetches the batches that another node has beyond `held`. Each origin's batches are in log order.
   public typealias Later = @Sendable (_ held: VersionVector) async throws -> [SealedBatch]
 
   /// - Parameter label: as people know it.

@@ -51,7 +51,7 @@ extension EntryEffect {
   }
 }
 
-/// The terms behind a reason, by their names in `AdminEntry.terms`.
+/// The account or instrument terms that caused a rejection or a cancellation, by their names in `AdminEntry.terms`.
 private enum Control {
   case account([String])
   case instrument(String)

@@ -5,7 +5,7 @@ import Replica
 import Storage
 import StoredReplica
 
-/// Rebuilds a node's file that has damaged pages from its readable parts.
+/// Rebuilds a node's SQLite file that has corrupted pages, from the parts that are still readable.
 public enum FileSalvage {
   /// - Parameters:
   ///   - directory: of a node that does not run, or has let its file go.

@@ -1,7 +1,7 @@
 import OrderBook
 import Primitives
 
-/// Checks the ledger that a log leads to.
+/// Checks that the ledger that results from replaying a log conserves every asset.
 enum LedgerCheck {
   /// One damage for each asset of which money was made or lost.
   static func damages(in audits: [AssetAudit]) -> [Damage] {

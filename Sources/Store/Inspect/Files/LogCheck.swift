@@ -4,9 +4,11 @@ import Membership
 import Primitives
 import Storage
 
-/// Checks every stored batch, alone and in its chain: bytes, hashes, columns, stamps and signatures.
+/// Verifies every stored batch, by itself and as a link of its hash chain: bytes, hashes, columns, timestamps and
+/// signatures.
 ///
-/// It reports damage only where it is: after a bad batch, the chain continues from the stored hash.
+/// After a corrupted batch, the check continues the chain from the stored hash. So it reports only the batches that are
+/// corrupted themselves, and not all later batches too.
 struct LogCheck {
   private static let rowsPerRead = 256
 
@@ -24,7 +26,7 @@ struct LogCheck {
     self.threads = max(1, threads)
   }
 
-  /// Where the check of one log stands.
+  /// The position that the check has reached in one log.
   private struct Cursor {
     let origin: OriginIndex
     var head: Head
@@ -39,7 +41,7 @@ struct LogCheck {
     var badSignatures: UInt64 = 0
   }
 
-  /// A decoded batch whose signature has yet to be checked, and the last stamp before it.
+  /// A decoded batch whose signature has not been verified yet, and the last timestamp before that batch.
   private typealias Job = (row: LogRow, stampBefore: Stamp)
 
   mutating func run(

@@ -5,7 +5,7 @@ import Replica
 import Storage
 import StoredReplica
 
-/// Why a directory could not be checked. It says nothing about the contents.
+/// An error that prevented the check of a data directory. It does not say whether the directory's contents are intact.
 public struct Inconclusive: Error, Equatable, Sendable, CustomStringConvertible {
   public let description: String
   /// SQLite cannot read past damaged pages of the file.
@@ -24,9 +24,9 @@ public struct Inconclusive: Error, Equatable, Sendable, CustomStringConvertible 
   }
 }
 
-/// A node's file, opened read-only, and the origins that it knows.
+/// A node's SQLite file, opened read-only, together with the origins that the file records.
 ///
-/// It shows one moment, whether the node runs or not, and changes nothing.
+/// It shows the file at one point in time, whether or not the node is running, and never changes the file.
 public final class NodeFile {
   public let store: StoreReader
   /// The newest view that the file knows; nil if it knows none and no member list was given.

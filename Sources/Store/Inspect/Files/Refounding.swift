@@ -4,9 +4,10 @@ import Primitives
 import Replica
 import Storage
 
-/// Turns a copy of a node's file into that of the only member of a new cluster.
+/// Restores a cluster: turns a copy of a node's file into the file of a new cluster's only member.
 ///
-/// It keeps every entry of the copy, also those that were not final there: another node may have told a client so.
+/// It keeps every entry of the copy, including entries that were still tentative there. Another node may already have
+/// reported those entries to a client as final.
 /// - Source: `docs/internals/views.md`, rule 38.
 package struct Refounding {
   /// A restore skips at least this many origins, which the old cluster may have used since the copy was made.
@@ -91,7 +92,7 @@ package struct Refounding {
   }
 }
 
-/// Where a file's logs end, if only the batches up to a stamp count.
+/// The end of each log in a file, counting only the batches up to a given timestamp.
 private struct LogEnds {
   var heads: [OriginIndex: Head] = [:]
   var laterEntries: UInt64 = 0

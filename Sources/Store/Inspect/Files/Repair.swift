@@ -3,12 +3,13 @@ import Membership
 import Primitives
 import Storage
 
-/// Repairs the damage that a verification found in a stopped node's file.
+/// Repairs the corruption that a verification found in a stopped node's file.
 ///
-/// It repairs the log first, from peers. It finds holes as a running node does, and stores batches only if they link to
-/// the chain on both sides and their author has signed them. Then it derives the rest from the log again.
+/// It first repairs the log with batches from peers. It finds gaps in the same way as a running node. It stores a batch
+/// only if the batch links to the hash chain at both ends and has its author's signature. It then derives the rest of
+/// the file from the log again.
 public struct Repair {
-  /// Returns batches from peers, with the name of each peer.
+  /// Fetches a range of one log from peers. It returns each peer's batches together with that peer's name.
   public typealias Fetch = (OriginIndex, _ first: UInt64, _ last: UInt64) async throws -> [(String, [SealedBatch])]
 
   private let directory: String

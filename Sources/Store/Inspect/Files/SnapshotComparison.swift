@@ -3,7 +3,7 @@ import OrderBook
 import Primitives
 import Replica
 
-/// Where a snapshot is not what the log leads to.
+/// Describes where a stored snapshot differs from the snapshot that a replay of the log produces.
 package enum SnapshotComparison {
   static func damage(_ stored: Snapshot, _ derived: Snapshot, isWhole: Bool) -> Damage {
     let number = stored.info.number

@@ -5,7 +5,7 @@ import OrderBook
 import Primitives
 import Storage
 
-/// Answers what a node's file alone can answer about its history.
+/// Answers the queries about a node's history that need only the node's file.
 public struct StoreInspector {
   let store: StoreReader
   /// The authors of the logs.

@@ -6,10 +6,11 @@ import Replica
 import Storage
 import StoredReplica
 
-/// Checks everything in a node's file against everything else in it, without its node.
+/// Verifies that all contents of a node's file are consistent with each other. It does not need a running node.
 ///
-/// It first checks each batch, alone and in its chain. Then it replays the log and compares the result with the
-/// checkpoints, the snapshots and the derived tables. The replay stops before any damage in the log.
+/// It first verifies each batch, by itself and as a link of its hash chain. It then replays the log, and compares the
+/// result with the checkpoints, the snapshots and the history tables. The replay stops before any corruption in the
+/// log.
 public struct Verification {
   public struct Options: Sendable {
     public var damagesMax = 20

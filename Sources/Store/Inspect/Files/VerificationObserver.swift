@@ -4,7 +4,7 @@ import Primitives
 import Replica
 import Storage
 
-/// Compares the results of a replay with the file.
+/// Compares the results of replaying the log with the data that the node's file stores.
 struct VerificationObserver: HistoryObserver {
   private static let runItemsMax = 20_000
 

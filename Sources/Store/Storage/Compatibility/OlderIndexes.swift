@@ -76,8 +76,8 @@ extension SQLiteConnection {
   }
 }
 
-/// The table `account_fills`, which is 0.3.0's index of fills by account.
-/// - Precondition: in a transaction.
+/// The table `account_fills`, which release 0.3.0 uses as its index of fills by account.
+/// - Precondition: the caller has begun a transaction.
 struct AccountFills {
   static let tables = ["account_fills", "account_fills_state"]
 

@@ -1,7 +1,8 @@
 import Primitives
 
-/// Reads all rows of a file that is held still, in runs of bounded size. It leaves out the journal's mark, the index
-/// by chunks, and tables and columns that users have added.
+/// Reads all rows of a node's file as of one point in time, in pieces of bounded size.
+///
+/// It omits the `JournalMark`, the chunked index by account, and any tables and columns that users have added.
 package final class TableDump {
   package enum Part {
     /// The rows that follow belong to this table.

@@ -2,10 +2,11 @@ import CSQLite
 import Foundation
 import Primitives
 
-/// Builds a node's file from the parts of a `TableDump`. The file gets its name only when it is complete.
+/// Builds a node's file from the parts of a `TableDump`. The file is renamed to its final name only when it is
+/// complete.
 ///
-/// The schema is this version's own: no SQL of the source runs. Indexes are built last, by sorting, so time grows
-/// almost linearly and memory does not grow.
+/// The loader uses this release's own schema, and runs no SQL from the dump. It builds the indexes last, by sorting. So
+/// its time grows almost linearly with the number of rows, and its memory use does not grow.
 package final class TableLoader {
   /// The page cache, and the memory for sorting.
   private static let cacheKilobytes = 8_192

@@ -1,6 +1,6 @@
 import Primitives
 
-/// A point in history: a stamp, and the number of fills up to and including it.
+/// A point in the order history: a timestamp, and the number of fills up to and including that timestamp.
 package struct HistoryMark: Hashable, Sendable {
   package var fills: UInt64 = 0
   package var stamp = Stamp.zero
@@ -9,7 +9,7 @@ package struct HistoryMark: Hashable, Sendable {
   static let start = HistoryMark()
 }
 
-/// The steps of a fetch of older history, in their order.
+/// The phases in which a node fetches older order history from another member, in the order in which they run.
 enum HistoryPart: UInt8, CaseIterable, Sendable, ByteCodable {
   /// The true rows of the orders that a snapshot gave.
   case seededOrders
@@ -18,7 +18,9 @@ enum HistoryPart: UInt8, CaseIterable, Sendable, ByteCodable {
   case checks
 }
 
-/// The place of a row within its part. Only ended orders, which come in the order of their ends, use the first two.
+/// The position of a row within its `HistoryPart`.
+///
+/// Only closed orders use `stamp` and `entry`, because they are sorted by the entries that closed them.
 struct HistoryCursor: Hashable, Comparable, Sendable {
   var stamp: Int64 = 0
   var entry: Int64 = 0
@@ -30,7 +32,7 @@ struct HistoryCursor: Hashable, Comparable, Sendable {
   }
 }
 
-/// How far a fetch has come. It is saved with each page, so a restart continues it.
+/// The progress of a fetch of older order history. It is saved with each page, so the fetch resumes after a restart.
 struct HistoryFetch: Hashable, Sendable {
   var part: HistoryPart
   var after = HistoryCursor()
@@ -38,7 +40,7 @@ struct HistoryFetch: Hashable, Sendable {
   var reaches = HistoryMark.start
 }
 
-/// Asks another member for a page of its rows.
+/// A request to another member for one page of rows from its history tables.
 package struct HistoryRequest: Hashable, Sendable {
   /// The room for dots, so that a request fits into a client's question. Each takes its distance from the one before.
   static let dotBytesMax = 900
@@ -52,7 +54,7 @@ package struct HistoryRequest: Hashable, Sendable {
   var dots: [Int64] = []
 }
 
-/// Rows of one table, as they are stored.
+/// One page of a fetch of order history: rows of one table, with their values as they are stored.
 package struct HistoryPage: Hashable, Sendable {
   /// A page ends with the row that passes this size.
   static let bytesTarget = 200_000

@@ -1,6 +1,8 @@
-/// Rows from before the start of history: those that the tables had when a snapshot took the node across a gap.
+/// A range of order history that is older than `HistoryStart`, and is separated from it by a gap.
 ///
-/// They may be the only copy. An export reads them, and a fetch that fills the gap joins them to the rest.
+/// The gap appears when a node that has fallen far behind catches up from a snapshot. The span is the rows that the
+/// history tables had at that time, and those rows may be the only copy in the cluster. An export reads them. A fetch
+/// that fills the gap merges them with the rest of the history.
 /// - Source: `docs/internals/history.md`.
 package struct HistorySpan: Hashable, Sendable {
   /// The tables have every fill and ended order after `first`, through `last`.

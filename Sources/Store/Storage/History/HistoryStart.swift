@@ -1,9 +1,10 @@
 import Primitives
 
-/// The row of `history_start`: what the tables lack, after a snapshot has seeded them or old rows were dropped.
+/// The point at which a node's history tables begin, stored as the single row of `history_start`. Earlier rows are
+/// missing if the tables were started from a snapshot, or if old rows were pruned.
 ///
-/// The tables have every fill and rejection after `mark`, and every order that was open after it. They may have older
-/// rows too, with gaps, while those are being dropped or fetched.
+/// The tables have every fill and rejection after `mark`, and every order that was open after `mark`. While older rows
+/// are being pruned or fetched, the tables may also have some of those rows, with gaps.
 /// - Source: `docs/internals/history.md`.
 package struct HistoryStart: Equatable, Sendable {
   package var mark = HistoryMark.start

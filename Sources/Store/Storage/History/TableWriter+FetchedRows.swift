@@ -3,7 +3,7 @@ import EventLog
 import OrderBook
 import Primitives
 
-/// Why a page is not stored.
+/// The reason why a fetched page of order history is not stored.
 private enum PageFault: Error {
   case tooEarly
   case wrong(String)

@@ -1,6 +1,6 @@
 import Primitives
 
-/// What a fetch of older history needs next.
+/// The next step of a fetch of older order history.
 package enum HistoryFetchStep: Equatable, Sendable {
   /// A page from another member.
   case ask(HistoryRequest)

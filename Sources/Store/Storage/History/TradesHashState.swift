@@ -1,9 +1,10 @@
 import CSodium
 import Primitives
 
-/// The SHA-256 computation over the first trades, which can be saved and continued when those trades are gone.
+/// The intermediate SHA-256 state after hashing the oldest trades. A node saves the state, so that it can continue the
+/// hash after those trades have been pruned.
 ///
-/// libsodium computes it, because OpenSSL does not give out the state of a digest.
+/// It uses libsodium, because OpenSSL does not expose the state of a digest.
 package struct TradesHashState: Equatable, Sendable, ByteMessage {
   private static let blockBytes: UInt64 = 64
 

@@ -1,6 +1,7 @@
 import Primitives
 
-/// The row of `index_state`. Without a sound one, the other tables of the index mean nothing.
+/// The state of the index by account, stored as the single row of `index_state`. The other tables of the index are
+/// invalid unless this row is intact.
 struct IndexState {
   var keys = PostingKeys()
   /// The rows up to these primary keys have their postings. A build moves both to `Int64.max`.

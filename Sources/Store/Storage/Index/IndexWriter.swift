@@ -1,7 +1,8 @@
 import OrderBook
 import Primitives
 
-/// Keeps the index by account: adds the postings of new rows, and builds it in steps for rows that lack them.
+/// Maintains the index by account. It adds the postings of new rows, and incrementally indexes existing rows that have
+/// no postings yet.
 /// - Source: `docs/internals/storage.md#the-index-by-account`.
 final class IndexWriter {
   private let reader: StoreReader

@@ -1,7 +1,7 @@
 import OrderBook
 import Primitives
 
-/// The lists of the index by account.
+/// The posting lists that make up the index by account.
 enum PostingList: Int64, CaseIterable, SQLiteInteger {
   /// By account and instrument.
   case orders, fills
@@ -11,7 +11,9 @@ enum PostingList: Int64, CaseIterable, SQLiteInteger {
   var stored: Int64 { rawValue }
 }
 
-/// Says that a row may belong to a key. Readers check the row, so a posting may repeat another, or outlive its row.
+/// An entry of the index by account: a hint that a row may match a key.
+///
+/// Readers check the row itself. So a posting may duplicate another posting, or remain after its row is deleted.
 struct Posting: Equatable {
   static let hashBits = 36
   static let groupBits = 8
@@ -44,7 +46,8 @@ struct Posting: Equatable {
   }
 }
 
-/// Hashes the keys of postings with a secret of the file, so that no client can collide with another account.
+/// Hashes the keys of postings. The hash uses a secret that is stored in the file, so a client cannot cause collisions
+/// with another account's keys.
 /// - Source: vector multiply-shift hashing, which is strongly universal.
 struct PostingKeys {
   static let factorCount = 8

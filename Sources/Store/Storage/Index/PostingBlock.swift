@@ -1,8 +1,9 @@
 import Primitives
 
-/// Describes a row of `index_blocks`. A chunk's directory is a list of these.
+/// The description of one block of postings, which is one row of `index_blocks`. A chunk's directory lists the
+/// descriptions of its blocks.
 ///
-/// The row holds each field of each posting as its distance from `low`, in as many bytes as `high` needs.
+/// The row stores each field of each posting as an offset from `low`, in as many bytes as the offset of `high` needs.
 struct PostingBlock {
   static let byteCount = 80
 
@@ -89,7 +90,8 @@ struct PostingBlock {
   }
 }
 
-/// Every value of the index ends with a checksum: SQLite has none, and a flipped bit would hide rows.
+/// The checksum at the end of every stored value of the index by account. SQLite has no checksums of its own, and a
+/// flipped bit in the index would hide rows from queries.
 enum IndexChecksum {
   /// - Precondition: whole words.
   static func appended(to bytes: consuming [UInt8]) -> [UInt8] {

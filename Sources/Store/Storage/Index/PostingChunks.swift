@@ -2,7 +2,7 @@ import CSQLite
 import Primitives
 import Resources
 
-/// The sizes of the index's parts, in postings.
+/// The sizes of the index's chunks and blocks, counted in postings.
 struct IndexSizes {
   /// It differs among nodes, so that they do not all sort and write a chunk at the same moment.
   var chunk = ControlGroup.own.fit(.random(in: 196_608...262_144), unitBytes: 48, parts: 32)
@@ -14,11 +14,11 @@ struct IndexSizes {
   var shortBlock: Int { max(2, block / 8) }
 }
 
-/// The stored postings of one list.
+/// The stored postings of one posting list, divided into chunks.
 ///
-/// New postings are appended to the open chunk as they come. When it is full, it is sorted by key and written once
-/// more. So nothing is inserted into the middle of a large tree, and nothing is only in memory.
-/// - Precondition: in a transaction.
+/// New postings are appended to the open chunk in their order of arrival. When that chunk is full, it is sorted by key
+/// and rewritten. So no posting is inserted into the middle of a large B-tree, and no posting exists only in memory.
+/// - Precondition: the caller has begun a transaction.
 /// - Throws: `StoreError.damagedIndex`, besides SQLite's errors.
 /// - Source: `docs/internals/storage.md#the-index-by-account`.
 struct PostingChunks {

@@ -1,7 +1,8 @@
 import Primitives
 
-/// Finds the first or the last rows of some keys. It reads the most promising blocks first, and stops when no other
-/// block can change the answer.
+/// Searches the index by account for the first or last rows that match a set of keys.
+///
+/// It reads the most promising blocks first, and stops when no remaining block can change the result.
 struct PostingSearch {
   var keys: ClosedRange<UInt64>
   var stamps: ClosedRange<UInt64> = 0 ... .max

@@ -2,7 +2,8 @@ import Foundation
 import Journal
 import Primitives
 
-/// The segments of a node's journal: numbered files in one directory. One thread may write while others read.
+/// The segments of a node's journal (its write-ahead log): numbered files in one directory. One thread may write while
+/// other threads read.
 package final class JournalFiles: @unchecked Sendable {
   package static let directoryName = "journal"
   static let segmentBytes = 4 << 20

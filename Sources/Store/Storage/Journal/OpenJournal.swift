@@ -2,7 +2,8 @@ import EventLog
 import Journal
 import Primitives
 
-/// The journal of a running node. It takes commits, and knows where to find the batches that the tables lack.
+/// The journal (write-ahead log) of a running node. It accepts commits, and tracks the positions of the batches that
+/// have not been copied into SQLite yet.
 /// - Important: used from one thread.
 package final class OpenJournal {
   /// The newest part of one origin's log.
@@ -134,7 +135,7 @@ package final class OpenJournal {
   }
 }
 
-/// One commit on its way into the journal.
+/// One commit that is ready to be written to the journal and synced.
 package struct JournalWrite: Sendable {
   fileprivate let commit: JournalCommit
   fileprivate let place: JournalPlace
@@ -145,7 +146,8 @@ package struct JournalWrite: Sendable {
   package func run() throws(StoreError) { try files.write(bytes, to: place.segment, at: place.offset) }
 }
 
-/// The log of a running node: the filed batches, followed by those that only the journal has.
+/// The complete log of a running node: the batches in SQLite, followed by the batches that are only in the journal so
+/// far.
 package struct WholeLog: LogSource {
   package typealias Failure = StoreError
 

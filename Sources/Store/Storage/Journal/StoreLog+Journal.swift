@@ -1,7 +1,9 @@
 import Journal
 import Primitives
 
-/// How far the tables have come in a journal. It is a record of the file, there for as long as the journal counts.
+/// Identifies the active journal, and its newest commit that has been copied into SQLite.
+///
+/// The SQLite file stores the mark as a record for as long as that journal is valid.
 struct JournalMark {
   static let key = "journal"
 
@@ -47,7 +49,7 @@ extension StoreLog {
     journal = nil
   }
 
-  /// The active journal, as the store that files it sees it.
+  /// The state of copying ("filing") commits from the active journal into SQLite.
   struct JournalFiler {
     var mark: JournalMark
     let files: JournalFiles

@@ -1,7 +1,7 @@
 import EventLog
 import Primitives
 
-/// A row of the table `checkpoints`, as it is found.
+/// A row of the table `checkpoints`, as it was read. The row may be corrupted.
 public struct CheckpointRow: Hashable, Sendable {
   public var number: UInt64
   /// The stored hash; nil if it is invalid.

@@ -147,7 +147,7 @@ extension LogRow {
   }
 }
 
-/// Why rows are kept in `void_log`.
+/// The reason why rows were moved from the log to the table `void_log`.
 enum VoidReason: Int64 {
   /// The origin was sealed before them.
   case sealed = 1

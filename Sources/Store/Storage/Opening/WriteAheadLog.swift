@@ -1,6 +1,6 @@
 import Foundation
 
-/// The file beside the main one that commits are written to first.
+/// SQLite's write-ahead log: the file next to the database, to which SQLite writes its commits first.
 enum WriteAheadLog {
   private static let headerBytes = 32
   private static let frameHeaderBytes = 24

@@ -1,7 +1,8 @@
 import EventLog
 import Primitives
 
-/// Counts a file's orders and transfers: those in its tables, and in small steps those that only its log has.
+/// Counts the orders and transfers in a node's file. It starts with the counts of the history tables, and then reads
+/// the rest of the log in small steps.
 package struct CommandTally {
   private static let batchesAtOnce = 64
 

@@ -2,7 +2,7 @@ import EventLog
 import OrderBook
 import Primitives
 
-/// The place of an ended order or a transfer in the order of entries. It is the same on every node.
+/// The position of a closed order or a transfer in the total order of entries. It is the same on every node.
 package struct RowKey: Equatable, Sendable {
   package var stamp: Int64
   /// The entry that ended the order, or made the transfer.
@@ -23,7 +23,7 @@ package struct RowKey: Equatable, Sendable {
   }
 }
 
-/// The tables whose rows have a `RowKey`, and no stored number.
+/// The tables whose rows are sorted by `RowKey`, because they store no row number.
 package enum KeyedRows: Sendable {
   case endedOrders, transfers
 }

@@ -1,7 +1,8 @@
 import OrderBook
 import Primitives
 
-/// An account's transfers of one kind that took effect. Each has an index, so no flood of payments slows another list.
+/// A list of an account's successful transfers of one kind. Each list has its own SQL index, so a flood of payments
+/// does not slow queries of another list.
 package enum TransferList: String, CaseIterable, Sendable {
   case deposits, withdrawals
   case paymentsIn = "payments_in"

@@ -1,10 +1,10 @@
 import EventLog
 import Primitives
 
-/// Reads a node's file: its log, its records, its snapshots and its tables. It cannot change the file.
+/// Reads a node's SQLite file: its log, protocol records, snapshots and history tables. It cannot change the file.
 ///
-/// It keeps a summary of the file in memory. The writers of a `Store` tell that store's reader of each commit. A reader
-/// from `Store.openReadOnly` has its own connection, and loads the summary again.
+/// A reader caches a summary of the file in memory. The writers of a `Store` notify that store's reader of each commit.
+/// A reader from `Store.openReadOnly` has its own connection, and reloads the summary instead.
 /// - Important: used from one thread at a time.
 public final class StoreReader {
   public var path: String { database.path }

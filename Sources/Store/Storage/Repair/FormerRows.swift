@@ -5,7 +5,7 @@ import Primitives
 ///
 /// They are in the file, so they outlast a restart. Their tables exist only during a repair.
 extension StoreReader {
-  /// The part of history that the first rewind has removed.
+  /// The range of order history that the first rewind of a repair has removed from the history tables.
   struct FormerSpan {
     let after: HistoryMark
     let last: OrderKey

@@ -1,14 +1,16 @@
 import CSQLite
 import OrderBook
 
-/// Inserts or looks up rows that come by the million, many with one statement: SQLite then opens the table and its
-/// indexes once, and stays at their ends. That takes half the time.
+/// Inserts or looks up many rows with one SQL statement, for tables with millions of rows.
+///
+/// SQLite then opens the table and its indexes only once, and keeps its cursors at their ends. That takes half the time
+/// of one statement per row.
 struct BulkStatement {
   private static let rowsAtOnce = [64, 8, 1]
   /// For the texts and blobs of one statement. SQLite copies those that find no room, at an allocation each.
   private static let roomBytes = 32 * 1024
 
-  /// Gives a row's values to the statement, in the order of the columns.
+  /// Binds one row's values to the statement, in column order.
   struct Row {
     fileprivate let handle: OpaquePointer
     /// The integer that each parameter holds. Most columns repeat, and comparing is cheaper than binding.

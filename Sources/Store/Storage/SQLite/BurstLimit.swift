@@ -1,9 +1,10 @@
 import CSQLite
 
-/// Makes SQLite sync one of its open files whenever it has written `bytesMax`.
+/// Makes SQLite fsync one of its open files each time it has written `bytesMax` bytes to that file.
 ///
-/// A sync of the journal waits behind everything that the disk is writing. SQLite by itself syncs a checkpoint only at
-/// its end, and after a long reader that may be gigabytes. A failed sync fails the write that caused it.
+/// An fsync of the journal has to wait for everything else that the disk is writing. By default, SQLite syncs a WAL
+/// checkpoint only at its end, and after a long read transaction that checkpoint may write gigabytes. If an fsync
+/// fails, the write that triggered it fails too.
 enum BurstLimit {
   static let bytesMax = 2 << 20
 

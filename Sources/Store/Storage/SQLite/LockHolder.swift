@@ -1,6 +1,6 @@
 import Foundation
 
-/// The process that keeps others from writing to an SQLite file.
+/// The process that holds the write lock of an SQLite file.
 struct LockHolder: CustomStringConvertible {
   var process: Int
   /// As the kernel has it; empty if it does not say.

@@ -1,10 +1,11 @@
 import CSQLite
 import Primitives
 
-/// The bytes of a run of rows of any table: their values one after the other, each behind a tag.
+/// Encodes and decodes a sequence of rows of any table. The values follow each other, and each is preceded by a type
+/// tag.
 ///
-/// An integer is written as its difference to the last integer of its column in the run, so a dot, a stamp or a number
-/// mostly takes one byte. Source: `docs/internals/backup.md`.
+/// An integer is encoded as its difference from the previous integer of the same column in the sequence. So an entry
+/// id, a timestamp or a row number usually takes one byte. Source: `docs/internals/backup.md`.
 struct RowCodec {
   private enum Tag {
     static let null: UInt8 = 0
@@ -16,7 +17,7 @@ struct RowCodec {
     static let small: UInt8 = 5
   }
 
-  /// A decoded value. Text and blobs point into the bytes of the run.
+  /// A decoded value. Text and blobs point into the buffer of encoded rows.
   enum Value: SQLiteValue {
     case null
     case integer(Int64)

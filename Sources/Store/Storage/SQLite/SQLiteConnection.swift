@@ -2,7 +2,7 @@ import CSQLite
 
 /// A connection to an SQLite file. It runs everything on the caller's thread, one call at a time.
 ///
-/// It compiles each statement once and keeps it. SQLite compiles a statement again by itself after the schema changes.
+/// It prepares each statement once and caches it. SQLite itself prepares a statement again after a schema change.
 final class SQLiteConnection {
   /// How long a call waits while another program holds a lock.
   static let busyMilliseconds: CInt = 5_000

@@ -2,7 +2,7 @@ import CSQLite
 import OrderBook
 import Primitives
 
-/// A compiled statement, and the row of its result that was stepped to last.
+/// A prepared statement, and the current row of its result.
 final class SQLiteStatement {
   let handle: OpaquePointer
   private unowned let connection: SQLiteConnection

@@ -1,7 +1,7 @@
-/// A table's stored columns, and the statements that name them all.
+/// A table's stored columns, and the SQL statements that list all of those columns.
 ///
-/// The columns are read from the table's `CREATE TABLE`, which is their only declaration. That text is not generated,
-/// because `DamagedFile` needs the same bytes in old and new files.
+/// The columns are parsed from the table's `CREATE TABLE` statement, which is their only declaration. That statement is
+/// not generated, because `DamagedFile` needs it to have the same bytes in old and new files.
 struct TableSQL {
   let columns: [String]
   /// The columns whose type is not `INTEGER`.

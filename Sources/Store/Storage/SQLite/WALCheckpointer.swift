@@ -1,7 +1,8 @@
 import CSQLite
 import Foundation
 
-/// Moves the write-ahead log into the main file when it has grown long. SQLite would do the same, but ignores errors.
+/// Checkpoints SQLite's write-ahead log: copies it into the main file once it has grown long. SQLite's automatic
+/// checkpoint would do the same, but ignores errors.
 final class WALCheckpointer {
   /// The log is moved when it has this many pages: 2 MB.
   static let pagesAtOnce: Int32 = 250

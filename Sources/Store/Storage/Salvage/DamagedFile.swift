@@ -1,9 +1,10 @@
 import Foundation
 
-/// A node's file with damaged pages, made ready to be read as far as it can be.
+/// Opens a node's SQLite file that has corrupted pages, so that its intact parts can be read.
 ///
-/// SQLite opens no file whose list of tables it cannot read, and that list takes up pages as everything else does. A
-/// new file has the same list in the same places: so where pages of it are lost, a copy gets them from there.
+/// SQLite refuses to open a file whose schema it cannot read, and the schema is stored in pages like all other data. A
+/// newly created file has the same schema in the same pages. So if schema pages are lost, this type copies the
+/// corrupted file, and replaces those pages in the copy with the pages of a new file.
 enum DamagedFile {
   /// - Parameter scratch: a directory for copies, which the caller removes.
   /// - Returns: of the file or of a copy, what SQLite can open; nil if nothing can be read.

@@ -2,7 +2,7 @@ import EventLog
 import Foundation
 import Primitives
 
-/// Injects damage into the log of a running node, for demonstrations.
+/// Corrupts the stored log of a running node, for demonstrations.
 public struct FaultInjector {
   let file: StoreFile
   fileprivate let reader: StoreReader
@@ -18,7 +18,7 @@ public struct FaultInjector {
     case alteredOrder
   }
 
-  /// A row that is to be damaged.
+  /// The log row that the injector has chosen to corrupt.
   private struct Victim {
     var row: Int64
     var stored: LogRow

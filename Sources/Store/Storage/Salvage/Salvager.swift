@@ -2,7 +2,7 @@ import EventLog
 import Foundation
 import Primitives
 
-/// The losses of a salvage, and the repairs that the new file still needs.
+/// The result of a salvage: the data that was lost, and the repairs that the new file still needs.
 public struct Salvage: Sendable {
   /// Some of the log could not be read.
   public var isLogDamaged = false
@@ -19,11 +19,11 @@ public struct Salvage: Sendable {
   public var needsSnapshot = false
 }
 
-/// Salvages a node's file that has damaged pages.
+/// Salvages a node's SQLite file that has corrupted pages.
 ///
-/// SQLite notices a lost page only where it needs it, and can then neither read past it nor write. So everything that
-/// can be read is copied into a new file, which takes the place of the old one. Missing parts of the log are detected
-/// there like any other damage, and fetched again from peers.
+/// SQLite notices a corrupted page only when it needs that page. It can then neither read past the page nor write. So
+/// the salvager copies everything that is readable into a new file, which replaces the old file. The node detects
+/// missing parts of the log in the new file like any other corruption, and fetches them from peers.
 public struct Salvager {
   /// The new file.
   private let store: Store

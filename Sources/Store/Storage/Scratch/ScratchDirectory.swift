@@ -2,8 +2,8 @@ import Foundation
 
 /// A private directory for the temporary files of one process.
 ///
-/// The process holds a lock in it, which the kernel drops however the process ends. So a directory whose lock is free
-/// is a leftover, and the next process removes it.
+/// The process holds a lock in the directory, and the kernel releases that lock however the process exits. So an
+/// unlocked directory was left by a dead process, and the next process removes it.
 final class ScratchDirectory: Sendable {
   private static let prefix = "rialto-scratch-"
   private static let lockName = "lock"

@@ -1,6 +1,6 @@
 import Foundation
 
-/// Where files go that nobody needs later.
+/// The location for temporary files.
 public enum ScratchPlace {
   /// `TMPDIR` if it is set, else `/var/tmp`: many systems keep `/tmp` in memory, which is too small for a large file
   /// and makes every sync to disk free of charge.

@@ -3,9 +3,10 @@ import Foundation
 import OrderBook
 import Primitives
 
-/// A second set of derived tables in a temporary directory, which is deleted with the last reference.
+/// A second set of history tables, in a temporary directory. The directory is deleted when the last reference is
+/// released.
 ///
-/// Verification derives the tables again here, and compares them with the node's.
+/// A verification derives these tables from the log, and compares them with the node's own tables.
 public final class ScratchTables {
   let store: Store
   /// The number of fills before the first derived one.

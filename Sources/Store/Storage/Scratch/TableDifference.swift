@@ -1,7 +1,7 @@
 import CSQLite
 import Primitives
 
-/// A row of a derived table that is not what the log leads to.
+/// A row of a history table that differs from the row that a replay of the log produces.
 public struct TableDifference: Hashable, Sendable {
   public enum Kind: String, Hashable, Sendable {
     case missing, extra, differs

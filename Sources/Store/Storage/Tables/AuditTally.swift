@@ -2,12 +2,12 @@ import EventLog
 import OrderBook
 import Primitives
 
-/// Everything that a run of final entries adds to the audit tables.
+/// The accumulated changes that one run of consecutive final entries makes to the history tables.
 ///
-/// Most orders are placed, rest, trade and end within one run. Each gets one row to insert or one to update, however
-/// many events concern it.
+/// Most orders are placed, rest, trade and close within one run. Each order causes a single insert or update, however
+/// many events affect it.
 struct AuditTally {
-  /// Reads an older order as the tables have it; nil if they lack it.
+  /// Reads an order of an earlier run from the history tables. It returns nil if the tables do not have the order.
   typealias StoredOrder = (Dot) throws(StoreError) -> OrderState?
 
   /// The orders that the run places, and older ones that it changes.
@@ -121,7 +121,7 @@ extension OrderState {
   var activeLots: Int64 { status == .pending || isHeld ? 0 : openLots }
 }
 
-/// Consecutive items of a run. A transaction takes several parts as they are, without a copy.
+/// A slice of a run of final entries. One transaction can write several slices without copying them.
 struct RunPart {
   let run: AppliedRun
   let items: Range<Int>

@@ -2,9 +2,11 @@ import EventLog
 import OrderBook
 import Primitives
 
-/// A dot as one integer: origin × 10^14 + sequence, so that a person can read it off.
+/// Encodes an entry id as one integer: origin × 10^14 + sequence number. A person can read both parts from the decimal
+/// digits.
 ///
-/// Table `orders` needs no second tree to find a row by it, and each index on dots holds one integer.
+/// With an integer key, the table `orders` needs no second B-tree to find a row by its id. Each index on entry ids also
+/// stores only one integer.
 enum AuditDot {
   static let originFactor: Int64 = 100_000_000_000_000
   static let sequenceMax = UInt64(originFactor - 1)
@@ -24,7 +26,7 @@ enum AuditDot {
   }
 }
 
-/// A command other than an order that had no effect.
+/// A rejected command other than an order.
 public struct AuditRejection: Equatable, Sendable {
   public var dot: Dot
   public var stamp: Stamp
@@ -34,7 +36,7 @@ public struct AuditRejection: Equatable, Sendable {
   public var account: AccountID
 }
 
-/// How much the audit tables hold.
+/// The numbers of entries, orders and fills that the history tables cover.
 public struct AuditCounts: Equatable, Sendable {
   /// Final entries whose consequences are in the tables.
   public var entries: UInt64 = 0
@@ -48,7 +50,7 @@ public struct AuditCounts: Equatable, Sendable {
   }
 }
 
-/// The parts of a snapshot from which the audit tables start.
+/// The parts of a snapshot from which a node initialises its history tables.
 public struct AuditSeed: Sendable {
   /// For each origin, the end of the log that the snapshot covers.
   let bases: [LogBase]
@@ -64,7 +66,8 @@ public struct AuditSeed: Sendable {
   var sharesSince: Stamp?
   var adminEntries: UInt64 = 0
 
-  /// A snapshot has all of these, so their tables are whole on a node that joined from it.
+  /// The snapshot's instrument terms, transfers, balances and cancel-after deadlines. A snapshot has all of them, so
+  /// their tables are complete even on a node that joined from a snapshot.
   struct Money {
     /// Those that are funded, have terms or are not trading.
     var listings: [Listing] = []
@@ -108,7 +111,8 @@ public struct AuditSeed: Sendable {
   }
 }
 
-/// The row of `audit_state`.
+/// The position in the log that the history tables have reached, and their counts. It is the single row of
+/// `audit_state`.
 struct AuditState {
   var position = OrderKey.zero
   var counts = AuditCounts()

@@ -1,6 +1,7 @@
-/// A table that follows from the log: its columns, for those who compare, copy or restore its rows.
+/// Describes a table that is derived from the log. It lists the table's columns for code that compares, copies or
+/// restores rows.
 struct DerivedTable {
-  /// Which of its rows a snapshot stands for.
+  /// What the table's rows belong to. This determines which rows a node lacks if it has started from a snapshot.
   enum Scope {
     /// A row belongs to the entry of its dot.
     case entries

@@ -1,9 +1,9 @@
 import Primitives
 
-/// A hash table from dots to places in an array, with open addressing.
+/// An open-addressing hash table from entry ids to array indexes.
 ///
-/// Every event looks up an order here. A `Dictionary` spends most of that time on a hash that resists chosen keys, and
-/// no client chooses a dot.
+/// Every event looks up an order in this table. A `Dictionary` would spend most of that time on a hash function that
+/// resists hash flooding. That protection is not needed, because clients cannot choose entry ids.
 struct DotPlaces {
   /// A free slot has the place -1. At least half of them are free.
   private var slots: ContiguousArray<(sequence: UInt64, origin: UInt32, place: Int32)>

@@ -1,7 +1,7 @@
-/// The table `changed_rows`: rows of the derived tables as they were before another program changed them.
+/// The table `changed_rows`, which saves the original of each row that another program changes in the history tables.
 ///
-/// Triggers fill it. They run for every program except a `Store`, so they cost a node nothing. The node can restore
-/// every changed row, even where the log has been compacted.
+/// SQL triggers fill the table. They fire for every program except a `Store`, so they cost a node nothing. With the
+/// saved rows, the node can restore every changed row, even where its log has been compacted.
 enum RowChanges {
   static let table = "changed_rows"
 

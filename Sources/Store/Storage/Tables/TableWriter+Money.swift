@@ -246,7 +246,8 @@ extension TableWriter {
   }
 }
 
-/// The net effect of a run on each balance, in units of 10^-18. A loss is negated.
+/// The net change that one run of final entries makes to each balance, in units of 10^-18. A decrease is stored as a
+/// negated value.
 private struct BalanceChanges {
   struct Key: Hashable {
     let account: AccountID
@@ -275,7 +276,7 @@ private struct BalanceChanges {
   }
 }
 
-/// Reads each instrument of a run once.
+/// A cache of funded instruments' terms, so that a run of final entries reads each instrument only once.
 private struct FundedInstruments {
   struct Terms {
     let funding: Funding

@@ -2,7 +2,8 @@ import EventLog
 import OrderBook
 import Primitives
 
-/// Writes the tables that follow from the log. Its extensions prune, rewind and complete them.
+/// Writes the history tables, which are derived from the log. Its extensions prune the tables, rewind them, and add
+/// fetched rows.
 public final class TableWriter {
   let file: StoreFile
   let reader: StoreReader
