@@ -1,28 +1,28 @@
 /// Why a call to the client library failed, and what to do next.
 public enum ClientError: Error, Equatable, Sendable {
-  /// No connection came about.
+  /// The connection could not be established.
   case connectFailed(Address, reason: String)
   case connectTimedOut(Address, milliseconds: Int64)
-  /// The node, or this side, ended the handshake.
+  /// The node or this client aborted the handshake.
   case refused(Refusal)
-  /// The connection ended while the call waited; whether the node has the request is not known.
+  /// The connection ended while the call was in flight. The node may or may not have received the request.
   case connectionLost(reason: String)
-  /// The node said why and closed; whether it has the request is not known.
+  /// The node closed the connection and gave this reason. It may or may not have received the request.
   case goodbye(String)
-  /// `close` was called on this side; whether the node has the request is not known.
+  /// `close` was called on this client. The node may or may not have received the request.
   case closed
-  /// No answer in time; whether the node has the request is not known.
+  /// No answer arrived in time. The node may or may not have received the request.
   case timedOut(milliseconds: Int64)
   /// The node refused a query or a subscription.
   case requestRefused(RequestRefusal)
-  /// The entry is in no log: its node was dropped before enough others had it. Limit orders that rest are sent again by
-  /// that node itself, under another name.
+  /// The entry is void and in no log: its node was dropped as a writer before enough other members had stored it. That
+  /// node itself resubmits resting limit orders, under a new entry id.
   case void(Dot)
-  /// The node sent what the protocol does not allow.
+  /// The node sent a message that violates the protocol.
   case protocolViolation(String)
-  /// Too many requests wait for room in flight; this one was not sent.
+  /// Too many requests are already queued behind those in flight. This request was not sent.
   case tooManyWaiting
-  /// The calling task was cancelled; whether the node has the request is not known.
+  /// The calling task was cancelled. The node may or may not have received the request.
   case cancelled
 }
 
@@ -96,11 +96,12 @@ extension ClientError: CustomStringConvertible {
 
 /// The outcome of one submitted command.
 public enum Outcome: Equatable, Sendable {
-  /// Durable on the node's disk.
+  /// The command is durable on the node's disk.
   case accepted(Acceptance)
   /// The command had no effect.
   case refused(RequestRefusal)
-  /// Not known: the connection ended, or no answer came in time. Given to callbacks only; the async calls throw.
+  /// The outcome is unknown: the connection ended, or no answer arrived in time. Only callbacks receive this case; the
+  /// async calls throw instead.
   case unknown(ClientError)
 }
 

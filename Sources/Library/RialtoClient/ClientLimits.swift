@@ -1,7 +1,7 @@
 /// Limits of the client protocol. They are derived from `Limits.clientFrameBytesMax`, so that the largest allowed
 /// message fits in one frame.
 public enum ClientLimits {
-  /// Levels of one side in a book answer or a market snapshot; 28 bytes each at worst, since prices are finite.
+  /// Levels per side in a book answer or a market snapshot. Each takes at most 28 bytes, because prices are bounded.
   public static let levelsPerSideMax = 4_096
   /// Changed levels in one market change.
   public static let levelChangesMax = 4_096
@@ -15,29 +15,31 @@ public enum ClientLimits {
   public static let updatesMax = 4_096
   /// A frame of updates is closed once it is longer than this.
   public static let updatesFrameBytesTarget = 64 * 1024
-  /// How long a read may wait for a stamp.
+  /// The longest time that a read may wait for a timestamp to become final.
   public static let waitMillisecondsMax: UInt64 = 60_000
-  /// Batches in one answer; and their bytes, with what is about them.
+  /// The maximum number of batches in one answer.
   public static let batchesMax = 1_024
+  /// The bytes that the batches of one answer may take, including their framing.
   public static let batchBytesTarget = Limits.clientFrameBytesMax - 4_096
-  /// JSON text of a status or a list of peers.
+  /// The maximum size of the JSON text of a status or a list of peers.
   public static let jsonBytesMax = Limits.clientFrameBytesMax - 64
-  /// Bytes of a question about a node's history, and of the answer.
+  /// The maximum size in bytes of a query about a node's history, and of its answer.
   public static let questionBytesMax = 1_024
   public static let inspectionBytesMax = Limits.clientFrameBytesMax - 64
 
   // The client library's own
-  /// Updates that wait for a reader of `RialtoClient.updates`; the oldest are dropped beyond it, and counted.
+  /// Updates buffered for the reader of `RialtoClient.updates`. Beyond this limit, the oldest are dropped and counted.
   public static let updatesBufferedMax = 65_536
-  /// Market events that wait for a reader of one subscription; beyond it they give way to a fresh snapshot.
+  /// Market events buffered for the reader of one subscription. Beyond this limit, a fresh snapshot replaces them.
   public static let marketEventsBufferedMax = 4_096
-  /// Resubscriptions in a row without one change delivered, before a subscription fails.
+  /// A subscription fails after this many consecutive resubscriptions that deliver no change.
   public static let recoveriesInARowMax = 8
-  /// Submissions, queries and commands that wait for room in flight.
+  /// Submissions, queries and commands that may be queued behind the requests in flight.
   public static let commandsWaitingMax = 1_048_576
   /// Addresses of one host name that a client tries.
   public static let addressesPerNameMax = 32
-  /// Trades or transfers that a stream fetches from history after a reconnect; beyond it the stream fails.
+  /// Trades or transfers that a stream may fetch from history after a reconnect. If it has missed more, the stream
+  /// fails.
   public static let missedRowsMax = 262_144
   /// Lanes of one connection, besides that of its handshake.
   package static let lanesMax = 65_536

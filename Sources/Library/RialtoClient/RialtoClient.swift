@@ -33,8 +33,8 @@ public final class RialtoClient: Sendable {
 
   public let clusterID: Hash256
   public let account: AccountID
-  /// Whether the node's version knows balances, funded instruments, instrument changes, quote orders and cancel-after.
-  /// If not, this library refuses them as `unsupported`.
+  /// Whether the node's version supports balances, funded instruments, instrument changes, quote orders and
+  /// cancel-after. If it does not, this library refuses those requests as `unsupported`.
   public var keepsMoney: Bool { features.contains(.money) }
 
   let route: Route
@@ -68,7 +68,7 @@ public final class RialtoClient: Sendable {
     }
   }
 
-  /// The node's address. It changes when the client moves to another node, as do `welcome` and `nodeKey`.
+  /// The node's address. It changes when the client fails over to another node, as do `welcome` and `nodeKey`.
   public var address: Address { link.address }
 
   /// The node's name, origin and clock, from the handshake.
@@ -77,20 +77,22 @@ public final class RialtoClient: Sendable {
   /// The features of the node in use.
   package var features: Features { link.features }
 
-  /// The node's key, which it has proved to hold.
+  /// The node's public key. The node has proved that it holds the private key.
   public var nodeKey: PublicKey { link.nodeKey }
 
-  /// Updates of this connection's own entries, in order, for one reader.
+  /// The updates of the entries that this connection has submitted, in order. The stream supports one reader.
   ///
-  /// At most `ClientLimits.updatesBufferedMax` wait for the reader; then the oldest are dropped and `updatesDropped`
-  /// counts them. Empty if `connect` was given `onUpdates`. Ends with the connection. If the client reconnects, read
-  /// this property again for the next connection's updates; those of earlier entries do not come any more.
+  /// At most `ClientLimits.updatesBufferedMax` updates are buffered. Beyond that the oldest are dropped, and
+  /// `updatesDropped` counts them. The stream is empty if `connect` was given `onUpdates`.
+  ///
+  /// The stream ends with the connection. If the client reconnects, read this property again for the new connection's
+  /// updates. Entries that were submitted before the reconnect get no further updates.
   public var updates: AsyncStream<OrderUpdate> { ownUpdates.stream }
 
-  /// Updates lost because nobody read them in time.
+  /// The number of updates that were dropped because they were not read in time.
   public var updatesDropped: UInt64 { ownUpdates.dropped }
 
-  /// Whether the connection stands, as far as is known.
+  /// Whether the connection is open, as far as the client knows.
   public var isConnected: Bool { !isClosed && link.channel.isActive }
 
   /// Whether every further call fails: the client was closed, or has lost its connection and does not reconnect.
@@ -173,14 +175,14 @@ extension RialtoClient {
     commands.hasWholeLists ? features.refusal(of: commands) : .partOfList
   }
 
-  /// Turns the updates of this connection's own entries on (as they are at first) or off.
+  /// Turns the updates of this connection's own entries on (the default) or off.
   public func setUpdates(_ isOn: Bool) { _ = outbox.put(.ownUpdates(isOn)) }
 
-  /// Turns the updates of this connection's own entries off, but for those that the book rejects for good.
+  /// Turns off the updates of this connection's own entries, except for final rejections.
   ///
-  /// Use it for high rates of orders: it costs the node almost nothing. When everything up to an entry is final
-  /// (`finalStamp`), all rejections up to it have been told.
-  /// - Precondition: the node's `status` says `tellsRejections`; another one ends the connection.
+  /// Use it at high order rates: it costs the node almost nothing. Once everything up to an entry is final
+  /// (`finalStamp`), all rejections up to that entry have been reported.
+  /// - Precondition: the node's `status` has `tellsRejections`. Any other node closes the connection.
   public func followRejections() async throws(ClientError) { try await call { .ownRejections($0) } }
 }
 
@@ -199,8 +201,8 @@ extension RialtoClient {
     return value
   }
 
-  /// The book of an instrument.
-  /// - Parameter depth: levels a side, `1...ClientLimits.levelsPerSideMax`.
+  /// Returns the order book of an instrument.
+  /// - Parameter depth: the number of levels per side, `1...ClientLimits.levelsPerSideMax`.
   public func book(
     symbol: Symbol, depth: Int = 20, level: ReadLevel = .tentative
   ) async throws(ClientError) -> BookAnswer {
@@ -209,17 +211,18 @@ extension RialtoClient {
     }
   }
 
-  /// One order of this account.
-  /// - Throws: `requestRefused` with `notFound`, among others. At a final level it is `notReady` instead, unless a
-  ///   majority confirms that the node lacks nothing.
+  /// Returns one order of this account.
+  /// - Throws: `requestRefused` with `notFound`, among others. At a final read level the code is `notReady` instead,
+  ///   unless a majority confirms that the node is up to date.
   public func order(
     _ reference: OrderReference, level: ReadLevel = .tentative
   ) async throws(ClientError) -> OrderDetail {
     try await ask(.order(reference, level)) { if case .order(let detail) = $0 { detail } else { nil } }
   }
 
-  /// All open orders of this account, ascending by dot, without their fills. Asked page by page: what changes meanwhile
-  /// may or may not show.
+  /// Returns all open orders of this account, sorted by order id, without their fills.
+  ///
+  /// The orders are fetched page by page, so changes during the call may or may not be included.
   public func openOrders(level: ReadLevel = .tentative) async throws(ClientError) -> [OrderDetail] {
     var all: [OrderDetail] = []
     while true {
@@ -235,11 +238,11 @@ extension RialtoClient {
     }
   }
 
-  /// The newest trades, newest first.
+  /// Returns the newest trades, newest first.
   /// - Parameters:
-  ///   - symbol: nil asks for all instruments.
+  ///   - symbol: nil for all instruments.
   ///   - count: `1...ClientLimits.tradesMax`.
-  ///   - level: at the tentative one, trades that are not final come first; each says which it is.
+  ///   - level: at the tentative level, trades that are not final come first. Each trade says whether it is final.
   public func trades(
     symbol: Symbol? = nil, count: Int = 100, level: ReadLevel = .final
   ) async throws(ClientError) -> [MarketTrade] {
@@ -252,7 +255,7 @@ extension RialtoClient {
     try QueryAnswer.parse(try await ask(.status) { if case .status(let json) = $0 { json } else { nil } })
   }
 
-  /// All instruments that are not delisted, at the tentative level, ascending by dot.
+  /// Returns all instruments that are not delisted, at the tentative level, sorted by id.
   public func instruments() async throws(ClientError) -> [InstrumentRecord] {
     guard keepsMoney else {
       return try await ask(.instruments) { if case .instruments(let records) = $0 { records } else { nil } }
@@ -265,19 +268,19 @@ extension RialtoClient {
     try QueryAnswer.parse(try await ask(.peers) { if case .peers(let json) = $0 { json } else { nil } })
   }
 
-  /// The stamp up to which everything is final at this node, and applied there.
+  /// Returns the timestamp up to which all entries are final and applied at this node.
   ///
-  /// With `level` `atLeast(acceptance.stamp, …)` it is the wait for an entry to become final, be it an order or not.
-  /// - Throws: `requestRefused` with `timedOut` if it did not in time.
+  /// With the level `atLeast(acceptance.stamp, …)`, it waits for any kind of entry to become final.
+  /// - Throws: `requestRefused` with `timedOut` if the entry did not become final in time.
   public func finalStamp(level: ReadLevel = .final) async throws(ClientError) -> Stamp {
     try await ask(.finality(level)) { if case .finality(let stamp) = $0 { stamp } else { nil } }
   }
 
-  /// Waits until an entry is final, wherever it was submitted.
-  /// - Parameter timeoutMilliseconds: 1 to `ClientLimits.waitMillisecondsMax`. It starts again after a reconnect.
-  /// - Returns: the stamp up to which everything is.
-  /// - Throws: `requestRefused` with `timedOut`: the entry is tentative then, and may become final later; `void` if all
-  ///   up to its stamp is final and it is not part of that.
+  /// Waits until an entry is final, whichever node it was submitted to.
+  /// - Parameter timeoutMilliseconds: 1 to `ClientLimits.waitMillisecondsMax`. The timeout restarts after a reconnect.
+  /// - Returns: the timestamp up to which everything is final.
+  /// - Throws: `requestRefused` with `timedOut` if the entry is still tentative; it may become final later. `void` if
+  ///   everything up to the entry's timestamp is final, and the entry is not part of that history.
   @discardableResult
   public func waitUntilFinal(
     _ acceptance: Acceptance, timeoutMilliseconds: UInt64
@@ -294,10 +297,11 @@ extension RialtoClient {
     }
   }
 
-  /// Stored batches of an origin's log, from the one that holds `from` on, as many as fit into a frame.
-  /// - Returns: the batches, and the last sequence that the node has stored; with none, there are none in the range.
-  /// - Throws: `requestRefused`: with `notFound` if the node does not keep the log from there on any more, with
-  ///   `tooMany` if the first batch alone is too long for a frame.
+  /// Returns as many stored batches of an origin's log as fit in a frame, starting with the batch that contains `from`.
+  /// - Returns: the batches, and the last sequence number that the node has stored. An empty list means that the range
+  ///   has no batches.
+  /// - Throws: `requestRefused`: with `notFound` if the node no longer retains that part of the log; with `tooMany` if
+  ///   the first batch alone is too long for a frame.
   public func log(
     of origin: OriginIndex, from: UInt64, through: UInt64
   ) async throws(ClientError) -> (batches: [LoggedBatch], held: UInt64) {
@@ -306,14 +310,14 @@ extension RialtoClient {
     }
   }
 
-  /// Makes a node of a demo cluster have a fault.
-  /// - Returns: what exactly was done, if there is something to tell; else an empty text.
+  /// Injects a fault into a node of a demo cluster.
+  /// - Returns: a description of what was done; empty if there is nothing to report.
   /// - Throws: `requestRefused` with `notADemo`.
   @discardableResult
   public func inject(_ fault: InjectedFault) async throws(ClientError) -> String { try await order(.fault(fault)) }
 
-  /// Damages a run of neighbours in the file of a demo cluster's node.
-  /// - Returns: what exactly was done.
+  /// Corrupts adjacent batches or pages in the file of a demo cluster's node.
+  /// - Returns: a description of what was done.
   /// - Throws: `requestRefused` with `notADemo`.
   @discardableResult
   public func damage(_ fault: LogFault) async throws(ClientError) -> String { try await order(.damage(fault)) }
@@ -331,9 +335,10 @@ extension RialtoClient {
     _ = try await order(.slowSyncs(milliseconds: milliseconds))
   }
 
-  /// Makes the node leave its cluster: the orders that it accepted become final, the others continue without it, and it
-  /// exits.
-  /// - Throws: `requestRefused` if it is the only member, or if no majority lets it go; then it stays a member.
+  /// Makes the node leave its cluster. The orders that it has accepted become final, the other members continue without
+  /// it, and its process exits.
+  /// - Throws: `requestRefused` if the node is the only member, or if no majority agrees to remove it. The node then
+  ///   remains a member.
   public func leaveCluster() async throws(ClientError) { _ = try await order(.leave) }
 
   private func order(_ query: Query) async throws(ClientError) -> String {
@@ -352,7 +357,7 @@ extension RialtoClient {
     return try QueryAnswer.parse(try await ask(query) { if case .status(let json) = $0 { json } else { nil } })
   }
 
-  /// The faults that the node has found in itself or in others; oldest first.
+  /// Returns the faults that the node has detected in itself or in other nodes, oldest first.
   public func findings() async throws(ClientError) -> [NodeFinding] {
     try QueryAnswer.parse(try await ask(.findings) { if case .findings(let json) = $0 { json } else { nil } })
   }
@@ -362,22 +367,22 @@ extension RialtoClient {
     try await ask(query) { if case .record(let bytes) = $0 { bytes } else { nil } }
   }
 
-  /// Waits for a word from the node.
+  /// Pings the node, and waits for its reply.
   public func ping() async throws(ClientError) { try await call { .ping($0) } }
 }
 
 // MARK: - Listening
 
 extension RialtoClient {
-  /// Follows the market.
+  /// Subscribes to market data.
   ///
-  /// Yields a snapshot of each instrument, then its changes without a gap. If something is missed, because the node
-  /// left it out or this reader was more than `ClientLimits.marketEventsBufferedMax` events behind, the library
-  /// subscribes again and yields fresh snapshots. So does a client that has reconnected; otherwise the stream ends,
-  /// by throwing, with the connection. Releasing the stream unsubscribes.
-  /// - Parameter symbol: nil follows every instrument.
-  /// - Precondition: levels or trades.
-  /// - Returns: a stream for one reader, once the node has agreed.
+  /// The stream yields a snapshot of each instrument, and then its changes without a gap. Events can be missed if the
+  /// node skips them, or if the reader falls more than `ClientLimits.marketEventsBufferedMax` events behind. The
+  /// library then subscribes again and yields fresh snapshots, as it also does after a reconnect. If the client does
+  /// not reconnect, the stream throws when the connection ends. Releasing the stream unsubscribes.
+  /// - Parameter symbol: nil subscribes to every instrument.
+  /// - Precondition: the subscription includes levels or trades.
+  /// - Returns: a stream for one reader, once the node has confirmed the subscription.
   /// - Throws: `requestRefused` with `unknownSymbol` or `tooMany`, among others.
   public func subscribe(
     symbol: Symbol?, levels: Bool = true, trades: Bool = true

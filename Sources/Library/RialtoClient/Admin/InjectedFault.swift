@@ -9,11 +9,11 @@
 /// A partition lasts until the next `links` fault replaces it, or until the node stops. The node has to detect injected
 /// corruption by itself.
 public enum InjectedFault: Hashable, Sendable, ByteCodable {
-  /// From which other nodes this one is cut off; none ends it.
+  /// Partitions this node from the listed nodes. An empty list heals the partition.
   case links([CutLink])
-  /// Damages the node; the seed says where.
+  /// Corrupts the node's state. The seed selects where.
   case corrupt(Corruption, seed: UInt64)
-  /// Leaves damage as it is for so long, ten minutes at most, so that others can look at it; 0 ends it.
+  /// Delays repairs for this long, at most ten minutes, so that the corruption can be inspected. 0 ends the delay.
   case pause(milliseconds: UInt64)
 
   public func write(to writer: inout ByteWriter) {
@@ -36,22 +36,22 @@ public enum InjectedFault: Hashable, Sendable, ByteCodable {
 
 /// A kind of damage that can be injected into a node of a demo cluster.
 public enum Corruption: UInt8, Hashable, Sendable, CaseIterable, ByteCodable {
-  /// A bit of the book in memory flips: an order's open or filled quantity, or a level's sum.
+  /// Flips a bit of the book in memory: in an order's open or filled quantity, or in a level's total.
   case bitflipBook = 1
-  /// A bit of a stored batch's bytes flips.
+  /// Flips a bit in a stored batch.
   case bitflipLog = 2
-  /// The row of a stored batch is deleted.
+  /// Deletes the row of a stored batch.
   case dropEntry = 3
-  /// An order in a stored batch gets another price or quantity, and the batch its new hash, but no signature.
+  /// Changes the price or quantity of an order in a stored batch. The batch's hash is updated, but not signed.
   case alterEntry = 4
-  /// The next batch with a limit order is signed and sent in two versions.
+  /// Signs and sends two versions of the next batch that has a limit order.
   case equivocate = 5
-  /// The next final fill is left out of everything that follows from it.
+  /// Omits the next final fill from everything that is derived from fills.
   case skipFill = 6
-  /// A bit of a free balance in memory flips.
+  /// Flips a bit of a free balance in memory.
   case bitflipBalance = 7
 
-  /// As a person writes it: `bitflip-book`.
+  /// The name as users type it, such as `bitflip-book`.
   public var name: String { spelled }
 }
 
@@ -63,7 +63,8 @@ extension RawRepresentable<UInt8> {
 /// A link that an injected partition blocks: the node at the other end, and the direction.
 public struct CutLink: Hashable, Sendable, ByteRecord {
   public enum Direction: UInt8, Hashable, Sendable, CaseIterable, ByteCodable {
-    /// Its messages are lost. It still hears this node, until this one gives up a connection on which nothing comes.
+    /// Messages from the other node are lost. That node still hears this node, until this node closes the idle
+    /// connection.
     case inbound = 0
     /// Neither hears the other, and no connection can be made.
     case both = 1

@@ -5,9 +5,9 @@ public struct LogFault: Hashable, Sendable, ByteRecord, ByteMessage {
   static let mark: UInt8 = 0
 
   public var kind: LogCorruption
-  /// So many batches or pages.
+  /// The number of adjacent batches or pages to corrupt.
   public var run: Int
-  /// Says where.
+  /// Selects where the corruption starts.
   public var seed: UInt64
 
   public init(_ kind: LogCorruption, run: Int, seed: UInt64) {
@@ -26,19 +26,19 @@ public struct LogFault: Hashable, Sendable, ByteRecord, ByteMessage {
 
 /// A kind of corruption of adjacent data in a node's file. Real disks lose sectors and pages, not single batches.
 public enum LogCorruption: UInt8, Hashable, Sendable, CaseIterable, ByteCodable {
-  /// A bit of each of some batches flips that follow each other in one log.
+  /// Flips a bit in each of several consecutive batches of one log.
   case bitflipLog = 1
-  /// Their rows are deleted.
+  /// Deletes the rows of several consecutive batches of one log.
   case dropEntry = 2
-  /// An order in each gets another price or quantity, and the batch its new hash, but no signature.
+  /// Changes the price or quantity of an order in each batch. The batch's hash is updated, but not signed.
   case alterEntry = 3
-  /// Rows that lie side by side in the file, of whatever log, are altered or deleted.
+  /// Alters or deletes rows that are adjacent in the file, whichever logs they belong to.
   case badSector = 4
-  /// Pages of the file that lie side by side are overwritten with zeros.
+  /// Overwrites adjacent pages of the file with zeros.
   case lostPage = 5
 
   public static let runMax = 1_000_000
 
-  /// As a person writes it: `bitflip-log`.
+  /// The name as users type it, such as `bitflip-log`.
   public var name: String { spelled }
 }

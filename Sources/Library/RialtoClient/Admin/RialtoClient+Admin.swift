@@ -1,6 +1,6 @@
 /// Consecutive admin entries, newest first.
 public struct AdminPage: Hashable, Sendable, ByteRecord, ByteMessage {
-  /// So many of the longest entries fit a frame.
+  /// The maximum number of entries per page. This many entries of the largest size fit in one frame.
   public static let countMax = 200
 
   public var entries: [AdminEntry]
@@ -16,11 +16,12 @@ public struct AdminPage: Hashable, Sendable, ByteRecord, ByteMessage {
 }
 
 extension RialtoClient {
-  /// Who changed what: the final commands of admins since rules 4, rejected ones too. It needs the scope `admin`.
+  /// Returns the audit trail of who changed what: the final admin commands since the upgrade to protocol version 4,
+  /// including rejected commands. Requires the scope `admin`.
   /// - Parameters:
   ///   - before: the `next` of an earlier page, from any node; nil begins with the newest entry.
   ///   - count: `1...AdminPage.countMax`.
-  /// - Throws: `requestRefused` with `notFound` while a node that joined late lacks the page's first entry.
+  /// - Throws: `requestRefused` with `notFound` if the node joined late and does not have the page's first entry yet.
   public func adminEntries(before: UInt64? = nil, count: Int = 100) async throws(ClientError) -> AdminPage {
     guard features.contains(.shares) else { throw .requestRefused(.listsNoAdminEntries) }
     return try await AdminPage(

@@ -1,10 +1,11 @@
 /// The terms of accounts.
 extension RialtoClient {
-  /// Changes an account's terms, and waits until that is final. It needs the scope `admin`, and rules 4.
+  /// Changes an account's terms, and waits until the change is final. Requires the scope `admin` and protocol version
+  /// 4.
   ///
-  /// A reconnecting client never repeats a change whose outcome is unknown, because the copy could undo a later change.
-  /// Look at `usage` before you send it again.
-  /// - Throws: as `execute`.
+  /// A reconnecting client never retries a change whose outcome is unknown, because the duplicate could undo a later
+  /// change. Check `usage` before you send the change again.
+  /// - Throws: the same errors as `execute`.
   public func changeTerms(
     _ change: AccountChange, timeoutMilliseconds: UInt64 = 10_000
   ) async throws(ClientError) -> FinalOutcome {
@@ -12,7 +13,7 @@ extension RialtoClient {
     return try await execute(.account(change), timeoutMilliseconds: timeoutMilliseconds)
   }
 
-  /// An account's final terms, and how much of them it has used. Another account's need the scope `admin`.
+  /// Returns an account's final terms and its quota usage. Reading another account requires the scope `admin`.
   public func usage(of account: AccountID) async throws(ClientError) -> AccountUsage {
     guard features.contains(.shares) else { throw .requestRefused(.hasNoTerms) }
     return try await ask(.usage(account)) { if case .usage(let usage) = $0 { usage } else { nil } }

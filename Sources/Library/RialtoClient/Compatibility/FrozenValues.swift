@@ -28,7 +28,7 @@ extension FinalOutcome {
     self.init(acceptance: acceptance, rejection: rejection.map(RejectCause.init(_:)))
   }
 
-  /// The nearest case to `rejectCause`.
+  /// The `RejectReason` that is closest to `rejectCause`.
   public var rejection: RejectReason? {
     get { rejectCause?.nearest }
     set { rejectCause = newValue.map(RejectCause.init(_:)) }
@@ -40,7 +40,7 @@ extension TransferOutcome {
     self.init(record: record, isRepeat: isRepeat, rejection: rejection.map(RejectCause.init(_:)))
   }
 
-  /// The nearest case to `rejectCause`.
+  /// The `RejectReason` that is closest to `rejectCause`.
   public var rejection: RejectReason? {
     get { rejectCause?.nearest }
     set { rejectCause = newValue.map(RejectCause.init(_:)) }
@@ -56,7 +56,7 @@ extension AccountEntry {
     self.init(entry: entry, stamp: stamp, events: events, rejection: cause, target: target, isTruncated: isTruncated)
   }
 
-  /// The nearest case to `rejectCause`.
+  /// The `RejectReason` that is closest to `rejectCause`.
   public var rejection: RejectReason? {
     get { rejectCause?.nearest }
     set { rejectCause = newValue.map(RejectCause.init(_:)) }

@@ -21,7 +21,7 @@ public enum ClientQuery: Hashable, Sendable, ByteCodable {
   /// Makes the node leave its cluster.
   public static let leave = ClientQuery.inspect([0])
 
-  /// Nil for questions that have none.
+  /// The read level; nil for queries that have none.
   public var level: ReadLevel? { current.level }
 
   public func write(to writer: inout ByteWriter) { current.write(to: &writer) }
@@ -88,7 +88,7 @@ public enum ClientAnswer: Equatable, Sendable, ByteCodable {
   public static func status(_ status: NodeStatus) -> ClientAnswer? { try? QueryAnswer.status(status).map(Self.init) }
   /// - Returns: nil if the JSON is longer than `ClientLimits.jsonBytesMax`.
   public static func peers(_ peers: [PeerStatus]) -> ClientAnswer? { try? QueryAnswer.peers(peers).map(Self.init) }
-  /// The newest findings, as far as they fit.
+  /// An answer with as many of the newest findings as fit.
   public static func findings(_ all: [NodeFinding]) -> ClientAnswer? { try? QueryAnswer.findings(all).map(Self.init) }
 
   public func write(to writer: inout ByteWriter) { current.write(to: &writer) }

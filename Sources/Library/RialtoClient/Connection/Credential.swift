@@ -17,9 +17,10 @@ public struct Credential: Sendable {
 
   fileprivate let kind: Kind
 
+  /// Creates a credential from an account key.
   /// - Parameters:
-  ///   - key: its name in the nodes' file of keys.
-  ///   - secret: as it stands there.
+  ///   - key: the key's name in the nodes' key file.
+  ///   - secret: the key's secret, exactly as it is written in that file.
   public init(key: String, secret: String) { kind = .account { (key, Array(secret.utf8)) } }
 
   package init(_ key: AccountKey) { kind = .account { (key.key, key.secret) } }

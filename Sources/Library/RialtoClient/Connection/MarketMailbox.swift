@@ -3,8 +3,8 @@ import Synchronization
 
 /// An event of a market subscription.
 public enum MarketEvent: Equatable, Sendable {
-  /// Forget what was known of this instrument and start from here. The first event of each instrument; later ones mean
-  /// that something was missed (by a slow reader, for example), and trades in between are not told.
+  /// Replaces all earlier state of this instrument. It is the first event for each instrument. A later snapshot means
+  /// that events were missed (by a slow reader, for example); the trades in the gap are not reported.
   case snapshot(MarketSnapshot)
   case change(MarketChange)
 }

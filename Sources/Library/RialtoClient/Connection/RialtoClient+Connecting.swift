@@ -2,18 +2,18 @@ import NIOCore
 import NIOPosix
 
 extension RialtoClient {
-  /// Connects, and agrees with the node on protocol, cluster and account.
+  /// Connects to a node, and agrees with it on the protocol, the cluster and the account.
   /// - Parameters:
-  ///   - account: in whose name everything is submitted.
-  ///   - name: for the node's logs, at most `Limits.nameBytesMax` bytes.
-  ///   - clusterID: the only cluster to take; nil takes any.
-  ///   - group: event loops; nil uses the process's own.
-  ///   - timeoutMilliseconds: for the TCP connection, and again for the handshake. Looking up a host name is the
-  ///     system's affair and may take longer.
-  ///   - requestTimeoutMilliseconds: after which a call that was not answered fails.
-  ///   - credential: for nodes that ask for one. Without it, the connection speaks TLS unless it stays on this host
-  ///     or the node is too old for it, and nothing proves who the node is.
-  ///   - onUpdates: takes the updates instead of `updates`, on the event loop, frame by frame; must not block.
+  ///   - account: the account for which all commands are submitted.
+  ///   - name: the client's name in the node's logs, at most `Limits.nameBytesMax` bytes.
+  ///   - clusterID: the only cluster to accept; nil accepts any cluster.
+  ///   - group: the event loops to use; nil uses the process's shared group.
+  ///   - timeoutMilliseconds: applies to the TCP connection, and again to the handshake. The system resolves host
+  ///     names, which may take longer.
+  ///   - requestTimeoutMilliseconds: the time after which an unanswered call fails.
+  ///   - credential: for nodes that require authentication. Without a credential the node is not authenticated, but the
+  ///     connection still uses TLS, unless it stays on this host or the node is too old for TLS.
+  ///   - onUpdates: receives the updates instead of `updates`, one frame at a time, on the event loop; must not block.
   /// - Throws: `connectFailed`, `connectTimedOut`, `refused`, `connectionLost`, `protocolViolation`.
   public static func connect(
     to address: Address, account: AccountID, name: String = "client", clusterID: Hash256? = nil,
@@ -30,16 +30,18 @@ extension RialtoClient {
 
   /// Connects to one of several nodes of a cluster.
   ///
-  /// It tries every address of every name at once, and takes the first node of the list at which orders become final.
-  /// If there is none, it takes one that answers. The other parameters are those of `connect(to:)`.
+  /// It tries all addresses of all host names concurrently, and chooses the first node in the list at which orders can
+  /// become final. If there is no such node, it chooses any node that answers. The other parameters are those of
+  /// `connect(to:)`.
   ///
   /// ```swift
   /// let client = try await RialtoClient.connect(toAny: addresses, account: AccountID(7), reconnect: ReconnectPolicy())
   /// ```
-  /// - Parameter reconnect: makes the client move to another node when its own fails. With nil it ends with its
-  ///   connection. This call itself tries only once.
-  /// - Throws: as `connect(to:)`, if no node answers; `refused` with `cluster` if nodes of two clusters do.
-  /// - Precondition: there is an address.
+  /// - Parameter reconnect: makes the client fail over to another node when its node fails. With nil, the client closes
+  ///   when its connection ends. This call itself does not retry.
+  /// - Throws: the errors of `connect(to:)` if no node answers; `refused` with `cluster` if nodes of two clusters
+  ///   answer.
+  /// - Precondition: at least one address is given.
   public static func connect(
     toAny addresses: [Address], account: AccountID, name: String = "client", clusterID: Hash256? = nil,
     group: (any EventLoopGroup)? = nil, timeoutMilliseconds: Int64 = 5_000, requestTimeoutMilliseconds: Int64 = 10_000,

@@ -3,9 +3,9 @@ import DequeModule
 /// The state of one `submit` call on the connection's event loop.
 final class SubmitBatch {
   enum Sink: Sendable {
-    /// Told outcome by outcome, on the event loop.
+    /// Called once for each outcome, on the event loop.
     case callback(@Sendable (Int, Outcome) -> Void)
-    /// Told once, when all are known.
+    /// Resolved once, when all outcomes are known.
     case reply(Reply<[Outcome]>)
   }
 

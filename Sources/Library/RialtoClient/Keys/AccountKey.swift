@@ -5,26 +5,26 @@ public struct AccountKey: Hashable, Sendable {
   public struct Scopes: OptionSet, Hashable, Sendable {
     public let rawValue: UInt8
     public init(rawValue: UInt8) { self.rawValue = rawValue }
-    /// The account's orders, trades and balances. Any key may see the market and the node's status.
+    /// Read the account's orders, trades and balances. Every key may read market data and the node's status.
     public static let read = Scopes(rawValue: 1)
     /// Place, amend and cancel the account's orders, and pay other accounts.
     public static let trade = Scopes(rawValue: 2)
-    /// The two above for every account; and instruments, the log, invitations and members.
+    /// `read` and `trade` for every account, plus access to instruments, the log, invitations and members.
     public static let admin = Scopes(rawValue: 7)
-    /// As `trade`, without payments.
+    /// Like `trade`, but without payments.
     public static let orders = Scopes(rawValue: 8)
   }
 
   public static let nameBytesMax = 128
 
   public var key: String
-  /// Empty if it has a public key.
+  /// The shared secret. Empty if the key has a public key instead.
   public var secret: [UInt8]
-  /// With it, the key signs only over HTTP and WebSocket.
+  /// If this is set, the key can sign only HTTP and WebSocket requests.
   public private(set) var publicKey: AccountPublicKey?
   public var account: AccountID
   public var scopes: Scopes
-  /// They apply to the account, whichever key is used.
+  /// The account's limits. They apply to the account as a whole, whichever of its keys is used.
   public var limits: AccountLimits
 
   public init(key: String, secret: [UInt8], account: AccountID, scopes: Scopes, limits: AccountLimits = .init()) {
@@ -127,6 +127,6 @@ extension RequestRefusal {
     self.init(code, "\(Self.limitPrefix)\(account): \(text)")
   }
 
-  /// Whether it is the account that has reached a limit, and not the node.
+  /// Whether the limit that was reached is the account's, rather than the node's.
   public var isOfAccountLimit: Bool { text.hasPrefix(Self.limitPrefix) }
 }

@@ -13,7 +13,7 @@ extension AccountPublicKey {
   private static let creation =
     "Make a pair: openssl genpkey -algorithm ed25519 -out private.pem; openssl pkey -in private.pem -pubout"
 
-  /// Reads a `PUBLIC KEY` or an `RSA PUBLIC KEY`. White space, and text around the key, do not matter.
+  /// Parses a `PUBLIC KEY` or an `RSA PUBLIC KEY` in PEM format. White space and text around the key are ignored.
   public init(pem text: String) throws(Flaw) {
     // Keys that were copied from JSON or an environment file have escaped line ends.
     let dense = text.replacing("\\r", with: "").replacing("\\n", with: "").filter { !$0.isWhitespace }

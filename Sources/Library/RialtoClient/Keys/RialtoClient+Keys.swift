@@ -1,18 +1,18 @@
 /// An account key as it appears in a listing, without its secret.
 public struct ListedKey: Hashable, Sendable {
   public let key: String
-  /// Nil for a key whose name somebody has written into a key file.
+  /// The key's label. Nil for a key whose name was written into a key file.
   public let label: String?
-  /// Identifies the key in logs and in the record of admins' changes.
+  /// Identifies the key in logs and in the audit trail of admin commands.
   public let fingerprint: String
   public let account: AccountID
   public let scopes: AccountKey.Scopes
   /// `hmac`, `ed25519` or `rsa`.
   public let kind: String
-  /// Those of its account.
+  /// The limits of the key's account.
   public let limits: AccountLimits
   public let comment: String?
-  /// Since 1970.
+  /// When the key was added, in milliseconds since 1970.
   public let addedMilliseconds: UInt64
 
   package init(_ whole: AccountKey, comment: String = "", addedMilliseconds: UInt64 = 0) {
@@ -36,7 +36,7 @@ public struct KeyReceipt: Hashable, Sendable {
   /// The names of the members that have the change on disk.
   public let storedBy: [String]
   public let lacking: [String]
-  /// If not, the loss of a minority can undo the change.
+  /// Whether a majority of the members has stored the change. If not, the loss of a minority can undo it.
   public let isStoredByMajority: Bool
 
   package init(_ outcome: KeyOutcome) {
@@ -49,11 +49,11 @@ public struct KeyReceipt: Hashable, Sendable {
 /// The account keys that a secure cluster keeps. These calls need the scope `admin`, and a connection to one
 /// member, without a reconnect policy.
 extension RialtoClient {
-  /// Adds a key. Each call makes another one, so look at `keys()` after a lost connection.
+  /// Adds a key. The call is not idempotent: each call creates a new key, so check `keys()` after a lost connection.
   /// - Parameters:
-  ///   - label: the key is this label plus random digits.
-  ///   - publicKey: nil for a key with a secret, which the node makes.
-  ///   - limits: those that are not nil replace the account's.
+  ///   - label: the key's name is this label plus random digits.
+  ///   - publicKey: nil creates a key with a secret, which the node generates.
+  ///   - limits: each limit that is not nil replaces the account's limit.
   /// - Throws: `requestRefused`: with `malformed` for a bad value, with `notReady` if no majority could store the key.
   public func addKey(
     label: String, account: AccountID, scopes: AccountKey.Scopes, publicKey: AccountPublicKey? = nil,
@@ -66,13 +66,13 @@ extension RialtoClient {
     return (key, KeyReceipt(outcome))
   }
 
-  /// Removes a key, also without a majority. A second call shows how far the removal has spread.
+  /// Removes a key, even if no majority is reachable. Call it again to see which members have stored the removal.
   /// - Throws: `requestRefused` with `notFound`, among others.
   public func removeKey(_ key: String) async throws(ClientError) -> KeyReceipt {
     KeyReceipt(try await changeKeys(.remove(key: key)))
   }
 
-  /// The cluster's keys as this member knows them, ascending by account and name. Keys of key files are left out.
+  /// Returns the cluster's keys as this member knows them, sorted by account and name. Keys from key files are omitted.
   public func keys() async throws(ClientError) -> [ListedKey] { try await sharedKeys().listed }
 
   package func changeKeys(_ request: KeyRequest) async throws(ClientError) -> KeyOutcome {

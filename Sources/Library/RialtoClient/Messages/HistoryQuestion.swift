@@ -68,12 +68,12 @@ public enum HistoryQuestion: Hashable, Sendable, ByteMessage {
 public struct HistoryWindow: Hashable, Sendable, ByteRecord {
   public static let countMax = 1_000
 
-  /// A trade's number, or an order's `Dot.orderNumber`; 0 for none.
+  /// The first row to return: a trade's number, or an order's `Dot.orderNumber`; 0 for none.
   public var first: UInt64
-  /// Milliseconds since 1970, inclusive.
+  /// The start time, in milliseconds since 1970, inclusive.
   public var since: UInt64
   public var until: UInt64
-  /// 1 to `countMax`.
+  /// The maximum number of rows to return, 1 to `countMax`.
   public var count: Int
   /// Only for orders and lists: they come by time from this stamp, and `first` only leaves out lower numbers.
   package var start: Stamp?
@@ -85,10 +85,10 @@ public struct HistoryWindow: Hashable, Sendable, ByteRecord {
     self.count = min(max(count, 1), Self.countMax)
   }
 
-  /// The last millisecond that a stamp can have.
+  /// The largest time in milliseconds that a timestamp can hold.
   public static let timeMax: UInt64 = UInt64.max >> 16
 
-  /// Whether the rows are counted from the newest one back.
+  /// Whether the rows are counted backwards from the newest row.
   public var isFromEnd: Bool { first == 0 && since == 0 && start == nil }
 
   public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
@@ -107,7 +107,7 @@ package enum HistoryAnswer: Equatable, Sendable, ByteMessage {
   case orders([AccountOrder])
   case accountTrades([AccountTrade])
   case trades([StoredFill])
-  /// - Parameter through: number of the last trade that is counted.
+  /// - Parameter through: the number of the last trade that is included.
   case holdings([AccountHolding], through: UInt64)
   case checkpoints([CheckpointHashes])
 
@@ -136,8 +136,8 @@ package enum HistoryAnswer: Equatable, Sendable, ByteMessage {
 }
 
 extension Dot {
-  /// An order's name as one ascending integer, sequence × 65,536 + origin: it stays below 2^53 for 137 billion entries
-  /// of an origin, so that every program can hold it.
+  /// The order id as one integer: sequence × 65,536 + origin. It stays below 2^53 for 137 billion entries per origin,
+  /// so every programming language can represent it exactly.
   public var orderNumber: UInt64 { sequence << 16 | UInt64(origin.value) }
 
   /// - Returns: nil for a number that no order has.

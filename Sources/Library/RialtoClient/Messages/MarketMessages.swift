@@ -1,9 +1,9 @@
 /// One price level on one side of a book.
 public struct MarketLevel: Hashable, Sendable, ByteRecord {
   public var priceTicks: Int64
-  /// Visible open quantity; in a change, 0 takes the level away.
+  /// The visible open quantity. In a change, 0 removes the level.
   public var quantityLots: UInt128
-  /// Orders at this price.
+  /// The number of orders at this price.
   public var orders: UInt32
 
   public init(priceTicks: Int64, quantityLots: UInt128, orders: UInt32) {
@@ -43,9 +43,9 @@ public struct MarketTrade: Hashable, Sendable {
   public var takerSide: Side
   public var priceTicks: Int64
   public var quantityLots: Int64
-  /// The stamp of the entry that caused it.
+  /// The timestamp of the entry that caused the trade.
   public var stamp: Stamp
-  /// No rollback can undo it.
+  /// Whether the trade is final, so that no rollback can undo it.
   public var isFinal: Bool
 
   public init(
@@ -198,7 +198,7 @@ public struct MarketChange: Hashable, Sendable, ByteRecord {
   public var subscription: UInt64
   public var symbol: Symbol
   public var sequence: UInt64
-  /// Hash of the book after this change, if the node had it at hand.
+  /// The hash of the book after this change, if the node had already computed it.
   public var bookHash: Hash256?
   /// At most `ClientLimits.levelChangesMax`.
   public var levels: [MarketLevelChange]

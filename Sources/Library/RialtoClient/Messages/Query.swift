@@ -2,14 +2,16 @@
 ///
 /// `level u8 · (2 only: timestamp · milliseconds to wait, 1 … ClientLimits.waitMillisecondsMax)`
 public enum ReadLevel: Hashable, Sendable, ByteCodable {
-  /// 0: everything that the node has applied, including what a rollback may still undo.
+  /// 0: reads everything that the node has applied, including results that a rollback may still undo.
   case tentative
-  /// 1: only what is final; no node ever rolls it back.
+  /// 1: reads only final results, which no node ever rolls back.
   case final
-  /// 2: what is final, once everything up to this stamp is, of whatever node; refused with `timedOut` after the wait. A
-  /// stamp that some entry has: nothing makes one final that is ahead of all entries.
+  /// 2: waits until the entries of all nodes up to this timestamp are final, and then reads final results. The node
+  /// refuses the read with `timedOut` if the wait expires. Pass the timestamp of an existing entry: a timestamp that is
+  /// ahead of all entries does not become final by itself.
   ///
-  /// With the stamp of an acceptance any node shows what came of that entry: reads that follow one's own writes.
+  /// With the timestamp of an `Acceptance`, any node shows the outcome of that entry. That gives read-your-writes
+  /// consistency.
   case atLeast(Stamp, waitMilliseconds: UInt64)
 
   public func write(to writer: inout ByteWriter) {
@@ -69,7 +71,7 @@ package indirect enum Query: Equatable, Sendable, ByteMessage {
   case peers
   case finality(ReadLevel)
   case fault(InjectedFault)
-  /// Whole batches, as many as fit into a frame; the first is the one that holds `from`, or begins after it.
+  /// Requests as many whole batches as fit in a frame. The first batch contains `from`, or begins after it.
   case log(OriginIndex, from: UInt64, through: UInt64)
   case findings
   case freshness(asksMajority: Bool)
@@ -88,7 +90,7 @@ package indirect enum Query: Equatable, Sendable, ByteMessage {
   case leave
   /// Answered by `damaged`.
   case damage(LogFault)
-  /// Each sync of a demo cluster's node takes this much longer; 0 ends that. Answered by `done`.
+  /// Makes each fsync of a demo cluster's node take this much longer; 0 ends the delay. Answered by `done`.
   case slowSyncs(milliseconds: UInt64)
   /// This connection's withdrawals were paid out before a restore.
   case paidOut
@@ -96,14 +98,15 @@ package indirect enum Query: Equatable, Sendable, ByteMessage {
   case backup(slice: UInt64)
   /// Asks a node that has no cluster yet for its signed `Candidate`.
   case candidate
-  // The library lacks the types of these five: `Question`, `OlderHistoryQuestion`, `ExportQuestion`, `KeyRequest` and
-  // `MemberRequest`. Only an admin may send them, and the node decodes them after that check.
+  // The library does not have the payload types of these five cases: `Question`, `OlderHistoryQuestion`,
+  // `ExportQuestion`, `KeyRequest` and `MemberRequest`. Only an admin may send them, and the node decodes them only
+  // after checking that.
   case comparison([UInt8])
   case olderHistory([UInt8])
   case export([UInt8])
   case keys([UInt8])
   case members([UInt8])
-  /// Of kind 12, with fields that this program cannot read.
+  /// A query of kind 12 whose fields this binary cannot decode.
   case unreadable([UInt8], CodecError)
 
   static let syncDelayMillisecondsMax: UInt64 = 60_000
@@ -200,20 +203,21 @@ public struct SubscribeRequest: Equatable, Sendable, ByteRecord {
     public init(rawValue: UInt8) { self.rawValue = rawValue }
     public static let levels = Content(rawValue: 1)
     public static let trades = Content(rawValue: 2)
-    /// Everything final that becomes of the account's orders, through whatever node they came: see `AccountUpdate`.
+    /// All final events of the account's orders, whichever node received the orders: see `AccountUpdate`.
     public static let accountOrders = Content(rawValue: 4)
-    /// Reports only the final rejections of the commands that this connection submits from now on with its own updates
-    /// off. Needs `NodeStatus.tellsRejections`.
+    /// Only the final rejections of the commands that this connection submits from now on while its own updates are
+    /// off. Requires `NodeStatus.tellsRejections`.
     public static let ownRejections = Content(rawValue: 8)
     /// All trades as they become final, with their numbers: see `TapeUpdate`. Needs `NodeStatus.tellsAccounts`.
     public static let tape = Content(rawValue: 16)
-    /// The account's final balances and transfers: see `FundsUpdate`. Only for nodes that keep money, as is the next.
+    /// The account's final balances and transfers: see `FundsUpdate`. This and `catalog` require a node that supports
+    /// funds.
     public static let funds = Content(rawValue: 32)
     /// Final instruments and assets: see `RialtoClient.catalogUpdates`.
     public static let catalog = Content(rawValue: 64)
   }
   public var request: UInt64
-  /// Nil: every instrument.
+  /// The instrument to follow; nil follows every instrument.
   public var symbol: Symbol?
   public var content: Content
 

@@ -116,12 +116,14 @@ package enum QueryAnswer: Equatable, Sendable, ByteMessage {
 /// `symbol · u8 1 = final · timestamp u64 · book hash 32 bytes · sides` (see `MarketSides`).
 public struct BookAnswer: Hashable, Sendable, ByteRecord {
   public var symbol: Symbol
-  /// Whether it is the book of what is final, without anything tentative.
+  /// Whether the book contains only final results.
   public var isFinal: Bool
-  /// If final, the stamp up to which everything is; else the newest stamp that the node has seen.
+  /// For a final book, the timestamp up to which everything is final. Otherwise the newest timestamp that the node has
+  /// seen.
   public var applied: Stamp
-  /// Hash of the applied book, over all instruments; zero if the node did not compute it for this answer. `sides`
-  /// leaves out orders whose date is final although no entry has taken them out yet.
+  /// The hash of the applied book, over all instruments; zero if the node did not compute it for this answer.
+  ///
+  /// `sides` omits orders whose expiry time is final, even if no entry has removed them from the book yet.
   public var bookHash: Hash256
   public var sides: MarketSides
 
@@ -163,7 +165,7 @@ public struct InstrumentRecord: Hashable, Sendable, ByteRecord {
 /// A reader does not have to trust the node: it can verify the batch with the author's public key and the preceding
 /// chain hash.
 public struct LoggedBatch: Hashable, Sendable, ByteRecord {
-  /// In which the author signed.
+  /// The number of the view in which the author signed the batch.
   public var view: UInt64
   public var signature: Signature
   public var bytes: [UInt8]
@@ -174,7 +176,7 @@ public struct LoggedBatch: Hashable, Sendable, ByteRecord {
     self.bytes = bytes
   }
 
-  /// Bytes that it takes in an answer, at most.
+  /// The maximum number of bytes that the batch takes in an answer.
   public var byteCountMax: Int { bytes.count + Signature.byteCount + 20 }
 
   public init(coding field: inout FieldCoder<Self>) throws(CodecError) {

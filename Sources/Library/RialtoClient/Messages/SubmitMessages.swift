@@ -118,7 +118,7 @@ struct SubmitFrameBuilder {
 public struct AcceptedRun: Equatable, Sendable {
   public var firstRequest: UInt64
   public var firstDot: Dot
-  /// One per request, ascending.
+  /// One timestamp per request, ascending.
   public var stamps: [Stamp]
 
   public init(firstRequest: UInt64, firstDot: Dot, stamps: [Stamp]) {
@@ -180,33 +180,33 @@ public struct RefusalCause: OpenEnum {
   public let rawValue: UInt8
   @inlinable public init(rawValue: UInt8) { self.rawValue = rawValue }
 
-  /// The node is recovering, or not (any longer) a member: try later or another node.
+  /// The node is recovering, or is not a member. Retry later, or at another node.
   public static let notReady = Self(rawValue: 1)
   /// Too many entries are tentative; without a majority they cannot become final.
   public static let tailFull = Self(rawValue: 2)
-  /// The after-stamp is further ahead of the node's time than `Limits.stampAheadMillisecondsMax`.
+  /// The `after` timestamp is more than `Limits.stampAheadMillisecondsMax` ahead of the node's time.
   public static let stampAhead = Self(rawValue: 3)
-  /// Understood, but not allowed in this form: for example a request number that does not ascend.
+  /// The request was decoded but is invalid, for example because its request number does not increase.
   public static let malformed = Self(rawValue: 4)
-  /// Too many requests wait, at the node or in this library.
+  /// Too many requests are queued, at the node or in this library.
   public static let busy = Self(rawValue: 5)
   public static let shuttingDown = Self(rawValue: 6)
   public static let unknownSymbol = Self(rawValue: 7)
-  /// No such order, or not one of this account.
+  /// The order does not exist, or belongs to another account.
   public static let notFound = Self(rawValue: 8)
-  /// More was asked for than one answer may hold, or more subscriptions than a connection may have.
+  /// The request asks for more than one answer can hold, or for more subscriptions than a connection may have.
   public static let tooMany = Self(rawValue: 9)
-  /// Reserved, but not built yet.
+  /// The request is not supported, for example by this node's version or by a reconnecting client.
   public static let unsupported = Self(rawValue: 10)
-  /// The command is of another account than the connection.
+  /// The command's account is not the connection's account.
   public static let wrongAccount = Self(rawValue: 11)
-  /// The node's disk is full or failed.
+  /// The node's disk is full or has failed.
   public static let storage = Self(rawValue: 12)
-  /// The awaited stamp did not become final in time.
+  /// The awaited timestamp did not become final in time.
   public static let timedOut = Self(rawValue: 13)
-  /// Faults are for the nodes of demo clusters.
+  /// Fault injection is disabled: only nodes of a demo cluster accept it.
   public static let notADemo = Self(rawValue: 14)
-  /// The node's book is damaged or contradicted; it is being rebuilt and verified. Try another node.
+  /// The node's book is corrupted or disagrees with other nodes, and is being rebuilt and verified. Try another node.
   public static let rebuilding = Self(rawValue: 15)
 
   public static let additions: [(value: Self, name: String, nearest: RequestRefusalCode)] = []
@@ -255,7 +255,7 @@ public struct RefusedRun: Equatable, Sendable, ByteRecord {
 
 /// Confirms that a node has accepted a command, and gives the command's position in the log.
 public struct Acceptance: Hashable, Sendable {
-  /// Names the entry; for an order, the order id.
+  /// The entry's id. For an order, this is the order id.
   public var dot: Dot
   public var stamp: Stamp
   public init(dot: Dot, stamp: Stamp) {

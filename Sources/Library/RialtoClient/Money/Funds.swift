@@ -1,11 +1,12 @@
 /// An account's balances in the ledger.
 public struct AccountFunds: Hashable, Sendable, ByteRecord {
   public var account: AccountID
-  /// At a final level, the stamp up to which everything is final; else the newest stamp that the node has seen.
+  /// At a final read level, the timestamp up to which everything is final. Otherwise the newest timestamp that the node
+  /// has seen.
   public var stamp: Stamp
-  /// Those that are not empty, by asset.
+  /// The non-empty balances, sorted by asset.
   public var balances: [Balance]
-  /// When its cancel-after fires; nil if it has none.
+  /// When the account's cancel-after fires; nil if it has none.
   public var deadline: Stamp?
 
   public init(account: AccountID, stamp: Stamp, balances: [Balance], deadline: Stamp? = nil) {
@@ -21,14 +22,14 @@ public struct AccountFunds: Hashable, Sendable, ByteRecord {
 
 /// The totals of every asset in the final ledger.
 public struct FundsAudit: Hashable, Sendable, ByteRecord {
-  /// Everything up to this stamp is counted.
+  /// The audit includes everything up to this timestamp.
   public var stamp: Stamp
-  /// Alphabetically.
+  /// The totals of each asset, in alphabetical order.
   public var assets: [AssetAudit]
 
   public init(stamp: Stamp, assets: [AssetAudit]) { (self.stamp, self.assets) = (stamp, assets) }
 
-  /// Whether no money was made or lost in any asset.
+  /// Whether every asset is conserved: no funds were created or lost.
   public var isConserved: Bool { assets.allSatisfy(\.isConserved) }
 
   public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
@@ -39,7 +40,7 @@ public struct FundsAudit: Hashable, Sendable, ByteRecord {
 /// The final outcome of a command other than an order.
 public struct FinalOutcome: Hashable, Sendable {
   public var acceptance: Acceptance
-  /// Nil if it took effect.
+  /// Why the command was rejected; nil if it took effect.
   public var rejectCause: RejectCause?
   /// The earlier entry that it repeats; otherwise none.
   var repeated = Dot.none
@@ -49,11 +50,13 @@ public struct FinalOutcome: Hashable, Sendable {
 
 /// The final outcome of a transfer.
 public struct TransferOutcome: Hashable, Sendable {
-  /// The first transfer of the id. Nil if none is recorded: it has no id, or the ledger holds no more transfers.
+  /// The first transfer with this id. Nil if none is recorded: the transfer has no id, or the ledger has no room for
+  /// more transfers.
   public var record: TransferRecord?
   /// The same transfer was made before, so this call changed nothing.
   public var isRepeat: Bool
-  /// Nil if the money has moved, now or the first time. `duplicateID` if the id belongs to another transfer.
+  /// Nil if the funds have moved, in this call or in the first one. `duplicateID` if the id belongs to a different
+  /// transfer.
   public var rejectCause: RejectCause?
 
   init(record: TransferRecord?, isRepeat: Bool, rejection: RejectCause?) {
@@ -67,7 +70,7 @@ public struct TransferPage: Hashable, Sendable, ByteRecord {
 
   /// Newest first.
   public var records: [TransferRecord]
-  /// Pass it as `before` to get the older ones. Nil if the history begins here.
+  /// The cursor for older transfers: pass it as `before`. Nil if there are no older transfers.
   public var next: UInt64?
 
   public init(records: [TransferRecord], next: UInt64?) { (self.records, self.next) = (records, next) }
@@ -85,13 +88,13 @@ public struct FundsUpdate: Hashable, Sendable, ByteRecord, ByteMessage {
   /// Balances in one update, and transfers, at most.
   package static let rowsMax = 512
 
-  /// Everything up to this stamp is in it.
+  /// The update includes everything up to this timestamp.
   public var stamp: Stamp
-  /// Those that have changed, as they are now, by asset. One that has become empty is zero.
+  /// The current values of the balances that have changed, sorted by asset. A balance that has become empty is zero.
   public var balances: [Balance]
-  /// Oldest first: those that the account made, also refused ones, and the payments that it received.
+  /// The transfers that the account made, including refused ones, and the payments that it received; oldest first.
   public var transfers: [TransferRecord]
-  /// The rest comes as another update with the same stamp.
+  /// Whether the rest follows in another update with the same timestamp.
   public var isTruncated: Bool
 
   public init(stamp: Stamp, balances: [Balance], transfers: [TransferRecord] = [], isTruncated: Bool = false) {
@@ -107,9 +110,9 @@ public struct FundsUpdate: Hashable, Sendable, ByteRecord, ByteMessage {
 
 /// The final instruments and assets of a cluster.
 public struct Catalog: Hashable, Sendable {
-  /// Delisted ones too, ascending by dot.
+  /// All instruments, including delisted ones, sorted by id.
   public var listings: [Listing]
-  /// Every asset that a funded instrument or a deposit has named, alphabetically.
+  /// Every asset that a funded instrument or a deposit has referred to, in alphabetical order.
   public var assets: [Asset]
 
   public init(listings: [Listing] = [], assets: [Asset] = []) { (self.listings, self.assets) = (listings, assets) }

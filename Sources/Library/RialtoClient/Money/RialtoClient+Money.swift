@@ -4,9 +4,9 @@ import Synchronization
 ///
 /// If the node does not keep money (`keepsMoney`), only `listings` works. The others are refused as `unsupported`.
 extension RialtoClient {
-  /// All instruments with their status and present terms, delisted ones too, ascending by dot.
+  /// Returns all instruments with their status and current terms, including delisted ones, sorted by id.
   ///
-  /// A node that keeps no money answers with its instruments, at the tentative level.
+  /// A node that does not support funds returns its instruments at the tentative level.
   public func listings(level: ReadLevel = .final) async throws(ClientError) -> [Listing] {
     guard keepsMoney else { return try await instruments().map { Listing(dot: $0.dot, instrument: $0.instrument) } }
     var all: [Listing] = []
@@ -19,10 +19,10 @@ extension RialtoClient {
     }
   }
 
-  /// An account's balances and its cancel-after.
+  /// Returns an account's balances and its cancel-after deadline.
   ///
-  /// More than 1,536 balances come in several answers, and the later ones may be newer than `stamp`.
-  /// - Parameter account: nil for this connection's. Another one needs the scope `admin`.
+  /// More than 1,536 balances are fetched in several pages, and later pages may be newer than `stamp`.
+  /// - Parameter account: nil for this connection's account. Another account requires the scope `admin`.
   public func funds(
     of account: AccountID? = nil, level: ReadLevel = .final
   ) async throws(ClientError) -> AccountFunds {
@@ -38,7 +38,7 @@ extension RialtoClient {
     }
   }
 
-  /// Adds up the final ledger, for each asset. It needs the scope `admin`.
+  /// Totals each asset in the final ledger. Requires the scope `admin`.
   public func auditFunds() async throws(ClientError) -> FundsAudit {
     var whole: FundsAudit?
     while true {
@@ -54,13 +54,14 @@ extension RialtoClient {
 
   // MARK: Transfers
 
-  /// Moves money, and waits until the outcome is final.
+  /// Moves funds, and waits until the outcome is final.
   ///
   /// A withdrawal also waits until a majority of the members has attested the same book, which takes about a second.
   ///
-  /// After any error it is safe to send the same transfer again, to any node, at any time: its id counts once.
-  /// Deposits and withdrawals need the scope `admin`. A payment needs the right to trade for its account.
-  /// - Throws: as `execute`.
+  /// Transfers are idempotent. After any error it is safe to send the same transfer again, to any node, at any time:
+  /// its id takes effect only once. Deposits and withdrawals require the scope `admin`. A payment requires the
+  /// permission to trade for the paying account.
+  /// - Throws: the same errors as `execute`.
   public func transfer(
     _ transfer: Transfer, timeoutMilliseconds: UInt64 = 10_000
   ) async throws(ClientError) -> TransferOutcome {
@@ -97,10 +98,12 @@ extension RialtoClient {
     return TransferOutcome(record: first, isRepeat: first.entry != entry.dot, rejection: first.rejectCause)
   }
 
-  /// The first transfer of an id; nil if none is final. For a withdrawal it waits until a majority has confirmed it.
+  /// Returns the first transfer with this id; nil if none is final. For a withdrawal, it waits until a majority has
+  /// confirmed the withdrawal.
   /// - Parameter owner: the paying account of a payment; nil for a deposit or withdrawal. Without the scope `admin`,
   ///   only this account's transfers are found.
-  /// - Throws: `requestRefused` with `notReady` instead of nil, unless a majority confirms that the node lacks nothing.
+  /// - Throws: `requestRefused` with `notReady` instead of returning nil, unless a majority confirms that the node is
+  ///   up to date.
   public func transfer(id: TransferID, owner: AccountID?) async throws(ClientError) -> TransferRecord? {
     let deadline = ContinuousClock.now + .seconds(10)
     let record = try await transfer(id: id, owner: owner, until: deadline)
@@ -126,11 +129,12 @@ extension RialtoClient {
     }
   }
 
-  /// An account's final transfers, newest first: those that it made, also refused ones, and payments to it.
+  /// Returns a page of an account's final transfers, newest first: those that it made, including refused ones, and the
+  /// payments that it received.
   /// - Parameters:
-  ///   - account: nil for this connection's. Another one needs the scope `admin`.
+  ///   - account: nil for this connection's account. Another account requires the scope `admin`.
   ///   - before: the `next` of an earlier page, from any node; nil begins with the newest transfer.
-  ///   - count: `1...TransferPage.countMax`. A page has fewer only if the history begins there.
+  ///   - count: `1...TransferPage.countMax`. A page is shorter only if there are no older transfers.
   public func transfers(
     of account: AccountID? = nil, before: UInt64? = nil, count: Int = 100
   ) async throws(ClientError) -> TransferPage {
@@ -141,15 +145,16 @@ extension RialtoClient {
 
   // MARK: Following
 
-  /// Follows this account's final balances and transfers. As `accountUpdates` otherwise.
+  /// Subscribes to this account's final balances and transfers. The stream otherwise behaves like `accountUpdates`.
   ///
-  /// An update comes after the `AccountUpdate`s of the entries that it covers. After a reconnect, one update has the
-  /// balances that have changed meanwhile, and the transfers that were missed.
+  /// An update arrives after the `AccountUpdate`s of the entries that it covers. After a reconnect, one update contains
+  /// the balances that changed in the meantime, and the transfers that were missed.
   public func fundsUpdates() async throws(ClientError) -> AsyncThrowingStream<FundsUpdate, any Error> {
     try await resuming(FundsResumer()) { () throws(ClientError) in try await self.stream(.funds) }
   }
 
-  /// Yields the whole catalog at once, and again after each final change. A slow reader gets only the newest one.
+  /// Yields the whole catalog immediately, and again after each final change. A slow reader receives only the newest
+  /// catalog.
   public func catalogUpdates() async throws(ClientError) -> AsyncThrowingStream<Catalog, any Error> {
     try await resuming(CatalogResumer()) { () throws(ClientError) in try await self.catalogStream() }
   }

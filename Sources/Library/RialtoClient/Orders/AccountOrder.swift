@@ -5,19 +5,20 @@
 /// · first order with the client order id, or none
 /// ```
 public struct AccountOrder: Hashable, Sendable, ByteRecord {
-  /// Without its fills. Its `dot` is the first that the order ever had: its client knows it by that, though its node
-  /// may have had to send it again.
+  /// The order's details, without its fills. Its `dot` is the order's original id, which the client knows, even if the
+  /// node had to resubmit the order under a new id.
   public var detail: OrderDetail
   /// Price × quantity, in ticks × lots, summed over all its fills.
   public var filledValue: UInt128
-  /// Lots that self-trade prevention took from it since its quantity was given: placed or amended quantity =
-  /// `detail.quantityLots` + this.
+  /// The lots that self-trade prevention has removed since the order's quantity was last set. The placed or amended
+  /// quantity is `detail.quantityLots` plus this value.
   public var preventedLots: Int64
-  /// The stamp of the entry that triggered this stop, or that released this held order of another type; otherwise zero.
+  /// The timestamp of the entry that triggered this stop or, for another type of order, released it from being held.
+  /// Otherwise zero.
   public var triggered: Stamp
-  /// Stamp of the entry that changed the order last.
+  /// The timestamp of the last entry that changed the order.
   public var changed: Stamp
-  /// If the order was rejected because its client order id is taken, the order that has that id; otherwise none.
+  /// If the order was rejected because its client order id is in use, the order that has that id. Otherwise none.
   public var refersTo: Dot
 
   public init(
@@ -36,7 +37,7 @@ public struct AccountOrder: Hashable, Sendable, ByteRecord {
   public var instrument: Dot { detail.instrument }
   public var quoteValue: Int64 { detail.quoteValue }
 
-  /// Without the coder, as `OrderDetail`.
+  /// Encodes the value without a `FieldCoder`, for speed, as `OrderDetail` does.
   public func write(to writer: inout ByteWriter) {
     detail.write(to: &writer)
     // Five varints and a dot.
@@ -64,11 +65,11 @@ public struct AccountOrder: Hashable, Sendable, ByteRecord {
 /// · price signed · quantity · [fee rate, not 0] · [list]
 /// ```
 public struct AccountTrade: Hashable, Sendable, ByteRecord {
-  /// Its place in the cluster's order of execution, from 1.
+  /// The trade's position in the cluster's execution order, starting at 1.
   public var number: UInt64
-  /// The stamp of the entry that caused it.
+  /// The timestamp of the entry that caused the trade.
   public var stamp: Stamp
-  /// By the first dot that it ever had.
+  /// The original id of the account's order.
   public var order: Dot
   public var counterparty: Dot
   /// The side of `order`.
@@ -76,10 +77,10 @@ public struct AccountTrade: Hashable, Sendable, ByteRecord {
   public var isMaker: Bool
   public var priceTicks: Int64
   public var quantityLots: Int64
-  /// The rate that held for this side: the account's own, or else the instrument's. `FeeRate.commission` gives the fee.
-  /// A maker's rate may be negative: then the fee is 0, and there is a `rebate`.
+  /// The fee rate that applied to this side: the account's own rate, or else the instrument's. `FeeRate.commission`
+  /// computes the fee. A maker's rate may be negative: the fee is then 0, and there is a `rebate`.
   public var feeRate = FeeRate.zero
-  /// The id of the list of `order`; none if it is in no list.
+  /// The id of the order list that `order` belongs to; none if it is in no list.
   public var list = Dot.none
 
   public init(
@@ -115,7 +116,8 @@ public struct AccountTrade: Hashable, Sendable, ByteRecord {
     if shape & 8 != 0 { list = try field.entry(\.list, "list") }
   }
 
-  /// The part of the taker's fee that this side got, in the asset that it paid with; nil unless its rate is negative.
+  /// The part of the taker's fee that this side received, in the asset that it paid with; nil unless its rate is
+  /// negative.
   public func rebate(in instrument: Instrument) -> (asset: Asset, amount: Amount)? {
     feeRate.rebate(for: side, priceTicks: priceTicks, quantityLots: quantityLots, in: instrument)
   }

@@ -12,9 +12,10 @@
 /// A good-till-date order is reported as expired when a final entry removes it from the book. If nobody trades, that
 /// may be long after its expiry time. Until then it counts as open.
 public enum AccountUpdate: Hashable, Sendable, ByteMessage {
+  /// A snapshot of the account's open orders, or one part of it.
   /// - Parameters:
-  ///   - trades: number of the cluster's last trade before what follows.
-  ///   - through: everything up to this stamp is in it.
+  ///   - trades: the number of the cluster's last trade before the updates that follow.
+  ///   - through: the snapshot includes everything up to this timestamp.
   case open([AccountOrder], isTruncated: Bool, trades: UInt64, through: Stamp)
   case entries([AccountEntry])
 
@@ -68,17 +69,17 @@ public enum AccountUpdate: Hashable, Sendable, ByteMessage {
 /// entry · timestamp · list of AccountEvent · u8 reject reason or 0 · order concerned, or none · u8 1 = more follows
 /// ```
 public struct AccountEntry: Hashable, Sendable, ByteRecord {
-  /// An entry of the account itself or of somebody whose order traded with its own. A resubmitted order is named by its
-  /// first dot.
+  /// The entry's id. The entry is the account's own, or that of another account whose order traded with this account's.
+  /// A resubmitted order is identified by its original id.
   public var entry: Dot
   public var stamp: Stamp
-  /// In the order in which they happened.
+  /// The events, in the order in which they happened.
   public var events: [AccountEvent]
-  /// Why a cancel, amend, cancel-all or list of the account had no effect; an order that is rejected has an event.
+  /// Why a cancel, amend, cancel-all or order list of the account had no effect. A rejected order has an event instead.
   public var rejectCause: RejectCause?
-  /// The order that a rejected entry names, if it is known.
+  /// The order that a rejected entry refers to, if it is known.
   public var target: Dot
-  /// The rest comes as another entry of the same dot.
+  /// Whether the rest follows in another `AccountEntry` with the same entry id.
   public var isTruncated: Bool
 
   package init(
@@ -93,7 +94,7 @@ public struct AccountEntry: Hashable, Sendable, ByteRecord {
     self.isTruncated = isTruncated
   }
 
-  /// Without the coder, as `OrderDetail`.
+  /// Encodes the value without a `FieldCoder`, for speed, as `OrderDetail` does.
   public func write(to writer: inout ByteWriter) {
     write(to: &writer, eventCount: events.count) { for place in events.indices { events[place].write(to: &$0) } }
   }
@@ -123,13 +124,13 @@ public struct AccountEntry: Hashable, Sendable, ByteRecord {
 /// One event in an order's lifecycle: `kind u8 · AccountOrder · quantity · AccountTrade, if it is a trade`.
 public struct AccountEvent: Hashable, Sendable, ByteRecord {
   public enum Kind: UInt8, Hashable, Sendable, CaseIterable, ByteCodable {
-    /// It entered the book, waits for its stop price or is held; what it traded at once follows.
+    /// The order entered the book, waits for its stop price, or is held. Its immediate trades follow as further events.
     case placed = 1
-    /// Its stop price was reached: it enters the book.
+    /// The order's stop price was reached, and the order enters the book.
     case triggered = 2
     case traded = 3
     case amended = 4
-    /// Self-trade prevention took `lots` from it.
+    /// Self-trade prevention removed `lots` from the order.
     case prevented = 5
     case cancelled = 6
     case expired = 7
@@ -141,20 +142,21 @@ public struct AccountEvent: Hashable, Sendable, ByteRecord {
     case released = 10
     case adjusted = 11
   }
-  /// Any other kind reads as `amended`, and `order` shows the result: see `beginsTracking`, `isRelease` and
-  /// `isAdjustment`.
+  /// The kind of event. Kinds that `Kind` has no case for appear as `amended`, and `order` shows the result: see
+  /// `beginsTracking`, `isRelease` and `isAdjustment`.
   public var kind: Kind {
     get { Kind(rawValue: kindByte) ?? .amended }
     set { kindByte = newValue.rawValue }
   }
   var kindByte: UInt8
-  /// A trailing stop begins to follow the trades.
+  /// Whether a trailing stop has begun to track the trade price.
   public var beginsTracking: Bool { kindByte == LaterKind.tracking.rawValue }
-  /// A held order is placed now, because the working order of its list is filled.
+  /// Whether a held order has been placed, because the working order of its list was filled.
   public var isRelease: Bool { kindByte == LaterKind.released.rawValue }
-  /// The book has shrunk an exit at its release, or has moved a triggered stop to the edge of a price band.
+  /// Whether the book has reduced an exit order on its release, or has repriced a triggered stop to the edge of a price
+  /// band.
   public var isAdjustment: Bool { kindByte == LaterKind.adjusted.rawValue }
-  /// As it is after this.
+  /// The order's state after this event.
   public var order: AccountOrder
   /// The quantity that `prevented` removed; otherwise 0.
   public var lots: Int64
@@ -172,7 +174,7 @@ public struct AccountEvent: Hashable, Sendable, ByteRecord {
     kindByte = kind.rawValue
   }
 
-  /// Without the coder, as `OrderDetail`.
+  /// Encodes the value without a `FieldCoder`, for speed, as `OrderDetail` does.
   public func write(to writer: inout ByteWriter) {
     writer.write(kindByte)
     order.write(to: &writer)
@@ -194,9 +196,9 @@ public struct AccountEvent: Hashable, Sendable, ByteRecord {
 /// It is sent in a `record` answer: `number of the last trade so far · list of StoredFill`. The first update has no
 /// trades.
 public struct TapeUpdate: Hashable, Sendable, ByteRecord, ByteMessage {
-  /// Numbers are consecutive, from one update to the next, too.
+  /// The number of the last trade so far. Trade numbers are consecutive, also across updates.
   public var through: UInt64
-  /// The newest last; they end with `through`.
+  /// The trades, oldest first. The last has the number `through`.
   public var trades: [StoredFill]
 
   package static let tradesMax = ClientLimits.tradesMax

@@ -1,7 +1,8 @@
 /// The state of an accepted order list after all final entries.
 ///
 /// ```
-/// id · instrument · symbol · kind u8 · client id · timestamp · changed · done u8 · list of (order id · client order id)
+/// id · instrument · symbol · kind u8 · client id · timestamp · changed · done u8
+/// · list of (order id · client order id)
 /// ```
 /// - Source: `docs/protection.md`.
 public struct ListDetail: Hashable, Sendable, ByteRecord {
@@ -28,13 +29,14 @@ public struct ListDetail: Hashable, Sendable, ByteRecord {
   public var symbol: Symbol
   public var kind: ListKind
   public var clientID: ClientOrderID
-  /// The stamp of the entry that placed it. Zero if the node knows the list only from a snapshot.
+  /// The timestamp of the entry that placed the list. Zero if the node knows the list only from a snapshot.
   public var stamp: Stamp
-  /// The stamp of the entry that changed one of its orders last. If it is done, that entry ended it.
+  /// The timestamp of the last entry that changed one of the list's orders. If the list is done, that entry completed
+  /// it.
   public var changedStamp: Stamp
-  /// Whether all its orders have ended.
+  /// Whether all the list's orders are closed.
   public var isDone: Bool
-  /// Ascending by id, as in `OrderList.orders`.
+  /// The list's orders, sorted by id, as in `OrderList.orders`.
   public var orders: [Member]
 
   public init(

@@ -1,7 +1,7 @@
 /// A requested stop or take-profit that does not protect the account: it is closed, or open for less than the requested
 /// quantity.
 public struct MissingStop: Hashable, Sendable {
-  /// It has ended, or it is open for less than `askedLots`.
+  /// The stop order. It is closed, or open for less than `askedLots`.
   public let order: OrderDetail
   public let askedLots: Int64
   /// The request repeated an earlier one, so it placed nothing.

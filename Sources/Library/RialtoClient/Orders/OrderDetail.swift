@@ -11,7 +11,7 @@
 /// ```
 public struct OrderDetail: Hashable, Sendable, ByteRecord {
   public var dot: Dot
-  /// The stamp of the order's entry. A cancel or amend should carry it as its target stamp.
+  /// The timestamp of the order's entry. A cancel or amend should pass it as its target timestamp.
   public var stamp: Stamp
   public var clientOrderID: ClientOrderID
   public var symbol: Symbol
@@ -19,26 +19,26 @@ public struct OrderDetail: Hashable, Sendable, ByteRecord {
   public var side: Side
   public var type: OrderType
   public var timeInForce: TimeInForce
-  /// A mode of a later version reads as `none`.
+  /// The order's self-trade prevention mode. A mode from a later version appears as `none`.
   public var selfTradePrevention: SelfTradePrevention {
     get { SelfTradePrevention(rawValue: preventionByte) ?? SelfTradePrevention.none }
     set { preventionByte = newValue.rawValue }
   }
   var preventionByte: UInt8
   public var postOnly: Bool
-  /// A stop that has not been triggered, or a held order, as far as the node knows.
+  /// Whether the order is an untriggered stop or a held order, as far as the node knows.
   public var isWaiting: Bool
   /// Whether status and fills can no longer change by a rollback.
   public var isFinal: Bool
   public var priceTicks: Int64
-  /// As placed, or last amended or reduced by self-trade prevention.
+  /// The order's quantity as placed, as last amended, or as reduced by self-trade prevention.
   public var quantityLots: Int64
   public var stopPriceTicks: Int64
   public var displayLots: Int64
   public var expiry: Stamp
   public var openLots: Int64
   public var filledLots: Int64
-  /// A status of a later version reads as `pending`.
+  /// The order's status. A status from a later version appears as `pending`.
   public var status: OrderStatus {
     get { OrderStatus(rawValue: statusByte) ?? .pending }
     set { statusByte = newValue.rawValue }
@@ -46,27 +46,28 @@ public struct OrderDetail: Hashable, Sendable, ByteRecord {
   var statusByte: UInt8
   /// Raw value of a `RejectCause` (rejected) or a `CancelCause` (cancelled); 0 for none.
   public var reason: UInt8
-  /// The oldest first, at most `ClientLimits.fillsMax`; empty in lists of orders.
+  /// The order's fills, oldest first, at most `ClientLimits.fillsMax`. Empty in results that list several orders.
   public var fills: [OrderFill]
-  /// How many fills there are besides `fills`.
+  /// The number of the order's fills that `fills` omits.
   public var fillsOmitted: UInt64
-  /// As `Order.quoteValue`. If it is not 0, the book has worked out `quantityLots`.
+  /// The same as `Order.quoteValue`. If it is not 0, the book has computed `quantityLots` from it.
   public var quoteValue: Int64 = 0
-  /// Its instrument, since a delisted one may share `symbol`. None from a node that keeps no money, or if undefined.
+  /// The instrument's id, which is needed because a delisted instrument may have the same `symbol`. None if the node
+  /// does not support funds, or if the instrument is undefined.
   public var instrument = Dot.none
-  /// As `Order.protection`. If it is none, so are the fields below.
+  /// The same as `Order.protection`. If it is none, the fields below are unset too.
   public var protection = Protection()
-  /// It waits for the working order of its list. This stays set if it ends while it waits.
+  /// Whether the order waits for the working order of its list. This stays set if the order closes while it waits.
   public var isHeld = false
   /// When a trailing stop began to track; zero if it has not.
   public var trackingStamp = Stamp.zero
-  /// While it tracks: the highest trade for a sell, and the lowest for a buy. 0 where the node does not know it, as in
-  /// updates and in lists of final orders.
+  /// For a trailing stop that is tracking: the highest trade price so far for a sell, or the lowest for a buy. It is 0
+  /// where the node does not know it, as in updates and in lists of final orders.
   public var extremeTicks: Int64 = 0
-  /// The client id of its list, if that has one and the node knows it.
+  /// The client id of the order's list, if the list has one and the node knows it.
   public var listClientID = ClientOrderID.none
 
-  /// The id of its list; none if it is in no list.
+  /// The id of the order's list; none if it is in no list.
   public var list: Dot { protection.list(of: dot) }
 
   public init(
@@ -120,8 +121,8 @@ public struct OrderDetail: Hashable, Sendable, ByteRecord {
       | (protection.isNone ? 0 : 64)
   }
 
-  /// The same bytes as `init(coding:)` gives. A node writes this for every event of a followed account, and the coder
-  /// asks for room at each field.
+  /// Writes the same bytes as `init(coding:)`, but faster: the coder checks capacity for each field, and a node calls
+  /// this for every event of a subscribed account.
   public func write(to writer: inout ByteWriter) {
     // Two dots, two texts, eleven varints and four bytes.
     let texts = 2 + Limits.clientOrderIDBytesMax + Limits.symbolBytesMax
@@ -149,7 +150,7 @@ public struct OrderDetail: Hashable, Sendable, ByteRecord {
     if !protection.isNone { writer.writeFields(protection, isHeld, trackingStamp, extremeTicks, listClientID) }
   }
 
-  /// All but the fills.
+  /// Encodes or decodes all fields except the fills.
   public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
     dot = try field.entry(\.dot, "order id")
     stamp = try field(\.stamp)

@@ -28,9 +28,9 @@ extension OrderFill {
 /// `newFills`. If `fillsStanding` is less than the number reported so far, a rollback has undone the other fills:
 /// earlier entries arrived from another node, and the tentative results were recomputed.
 public struct OrderUpdate: Hashable, Sendable {
-  /// The order, or the cancel, amend, cancel-all or instrument entry.
+  /// The id of the entry: an order, cancel, amend, cancel-all or instrument definition.
   public var entry: Dot
-  /// A state of a later version reads as `pending`.
+  /// The entry's state. A state from a later version appears as `pending`.
   public var state: EntryState {
     get { EntryState(rawValue: stateByte) ?? .pending }
     set { stateByte = newValue.rawValue }
@@ -38,12 +38,12 @@ public struct OrderUpdate: Hashable, Sendable {
   var stateByte: UInt8
   /// Raw value of a `RejectCause` (rejected) or a `CancelCause` (cancelled); 0 for none.
   public var reason: UInt8
-  /// The order concerned, if another one: the first one of a repeat, the target of a cancel or amend; else none.
+  /// The related order, if any: the original of a duplicate, or the target of a cancel or amend. Otherwise none.
   public var other: Dot
   public var openLots: Int64
-  /// Sum over all standing fills, the new ones included.
+  /// The total quantity of all fills that have not been rolled back, including the new fills.
   public var filledLots: Int64
-  /// How many of the fills told earlier still stand.
+  /// How many of the previously reported fills are still valid.
   public var fillsStanding: UInt64
   /// At most `ClientLimits.fillsMax`.
   public var newFills: [OrderFill]
@@ -102,9 +102,9 @@ public struct OrderUpdate: Hashable, Sendable {
 }
 
 extension ByteWriter {
-  /// Appends as many update frames as it takes to keep each near `ClientLimits.updatesFrameBytesTarget`.
+  /// Appends as many update frames as are needed to keep each near `ClientLimits.updatesFrameBytesTarget`.
   ///
-  /// An update with more new fills than one may hold is told in parts: the same state, and the fills bit by bit.
+  /// An update with too many new fills is split into several updates, each with the same state and a part of the fills.
   public mutating func write(updates: [OrderUpdate]) {
     var body = ByteWriter()
     var count = 0

@@ -7,22 +7,24 @@ import Synchronization
 ///
 /// Only nodes whose `NodeStatus.tellsAccounts` says so answer these.
 extension RialtoClient {
-  /// Follows everything that becomes of this account's orders, through whatever node they came.
+  /// Subscribes to all final events of this account's orders, whichever node received the orders.
   ///
-  /// Only final results are reported, so nothing is ever rolled back. The stream is for one reader; it ends, by
-  /// throwing, with the connection, or if the reader is more than `ClientLimits.marketEventsBufferedMax` updates
-  /// behind. Releasing it unsubscribes.
+  /// Only final results are reported, so nothing is ever rolled back. The stream supports one reader. It throws when
+  /// the connection ends, or when the reader falls more than `ClientLimits.marketEventsBufferedMax` updates behind.
+  /// Releasing the stream unsubscribes.
   ///
-  /// After a reconnect it yields `open` again, never older than what it has told. Replace the known open orders with
-  /// these: events in between are not told, and `finalTrades` has the trades among them.
+  /// After a reconnect it yields a new `open` snapshot, which is never older than the updates already delivered.
+  /// Replace your open orders with that snapshot. Events in the gap are not reported; use `finalTrades` to fetch the
+  /// trades among them.
   public func accountUpdates() async throws(ClientError) -> AsyncThrowingStream<AccountUpdate, any Error> {
     try await resuming(AccountResumer()) { () throws(ClientError) in try await self.stream(.accountOrders) }
   }
 
-  /// Follows all trades of the cluster as they become final, with their numbers and without their fees. As
-  /// `accountUpdates` otherwise.
+  /// Subscribes to all trades of the cluster as they become final, with their numbers but without their fees. The
+  /// stream otherwise behaves like `accountUpdates`.
   ///
-  /// After a reconnect it yields the trades that it has missed, and none twice. It throws if it cannot get them all.
+  /// After a reconnect it yields the trades that it has missed, without duplicates. It throws if it cannot fetch them
+  /// all.
   public func tape() async throws(ClientError) -> AsyncThrowingStream<TapeUpdate, any Error> {
     try await resuming(TapeResumer()) { () throws(ClientError) in try await self.stream(.tape) }
   }
@@ -48,9 +50,10 @@ extension RialtoClient {
 
   // MARK: History
 
-  /// An order of this account as it is final, and the trades that it made as it came, at most
-  /// `HistoryWindow.countMax`; nil if none is final.
-  /// - Throws: `requestRefused` with `notReady` instead of nil, unless a majority confirms that the node lacks nothing.
+  /// Returns the final state of one of this account's orders, and up to `HistoryWindow.countMax` of the trades that it
+  /// made on arrival. Returns nil if no such order is final.
+  /// - Throws: `requestRefused` with `notReady` instead of returning nil, unless a majority confirms that the node is
+  ///   up to date.
   public func finalOrder(
     _ reference: OrderReference
   ) async throws(ClientError) -> (order: AccountOrder, trades: [AccountTrade])? {
@@ -60,16 +63,18 @@ extension RialtoClient {
     return order.map { ($0, trades) }
   }
 
-  /// Orders that this account has placed in an instrument, whatever became of them: ascending by number if the window
-  /// begins with one, else by time. By number the node reads all of them for each page.
+  /// Returns the orders that this account has placed in an instrument, in any status.
+  ///
+  /// They are sorted by order number if the window starts at a number, and otherwise by time. To sort by number, the
+  /// node reads all those orders for each page.
   public func finalOrders(
     of instrument: Dot, _ window: HistoryWindow = HistoryWindow()
   ) async throws(ClientError) -> [AccountOrder] {
     try await ask(.orders(instrument: instrument, window)) { if case .orders(let orders) = $0 { orders } else { nil } }
   }
 
-  /// Trades of this account, ascending. One with itself is there twice, the maker's side first.
-  /// - Parameter order: only of this one; none for all orders.
+  /// Returns this account's final trades in ascending order. A self-trade appears twice, with the maker's side first.
+  /// - Parameter order: returns only the trades of this order; none for all orders.
   public func finalTrades(
     of instrument: Dot, order: Dot = .none, _ window: HistoryWindow = HistoryWindow()
   ) async throws(ClientError) -> [AccountTrade] {
@@ -78,21 +83,21 @@ extension RialtoClient {
     }
   }
 
-  /// Trades of everybody in an instrument, ascending by number, without their fees.
+  /// Returns the trades of all accounts in an instrument, sorted by number, without their fees.
   public func tradeHistory(
     of instrument: Dot, _ window: HistoryWindow = HistoryWindow()
   ) async throws(ClientError) -> [StoredFill] {
     try await ask(.trades(instrument: instrument, window)) { if case .trades(let trades) = $0 { trades } else { nil } }
   }
 
-  /// This account's totals bought and sold in instruments that are not funded, and the number of the last trade that
-  /// they include.
+  /// Returns this account's totals bought and sold in unfunded instruments, and the number of the last trade that the
+  /// totals include.
   public func holdings() async throws(ClientError) -> (holdings: [AccountHolding], through: UInt64) {
     try await ask(.holdings) { if case .holdings(let holdings, let through) = $0 { (holdings, through) } else { nil } }
   }
 
-  /// The newest checkpoints that the node keeps, ascending, at most `CheckpointHashes.countMax`.
-  /// - Parameter last: leaves out those with a higher number.
+  /// Returns the newest checkpoints that the node retains, in ascending order, at most `CheckpointHashes.countMax`.
+  /// - Parameter last: omits checkpoints with a higher number.
   public func checkpoints(through last: UInt64 = .max) async throws(ClientError) -> [CheckpointHashes] {
     try await ask(.checkpoints(through: last)) { if case .checkpoints(let found) = $0 { found } else { nil } }
   }

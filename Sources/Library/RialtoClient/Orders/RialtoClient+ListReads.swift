@@ -3,13 +3,14 @@
 ///
 /// An answer is whole. Otherwise the node refuses with `busy` or `notFound`, as for `finalOrders`.
 extension RialtoClient {
-  /// A list by its id or its client id; nil if none is final.
-  /// - Throws: `requestRefused` with `notReady` instead of nil, unless a majority confirms that the node lacks nothing.
+  /// Returns an order list by its id or its client id; nil if no such list is final.
+  /// - Throws: `requestRefused` with `notReady` instead of returning nil, unless a majority confirms that the node is
+  ///   up to date.
   public func list(_ reference: OrderReference) async throws(ClientError) -> ListDetail? {
     try await lists(.one(reference)).lists.first
   }
 
-  /// The lists that have an open order, in all instruments, ascending by id.
+  /// Returns the order lists that have an open order, in all instruments, sorted by id.
   public func openLists() async throws(ClientError) -> [ListDetail] {
     var all: [ListDetail] = []
     while true {
@@ -23,8 +24,8 @@ extension RialtoClient {
     }
   }
 
-  /// Open and done lists in all instruments: ascending by `Dot.orderNumber` if the window begins with one, else by
-  /// time.
+  /// Returns open and completed order lists in all instruments. They are sorted by `Dot.orderNumber` if the window
+  /// starts at a number, and otherwise by time.
   public func finalLists(_ window: HistoryWindow = HistoryWindow()) async throws(ClientError) -> [ListDetail] {
     try await lists(.all(window)).lists
   }

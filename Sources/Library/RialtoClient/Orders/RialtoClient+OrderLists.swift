@@ -1,17 +1,19 @@
 /// The final outcome of placing an `OrderList`.
 public struct ListOutcome: Hashable, Sendable {
-  /// The entry of this call. Its stamp is the target stamp for a cancel or amend.
+  /// The entry that this call logged. Use its timestamp as the target timestamp of a cancel or amend.
   public var acceptance: Acceptance
-  /// The list's id. For a repeat it is that of the first list.
+  /// The list's id. For a duplicate, it is the id of the original list.
   public var list: Dot
   /// The ids of that list's orders, in the order of `OrderList.orders`.
   public var orders: [Dot]
   /// The same list was placed before under its client id, so this call changed nothing.
   public var isRepeat: Bool
-  /// Why the book refused all its orders; nil if it took them, now or the first time.
+  /// Why the book rejected all the list's orders; nil if it accepted them, in this call or in the first one.
   public var rejectCause: RejectCause?
-  /// The stops that the account lacks although the book took the list: a repeat may find them cancelled, and exits may
-  /// end or shrink at once. Nil if the node could not tell; `RialtoClient.order` shows each of `orders` later.
+  /// The stops that do not protect the account although the book accepted the list. A duplicate request may find its
+  /// stops already cancelled, and exit orders may close or shrink immediately.
+  ///
+  /// Nil if the node could not determine this; query each of `orders` with `RialtoClient.order` later.
   public var missingStops: [MissingStop]? = []
 
   init(_ outcome: FinalOutcome, of placed: OrderList) {
@@ -30,18 +32,19 @@ extension OrderList {
 
 /// Placing lists. A `Cancel` that names a list, or any of its orders, cancels it.
 extension RialtoClient {
-  /// Submits a list, and waits until the node has logged all of it or refused all of it.
+  /// Submits an order list, and waits until the node has logged all of it or refused all of it.
   ///
-  /// `updates` then tells what becomes of the list, and of each order.
-  /// - Parameter after: the node gives it stamps later than this; zero asks for nothing.
-  /// - Returns: never `unknown`. An acceptance has the list's id, and `OrderList.orderIDs(inList:)` gives the others.
-  /// - Throws: as `submit` of commands.
+  /// `updates` then reports the outcome of the list and of each order.
+  /// - Parameter after: the node assigns timestamps later than this; zero imposes no constraint.
+  /// - Returns: never `unknown`. An acceptance has the list's id, from which `OrderList.orderIDs(inList:)` derives the
+  ///   order ids.
+  /// - Throws: the same errors as `submit` for commands.
   public func submit(_ list: OrderList, after: Stamp = .zero) async throws(ClientError) -> Outcome {
     try await submit(list.commands, after: after)[list.orders.count]
   }
 
-  /// Submits a list, and waits until it is final whether the book has taken it.
-  /// - Throws: as `execute` of a command.
+  /// Submits an order list, and waits until the book's decision to accept or reject it is final.
+  /// - Throws: the same errors as `execute` for a command.
   public func execute(_ list: OrderList, timeoutMilliseconds: UInt64 = 10_000) async throws(ClientError) -> ListOutcome
   {
     let final = try await execute(list.commands, for: nil, timeoutMilliseconds: timeoutMilliseconds)

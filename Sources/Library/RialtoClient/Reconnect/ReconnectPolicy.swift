@@ -36,7 +36,7 @@ public struct ReconnectPolicy: Sendable {
 
   /// After this long without a connection the client gives up; nil tries for ever.
   public var giveUpAfterMilliseconds: Int64?
-  /// The client pings its node every second, and looks for another one if the answer takes longer than this.
+  /// The client pings its node every second, and looks for another node if the reply takes longer than this.
   public var silenceMilliseconds: Int64
   /// Called on the event loop, in order with `onUpdates`; must not block.
   public var onEvent: (@Sendable (Event) -> Void)?

@@ -11,17 +11,19 @@ public struct AccountStatement: AsyncSequence, Sendable {
   static let checkedMovementsMax = 2_000_000
 
   public let account: AccountID
-  /// The period's first millisecond since 1970.
+  /// The start of the period, in milliseconds since 1970, inclusive.
   public let sinceMilliseconds: UInt64
-  /// The first millisecond after the period: as it was asked for, or else the present.
+  /// The end of the period, in milliseconds since 1970, exclusive: the requested time, or else the current time.
   public let untilMilliseconds: UInt64
-  /// Both list the same assets, alphabetically: those that the account had at the start, or has moved.
+  /// `opening` and `closing` list the same assets, alphabetically: those that the account held at the start, or has
+  /// moved.
   public let opening: [Total]
   public let closing: [Total]
-  /// Whether all the account's movements, from its very first one, were found to add up to the ledger.
+  /// Whether the sum of all the account's movements, from its very first, was verified against the ledger.
   ///
-  /// It is false if no member that answered keeps those before the period, or if they number more than two million.
-  /// The opening balances are then the ledger's balances less all later movements, and nothing else confirms them.
+  /// It is false if no member that answered retains the movements before the period, or if there are more than two
+  /// million of them. The opening balances are then computed as the ledger's balances minus all later movements,
+  /// without independent confirmation.
   public let isVerified: Bool
   private let pages: MovementPages
 
@@ -186,15 +188,15 @@ extension ClientError {
 }
 
 extension RialtoClient {
-  /// An account's statement. It covers everything in the period that was final anywhere when you asked.
+  /// Returns an account's statement. It covers everything in the period that was final at any node when the call began.
   ///
-  /// It returns once it has added up the account's movements, which takes time in proportion to their number.
+  /// The call returns once it has summed the account's movements, which takes time proportional to their number.
   /// - Parameters:
-  ///   - account: nil for this connection's. Another one needs the scope `admin`.
-  ///   - sinceMilliseconds: the period's first millisecond since 1970.
-  ///   - untilMilliseconds: the first one after it. Nil, or a time in the future, stands for the present.
-  /// - Throws: `requestRefused`: with `notFound` and the first time that works, if no member keeps the period; with
-  ///   `storage` if the movements contradict the ledger; with `notReady` if the node reaches no majority.
+  ///   - account: nil for this connection's account. Another account requires the scope `admin`.
+  ///   - sinceMilliseconds: the start of the period, in milliseconds since 1970, inclusive.
+  ///   - untilMilliseconds: the end of the period, exclusive. Nil, or a time in the future, means now.
+  /// - Throws: `requestRefused`: with `notFound` and the earliest available time, if no member retains the period; with
+  ///   `storage` if the movements contradict the ledger; with `notReady` if the node cannot reach a majority.
   public func statement(
     of account: AccountID? = nil, sinceMilliseconds: UInt64 = 0, untilMilliseconds: UInt64? = nil
   ) async throws(ClientError) -> AccountStatement {

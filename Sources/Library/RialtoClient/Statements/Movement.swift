@@ -19,9 +19,9 @@ extension AccountStatement {
 
     public static let deposit = Kind(rawValue: 0)
     public static let withdrawal = Kind(rawValue: 1)
-    /// To or from another account.
+    /// A payment to or from another account.
     public static let payment = Kind(rawValue: 2)
-    /// Each side of a trade has two movements: the asset that it gets, before any fee, and the one that it gives.
+    /// Each side of a trade has two movements: the asset that it receives, before any fee, and the asset that it pays.
     public static let buy = Kind(rawValue: 3)
     public static let sell = Kind(rawValue: 4)
     /// A debit for the trader, and a credit for account 0.
@@ -39,18 +39,19 @@ extension AccountStatement {
     public var stamp: Stamp
     public var kind: Kind
     public var asset: Asset
-    /// Above zero.
+    /// The amount moved. It is always above zero; `isCredit` gives the direction.
     public var amount: Amount
     /// Whether the account has gained the amount.
     public var isCredit: Bool
-    /// The account's total of the asset afterwards. The statement computes it, so the type's own bytes leave it out.
+    /// The account's total balance in the asset after this movement. The statement computes it, so it is not encoded.
     public var balance = Amount.zero
-    /// The transfer's entry, or the account's order. Nil for the fees that account 0 gets and the rebates that it pays.
+    /// The id of the transfer's entry, or of the account's order. Nil for the fees that account 0 receives and the
+    /// rebates that it pays.
     public var entry: Dot?
     public var transferID: TransferID?
-    /// The other account of a payment. A trade never names its other side.
+    /// The other account of a payment. A trade never reveals its counterparty.
     public var otherAccount: AccountID?
-    /// The number of the trade, also for its fee and rebate.
+    /// The number of the trade that caused this movement, including a fee or a rebate.
     public var trade: UInt64?
     public var symbol: Symbol?
 

@@ -4,12 +4,12 @@
 ///
 /// `number varint · fills varint · hash · book hash · log hash · fills hash`. Each hash has 32 bytes.
 public struct CheckpointHashes: Hashable, Sendable, ByteRecord {
-  /// How many one answer has at most.
+  /// The maximum number of checkpoints in one answer.
   public static let countMax = 4
 
-  /// The end of its second, in seconds since 1970. A second without entries has no checkpoint.
+  /// The end of the checkpoint's second, in seconds since 1970. A second without entries has no checkpoint.
   public var number: UInt64
-  /// Fills since the log began.
+  /// The number of fills since the log began.
   public var fills: UInt64
   /// Covers this checkpoint and all before it.
   public var hash: Hash256

@@ -21,18 +21,18 @@ package struct LogExtents: Equatable, Sendable, ByteRecord, ByteMessage {
 }
 
 extension NodeStatus {
-  /// A status lists the logs of at most so many origins, so that it fits a frame.
+  /// A status lists the logs of at most this many origins, so that it fits in a frame.
   public static let listedOriginsMax = 4_096
 
-  /// Whether both nodes hold equally much of every log.
+  /// Whether both nodes hold every log up to the same sequence number.
   public func holdsSameEntries(as other: NodeStatus) -> Bool {
     history.vector == other.history.vector && history.vectorHash == other.history.vectorHash
   }
 }
 
 extension RialtoClient {
-  /// A status whose `vector` and `logBase` cover all origins. Those beyond `NodeStatus.listedOriginsMax` are read a
-  /// moment later than the rest.
+  /// Returns a status whose `vector` and `logBase` cover all origins. Origins beyond `NodeStatus.listedOriginsMax` are
+  /// read slightly later than the rest.
   public func statusWithAllLogs() async throws(ClientError) -> NodeStatus {
     var status = try await status()
     while status.vectorHash != nil {

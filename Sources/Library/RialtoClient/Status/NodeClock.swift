@@ -14,21 +14,21 @@ public struct NodeClock: Sendable {
   private let asked: ContinuousClock.Instant
   /// After clocks were set back, the cluster's time runs at half speed until it has lost this much.
   fileprivate var leadMilliseconds: UInt64 = 0
-  /// By how much this machine's clock was ahead of the node's; below zero if it was behind.
+  /// How far this machine's clock was ahead of the node's time; negative if it was behind.
   public let machineAheadMilliseconds: Int64
 
   /// - Parameters:
   ///   - milliseconds: the node's time when it answered, since 1970.
-  ///   - asked: when the question was sent.
-  ///   - machineMilliseconds: what this machine's clock showed then.
+  ///   - asked: when the query was sent.
+  ///   - machineMilliseconds: this machine's clock at that moment.
   public init(milliseconds: UInt64, asked: ContinuousClock.Instant, machineMilliseconds: UInt64) {
     self.milliseconds = milliseconds
     self.asked = asked
     machineAheadMilliseconds = Int64(clamping: machineMilliseconds) - Int64(clamping: milliseconds)
   }
 
-  /// The node's clock at the moment when a message sent now arrives there, in milliseconds since 1970: as much later
-  /// as the question took to get there.
+  /// The node's estimated time when a message that is sent now arrives there, in milliseconds since 1970. It assumes
+  /// that the message takes as long to arrive as the clock query did.
   public var nowMilliseconds: UInt64 {
     let (seconds, attoseconds) = asked.duration(to: .now).components
     let passed = UInt64(clamping: seconds) * 1_000 + UInt64(clamping: attoseconds / 1_000_000_000_000_000)
@@ -41,7 +41,7 @@ public struct NodeClock: Sendable {
     return (ahead - machineAheadMilliseconds).magnitude > Limits.stampAheadMillisecondsMax / 2
   }
 
-  /// This machine's own, for nodes that do not tell theirs.
+  /// This machine's own clock, as a fallback for nodes that do not report their time.
   public static var machine: NodeClock {
     let now = machineMilliseconds
     return NodeClock(milliseconds: now, asked: .now, machineMilliseconds: now)
@@ -52,7 +52,7 @@ public struct NodeClock: Sendable {
 }
 
 extension RialtoClient {
-  /// Asks the node for its time.
+  /// Queries the node's time.
   public func clock() async throws(ClientError) -> NodeClock {
     let (asked, machine) = (ContinuousClock.now, NodeClock.machineMilliseconds)
     let status = try await briefStatus()

@@ -19,11 +19,11 @@ public struct NodeFinding: Codable, Equatable, Sendable {
     public var symbol: String
     /// `buy` or `sell`.
     public var side: String
-    /// Decimal, as the instrument's tick has it.
+    /// The price as a decimal number, with the precision of the instrument's tick.
     public var price: String
     public var openLots: Int64
     public var filledLots: Int64
-    /// In words: its list, and how it trails or takes a profit. Nil for any other order.
+    /// A description of the order's list, and of its trailing or take-profit terms. Nil for any other order.
     public var protection: String?
     public init(symbol: String, side: String, price: String, openLots: Int64, filledLots: Int64) {
       self.symbol = symbol
@@ -65,34 +65,36 @@ public struct NodeFinding: Codable, Equatable, Sendable {
   public var cause: String
   /// `noticed`, `rebuilding`, `repaired`, `unreconciled`, `accused`.
   public var state: String
-  /// Milliseconds since 1970.
+  /// When the finding was noticed, in milliseconds since 1970.
   public var noticedAt: UInt64
   public var changedAt: UInt64
   /// The member that is accused, or that disagreed; nil if the node noticed it by itself.
   public var origin: UInt32?
-  /// The name of that one.
+  /// The name of the member in `origin`.
   public var member: String?
-  /// The checkpoint that differs, and its hash here and there; 0 and empty if none does.
+  /// The number of the checkpoint that differs; 0 if none does.
   public var checkpoint: UInt64 = 0
+  /// That checkpoint's hash at this node (`mine`) and at the other node (`theirs`); empty if no checkpoint differs.
   public var mine = ""
   public var theirs = ""
-  /// The damaged part of the book, and its place; empty and 0 if that is not known.
+  /// The corrupted part of the book. The following fields give its location; all are empty or 0 if it is not known.
   public var damage = ""
   public var symbol = ""
   public var side = ""
   public var price = ""
   public var orders: [String] = []
-  /// The entry that proves it, or from which on the log is damaged; empty if there is none.
+  /// The entry that proves the finding, or at which the log's corruption begins; empty if there is none.
   public var entry = ""
   public var attempts: UInt64 = 0
   public var differences: [Difference] = []
   public var differencesTotal: UInt64 = 0
   /// A fill that the rebuilt book showed to be missing; nil if none is known.
   public var fill: Fill?
-  /// The oldest corrected rows of each table, and the count of all; nil from a node before version 0.5.0.
+  /// The oldest corrected rows of each table; nil from a node before version 0.5.0.
   public var correctedRows: [Row]?
+  /// The total number of corrected rows; nil from a node before version 0.5.0.
   public var correctedRowsTotal: UInt64?
-  /// All of it in words.
+  /// A human-readable description of the whole finding.
   public var text: String
 
   public init(number: UInt64, cause: String, state: String, noticedAt: UInt64, changedAt: UInt64, text: String) {
@@ -104,6 +106,6 @@ public struct NodeFinding: Codable, Equatable, Sendable {
     self.text = text
   }
 
-  /// Whether it is not repaired yet.
+  /// Whether the fault has not been repaired yet.
   public var isOpen: Bool { state == "noticed" || state == "rebuilding" || state == "unreconciled" }
 }

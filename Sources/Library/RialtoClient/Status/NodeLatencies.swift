@@ -1,10 +1,10 @@
 /// The latencies that a node has measured since it started.
 public struct NodeLatencies: Codable, Equatable, Sendable {
-  /// For each command of its clients: from its arrival until it was on this node's disk.
+  /// For each command from the node's clients: the time from its arrival until it was on this node's disk.
   public var accepted = DurationCounts()
-  /// For the same commands: from their arrival until they were final.
+  /// For the same commands: the time from their arrival until they were final.
   public var final = DurationCounts()
-  /// For each commit: writing and syncing it.
+  /// For each disk commit: the time for its write and fsync.
   public var sync = DurationCounts()
 
   public init() {}
@@ -12,9 +12,10 @@ public struct NodeLatencies: Codable, Equatable, Sendable {
 
 /// A histogram of durations.
 public struct DurationCounts: Codable, Equatable, Sendable {
-  /// Upper bounds of the buckets, ascending. They travel with the counts, so a later version may choose others.
+  /// The upper bounds of the buckets, ascending. They are sent with the counts, so a later version may choose other
+  /// bounds.
   public private(set) var boundsMicroseconds: [UInt64]
-  /// One for each bound, and a last one for longer durations.
+  /// One count for each bound, and a last count for longer durations.
   public private(set) var counts: [UInt64]
   public private(set) var sumMicroseconds: UInt64 = 0
 

@@ -1,7 +1,7 @@
 /// A node that the cluster expects but cannot reach: it is down or partitioned, and has neither left nor been expelled.
 public struct MissingNode: Codable, Hashable, Sendable {
   public var name: String
-  /// Where it listened last, `host:port`; empty if that is not known.
+  /// The node's last known listening address, `host:port`; empty if it is not known.
   public var address: String
 
   public init(name: String, address: String) { (self.name, self.address) = (name, address) }

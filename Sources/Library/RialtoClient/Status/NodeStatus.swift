@@ -15,7 +15,8 @@ public struct NodeStatus: Codable, Equatable, Sendable {
   public var cluster: Cluster
   public var condition: Condition
 
-  /// `health` of a node that takes no orders and says nothing to other nodes; reads continue.
+  /// The `health` of a node whose disk is full. It accepts no orders and sends nothing to other nodes, but still serves
+  /// reads.
   public static let diskFull = "disk full"
 
   /// Whether it answers reads.
@@ -79,19 +80,20 @@ extension NodeStatus {
     public var nodeID: String
     /// 64 hexadecimal digits.
     public var clusterID: String
-    /// Place in the register of origins; nil for a node that is no member.
+    /// The node's index in the register of origins; nil if it is not a member.
     public var origin: UInt32?
     public var version: String
     public var uptimeSeconds: UInt64
-    /// The time that it stamps orders with, milliseconds since 1970; nil from a node that does not tell it.
+    /// The cluster time from which the node assigns timestamps, in milliseconds since 1970; nil if it does not report
+    /// it.
     public var clockMilliseconds: UInt64?
-    /// By how much the cluster's time is ahead of this node's own clock; below zero if it is behind.
+    /// How far cluster time is ahead of this node's own clock; negative if it is behind.
     public var clockLeadMilliseconds: Int64?
-    /// Whether it only follows the others; nil from a node that does not tell it.
+    /// Whether the node is an observer, which only follows the logs; nil if it does not report that.
     public var isObserver: Bool?
-    /// Whether its log is open; nil from an earlier version, where every member is a writer.
+    /// Whether the node is a writer, whose log is open; nil from an earlier version, where every member is a writer.
     public var isWriter: Bool?
-    /// Whether it knows `SubscribeRequest.Content.ownRejections`; nil from a node that has never heard of it.
+    /// Whether the node supports `SubscribeRequest.Content.ownRejections`; nil from a version that predates it.
     public var tellsRejections: Bool?
     /// Whether the node answers `HistoryQuestion`s, and subscriptions to `accountOrders` and `tape`.
     public var tellsAccounts: Bool?
@@ -105,9 +107,9 @@ extension NodeStatus {
     public var fills: UInt64
     /// Entries applied to the book.
     public var applied: UInt64
-    /// Entries above the final key.
+    /// The number of entries that are not final yet.
     public var tentative: UInt64
-    /// Stamp up to which everything is final.
+    /// The timestamp up to which everything is final.
     public var finalStamp: UInt64
     /// Age of the oldest entry that is not final; 0 if all are.
     public var lagMilliseconds: Int64
@@ -115,152 +117,167 @@ extension NodeStatus {
     public var bookHash: String
     /// 64 hexadecimal digits.
     public var tradesHash: String
-    /// By origin, the highest contiguous sequence held; of the first `NodeStatus.listedOriginsMax` origins only.
+    /// For each origin, the highest contiguous sequence number held. Only the first `NodeStatus.listedOriginsMax`
+    /// origins are listed.
     public var vector: [UInt64]
-    /// Hash of the whole vector, in 64 hexadecimal digits; nil if `vector` is the whole.
+    /// The hash of the whole vector, as 64 hexadecimal digits; nil if `vector` is complete.
     public var vectorHash: String?
     /// Entries known to exist elsewhere and not held here.
     public var missing: UInt64 = 0
-    /// Entries wait because their stamps are too far ahead.
+    /// Whether entries are held back because their timestamps are too far in the future.
     public var quarantined = false
     public var restingOrders: UInt64 = 0
     /// Set while a queued order can enter: the book will change without any client.
     package var hasQueuedOrders: Bool?
     /// Entries that were rolled back, to be applied again, since the node started.
     public var undone: UInt64 = 0
-    /// Entries applied to the book, again or not, since the node started.
+    /// Entries applied to the book since the node started, including those applied again after a rollback.
     public var applications: UInt64 = 0
     public var rollbacks: UInt64 = 0
     public var rollbackDepthMax: UInt64 = 0
-    /// Final entries that are not in the audit tables yet.
+    /// Final entries that are not in the history tables yet.
     public var auditLag: UInt64 = 0
-    /// Bytes written to the journal since the node started, and commits that the tables lack; nil from a node without.
+    /// Bytes written to the journal since the node started; nil from a node without a journal.
     public var journalBytes: UInt64?
+    /// Journal commits that are not in the database tables yet; nil from a node without a journal.
     public var journalLag: UInt64?
-    /// Which other program keeps the node from writing its tables, and what to do; nil if none does.
+    /// Names the other program whose lock keeps the node from writing its tables, and says what to do; nil if there is
+    /// none.
     public var tablesLock: String?
-    /// Bytes in SQLite's write-ahead log after the last commit; nil from a node that does not tell them.
+    /// Bytes in SQLite's write-ahead log after the last commit; nil if the node does not report them.
     public var walBytes: UInt64?
-    /// A warning that another program's read makes that log grow, with advice; nil if none does.
+    /// A warning, with advice, that another program's long read makes the write-ahead log grow; nil if there is none.
     public var longReader: String?
-    /// The newest snapshot on disk, and how many final entries it stands for; 0 while there is none.
+    /// The number of the newest snapshot on disk; 0 if there is none.
     public var snapshotNumber: UInt64 = 0
+    /// How many final entries that snapshot covers; 0 if there is none.
     public var snapshotEntries: UInt64 = 0
-    /// By origin, up to which sequence entries are not kept any more; no longer than `vector`.
+    /// For each origin, the sequence number up to which entries are no longer retained. It is no longer than `vector`.
     public var logBase: [UInt64] = []
-    /// The sum of these over all origins; nil if `logBase` covers all.
+    /// The total of entries that are no longer retained, over all origins; nil if `logBase` lists all origins.
     public var compactedEntries: UInt64?
-    /// The node has every order and fill after this time, in milliseconds since 1970; 0 if it has all. Nil from an
-    /// earlier version.
+    /// The node has every order and fill after this time, in milliseconds since 1970; 0 if it has the whole history.
+    /// Nil from an earlier version.
     public var historySinceMilliseconds: UInt64?
     /// The node also holds history up to this earlier time, which only an export reads; nil if it holds none.
     public var historyGapMilliseconds: UInt64?
-    /// The age at which the node drops history; nil if it keeps all.
+    /// The retention period, after which the node deletes history; nil if it keeps all history.
     public var keepMilliseconds: UInt64?
-    /// Whether it lacks history that it wants, and asks the other members for it.
+    /// Whether the node is missing history that it should retain, and is requesting it from the other members.
     public var wantsHistory: Bool?
     /// When the newest backup from this node began, in milliseconds since 1970; 0 if there is none. Nil from an earlier
     /// version.
     public var lastBackupMilliseconds: UInt64?
-    /// How many transfer ids the ledger holds, and at how many it refuses deposits. Nil from a node that keeps no
-    /// money, as are the next three.
+    /// The number of transfer ids in the ledger. This field and the next three are nil from a node that does not
+    /// support funds.
     public var transfers: Int?
+    /// The number of transfer ids at which the ledger refuses deposits.
     public var transfersMax: Int?
-    /// How many assets instruments and deposits have named.
+    /// The number of assets that instruments and deposits have referred to.
     public var assets: Int?
-    /// How many accounts have a cancel-after running.
+    /// The number of accounts with an active cancel-after.
     public var cancelAfters: Int?
-    /// How many client order ids the book remembers, apart from older ones of open orders, and how many it has room
-    /// for. Nil from an earlier version, as is the next.
+    /// The number of client order ids that the book remembers, excluding older ids of open orders. This field and the
+    /// next two are nil from an earlier version.
     public var clientOrderIDs: UInt64?
+    /// The number of client order ids that the book has room for.
     public var clientOrderIDsMax: UInt64?
-    /// How long an id is remembered now: 600, or less if there was no room.
+    /// How many seconds an id is currently remembered: 600, or less if the table was full.
     public var clientOrderIDSeconds: UInt64?
   }
 
   /// The cluster as the node sees it.
   public struct Cluster: Codable, Equatable, Sendable {
     public var view: UInt64
-    /// Names of the view's members, also of those that are down.
+    /// The names of the view's members, including members that are down.
     public var members: [String] = []
-    /// The members that take orders, and that finality waits for. Nil from an earlier version, as are the next seven.
+    /// The members that accept orders, and for which finality waits. This field and the next seven are nil from an
+    /// earlier version.
     public var writers: [String]?
-    /// The members that finality has waited for longer than `--drop-after`.
+    /// The members that have delayed finality for longer than `--drop-after`.
     public var holdingUp: [String]?
-    /// How many writers the views since the node's start have dropped, orderly stops included.
+    /// How many writers have been dropped since the node started, including writers that stopped cleanly.
     public var writersDropped: UInt64?
     /// Members that stopped or resumed writing, oldest first; the newest 64.
     public var writerChanges: [WriterChange]?
-    /// The version of the rules that the view names. Under 1, every member is a writer.
+    /// The protocol version of the current view. In version 1, every member is a writer.
     public var rules: UInt8?
-    /// While the rules are older than this node's: the nodes that are not known to have the new program.
+    /// While the cluster's protocol version is older than this node's newest: the nodes that are not known to run the
+    /// new binary.
     public var upgradeAwaits: [String]?
     /// How many origins the cluster has used, and how many it may use.
     public var origins: Int?
     public var originsMax: Int?
-    /// Former members that have neither left nor been expelled; the newest 64. Nil from a node that forgets them. A
-    /// member that is down is not among them, except at an observer: read `missingNodes`.
+    /// The newest 64 former members that have neither left nor been expelled. Nil from a node that does not track them.
+    /// A member that is down is not listed here, except by an observer: use `missingNodes` for that.
     public var dropped: [MissingNode]?
-    /// Between two views: nothing becomes final meanwhile.
+    /// Whether a view change is in progress. Nothing becomes final until it ends.
     public var isWedged = false
-    /// Too few members are heard, and nothing new becomes final.
+    /// Whether too few members are reachable for anything new to become final.
     public var isFinalityStopped = false
-    /// The members that it is waiting for, such as `n3 (127.0.0.1:7003)`; nil if nobody is missing.
+    /// The members for which the node is waiting, such as `n3 (127.0.0.1:7003)`; nil if none is missing.
     public var awaited: String?
-    /// The members whose disks are gone, if the others are too few for a majority. Only a restore helps then.
+    /// The members that have lost their disks, if the remaining members are not a majority. Only a restore helps then.
     public var lostDisks: [String]?
-    /// The cluster was restored or set back, and refuses withdrawals until `rialto funds reconcile`.
+    /// Whether the cluster was restored or reverted to older data, and refuses withdrawals until `rialto funds
+    /// reconcile` is run.
     public var awaitsReconciliation: Bool?
-    /// Set while a set-back awaits its reconciliation: which entries are lost, and what to do.
+    /// Set while a cluster that was reverted to older data awaits reconciliation. It says which entries are lost, and
+    /// what to do.
     public var payoutLock: String?
     /// The bytes of each `Incident` that awaits its reconciliation. Nil from an earlier version.
     package var incidents: [[UInt8]]?
-    /// Since the node started.
+    /// The number of view changes since the node started.
     public var viewChanges: UInt64 = 0
-    /// When the view was entered, by this node's clock: microseconds since 1970.
+    /// When the node entered the current view, in microseconds since 1970 by its own clock.
     public var viewEnteredAt: UInt64 = 0
     public var joinMutex = JoinMutexStatus()
     /// Changes of members and views, oldest first; the newest 96.
     public var events: [NodeEvent] = []
-    /// Times of 20 ms and more in which something waited and nothing became final, oldest first; the newest 64.
+    /// The newest 64 pauses of 20 ms or more in which nothing became final although something was waiting; oldest
+    /// first.
     public var pauses: [FinalityPause] = []
     public var peers: [PeerStatus]
-    /// Names of the nodes from which an injected fault cuts this one off.
+    /// The names of the nodes from which an injected fault partitions this node.
     public var cutFrom: [String] = []
-    /// To members.
+    /// Bytes sent to other members.
     public var bytesSent: UInt64 = 0
     public var messagesSent: UInt64 = 0
     /// The same by the kind of frame. Earlier versions do not tell them.
     package var bytesByKind: [String: UInt64]?
     package var framesByKind: [String: UInt64]?
-    /// Batches that came again.
+    /// Batches that were received more than once.
     public var duplicateBatches: UInt64 = 0
   }
 
   /// The node's health and performance.
   public struct Condition: Codable, Equatable, Sendable {
-    /// Takes orders.
+    /// Whether the node accepts orders.
     public var ready = false
-    /// Why an order could not become final there. Earlier versions do not tell it: read `notReadyReason`.
+    /// Why an order could not become final at this node. Earlier versions do not report it, so use `notReadyReason`.
     public var obstacle: String?
     /// Why its answers may be out of date. Earlier versions do not tell it: ask `RialtoClient.staleness`.
     package var staleness: String?
-    /// `sound`, `suspect`, `rebuilding` or `unreconciled`; in the latter two it serves nothing but this. Or `diskFull`.
+    /// `sound`, `suspect`, `rebuilding`, `unreconciled`, or the value of `diskFull`. While it is `rebuilding` or
+    /// `unreconciled`, the node serves only its status.
     public var health = "sound"
-    /// Digests with the same entries and another book; anything but 0 is an error.
+    /// How often a peer reported a different book hash for the same entries. Any value other than 0 is an error.
     public var bookMismatches: UInt64 = 0
-    /// Progress of the scrubber's current pass, in thousandths; whole passes since the node started; and when the last
-    /// one ended, in milliseconds since 1970, 0 before the first.
+    /// The progress of the scrubber's current pass, in thousandths.
     public var scrubPerMille = 0
+    /// The scrubber's complete passes since the node started.
     public var scrubPasses: UInt64 = 0
+    /// When the last pass ended, in milliseconds since 1970; 0 before the first.
     public var scrubEndedMilliseconds: UInt64 = 0
-    /// Findings: how many of those it keeps are open, how many there have been, and the text of the last one.
+    /// How many of the retained findings are open.
     public var findingsOpen = 0
+    /// How many findings there have been in total.
     public var findingsTotal: UInt64 = 0
+    /// The text of the last finding.
     public var lastFinding = ""
     public var fsyncP50Microseconds: UInt64 = 0
     public var fsyncP99Microseconds: UInt64 = 0
-    /// How long the current sync has lasted; 0 if none is running, nil from an earlier version.
+    /// How long the current fsync has lasted; 0 if none is running, nil from an earlier version.
     public var syncMilliseconds: UInt64?
     /// The turn with the most processor time since the node began to serve. Nil from an earlier version.
     package var longestTurn: NodeTurn?
@@ -268,13 +285,14 @@ extension NodeStatus {
     package var recentLongestTurn: NodeTurn?
     package var recentSlowestTurn: NodeTurn?
     public var queues = QueueStatus()
-    /// Nil from a node that does not measure them.
+    /// The node's latency histograms; nil if it does not measure them.
     public var latencies: NodeLatencies?
-    /// Connections and requests that it has refused for a missing permission or an exceeded limit, by reason.
+    /// The number of connections and requests that the node has refused for a missing permission or an exceeded limit,
+    /// by reason.
     public var refusals: [String: UInt64]?
     /// Whether it authenticates its peers and clients; nil from an earlier version.
     public var isSecure: Bool?
-    /// A warning for people, if other hosts reach a node that is not secure.
+    /// A warning for operators if the node is not secure and other hosts can reach it.
     public var exposure: String?
     /// In a secure cluster, former members that are not expelled and so may rejoin. The newest 256.
     public var formerMembers: [FormerMember]?
@@ -309,17 +327,17 @@ public struct FormerMember: Codable, Hashable, Sendable {
 public struct JoinMutexStatus: Codable, Equatable, Sendable {
   /// Node id, in 64 hexadecimal digits, of the node that holds this member's vote; nil if none does.
   public var holder: String?
-  /// Its name; nil also for one that has never been a member.
+  /// The holder's name; nil if there is no holder, or if the holder has never been a member.
   public var holderName: String?
   /// The node that last joined under the mutex; nil if none has, and from an earlier version.
   public var lastHolderName: String?
   public var heldMilliseconds: UInt64 = 0
-  /// Leases that made somebody a member, since the cluster began, as all members have them in their views: as many as
-  /// there were joins, if every node joined with its own lease.
+  /// The number of leases that admitted a member since the cluster began, as recorded in every member's view. It equals
+  /// the number of joins if every node joined with its own lease.
   public var grantsTotal: UInt64 = 0
-  /// Leases that a majority has granted to this node since it started, as it has counted their votes.
+  /// The number of leases that a majority has granted to this node since it started, by its own count of the votes.
   public var takenTotal: UInt64 = 0
-  /// How many of these made it a member.
+  /// How many of those leases made this node a member.
   public var usedTotal: UInt64 = 0
 
   public init(
@@ -341,11 +359,11 @@ public struct QueueStatus: Codable, Equatable, Sendable {
   public var unapplied: UInt64 = 0
   /// Effects that wait for a commit.
   public var uncommitted: UInt64 = 0
-  /// Final entries that are not in the audit tables yet.
+  /// Final entries that are not in the history tables yet.
   public var audit: UInt64 = 0
-  /// Bytes that the network has not taken yet, to all members.
+  /// Bytes queued for sending to all members.
   public var peerBytes: UInt64 = 0
-  /// The same, to all clients.
+  /// Bytes queued for sending to all clients.
   public var clientBytes: UInt64 = 0
   /// Reads that wait for something to become final.
   public var reads: UInt64 = 0
@@ -356,30 +374,30 @@ public struct QueueStatus: Codable, Equatable, Sendable {
 /// A membership event that a node has observed, such as a suspected member or a new view.
 public struct NodeEvent: Codable, Hashable, Sendable {
   public enum Kind: String, Codable, Sendable {
-    /// A member did not answer, nor through others.
+    /// A member has not answered, either directly or through other members.
     case suspected
     case heardAgain = "heard_again"
-    /// A member is to be sealed, as far as this node is concerned.
+    /// This node has declared a member unreachable.
     case gaveUp = "gave_up"
-    /// Beats and acks have stopped until the next view.
+    /// A view change has begun: heartbeats and acks have stopped until the next view.
     case wedged
     case entered
-    /// The view that was entered has a member that the one before had not.
+    /// The new view has a member that the previous view did not have.
     case added
     case removed
-    /// This node is a member from here on.
+    /// This node has become a member.
     case joined
-    /// This node is none any more.
+    /// This node is no longer a member.
     case sealed
   }
   public var kind: Kind
-  /// The member that it concerns.
+  /// The member that the event concerns.
   public var origin: UInt32?
-  /// The name of that member; nil also from a node that does not tell it.
+  /// The name of that member; nil if there is none, or if the node does not report it.
   public var member: String?
-  /// In which view the node was, or was then.
+  /// The view that the node was in at the event, or entered with it.
   public var view: UInt64
-  /// By the node's clock, microseconds since 1970.
+  /// When the event happened, in microseconds since 1970 by the node's clock.
   public var at: UInt64
 
   public init(kind: Kind, origin: UInt32?, view: UInt64, at: UInt64) {
@@ -408,10 +426,10 @@ extension KeyedDecodingContainer {
 /// kinds of event.
 public struct WriterChange: Codable, Hashable, Sendable {
   public var member: String
-  /// Whether it is a writer from this view on.
+  /// Whether the member is a writer from this view on.
   public var writes: Bool
   public var view: UInt64
-  /// By the node's clock, microseconds since 1970.
+  /// When the event happened, in microseconds since 1970 by the node's clock.
   public var at: UInt64
 
   public init(member: String, writes: Bool, view: UInt64, at: UInt64) {
@@ -421,7 +439,7 @@ public struct WriterChange: Codable, Hashable, Sendable {
 
 /// A period in which nothing became final although something was waiting for finality.
 public struct FinalityPause: Codable, Hashable, Sendable {
-  /// By the node's clock, microseconds since 1970.
+  /// When the pause began, in microseconds since 1970 by the node's clock.
   public var from: UInt64
   public var microseconds: UInt64
 
@@ -440,9 +458,9 @@ public struct PeerStatus: Codable, Equatable, Sendable {
   public var connected: Bool
   /// Nil until measured.
   public var roundTripMicroseconds: UInt64?
-  /// Bytes that wait to be sent to it.
+  /// Bytes queued for sending to the peer.
   public var queuedBytes: UInt64
-  /// Its public key in hexadecimal; nil from an earlier version.
+  /// The peer's public key in hexadecimal; nil from an earlier version.
   public var publicKey: String?
   /// Whether the two nodes pass batches to each other; nil from an earlier version.
   public var gossips: Bool?

@@ -26,11 +26,11 @@ package enum FreshnessAnswer: Equatable, Sendable, ByteMessage {
 }
 
 extension RialtoClient {
-  /// Why the node's answers may be out of date; nil if it has all that was final two seconds ago.
+  /// Returns why the node's answers may be stale, or nil if the node has everything that was final two seconds ago.
   ///
-  /// A node that is cut off or behind still answers reads, from the state that it has. Ask this before a read that you
-  /// will act on. A node that is in doubt takes up to two seconds to answer.
-  /// - Parameter askingMajority: nil then means that the node has all that was final when you asked.
+  /// A node that is partitioned or lagging still answers reads from the state that it has. So call this before a read
+  /// on which you will act. A node that is unsure takes up to two seconds to answer.
+  /// - Parameter askingMajority: if true, nil means that the node has everything that was final when the call began.
   public func staleness(askingMajority: Bool = false) async throws(ClientError) -> String? {
     try await freshness(askingMajority: askingMajority).cause
   }
