@@ -14,8 +14,9 @@ struct ClientIDLimit: Checksummed {
   @inline(__always) func oldest(of total: UInt64) -> UInt64 { max(floor, total &- min(total, recordsMax)) }
 }
 
-/// Statistics and limits of the client order ids that a book remembers. Older ids that only open orders hold are
-/// excluded.
+/// The count, capacity and retention time of the client order ids that a book remembers.
+///
+/// Older ids that are remembered only because their orders are still open do not count.
 package struct RememberedIDs: Hashable, Sendable {
   /// The limits that the book accepts. At the highest one, ids take up to 700 MB of a snapshot.
   package static let limits: ClosedRange<UInt64> = 1...10_000_000
