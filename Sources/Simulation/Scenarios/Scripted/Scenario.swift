@@ -3,7 +3,7 @@ import OrderBook
 import Primitives
 import Simulator
 
-/// A script of what happens to a cluster, in a few readable lines.
+/// A script for a simulated cluster: its settings, and timed client requests, faults and expectations.
 ///
 /// ```
 /// # A partition heals, and both sides agree
@@ -18,19 +18,21 @@ import Simulator
 /// at 5 s     expect n1 has bids 5 @ 100
 /// ```
 ///
-/// **Settings** come first, one a line: `nodes 3`, `spares 1`, `seed 7`, `fanout 3`, `latency 1 ms` or `latency 1 ms to
-/// 5 ms`, `sync 1 ms` or `sync 1 ms to 5 ms`, `transport stream` or `transport datagram`, `loss 10 %`, `duplicates 5
-/// %`, `drop-after 2 s`, `remove-after 5 s`, `rules 4` for the newest rules that the programs know (2), `steps 2` for
-/// the budget of rules 5, and `snapshots 1 s` for a snapshot that often, with no log kept below the older one.
-/// Nodes are members from the beginning, n1 to n3; the spare ones after them, n4, do not run before they are
-/// started. **Steps** follow, each `at` a time that is not before the last one's. Time 0 is when all nodes run, know
-/// each other and take orders. Times are whole or decimal: `300 us`, `20 ms`, `1.5 s`. `#` begins a comment.
+/// **Settings** come first, one per line: `nodes 3`, `spares 1`, `seed 7`, `fanout 3`, `latency 1 ms` or
+/// `latency 1 ms to 5 ms`, `sync 1 ms` or `sync 1 ms to 5 ms`, `transport stream` or `transport datagram`, `loss 10 %`,
+/// `duplicates 5 %`, `drop-after 2 s` and `remove-after 5 s`. `rules 4` sets the newest protocol version that the nodes
+/// support (default 2). `steps 2` sets the budget of matching steps under protocol version 5. `snapshots 1 s` takes a
+/// snapshot at that interval, and keeps no log before the older snapshot. With `nodes 3` and `spares 1`, n1 to n3 are
+/// members from the beginning, and n4 does not run until a step starts it.
 ///
-/// A step may wait for something, at most 20 s from its time on: `at 4 s once n1 is member 3 then crash n1`. Any
+/// **Steps** follow. Each has a time after `at`, and the times must not decrease. At time 0, all nodes run, know each
+/// other and accept orders. Times are whole or decimal numbers: `300 us`, `20 ms`, `1.5 s`. `#` begins a comment.
+///
+/// A step may wait for a condition, for up to 20 s after its time: `at 4 s once n1 is member 3 then crash n1`. Any
 /// expectation may serve as the condition. It is checked every 50 µs, so the step hits even a short-lived state in the
 /// same way in every run.
 ///
-/// **Clients** speak to a node, which is where their words arrive:
+/// **Client requests** begin with the node that receives them:
 /// ```
 /// n1 defines BTC-USD
 /// n1 buy 10 @ 100                      n1 sell 10 market
@@ -39,12 +41,12 @@ import Simulator
 /// n1 sell 10 trail 150                 in basis points; also after `stop 95` or `take-profit 105`
 /// n1 oco [id l] [account 2]: sell 1 @ 110 post-only id a, sell 1 stop 90 id b         also `oto` and `otoco`
 ///   show 3  post-only  ioc  fok        an iceberg; flags
-///   until 500 ms                       good till that long after it was sent
+///   until 500 ms                       expires this long after it was sent
 ///   stp cancel-newest                  or cancel-oldest, cancel-both, decrement
-///   id a  account 2                    the account is the node's number if it is not said
-///   of ETH-USD                         the first symbol that is defined if it is not said
-///   after b                            the client has seen the answer to b: stamp it later
-/// n2 repeats a                         the same order, as its client sent it first, to another node
+///   id a  account 2                    the default account is the node's number
+///   of ETH-USD                         the default is the first symbol that was defined
+///   after b                            the client has seen the answer to b, and asks for a later timestamp
+/// n2 repeats a                         the client sends the same order again, to another node
 /// n1 cancel a  [known] [account 2]     `known`: its client has seen that a was accepted
 /// n1 amend a  [price 101] [total 9] [open 3] [id b] [requeue] [known] [account 2]    `id` needs `rules 4`
 /// n1 cancel-all  [of BTC-USD] [account 2]
@@ -53,19 +55,19 @@ import Simulator
 /// n1 cancel-after 2 s  [account 2]
 /// n1 freeze account 7                  also `unfreeze account 7`, and `cap account 7 at 5`; they need `rules 4`
 /// ```
-/// An order is named by its id (the first order that had it) or by its dot, which transcripts show: `cancel 0-2`. A
-/// cancel or amend is of the account that placed the id, if none is said.
+/// A step refers to an order by its client order id, which means the first order that had that id. It may also use the
+/// order id that transcripts show: `cancel 0-2`. By default, a cancel or amend comes from the order's own account.
 ///
-/// **Faults** last for the time that is said, or else until `heal`, which ends all of them and starts what is down:
+/// **Faults** last for the given time, or else until `heal`, which ends all faults and starts all nodes that are down:
 /// ```
-/// partition n1 | n2 n3 for 2 s         the two sides do not hear each other
-/// cut n1 -> n2 n3 for 2 s              what n1 says does not reach n2 and n3
+/// partition n1 | n2 n3 for 2 s         the two sides cannot reach each other
+/// cut n1 -> n2 n3 for 2 s              messages from n1 do not reach n2 and n3
 /// cut n1 - n2                          one link, both ways
-/// reset n1 - n2                        a connection is reset: what was on its way is lost
+/// reset n1 - n2                        a connection is reset, and its messages in flight are lost
 /// pause n1 for 2 s                     slow n1 by 20 ms for 2 s
 /// crash n1 for 300 ms                  power loss for 300 ms         killed, and started again after that
 /// stop n1 for 300 ms                   likewise, but it hands over and shuts down cleanly
-/// upgrade n1 to 4 for 300 ms           likewise, and it starts with a program that knows these rules (2)
+/// upgrade n1 to 4 for 300 ms           likewise, and then it supports this protocol version (default 2)
 /// clock n1 ahead 5 s for 2 s           clock n1 back 5 s
 /// slow disk n1 by 50 ms for 2 s        fail sync n1 for 300 ms       the latter ends the process
 /// full disk n1 for 2 s                 read error n1 for 2 s         the latter kills it, and it cannot start
@@ -74,12 +76,12 @@ import Simulator
 /// restore n1 for 1 s                   all are killed, and only its disk is left; it founds a new cluster after that
 /// leave n1 for 5 s                     asked to leave; started again after that
 /// loss 10 % for 2 s                    duplicates 10 % for 2 s       needs `transport datagram`
-/// start n1                             before the time that a fault gave it; or a spare one
+/// start n1                             restarts a node before its fault ends, or starts a spare node
 /// ```
 ///
-/// **Expectations** are checked at their time, of one node, several, or `all`:
+/// **Expectations** are checked at their time. They apply to one node, to several nodes, or to `all`:
 /// ```
-/// expect agreement                     nodes that run applied the same entries and have the same book
+/// expect agreement                     all running nodes have applied the same entries and have the same book
 /// expect nothing tentative
 /// expect n1 has bids 5 @ 100, 3 @ 99   asks likewise; all levels, best first; `expect all have no asks`
 /// expect n1 has trades 5 @ 100         all final ones in order, then tentative ones by their takers' age; `no trades`
@@ -87,14 +89,14 @@ import Simulator
 ///                                      rejected duplicateID; then `tentative` or `final`, if it matters
 /// expect n1 has balance 400 USD locked 600 account 7      free and locked, tentative entries included
 /// expect n3 lacks a
-/// expect a void                        the first a was cut off with the end of a sealed log; elsewhere a then is what
-///                                      its node sent again for it
-/// expect a told open 5                 what its client heard last; statuses as above
+/// expect a void                        the original a was truncated from a sealed log; other expectations then use a
+///                                      for the order that its node resubmitted
+/// expect a told open 5                 the last report that its client received; statuses as above
 /// expect n1 is running                 or: down; out: data was lost (words of the reason)
-/// expect n1 is member 3                as which its entries are written: 3-1, 3-2, …
-/// expect n4 follows                    runs, and is no writer
+/// expect n1 is member 3                its origin, so its entries are 3-1, 3-2, …
+/// expect n4 follows                    runs, but is not a writer
 /// expect n1 is wedged                  has promised to change its view, and waits for the next one
-/// expect view 2 of n1 n2               they are its writers, and those of them that run have entered it
+/// expect view 2 of n1 n2               they are the view's writers, and the running ones have entered it
 /// expect writers n1 n2                 likewise, whatever the view's number
 /// expect members n1 n2 n3              of the newest view
 /// expect rules 2                       likewise
