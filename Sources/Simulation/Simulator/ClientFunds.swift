@@ -1,10 +1,11 @@
 import OrderBook
 import Primitives
 
-/// The clients' side of a run with money: two funded instruments beside the unfunded one, transfers and cancel-afters.
+/// Generates the clients' commands for a run with money: transfers, cancel-afters, and two funded instruments in
+/// addition to the unfunded one.
 ///
-/// Balances cover a few orders only, so many orders and withdrawals compete for the same money. ETH is the base of one
-/// instrument and the quote of the other.
+/// Balances cover only a few orders, so many orders and withdrawals compete for the same money. ETH is the base asset
+/// of one instrument and the quote asset of the other.
 struct ClientFunds {
   /// How often the operator repeats a definition, or resumes trading, until it sees that in the final state.
   private static let upkeepMilliseconds: UInt64 = 300

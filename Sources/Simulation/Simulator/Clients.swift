@@ -1,7 +1,7 @@
 import OrderBook
 import Primitives
 
-/// Commands that a client sent together, and what it heard of them.
+/// Commands that a client sent together, and whether the client has received an answer.
 package struct ClientSubmission {
   var client: Int
   var commands: [EngineCommand]
@@ -37,10 +37,10 @@ extension EngineCommand {
   }
 }
 
-/// The clients: several accounts that trade through all nodes.
+/// The simulated clients: several accounts that trade through all nodes.
 ///
-/// They place orders of every type, some of them through two nodes at once; cancel and amend their own orders by id,
-/// sometimes before the order itself has arrived anywhere; and send again what was not answered.
+/// They place orders of every type, and send some orders through two nodes at once. They cancel and amend their own
+/// orders by id, sometimes before the order has reached any node. They retry requests that get no answer.
 package struct Clients {
   static let attemptsMax = 6
   static let patienceMicroseconds: UInt64 = 1_000_000

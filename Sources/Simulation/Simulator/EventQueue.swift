@@ -1,7 +1,7 @@
 import HeapModule
 import Replica
 
-/// Pending events in order of virtual time; equal times in the order in which they were scheduled.
+/// The pending events, ordered by virtual time. Events with the same time keep the order in which they were scheduled.
 struct EventQueue {
   private struct Key: Comparable {
     var at: UInt64
@@ -41,8 +41,8 @@ struct EventQueue {
   }
 }
 
-/// Something that happens in the simulated world. `boot` names a run of a process: what was meant for an earlier one is
-/// dropped.
+/// An event in the simulation. `boot` identifies one lifetime of a node's process, and events for an earlier lifetime
+/// are discarded.
 enum WorldEvent {
   case none
   /// A message comes out of a connection.

@@ -1,7 +1,8 @@
 import OrderBook
 import Primitives
 
-/// What became final in runs with money. It shows whether the runs met the cases that they are for.
+/// Counters of final events in runs with money. They show whether the runs exercised the cases that they are meant to
+/// test.
 package struct FundsCounts: Sendable {
   package var transfers = 0
   /// Transfers whose id was taken.

@@ -1,9 +1,9 @@
 import OrderBook
 import Primitives
 
-/// The clients of the profile `renames`: they give new client order ids to the orders of all other clients.
+/// The simulated clients of the profile `renames`. They assign new client order ids to the orders of all other clients.
 ///
-/// They learn of an order when a node acknowledges it, so they also rename orders that become void.
+/// They learn of an order when a node acknowledges it, so they also rename orders that later become void.
 struct RenamingTraders {
   typealias Request = ProtectiveTraders.Request
 

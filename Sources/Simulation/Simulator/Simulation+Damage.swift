@@ -1,7 +1,7 @@
 import Primitives
 import Replica
 
-/// Damage to a node's book, from its injection until the node serves a correct book again.
+/// Tracks the corruption of a node's book, from its injection until the node serves a correct book again.
 struct SimulatedDamage {
   let kind: FaultKind
   /// For how long the process has run well since: only then can it find anything.

@@ -2,7 +2,7 @@ import Membership
 import Primitives
 import Replica
 
-/// The views of the whole world, which no single node knows.
+/// The simulator's global record of all views. No single node has this knowledge.
 package struct WorldViews {
   /// The newest view that any node has entered.
   package private(set) var newest: ViewValue

@@ -2,7 +2,7 @@ import Membership
 import OrderBook
 import Primitives
 
-/// The kinds of fault that a run may have.
+/// The kinds of fault that a run can inject.
 package enum FaultKind: String, CaseIterable, Sendable {
   /// The cluster falls into two parts that do not hear each other.
   case partition
@@ -83,7 +83,7 @@ package enum FaultKind: String, CaseIterable, Sendable {
   }
 }
 
-/// One fault of a run's plan.
+/// One scheduled fault of a run.
 package struct Fault: Hashable, Sendable, CustomStringConvertible {
   package var kind: FaultKind
   /// Microseconds of virtual time.
@@ -119,7 +119,7 @@ package struct Fault: Hashable, Sendable, CustomStringConvertible {
   func isOnFirstSide(_ node: Int) -> Bool { detail & 1 << UInt64(node) != 0 }
 }
 
-/// Virtual microseconds, written as seconds.
+/// A virtual time in microseconds, which prints as seconds.
 package struct VirtualTime: CustomStringConvertible {
   var microseconds: UInt64
   package init(_ microseconds: UInt64) { self.microseconds = microseconds }
@@ -129,7 +129,7 @@ package struct VirtualTime: CustomStringConvertible {
   }
 }
 
-/// How a run's world behaves: everything that its seed draws before the first step.
+/// The configuration of a simulated run: all the settings that the seed generates before the first step.
 package struct SimulationProfile: Hashable, Sendable {
   /// How a connection delivers its messages.
   package enum Transport: String, CaseIterable, Sendable {

@@ -1,7 +1,7 @@
 import Primitives
 import Replica
 
-/// The last frames and events of one node, for debugging.
+/// The most recent frames and events of one node, for debugging.
 package struct Timeline {
   static let momentsMax = 64
   static let eventsMax = 256

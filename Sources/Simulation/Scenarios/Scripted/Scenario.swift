@@ -133,7 +133,7 @@ struct Scenario: Equatable, Sendable {
     case expect(Expectation)
   }
 
-  /// How a script names an order.
+  /// How a scenario refers to an order: by its client order id or by its order id.
   enum OrderName: Equatable, Sendable, CustomStringConvertible {
     case id(String)
     case dot(Dot)
@@ -148,7 +148,7 @@ struct Scenario: Equatable, Sendable {
     }
   }
 
-  /// A client's request to a node. Stamps, times and instruments are filled in when it is sent.
+  /// A client's request to a node. Timestamps, times and instruments are filled in when the request is sent.
   enum Request: Equatable, Sendable {
     case define(Instrument)
     case order(OrderRequest)
@@ -176,7 +176,7 @@ struct Scenario: Equatable, Sendable {
     var orders: [OrderRequest] = []
   }
 
-  /// Something that goes wrong at a step.
+  /// A fault that a step of a scenario injects.
   struct ScenarioFault: Equatable, Sendable {
     enum Kind: Equatable, Sendable {
       case world(FaultKind)
@@ -243,7 +243,7 @@ struct Scenario: Equatable, Sendable {
   }
 }
 
-/// Why a text is no scenario.
+/// A syntax error in the text of a scenario.
 package struct ScenarioError: Error, Equatable, Sendable, CustomStringConvertible {
   /// From 1.
   var line: Int

@@ -6,7 +6,7 @@ import Primitives
 import Replica
 import Simulator
 
-/// Writes down what a reader of a scenario wants to know, and keeps what expectations ask for.
+/// Records the transcript of a scenario, and the state that the scenario's expectations check.
 final class ScenarioRecorder {
   /// Nodes that say the same within this time share a line.
   private static let sharedMicroseconds: UInt64 = 20_000
@@ -17,7 +17,7 @@ final class ScenarioRecorder {
     var text: String
   }
 
-  /// One node, as it has shown itself.
+  /// The state of one node, as the recorder has observed it so far.
   struct Seen {
     var held = VersionVector()
     var rollbacks: UInt64 = 0
@@ -301,7 +301,7 @@ extension ScenarioRecorder: ScriptedClient {
   }
 }
 
-/// The final state that a node has reported: the standing of each order, and the trades.
+/// The final state that a node has reported: the status of each order, and the trades.
 struct ScenarioFinals {
   /// Looked up, never iterated.
   private var standingByDot: [Dot: OrderReport] = [:]

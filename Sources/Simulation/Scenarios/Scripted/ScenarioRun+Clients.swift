@@ -4,14 +4,14 @@ import Simulator
 
 /// The clients of a script: their requests, and the names by which it knows their entries.
 extension ScenarioRun {
-  /// Commands that go to a node together, each with its name in the transcript.
+  /// Commands that are sent to a node together, each with its label in the transcript.
   struct Sending {
     var text: String
     var commands: [EngineCommand]
     var labels: [String?]
   }
 
-  /// A request names something that is not there yet.
+  /// The error for a request that refers to something that does not exist yet.
   private struct TooEarly: Error {
     var text: String
   }

@@ -2,7 +2,7 @@ import OrderBook
 import Replica
 import Simulator
 
-/// Runs a scenario: one cluster, no clients and no faults but those of the script, all checkers.
+/// Runs a scenario on one simulated cluster, with all checkers. The only clients and faults are those of the script.
 ///
 /// ```swift
 /// let result = try ScenarioRun.run(text)
@@ -10,8 +10,8 @@ import Simulator
 /// if let failure = result.failure { … }
 /// ```
 ///
-/// After the last step everything is healed, and all must agree, as in any simulation; the transcript does not show
-/// that. A text and its seed give the same transcript in every process.
+/// After the last step, all faults end and all nodes must agree, as in any simulation. The transcript omits that phase.
+/// The same text and seed give the same transcript in every process.
 package struct ScenarioRun {
   package struct Result: Equatable, Sendable {
     /// The script, with what happened below each step, indented: a node, or several that said the same within 20 ms,

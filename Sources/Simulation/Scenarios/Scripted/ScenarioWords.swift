@@ -1,7 +1,7 @@
 import OrderBook
 import Primitives
 
-/// One line of a scenario, word by word.
+/// A tokeniser for one line of a scenario.
 struct ScenarioWords {
   let line: Int
   private let words: [String]

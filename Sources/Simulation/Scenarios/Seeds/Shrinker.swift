@@ -1,11 +1,11 @@
 import Primitives
 import Simulator
 
-/// Finds a smaller run that fails in the same way: fewer faults, an earlier end, fewer commands, a quieter world, fewer
-/// nodes.
+/// Minimises a failing run. It searches for a run that fails in the same way with fewer faults, an earlier end, fewer
+/// commands, milder conditions and fewer nodes.
 ///
-/// "The same way" means that the same checker complains. Every candidate is a whole run from a recipe, so what is found
-/// can be shown again by one command. Equal arguments give equal results.
+/// "The same way" means that the same checker reports a violation. Every candidate is a complete run from a
+/// `SimulationRecipe`, so one command reproduces the result. The search is deterministic.
 /// - Source: Zeller, Hildebrandt, "Simplifying and isolating failure-inducing input", 2002: `ddmin`, for the faults.
 package struct Shrinker {
   package static let runsMaxDefault = 300
@@ -33,14 +33,14 @@ package struct Shrinker {
     package var steps: UInt64
   }
 
-  /// The result of one candidate.
+  /// The result of running one candidate.
   struct Run: Sendable {
     var violation: Violation?
     var commands: Int
     var steps: UInt64
   }
 
-  /// A run that fails as it should.
+  /// A run that reproduces the violation.
   private struct Failing {
     var recipe: SimulationRecipe
     var profile: SimulationProfile

@@ -3,9 +3,10 @@ import OrderBook
 import Primitives
 import Simulator
 
-/// A run as a command line describes it: a seed, the name of a profile, and changes to what the seed draws.
+/// The command-line description of a run: a seed, the name of a profile, and overrides of the settings that the seed
+/// generates.
 ///
-/// It determines the whole run, and the command that replays it.
+/// A recipe determines the whole run, and the command that replays it.
 package struct SimulationRecipe: Hashable, Sendable {
   /// Partitions are sets of nodes in one word.
   package static let nodesAllowed = 2...63
@@ -92,7 +93,7 @@ package struct SimulationRecipe: Hashable, Sendable {
   package var command: String { "rialto " + arguments.joined(separator: " ") }
 }
 
-/// Indices on a command line: `0-4,7`.
+/// Parses and prints a list of indices on a command line, such as `0-4,7`.
 package enum IndexList {
   /// Above anything that a plan has.
   static let indexMax = 999_999
@@ -124,7 +125,7 @@ package enum IndexList {
   }
 }
 
-/// A number of a profile that can be given another value than the seed draws.
+/// A setting of a profile whose generated value a user can override.
 package enum ProfileSetting: String, CaseIterable, Sendable {
   case fanout
   case transport
@@ -196,7 +197,7 @@ package enum ProfileSetting: String, CaseIterable, Sendable {
   }
 }
 
-/// Why a text does not change a profile.
+/// An error in the text that overrides a `ProfileSetting`.
 package enum ProfileSettingError: Error, Hashable, CustomStringConvertible {
   case malformed(String)
   case unknown(String)

@@ -5,13 +5,14 @@ import Primitives
 import Replica
 import Simulator
 
-/// Ages a cluster of three until it has a given number of origins, and measures a restart before and after.
+/// Ages a cluster of three nodes until it has used a given number of origins. It measures the cost of a restart before
+/// and after.
 ///
-/// An origin is spent by pausing a writer while an order is on its way to it. The others drop the writer. It then signs
-/// the order past its base, takes a new origin, and resubmits the order there. At the end two nodes join, and one of
-/// them misses many views.
+/// To use up an origin, the run pauses a writer while an order is in flight to that writer, and the other members drop
+/// the writer. When the writer resumes, it signs the order beyond the end of its closed log. So it must take a new
+/// origin, under which it resubmits the order. At the end, two nodes join, and one of them misses many views.
 package final class AgingRun {
-  /// Bytes of the frames that all nodes send from a node's end until it takes orders again.
+  /// The bytes that all nodes send during one node's restart, from its exit until it accepts orders again.
   package struct RestartBytes: Hashable, Sendable {
     package var stop = 0
     package var kill = 0

@@ -27,7 +27,7 @@ package struct ScalePlan: Sendable {
   package init(members: Int) { (self.members, joiners) = (members, min(members / 8, 4)) }
 }
 
-/// The figures of a `ScaleRun`. A step that the run did not finish has none.
+/// The measurements of a `ScaleRun`. A step that the run did not finish has no measurements.
 package struct ScaleOutcome: Sendable {
   package struct Step: Sendable {
     package let span: Range<UInt64>
@@ -51,9 +51,10 @@ package struct ScaleOutcome: Sendable {
   package var failure: String?
 }
 
-/// Measures a new cluster of whole replicas with default settings, under single orders at random nodes.
+/// Measures a new simulated cluster of complete replicas with default settings. Clients send single orders to random
+/// nodes.
 ///
-/// It runs without the checkers that walk all members after every step.
+/// The run omits the checkers that visit all members after every step.
 package final class ScaleRun {
   private static let patienceMicroseconds: UInt64 = 15_000_000
   private static let lookMicroseconds: UInt64 = 10_000

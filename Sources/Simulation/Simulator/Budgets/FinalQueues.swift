@@ -2,7 +2,8 @@ import Oracle
 import OrderBook
 import Primitives
 
-/// What became final in runs with a small budget. It shows whether the runs reached the queues.
+/// Counters of final events in runs with a small budget of matching steps. They show whether the runs exercised the
+/// queues of triggered stops.
 package enum BudgetCount: String, CaseIterable, Sendable {
   case runs
   /// Orders that an entry has left in a queue, and those of them that had begun to trade.
@@ -24,7 +25,8 @@ package enum BudgetCount: String, CaseIterable, Sendable {
   case halts
 }
 
-/// The queues of triggered stops after the newest final entry. No event names them, so several checkers ask here.
+/// The queues of triggered stops after the newest final entry. No event reports these queues, so several checkers query
+/// this model.
 struct FinalQueues {
   private var tracker = QueueTracker()
   /// The tracker's first objection. It follows no entry after that.

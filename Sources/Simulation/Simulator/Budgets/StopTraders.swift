@@ -1,10 +1,11 @@
 import OrderBook
 import Primitives
 
-/// The traders of a run with a small budget. In each round a whale triggers more of its own stops than two entries can
-/// serve, ahead of other accounts' single stops. Then it tries to trade first.
+/// The simulated traders of a run with a small budget of matching steps.
 ///
-/// Most rounds use an instrument of their own, where few other orders move the price or serve the queue.
+/// In each round, one large account (the whale) triggers more of its own stops than two entries can execute, ahead of
+/// other accounts' single stops. The whale then tries to trade before those accounts. Most rounds use a separate
+/// instrument, where few other orders move the price or advance the queue.
 struct StopTraders {
   typealias Request = ProtectiveTraders.Request
 

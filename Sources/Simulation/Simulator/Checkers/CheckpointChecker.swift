@@ -1,8 +1,15 @@
 import EventLog
 import Replica
 
-/// Checkpoints of one number have one hash, on every node and its disk, at every time, before and after a restart; and
-/// nobody attests another. After healing, all have the same newest one, and every running member has attested it.
+/// Checks that all nodes compute the same checkpoints.
+///
+/// - Checkpoints with the same number have the same hash: on every node, in memory and on disk, before and after a
+///   restart.
+/// - No node attests a different hash, unless the run has injected corruption or a false attestation.
+/// - If all members run at the end, they have the same newest checkpoint. Every member has then attested the newest
+///   checkpoint that needs attestations.
+///
+/// A node is exempt while its book is corrupted, or if it has signed two versions of its log.
 struct CheckpointChecker: Checker {
   let name = "checkpoint"
 

@@ -1,8 +1,13 @@
 import EventLog
 import Oracle
 
-/// Placed is open, filled, cancelled, expired, rejected and reduced, for every order; nothing is overfilled; orders
-/// trade by price, then time. Read from final events alone, by a tracker that does not know how orders are matched.
+/// Checks that every order's quantity is conserved.
+///
+/// - An order's placed quantity is the sum of its open, filled, cancelled, expired, rejected and reduced quantities.
+/// - No order is overfilled.
+/// - Orders trade in price-time priority.
+///
+/// The checker reads only final entries and their events. It uses `LotTracker`, which does not match orders itself.
 struct ConservationChecker: Checker {
   let name = "conservation"
   private var tracker = LotTracker()

@@ -1,10 +1,14 @@
 import OrderBook
 import Primitives
 
-/// An operator's terms hold from their place in the order of entries. It reads final entries and events alone.
+/// Checks that an operator's terms for an account or an instrument apply from their position in the final order.
 ///
-/// A frozen account has no open order, no fill and no outgoing transfer. No void order survives a freeze. No order
-/// exceeds its account's cap. No fill lies outside the band, or in a post-only book. `FundsChecker` checks rebates.
+/// - A frozen account has no open order, no fill and no outgoing transfer.
+/// - A void order does not take effect if its account was frozen between the original and the resubmission.
+/// - No new order takes an account over its cap on open orders.
+/// - No fill is outside the price band, or in a book that is post-only or otherwise not trading.
+///
+/// The checker reads only final entries and their events. `FundsChecker` checks rebates.
 struct ControlsChecker: Checker {
   let name = "controls"
 

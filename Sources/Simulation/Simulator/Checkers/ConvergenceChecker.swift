@@ -1,7 +1,13 @@
 import Primitives
 import Replica
 
-/// Replicas that applied the same entries hold the same book. `FinalHistory` compares final entries.
+/// Checks that replicas that have applied the same entries have the same book, including its tentative part.
+///
+/// The checker compares book hashes every 100 ms of virtual time, and all running nodes must have the same book at the
+/// end. No node may report a book mismatch or a forked log, unless the run has injected one. A node is exempt while its
+/// book is corrupted, or while one of its members has signed two versions of a log.
+///
+/// `FinalHistory` checks that all nodes finalise the same entries, and reports violations under this checker's name.
 struct ConvergenceChecker: Checker {
   let name = "convergence"
 

@@ -2,8 +2,14 @@ import Gossip
 import Primitives
 import Replica
 
-/// A damaged book is found within the scrubber's interval, by the node itself; nothing is served from it after that; it
-/// is back, and right. Nobody else stops, nobody is accused wrongly, and where nothing is damaged nothing is found.
+/// Checks that nodes detect and repair injected corruption.
+///
+/// - A node itself detects a flipped bit in its book within the scrubber's interval, plus one second. It detects
+///   corrupted log rows within 12 s. Time does not count against a node that is paused or slowed.
+/// - From one second after it has detected a corrupted book, the node accepts no orders and sends no book hash until it
+///   has repaired the book.
+/// - No node reports corruption that was not injected, either in itself or in another node.
+/// - At the end of the run, no finding is open, and all corrupted rows that a node has detected are repaired.
 struct DamageChecker: Checker {
   let name = "damage"
   let hearsMessages = true

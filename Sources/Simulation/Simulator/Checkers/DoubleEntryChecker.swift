@@ -1,8 +1,12 @@
 import OrderBook
 import Primitives
 
-/// A client order id takes effect once, wherever and however often its order was sent; so does a list's client id, an
-/// amend's new id, and a void order that its node sends again.
+/// Checks idempotence: at most one order of an account takes effect under each client order id, however often and to
+/// whichever nodes the order was sent.
+///
+/// The same holds for an order list's client id, and for the new id that an amend assigns. A void order also takes
+/// effect at most once, however often it is resubmitted. An account that has exceeded its quota of remembered ids is
+/// exempt (`ShareUsage`).
 struct DoubleEntryChecker: Checker {
   let name = "double entry"
 

@@ -3,7 +3,11 @@ import OrderBook
 import Primitives
 import Replica
 
-/// An accepted command is never lost while the disk that took it is intact, and never differs from what was sent.
+/// Checks that an accepted command is never lost while the disk of the node that accepted it is intact.
+///
+/// The command must be on that disk when the node acknowledges it, and after every restart. At the end of the run,
+/// every running node must have it, and its author's log must hold exactly what the client sent. Void entries are
+/// exempt: `ResubmissionChecker` covers them.
 struct DurabilityChecker: Checker {
   let name = "durability"
   /// How far the acknowledged entries of each origin were compared with its own disk.

@@ -1,6 +1,9 @@
 import Replica
 
-/// No fault that leaves a majority of the disks makes a node think that a majority was set back.
+/// Checks that no node's `FinalExtent` omits an entry that is final at another node.
+///
+/// Such an omission tells a node that a majority of the disks was set back to older copies. So it must never appear
+/// under faults that leave a majority of the disks intact.
 struct ExtentChecker: Checker {
   let name = "extent"
 

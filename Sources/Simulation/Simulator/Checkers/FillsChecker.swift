@@ -3,8 +3,12 @@ import OrderBook
 import Primitives
 import Replica
 
-/// Every final fill is published by its taker's home, once and in the order of execution, and nothing else is. Others
-/// publish for a home that is no writer, so the fills of its entries until then may be repeated.
+/// Checks that every final fill is published in a log exactly once, in execution order, and that no other fill is
+/// published.
+///
+/// A fill is published by its *home*: the origin that logged the taker order. While a home is not a writer, other nodes
+/// publish for it. So the fills of the entries that the home logged before it was dropped may be published more than
+/// once.
 struct FillsChecker: Checker {
   let name = "fills"
   /// Each home's fills in the order of execution, and how many of them were published.

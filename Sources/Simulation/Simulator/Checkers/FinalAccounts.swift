@@ -1,11 +1,12 @@
 import OrderBook
 import Primitives
 
-/// Balances that follow from final entries and their events alone, in signed units of 10^-18.
+/// An independent model of all balances, computed only from final entries and their events. Amounts are signed, in
+/// units of 10^-18.
 ///
-/// It shares no arithmetic with the engine or the oracle. It keeps what each account owns and what its open orders
-/// need; the free balance is the difference. A held order needs nothing, and the legs of an OCO need the larger of
-/// their two needs.
+/// The model shares no arithmetic with the engine or the oracle. It tracks what each account owns, and what the
+/// account's open orders need locked. The free balance is the difference. A held order needs nothing, and the two legs
+/// of an OCO list together need the larger of their two amounts.
 struct FinalAccounts {
   private struct Key: Hashable {
     var account: AccountID

@@ -45,9 +45,10 @@ package struct FinalEntry {
   func order(_ dot: Dot) -> Order? { placed.first { $0.dot == dot }?.order }
 }
 
-/// All final entries in order, each as the first node to get that far reported it.
+/// The cluster's sequence of final entries. Each entry is recorded as the first node that finalised it reported it.
 ///
-/// Every node reports what becomes final, and reports it again after a restart or a rebuild. All reports must agree.
+/// Every node reports the entries that become final, and reports them again after a restart or a rebuild. Each report
+/// must match this sequence: the same entries, in the order of their sort keys, with the same events.
 struct FinalHistory {
   private(set) var entries: [FinalEntry] = []
   /// How many entries each node has reported.

@@ -1,9 +1,10 @@
 import OrderBook
 import Primitives
 
-/// What has happened to each list that the book took, from final entries and their events alone.
+/// The state of each order list that the book has accepted, computed only from final entries and their events.
 ///
-/// It judges nothing, and takes an order's part in its list from its place there, not from the engine's `ListRole`.
+/// This model checks nothing itself. It derives an order's role from the order's position in its list, and not from the
+/// engine's `ListRole`.
 struct FinalLists {
   struct Member {
     let dot: Dot

@@ -1,7 +1,8 @@
 import OrderBook
 import Primitives
 
-/// Every accepted order and the books that they form, from final entries and their events alone. It judges nothing.
+/// A model of every accepted order, and of the books that those orders form. It is computed only from final entries and
+/// their events, and checks nothing itself.
 struct FinalOrders {
   enum Phase { case held, waiting, taking, resting }
 

@@ -1,7 +1,7 @@
 import OrderBook
 import Primitives
 
-/// Which orders their owners or an admin have asked to end, from final entries and their events alone.
+/// Records which orders their owners or an admin have asked to cancel, using only final entries and their events.
 struct FinalRequests {
   private struct Name: Hashable {
     var account: AccountID

@@ -2,9 +2,15 @@ import Membership
 import Primitives
 import Replica
 
-/// Finality makes progress: while all members run and every two of them hear each other, directly or through a third,
-/// no entry waits for long, whatever a minority of the clocks show. Every writer takes orders then, every other
-/// member writes again after its probation, and all use the majority's time.
+/// Checks that finality makes progress in a healthy cluster.
+///
+/// The cluster is healthy if all members run without faults in the same view, and the network loses nothing. Every two
+/// members must also be connected, directly or through a third member. A minority of the clocks may be wrong. Then:
+///
+/// - Every writer accepts orders within 5 s.
+/// - Every other member becomes a writer again within 5 s after its probation.
+/// - After 3 s in which all writers accept orders, no tentative entry is more than 2 s old.
+/// - After those 3 s, every node's cluster time is within 1 s of the majority's clocks.
 struct FinalityChecker: Checker {
   let name = "finality"
   /// How long all must have been well.

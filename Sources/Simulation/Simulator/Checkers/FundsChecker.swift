@@ -1,11 +1,14 @@
 import OrderBook
 import Primitives
 
-/// Money is conserved: the nodes' final balances are those of `FinalAccounts`, and none is ever below 0.
-/// So every exact fee is its rate times the amount received, rounded up to 10^-18, and no rebate exceeds its fee.
+/// Checks that money is conserved, and that transfers and cancel-afters take effect correctly.
 ///
-/// A transfer's id takes effect once, and only clients send transfers. A cancel-after fires at its stamp, also in an
-/// idle cluster, and no void order of its account takes effect after it.
+/// - The nodes' final balances equal those of the independent model `FinalAccounts`, and no free balance is ever
+///   negative. So every exact fee is its rate times the amount received, rounded up to 10^-18, and no rebate exceeds
+///   its fee.
+/// - Each transfer id takes effect at most once, and no transfer is logged more often than clients sent it.
+/// - A cancel-after fires at its deadline, even in an idle cluster. No void order of its account takes effect
+///   afterwards.
 struct FundsChecker: Checker {
   let name = "funds"
   /// By then an idle cluster without faults has fired a deadline.

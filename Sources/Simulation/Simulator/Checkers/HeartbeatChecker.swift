@@ -2,7 +2,15 @@ import Gossip
 import Primitives
 import Replica
 
-/// Members claim only what is durable: no ack of an entry that is not on disk, no promise above the durable ceiling.
+/// Checks that a member's acks and promises are true and durable. The checker's name is `word`.
+///
+/// - A member acks only entries that are on its disk.
+/// - A writer's promise covers only entries that are on its disk, and never exceeds the ceiling that it has stored
+///   there.
+/// - After a promise, the writer accepts no command with a timestamp at or below that promise.
+/// - A member sends no promises or acks in a view after it has answered a ballot to change that view.
+/// - When an entry becomes final, a quorum of the view has it on disk. A disk that was corrupted or lost counts as
+///   having it.
 struct HeartbeatChecker: Checker {
   let name = "word"
   let hearsMessages = true

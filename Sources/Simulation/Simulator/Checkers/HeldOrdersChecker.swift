@@ -1,7 +1,8 @@
 import OrderBook
 
-/// A held order does nothing before the working order of its list is filled. It is released or ended by the entry that
-/// fills or ends the working order.
+/// Checks that a held order of an order list does nothing until the list's working order is filled.
+///
+/// The entry that fills or closes the working order must also release or close the held order.
 struct HeldOrdersChecker: Checker {
   let name = "held orders"
   private var lists = FinalLists()

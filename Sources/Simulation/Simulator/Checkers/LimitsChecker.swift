@@ -1,6 +1,6 @@
 import Replica
 
-/// Every queue keeps to its limit.
+/// Checks after every step that none of a replica's bounded queues exceeds its limit.
 struct LimitsChecker: Checker {
   let name = "limits"
 

@@ -1,10 +1,14 @@
 import Membership
 import Replica
 
-/// Any majority finalises: while more than half of the members run well and are linked to each other, no entry waits
-/// for long at any of them. The other members may do anything, and views may change.
+/// Checks that any quorum can finalise entries.
 ///
-/// Rule 26 is the exception: the choice between two logs of one writer may need every other member.
+/// If more than half of the members have run without faults and have been directly connected to each other for 5 s,
+/// then none of them has a tentative entry that is more than 2 s old. The other members may do anything, and views may
+/// change. The check needs correct clocks in the quorum, a network without loss, and protocol version 2 or later.
+///
+/// Rule 26 of `docs/internals/views.md` is the exception: if a writer has signed two versions of its log, the choice
+/// between them may need all other members.
 struct MajorityChecker: Checker {
   let name = "majority"
   /// How long the majority must have been together: it waits 3 s for a member that it has never heard.

@@ -2,7 +2,8 @@ import Gossip
 import Membership
 import Primitives
 
-/// The beats and acks that a member makes itself: in a heartbeat, or as the collector in its tally.
+/// The promises and acks that the sender of a message makes for itself: in its heartbeat, or as the collector in its
+/// own tally.
 struct MemberClaims {
   let view: UInt64
   let speaker: OriginIndex?

@@ -2,9 +2,15 @@ import Membership
 import Primitives
 import Replica
 
-/// A crash, a stop or a pause changes no members. A node comes in under the join mutex. It goes if it leaves, signs two
-/// logs, never beats after its join, or is silent for long while enough others remain. The rules never fall, and rise
-/// only when all members know them.
+/// Checks that the set of members changes only for a valid reason. A crash, a stop or a pause is not such a reason by
+/// itself.
+///
+/// - A node joins only while it holds the join mutex.
+/// - A member is removed only if it has asked to leave, has signed two versions of its log, has written nothing since
+///   it joined, or has long been unreachable. An unreachable member is removed only if enough other members remain.
+/// - The protocol version never decreases, and increases only when all members support the new version.
+///
+/// The first two rules apply from protocol version 2 on.
 struct MembersChecker: Checker {
   let name = "members"
   /// Samples are a tenth of a second apart, and a slow process hears late.

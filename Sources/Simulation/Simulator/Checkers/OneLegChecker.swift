@@ -1,8 +1,10 @@
 import OrderBook
 import Primitives
 
-/// At most one leg of an OCO ever trades in anything final. All lists of an account with one client id count as one
-/// list, however often and wherever it was sent.
+/// Checks that at most one leg of an OCO list ever has a final fill.
+///
+/// All lists of one account that have the same client id count as one list, however often and to whichever nodes that
+/// list was sent.
 struct OneLegChecker: Checker {
   let name = "one leg"
 

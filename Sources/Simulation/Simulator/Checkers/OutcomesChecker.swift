@@ -4,10 +4,12 @@ import OrderBook
 import Primitives
 import Replica
 
-/// Every end that a client was told as final is the book's: its state, its reason, and the entry that it repeats.
+/// Checks that every terminal state that a node has reported to a client as final matches the final book. The state,
+/// the reason, and the entry that a duplicate refers to must all match.
 ///
-/// A void order ends like its first final copy, and a void cancel like a final cancel of its account. A void command
-/// without a copy is `sealed`, unless the book had its id before.
+/// A void order must have the outcome of its first final resubmission. A void cancel must have the outcome of some
+/// final cancel of its account. A void command that was never resubmitted must be rejected as `sealed`, unless the book
+/// already knew its id.
 struct OutcomesChecker: Checker {
   let name = "outcomes"
 

@@ -1,7 +1,11 @@
 import Replica
 
-/// A log is its author's: nobody has more of it on disk than the author unless the author's disk says so, nobody
-/// refuses what the author wrote, and no author whose disk is whole finds that it must stop.
+/// Checks that every copy of a log is consistent with the author's own log.
+///
+/// - No node has more of a log on disk than the log's author has, unless the author's disk records that it may send
+///   batches before it syncs them.
+/// - No node rejects a batch, signature, heartbeat or address that an honest author has produced.
+/// - A node whose disk is intact never reports that it has lost data, and no node stops permanently.
 struct OwnLogChecker: Checker {
   let name = "own-log"
 

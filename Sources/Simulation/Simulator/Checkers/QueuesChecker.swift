@@ -1,5 +1,9 @@
-/// However many stops an account triggers, none of its later orders trades ahead of another account's stop. Accounts
-/// take turns, no entry exceeds its steps, and an idle cluster empties its queues. `QueueTracker` has the rules.
+/// Checks that the queues of triggered stops are fair. `QueueTracker` implements the rules.
+///
+/// - However many stops an account triggers, none of its later orders trades ahead of another account's queued stop.
+/// - Accounts are served round robin.
+/// - No entry exceeds its budget of matching steps.
+/// - An idle cluster empties its queues.
 struct QueuesChecker: Checker {
   let name = "queues"
 

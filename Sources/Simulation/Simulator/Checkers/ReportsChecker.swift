@@ -4,8 +4,14 @@ import OrderBook
 import Primitives
 import Replica
 
-/// Reports to clients are consistent. Each follows from the one before, corrections included. A final report is never
-/// revoked. Once everything is final, the last report says so and matches the tracker of final events.
+/// Checks that the reports that a client receives about its commands are consistent.
+///
+/// - Each report follows from the previous report. It revokes a fill only if it is marked as a correction.
+/// - No report revokes a fill that was reported as final, and no report follows a final, terminal report.
+/// - Once everything is final, the last report is marked as final, and matches the state that `LotTracker` derives from
+///   the final events.
+///
+/// Reports from a node whose book is corrupted are exempt. A restart of the node discards its earlier reports.
 struct ReportsChecker: Checker {
   let name = "reports"
 

@@ -3,11 +3,17 @@ import Membership
 import OrderBook
 import Primitives
 
-/// Every acknowledged order, list and cancel that became void comes again, unchanged. No order takes effect after a
-/// cancel of it, however long ago, before its own void cancel, or after its account's later cancel-all.
+/// Checks that void commands are resubmitted, and that a resubmission never defeats a cancel.
 ///
-/// A log that ends under the first rules gives less: only cancels, and limit orders that may still rest, come again.
-/// The checker uses what clients were told and final entries, not the rules that the book has for names.
+/// - Every accepted order, order list and cancel that became void is resubmitted unchanged, unless its node has lost
+///   data.
+/// - No resubmitted order takes effect after a cancel of its order id, however long ago that cancel was. Any other
+///   cancel of an order or a list counts for as long as the book remembers client order ids.
+/// - No resubmitted order takes effect ahead of its own void cancel, or after a later cancel-all of its account.
+///
+/// A log that ends under protocol version 1 has a weaker guarantee: only cancels, and limit orders that may still rest,
+/// are resubmitted. The checker uses only the answers that clients received and the final entries. It does not reuse
+/// the book's own rules for ids.
 struct ResubmissionChecker: Checker {
   let name = "resubmission"
 

@@ -3,8 +3,10 @@ import Oracle
 import Primitives
 import Replica
 
-/// The naive oracle replays what is final, entry by entry, and must derive the same events; at the end it replays all
-/// entries and must come to the same book.
+/// Checks the matching engine against `Oracle`, a naive reference implementation of the matching rules.
+///
+/// The oracle replays each final entry, and must derive the same events as the node. At the end of the run it also
+/// replays one node's tentative entries, and must arrive at the same book as that node.
 struct ShadowChecker: Checker {
   let name = "shadow"
   private var oracle = Oracle()

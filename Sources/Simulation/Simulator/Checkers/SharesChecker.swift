@@ -2,9 +2,10 @@ import OrderBook
 import Primitives
 import Replica
 
-/// No honest command is refused for lack of room, unless its own account has filled its share.
+/// Checks that a flood from one account does not lock out other accounts. An honest command is never refused because a
+/// table or queue is full, unless its own account has used up its quota.
 ///
-/// `DoubleEntryChecker` and `ResubmissionChecker` see an id or a cancel that a flood has pushed out.
+/// `DoubleEntryChecker` and `ResubmissionChecker` detect a client order id or a cancel that a flood has evicted.
 struct SharesChecker: Checker {
   let name = "shares"
 

@@ -1,12 +1,19 @@
 import OrderBook
 import Primitives
 
-/// Under rules 5 an accepted stop protects. It ends only by trading, by its other leg's trade or trigger, by an empty
-/// book or balance, by its time in force or self-trade prevention, with an unfilled working order, or as its owner or
-/// an admin asked. It shrinks no more than its entry and the balance demand.
+/// Checks that an accepted stop order is never lost without a valid cause, under protocol version 5.
 ///
-/// It trusts no reason: it looks the cause up in its own books and balances. A void stop is in no final entry, so
-/// `OutcomesChecker` judges that end.
+/// A stop may close only because:
+/// - it has traded, or the other leg of its list has traded or triggered;
+/// - the book is empty, or its account's balance is used up;
+/// - its time in force or self-trade prevention requires it;
+/// - the working order of its list has closed without being filled;
+/// - its owner or an admin has cancelled it.
+///
+/// A stop's quantity shrinks no more than its working order's fills and the account's balance require.
+///
+/// The checker does not trust the reason in an event: it verifies the cause in its own books and balances. A void stop
+/// appears in no final entry, so `OutcomesChecker` checks its outcome.
 struct StopsChecker: Checker {
   let name = "stops"
   private typealias Item = FinalOrders.Item

@@ -1,7 +1,10 @@
 import Replica
 
-/// The engine's own structure is whole, in every tentative state that a sample meets: never crossed, no empty level,
-/// sums right. The check itself stops the process when it is not; here it only has to run.
+/// Checks the matching engine's internal invariants, including in tentative states: no book is crossed, no level is
+/// empty, and all sums are right.
+///
+/// Each sample checks one node. The engine's `checkInvariants` stops the process on a violation, so this checker only
+/// has to call it.
 struct StructureChecker: Checker {
   let name = "structure"
   private var samples = 0

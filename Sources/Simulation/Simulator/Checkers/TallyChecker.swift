@@ -1,14 +1,15 @@
 import Gossip
 import Membership
 
-/// A tally repeats only beats and acks that their members have sent in its view. `HeartbeatChecker` checks that they
-/// were true then.
+/// Checks that a tally contains only promises and acks that their members really sent in the tally's view.
+///
+/// `HeartbeatChecker` checks that those promises and acks were true when they were sent.
 struct TallyChecker: Checker {
   let name = "tally"
   let hearsMessages: Bool
   private static let membersMin = 7
 
-  /// Everything that members have sent in one view. Looked up only.
+  /// All promises and acks that members have sent in one view. Used only for lookups, never iterated.
   private struct Sent {
     var beats: Set<WriterBeat> = []
     var acks: [Ack: MemberSet] = [:]

@@ -1,10 +1,11 @@
 import OrderBook
 import Primitives
 
-/// A stop, take-profit or trailing stop triggers exactly when the final trades say. The extremes in the nodes' final
-/// books are those of these trades. Only the budget may delay a stop.
+/// Checks that a stop, take-profit or trailing stop triggers exactly when the final trades require it. Only the budget
+/// of matching steps may delay a stop.
 ///
-/// It keeps an extreme for each order, and compares products of prices. The engine does neither.
+/// Each trailing stop's extreme price in the nodes' final books must also match those trades. To be independent of the
+/// engine, the checker keeps an extreme price for each order, and compares products of prices. The engine does neither.
 struct TriggersChecker: Checker {
   let name = "triggers"
 

@@ -3,9 +3,9 @@ import OrderBook
 import Primitives
 import Replica
 
-/// No node logs an entry while a member runs a program that could not read it.
+/// Checks that no node logs an entry while any member runs a release that could not decode that entry.
 ///
-/// All simulated nodes share one decoder, so an older one would not notice such an entry by itself.
+/// All simulated nodes share one decoder, so a simulated older node would not notice such an entry by itself.
 struct VersionsChecker: Checker {
   let name = "versions"
   /// The last entry of each machine's own log that was read.

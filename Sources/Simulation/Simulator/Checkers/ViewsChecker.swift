@@ -3,9 +3,14 @@ import Membership
 import Primitives
 import Replica
 
-/// One value a view, on every node; nobody goes back; floors never sink; nothing that is final is ever void, and no
-/// stamp of a new or resuming writer is below what may have been final before, nor does it take orders before its book
-/// has that.
+/// Checks that view changes are safe.
+///
+/// - All nodes agree on the value of each view number. (`WorldViews` compares the values.)
+/// - No node returns to an earlier view, unless its disk was wiped.
+/// - A view's floor is never below the floor of the previous view.
+/// - No view makes a final entry void.
+/// - A view that admits a new or returning writer has a floor at or above every timestamp that was final before.
+/// - That writer accepts no orders until it has applied as many entries as were final before the view.
 struct ViewsChecker: Checker {
   let name = "views"
   /// Each node's present view, as its disk and its process have it.

@@ -1,9 +1,13 @@
 import OrderBook
 import Primitives
 
-/// A list is placed all or none, and a void one never. It ends whole: a cancel leaves none of its orders, and a leg
-/// that trades, triggers or ends leaves no other leg. Only a target that ends at its release leaves its stop-loss. Two
-/// open legs have one quantity.
+/// Checks that an order list is atomic.
+///
+/// - Either all orders of a list are placed, or none is. A void list is never placed.
+/// - A cancel of the list leaves none of its orders open.
+/// - When one leg trades, triggers or closes, the other leg closes. The only exception is a profit target that is
+///   cancelled at its release: its stop-loss stays open.
+/// - Two open legs have the same quantity.
 struct WholeListsChecker: Checker {
   let name = "whole lists"
   /// The causes that are meant for every order of a list.

@@ -3,8 +3,12 @@ import Gossip
 import Membership
 import Primitives
 
-/// Writers are a majority of the members. A closed log stays as it is, and reopens only above the floor and only if its
-/// origin is not spent. Nobody is dropped without a fault.
+/// Checks the rules for dropping and readmitting writers.
+///
+/// - In every view, the writers are a majority of the members.
+/// - The end of a closed log never moves while the log is closed.
+/// - A closed log reopens only if its origin is not spent, and its new entries have timestamps above the view's floor.
+/// - No writer is dropped in a run without faults.
 struct WritersChecker: Checker {
   let name = "writers"
   let hearsMessages = true

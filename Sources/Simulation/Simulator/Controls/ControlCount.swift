@@ -1,6 +1,6 @@
 import OrderBook
 
-/// What became final in runs with an operator. It shows whether the controls did stop anything.
+/// Counters of final events in runs with an operator. They show whether the operator's controls blocked any commands.
 package enum ControlCount: String, CaseIterable, Sendable {
   case freezes
   /// Rejected, or cancelled by the freeze.

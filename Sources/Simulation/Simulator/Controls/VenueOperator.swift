@@ -1,9 +1,9 @@
 import OrderBook
 import Primitives
 
-/// The operator of the profile `controls`, who changes the terms of accounts and instruments through any node.
+/// The simulated operator of the profile `controls`. It changes the terms of accounts and instruments through any node.
 ///
-/// A freeze lasts about a second, so many partitions span both a freeze and its end.
+/// A freeze lasts about a second, so many partitions span both a freeze and the unfreeze that follows.
 struct VenueOperator {
   private static let pauseMilliseconds: UInt64 = 80
 

@@ -1,9 +1,11 @@
 import OrderBook
 import Primitives
 
-/// Floods each table that accounts share, in turn: one round from an account without money, the next from one with it.
+/// A simulated customer that floods the tables that all accounts share, one table after another. Rounds alternate
+/// between an account without money and an account with money.
 ///
-/// It begins once rules 4 are final. The operator then sets limits so low that a flood reaches them.
+/// The floods begin once the adoption of protocol version 4 is final. The operator then lowers the limits so that a
+/// flood reaches them.
 package struct HostileCustomer {
   enum Flood: CaseIterable {
     case clientIDs, cancelsByID, cancelsByDot, cancelAlls, stops, payments, cancelAfters, icebergs, tentativeEntries

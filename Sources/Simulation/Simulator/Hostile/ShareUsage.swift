@@ -1,9 +1,10 @@
 import OrderBook
 import Primitives
 
-/// An upper bound of what each account has used of its own shares, from final entries alone.
+/// An upper bound on how much of its quotas each account has used, computed only from final entries.
 ///
-/// An account that exceeds its share may lose a name or a cancel. Checkers excuse that, and nothing else.
+/// If an account exceeds its quota, the book may forget one of that account's client order ids or cancels. The checkers
+/// tolerate this loss, and no other.
 struct ShareUsage {
   private static let share = 100
 

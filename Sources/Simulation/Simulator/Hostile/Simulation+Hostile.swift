@@ -2,7 +2,7 @@ import OrderBook
 import Primitives
 import Replica
 
-/// What runs with a hostile customer have met. It shows whether the shared tables did fill.
+/// Counters of events in runs with a hostile customer. They show whether the shared tables really filled up.
 package enum HostileCount: String, CaseIterable, Sendable {
   case runs
   /// The most that a book has kept in accounts' own lists at one time, because the shared room was full.

@@ -31,7 +31,7 @@ extension Runtime {
   }
 }
 
-/// Keeps the first entries of a replay.
+/// Records the first `count` entries of a replay.
 private struct Recorder: HistoryObserver {
   let count: Int
   var run = AppliedRun()

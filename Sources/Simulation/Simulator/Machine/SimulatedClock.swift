@@ -1,6 +1,6 @@
 import Primitives
 
-/// One machine's clocks: a wall clock that is off, drifts and jumps, and a monotonic one that only drifts.
+/// One machine's clocks. The wall clock has an offset, drifts and jumps. The monotonic clock only drifts.
 struct SimulatedClock {
   static let wallStartMilliseconds: UInt64 = 1_700_000_000_000
 

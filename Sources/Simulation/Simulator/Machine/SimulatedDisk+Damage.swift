@@ -1,7 +1,7 @@
 import EventLog
 import Primitives
 
-/// A range of one log whose rows a fault has damaged.
+/// A range of one log whose rows a fault has corrupted.
 struct DamagedRows: Hashable, Sendable {
   var origin: OriginIndex
   /// First and last sequence.

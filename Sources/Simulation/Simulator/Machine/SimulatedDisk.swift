@@ -4,9 +4,9 @@ import Membership
 import Primitives
 import Runtime
 
-/// One machine's disk, in memory, with the faults that disks have.
+/// One machine's disk, simulated in memory, with injectable faults.
 ///
-/// A commit is stored whole or not at all. If its sync never returns, `SimulatedJournal` decides which.
+/// A commit is atomic. If its sync never returns, `SimulatedJournal` decides whether the commit was stored.
 package final class SimulatedDisk: Disk {
   /// Each origin's batches in order, by its place in the register.
   var logs: [[LogRow]] = []
@@ -220,7 +220,7 @@ package final class SimulatedDisk: Disk {
     return true
   }
 
-  /// The logs at one moment.
+  /// The stored logs at one point in time.
   package struct Rows: LogSource {
     let logs: [[LogRow]]
 

@@ -2,7 +2,8 @@ import Journal
 import Primitives
 import Runtime
 
-/// The journal that ships, on segments in memory. It decides whether a commit that a crash interrupts is there.
+/// The production journal code, running on segments in memory. It decides whether a commit that a crash interrupts
+/// survives.
 struct SimulatedJournal {
   /// Small, so that segments are written over all the time.
   private static let segmentBytes = 4_096

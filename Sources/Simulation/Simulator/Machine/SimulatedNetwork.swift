@@ -1,7 +1,8 @@
-/// One connection of two processes. Each end has its own opinion of whether it is open.
+/// A connection between two processes. Each end has its own state, so one end may consider the connection open after
+/// the other has closed it.
 final class SimulatedConnection {
 
-  /// One of the two ends: the process there, and what is under way to it.
+  /// One end of the connection: its process, and the messages that are in flight to that process.
   struct End {
     let node: Int
     var isOpen = true
@@ -30,7 +31,7 @@ final class SimulatedConnection {
   func peer(of node: Int) -> Int { dialler.node == node ? listener.node : dialler.node }
 }
 
-/// Which machines hear each other now.
+/// The simulated network: its connections, and which machines can currently reach each other.
 package struct SimulatedNetwork {
   let count: Int
   private(set) var connections: [SimulatedConnection] = []

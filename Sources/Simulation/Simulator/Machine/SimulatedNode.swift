@@ -2,7 +2,7 @@ import Membership
 import Primitives
 import Replica
 
-/// One machine: its disk and clocks stay, its processes come and go.
+/// One simulated machine. Its disk and clocks persist while its processes start and exit.
 package final class SimulatedNode {
   package enum Condition: Equatable {
     case running

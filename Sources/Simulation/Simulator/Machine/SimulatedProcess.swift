@@ -5,7 +5,7 @@ import Primitives
 import Replica
 import Runtime
 
-/// One run of a node, from its start to its end: the runtime that ships, on a virtual disk, clock and network.
+/// One lifetime of a node's process: the production runtime, on a simulated disk, clock and network.
 package final class SimulatedProcess {
   let boot: UInt64
   let runtime: Runtime<SimulatedProcess>

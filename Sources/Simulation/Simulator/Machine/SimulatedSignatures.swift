@@ -1,8 +1,9 @@
 import Primitives
 
-/// Signatures that cost nothing to speak of: a keyed checksum that anybody could compute.
+/// A cheap substitute for signatures: a keyed checksum that anybody could compute.
 ///
-/// The simulation has no malice in it, only faults; a flipped bit changes the checksum as it would change Ed25519's.
+/// The simulator injects faults but no forgeries. A flipped bit invalidates the checksum, as it would invalidate an
+/// Ed25519 signature.
 struct SimulatedSignatures: Signatures {
   let publicKey: PublicKey
 
@@ -28,7 +29,7 @@ struct SimulatedSignatures: Signatures {
   }
 }
 
-/// A running checksum of everything that happens in a run: equal runs have equal ones.
+/// A running checksum of everything that happens in a run. Identical runs have the same checksum.
 package struct RunHash: Hashable, Sendable, CustomStringConvertible {
   private(set) var first: UInt64 = 0x243F_6A88_85A3_08D3
   private(set) var second: UInt64 = 0x1319_8A2E_0370_7344

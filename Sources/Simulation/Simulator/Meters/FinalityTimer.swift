@@ -2,7 +2,7 @@ import OrderBook
 import Primitives
 import Replica
 
-/// Times orders as their client sees them: from the request to the first final report.
+/// Measures the latency of orders as their client sees it: from the request to the first final report.
 package final class FinalityTimer: Checker {
   package let name = "timer"
   /// When each order was sent. Both are looked up only.

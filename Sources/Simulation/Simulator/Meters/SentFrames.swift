@@ -1,6 +1,6 @@
 import Gossip
 
-/// The frames that nodes have sent to each other in a span of virtual time.
+/// Counts the frames that nodes have sent to each other in an interval of virtual time.
 package struct SentFrames: Sendable {
   /// A frame begins with its length and its type.
   package static let headerBytes = 5

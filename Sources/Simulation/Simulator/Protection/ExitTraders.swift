@@ -1,10 +1,12 @@
 import OrderBook
 import Primitives
 
-/// The traders of the profile `protection` whose stops are in danger, on a thin instrument of their own.
+/// Simulated traders of the profile `protection` whose stops are at risk of failing. They use a separate, illiquid
+/// instrument.
 ///
-/// In each round a new account spends all its money on a position and protects it. Then the terms tighten, the entry
-/// fills and pays a fee, and a stranger triggers the stop while most of the book lies beyond the band.
+/// In each round, a new account spends all its money on a position, and protects the position with a stop. Then the
+/// instrument's terms tighten, and the entry order fills and pays a fee. Finally, another account triggers the stop
+/// while most of the book is outside the price band.
 struct ExitTraders {
   typealias Request = ProtectiveTraders.Request
 

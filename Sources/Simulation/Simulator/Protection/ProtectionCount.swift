@@ -1,7 +1,8 @@
 import OrderBook
 import Primitives
 
-/// What protective orders and lists met in a run. It shows whether the run tested the cases that it is for.
+/// Counters of what happened to protective orders and order lists in a run. They show whether the run exercised the
+/// cases that it is meant to test.
 package enum ProtectionCount: String, CaseIterable, Sendable {
   case lists
   case refusedLists = "refused_lists"
@@ -49,7 +50,7 @@ package enum ProtectionCount: String, CaseIterable, Sendable {
   case sealedLists = "sealed_lists"
 }
 
-/// The moments of a run that leave no trace in final entries.
+/// The events of a run that final entries do not record: corrections, snapshot installations and restores.
 struct ProtectionMoments {
   /// Entries for which a client got a correction.
   var corrected: [Dot] = []

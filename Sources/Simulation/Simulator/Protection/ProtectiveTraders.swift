@@ -1,12 +1,13 @@
 import OrderBook
 import Primitives
 
-/// The clients of the profile `protection`: they place take-profits, trailing stops and lists, and change their minds.
+/// The simulated clients of the profile `protection`. They place take-profits, trailing stops and order lists, and
+/// later amend or cancel them.
 ///
-/// They trade as the ordinary accounts, which are short of money and meet freezes, caps, cancel-alls and cancel-afters.
-/// They also have accounts of their own with plenty of money, whose lists live longer.
+/// They trade as the ordinary accounts, which are short of money and are subject to freezes, caps, cancel-alls and
+/// cancel-afters. They also have accounts of their own with plenty of money, whose lists stay open longer.
 struct ProtectiveTraders {
-  /// Commands that go to one node together.
+  /// Commands that are sent to one node together.
   struct Request {
     var commands: [EngineCommand]
     /// Counted from the client's usual node.
