@@ -1,14 +1,15 @@
 import OrderBook
 import Primitives
 
-/// The open orders of a random flow: a private matching engine, and the order in which they joined their queues.
+/// Tracks the open orders of a random order flow. It has a private matching engine, and records the sequence in which
+/// the orders joined their queues.
 ///
-/// It is exact while the flow is alone in its market, and approximate beside other traders. Orders are named by dots
-/// instead of client order ids, which leaves the engine nothing to remember.
+/// The book is exact while the flow is the only trader in its market, and approximate otherwise. It refers to orders by
+/// order id instead of client order id, so the engine has no client order ids to remember.
 ///
-/// No method calls out while it changes a property, so the checks of exclusive access are off.
+/// No method calls other code while it mutates a property, so the checks of exclusive access are disabled.
 final class FlowBook {
-  /// An open order's place in a queue. The order gets a new one whenever it loses its time priority.
+  /// An open order's position in a queue. The order gets a new position whenever it loses its time priority.
   struct Place {
     var arrival: UInt64
     /// Nil unless the order is a waiting stop.

@@ -1,4 +1,5 @@
-/// The columns of a flow file, by header name: the first five always, the others where a file needs them.
+/// The columns of an order flow file, by their names in the header. The first five are required, and the others are
+/// optional.
 public enum FlowColumn: String, Hashable, Sendable, CaseIterable {
   case op
   case id
@@ -40,7 +41,7 @@ public enum FlowColumn: String, Hashable, Sendable, CaseIterable {
   }
 }
 
-/// Columns that a file has besides those that every file has.
+/// The set of optional columns that an order flow file has.
 public struct FlowColumns: OptionSet, Hashable, Sendable {
   public let rawValue: UInt16
   public init(rawValue: UInt16) { self.rawValue = rawValue }

@@ -1,6 +1,6 @@
 import OrderBook
 
-/// How a file of operations is written.
+/// The format of an order flow file.
 public enum FlowFormat: String, Hashable, Sendable, CaseIterable {
   /// A message file of LOBSTER if its first row is one, else CSV with a header.
   case auto
@@ -17,9 +17,9 @@ public struct FlowContent: Sendable {
 
 /// Reads and writes order flows as CSV.
 ///
-/// A header names the columns, in any order: the five that every file has, and those of the others that it needs.
-/// Editors, spreadsheets and other tools save such a file in their own way. That is read as well, if it can mean one
-/// thing only; see `FlowRows`, `FlowHeader` and `FlowNumber`.
+/// A header names the columns, in any order: the five required columns, and any optional ones. Editors, spreadsheets
+/// and other tools each save CSV in their own dialect. The reader accepts any dialect that is unambiguous; see
+/// `FlowRows`, `FlowHeader` and `FlowNumber`.
 public enum FlowFile {
   /// Largest magnitude of an integer: 2^62.
   public static let integerMax: Int64 = 1 << 62

@@ -1,4 +1,4 @@
-/// Why a flow file or a recording cannot be used, and where: nothing of it has been applied.
+/// An error in an order flow file or a market recording, with its location. No part of the file has been applied.
 public struct FlowFileError: Error, Hashable, Sendable, CustomStringConvertible {
   public enum Problem: Hashable, Sendable {
     /// The file is no text; what it is instead, and what to do.

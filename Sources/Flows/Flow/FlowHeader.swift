@@ -1,6 +1,6 @@
 import Primitives
 
-/// A file's columns and their separator.
+/// The parsed header of an order flow file: its columns and their separator.
 struct FlowHeader {
   /// Lines that may stand above the header: a title, details of an export.
   private static let linesAboveMax = 20

@@ -1,6 +1,6 @@
 import OrderBook
 
-/// A number as a file writes it, exactly: `digits` times ten to the power of `exponent`.
+/// The exact value of a number in a file: `digits` times ten to the power of `exponent`.
 struct FlowNumber: Equatable {
   enum Flaw: Error {
     case malformed

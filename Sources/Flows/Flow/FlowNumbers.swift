@@ -1,6 +1,7 @@
 import OrderBook
 
-/// Reads the numbers of a file into counts, and watches that all of them are written in one way.
+/// Converts the numbers of a file to integer counts, such as ticks and lots. It checks that the whole file uses one
+/// number format.
 struct FlowNumbers {
   private struct Dispute {
     var error: FlowFileError

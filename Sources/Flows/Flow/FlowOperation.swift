@@ -1,12 +1,14 @@
 import OrderBook
 import Primitives
 
-/// One row of an order flow, or a list with the rows of its orders: what one client asks for, named by an integer id.
+/// One client request in an order flow, identified by an integer id. It is one row of a file, or an order list together
+/// with the rows of its orders.
 ///
-/// Fields that mean nothing for `kind` are canonical: side `.buy`, numbers 0, everything else its default. So two
-/// operations are equal exactly if they ask for the same.
+/// Fields that do not apply to `kind` have canonical values: the side is `.buy`, numbers are 0, and all other fields
+/// have their defaults. So two operations are equal exactly if they request the same thing.
 public struct FlowOperation: Hashable, Sendable {
-  /// The type of operation; the raw value is the byte in column `op`, unless that has a `word` of several letters.
+  /// The type of operation. The raw value is the byte in the column `op`, except for the kinds whose `word` has several
+  /// letters.
   public enum Kind: UInt8, Hashable, Sendable, CaseIterable {
     /// `L`: limit order, good till cancelled unless it says otherwise; with a stop price a stop-limit order.
     case limit = 76
@@ -79,7 +81,8 @@ public struct FlowOperation: Hashable, Sendable {
   /// Apart, because most rows do without, and a file may have millions.
   private let extra: Extra
 
-  /// Copying `none` counts no reference, as copying an empty array would.
+  /// Optional storage for an operation's rarely used fields. Copying `none` needs no reference counting, whereas
+  /// copying an empty array would.
   private enum Extra: Hashable {
     case none
     indirect case some(Rare)

@@ -1,7 +1,7 @@
 import OrderBook
 import Primitives
 
-/// One pass over the rows of a flow file. Valid only while its buffer is.
+/// Parses the rows of an order flow file in one pass. It must not outlive its buffer.
 struct FlowParser {
   typealias Field = FlowRows.Field
   typealias Fields = UnsafeMutableBufferPointer<Field>

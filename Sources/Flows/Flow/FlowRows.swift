@@ -1,9 +1,10 @@
-/// Splits a file into rows and fields: as RFC 4180 says, and as spreadsheets and people write them.
+/// Splits a CSV file into rows and fields. It follows RFC 4180, and also accepts the variations that spreadsheets and
+/// people write.
 ///
-/// A line ends with LF, CRLF or CR. A field may stand in quotes; then it may hold separators, line ends and doubled
-/// quotes. Empty lines, and lines that start with `#`, are passed over. Valid only while its buffer is.
+/// A line ends with LF, CRLF or CR. A quoted field may contain separators, line ends and doubled quotes. Empty lines,
+/// and lines that start with `#`, are skipped. A value of this type must not outlive its buffer.
 struct FlowRows {
-  /// Where a field's bytes are, without the quotes around it.
+  /// The byte range of a field, without its enclosing quotes.
   typealias Field = Range<Int>
 
   struct Row {

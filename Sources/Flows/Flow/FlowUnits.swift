@@ -1,6 +1,7 @@
 import OrderBook
 
-/// The units of a file's prices and quantities: counts of ticks and lots, or decimals, perhaps of two assets.
+/// The units of a file's prices and quantities: either counts of ticks and lots, or decimals. For a funded instrument,
+/// it also names the two assets.
 public struct FlowUnits: Hashable, Sendable {
   /// One tick, in a file of decimal prices; nil if its prices are ticks.
   public var tick: Increment?

@@ -1,8 +1,9 @@
 import OrderBook
 
-/// The columns of rows about money, terms and trailing, by header name.
+/// The columns that only rows about money, terms and trailing stops use, by their names in the header.
 ///
-/// Exports of orders have columns such as `amount` and `status`, too. So a file without such rows skips them.
+/// Exports of orders also have columns such as `amount` and `status`. So the reader ignores these columns in a file
+/// that has no such rows.
 enum LedgerColumn: String, CaseIterable {
   case asset
   case amount

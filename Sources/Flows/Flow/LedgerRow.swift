@@ -1,7 +1,7 @@
 import OrderBook
 import Primitives
 
-/// Reads the fields of `LedgerColumn`s in the row that was read last.
+/// Reads the `LedgerColumn` fields of the current row.
 struct LedgerRow {
   let rows: FlowRows
   /// The columns that the file has.

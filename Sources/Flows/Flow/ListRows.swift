@@ -1,9 +1,9 @@
 import OrderBook
 import Primitives
 
-/// Gathers the rows of a list's orders, and checks that they make a list of its kind.
+/// Collects the rows of an order list's orders, and checks that they form a valid list of that kind.
 ///
-/// The book judges their numbers, as it does for any order.
+/// The book validates their prices and quantities, as it does for any order.
 struct ListRows {
   /// The list's own row.
   private let head: FlowOperation

@@ -1,17 +1,19 @@
 import OrderBook
 
-/// Message files of LOBSTER, which order-book researchers use: what happened to the visible limit orders of one share.
-/// Six columns without a header: time, type, order id, size, price, direction.
+/// Reads LOBSTER message files, a format that order-book researchers use. A file records the events of one stock's
+/// visible limit orders. It has six columns and no header: time, type, order id, size, price, direction.
 ///
-/// A book that is replayed has to trade by itself, so each message becomes the operation that causes it:
-/// - A submission (1) is a limit order, a cancellation (2) a partial cancel, a deletion (3) a cancel.
-/// - An execution of a visible order (4) means that an order of the other side came and traded. The file does not have
-///   that order, only its remainder, as a submission. So an order comes that is immediate or cancel, with the price and
-///   size of the execution. Its id is one of `SpareIDs`, by the number of the execution.
-/// - Orders that were open before the file begins are placed first. Their size is what later messages take from them.
-///   Order ids are given out in the order of submission, so these orders trade as early as they did. The same holds for
-///   an order that was submitted outside the price range of a file: it enters when its id was given out.
-/// - Executions of hidden orders (5), crosses (6) and halts (7) change no visible order and are passed over.
+/// In a replay, the book must produce the trades itself. So each message is converted to the operation that causes it:
+/// - A submission (1) becomes a limit order, a cancellation (2) a partial cancel, and a deletion (3) a cancel.
+/// - An execution of a visible order (4) means that an order of the other side arrived and traded. The file does not
+///   contain that incoming order, only its unfilled remainder as a submission. So the reader generates an
+///   immediate-or-cancel order with the price and size of the execution. Its id comes from `SpareIDs`, indexed by the
+///   number of the execution.
+/// - Orders that were open before the file begins are placed first. The size of such an order is the total that later
+///   messages remove from it. The exchange assigns order ids in the order of submission, so these orders keep their
+///   original time priority. An order that was submitted outside the file's price range is treated likewise: it enters
+///   the book at the point at which its id was assigned.
+/// - Executions of hidden orders (5), crosses (6) and halts (7) change no visible order, and are skipped.
 /// - Source: lobsterdata.com/info/DataStructure.php; help.lobsterdata.com, "Market-able orders in LOBSTER messages",
 ///   "Event type 6".
 enum LobsterFile {

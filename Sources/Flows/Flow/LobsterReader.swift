@@ -14,7 +14,7 @@ struct LobsterReader {
     var line: Int
   }
 
-  /// An order that has no submission before its first message.
+  /// An order that a message refers to, although the file contains no earlier submission of it.
   private struct EarlierOrder {
     var first: Message
     var lots: Int64

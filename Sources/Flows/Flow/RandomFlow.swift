@@ -1,14 +1,15 @@
 import OrderBook
 import Primitives
 
-/// An endless, seeded order flow that looks like a market.
+/// An endless, seeded order flow that resembles a real market.
 ///
-/// The mid price walks at random, with bursts in which it runs one way and takers follow it; prices cluster near the
-/// mid with a heavy-tailed distance, sizes have a heavy tail, and cancels and replacements mostly hit recent orders.
-/// The same seed and configuration give the same flow on every machine: integer arithmetic only.
+/// The mid price follows a random walk, with bursts in which it trends one way and takers follow it. Order prices
+/// cluster near the mid price. Their distances from it, and order sizes, have heavy tails. Cancels and replacements
+/// mostly target recent orders. The generator uses only integer arithmetic, so the same seed and configuration give the
+/// same flow on every machine.
 ///
-/// An iterator follows its own orders in a private book of bounded size, so memory and the resting book stay bounded
-/// however long it runs.
+/// An iterator tracks its own orders in a private book of bounded size. So its memory and the number of resting orders
+/// stay bounded however long it runs.
 public struct RandomFlow: Sequence, Sendable {
   /// The order types in the flow.
   public enum Mix: String, Hashable, Sendable, CaseIterable {
@@ -20,7 +21,7 @@ public struct RandomFlow: Sequence, Sendable {
     case protective
   }
 
-  /// The shape of the flow. Shares are per thousand operations.
+  /// The parameters of the flow. Proportions are given per thousand operations.
   public struct Configuration: Hashable, Sendable {
     public var mix: Mix
     /// Id of the first order; later ones count up from it. Flows of one account need ranges that do not overlap.

@@ -47,7 +47,7 @@ extension RandomFlowIterator {
 
   // MARK: Orders
 
-  /// What an account wants to protect.
+  /// A position that an account wants to protect with exit orders.
   private struct Position {
     let account: AccountID
     /// The side of the orders that close it.

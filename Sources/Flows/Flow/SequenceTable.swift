@@ -1,6 +1,7 @@
-/// Values by a number that is not 0, in one array with linear probing.
+/// A hash table with linear probing, whose keys are non-zero integers.
 ///
-/// A random flow looks up several orders for each operation, and a `Dictionary` spends most of that time hashing.
+/// A random flow looks up several orders for each operation, and a `Dictionary` would spend most of that time on
+/// hashing.
 struct SequenceTable<Value> {
   private var slots: [(key: UInt64, value: Value?)] = Array(repeating: (0, nil), count: 16)
   private(set) var count = 0

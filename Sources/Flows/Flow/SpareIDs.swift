@@ -1,10 +1,10 @@
 import Primitives
 
-/// Ids for orders that a file does not name, or names as it has named another one before.
+/// Generates ids for orders that have no id in their file, or whose id the file has already used for another order.
 ///
-/// They follow each other from a start that comes from what the file says: the same file gives the same trades
-/// anywhere, however it was saved, and two files on one cluster do not meet. Where even the same file may come twice,
-/// something that is new goes into the start as well.
+/// The ids are consecutive, and the first id is derived from the file's content. So the same file gives the same trades
+/// anywhere, however it was saved, and the ids of two different files do not collide on one cluster. If even the same
+/// file may be sent twice, a fresh value is also mixed into the first id.
 public struct SpareIDs: Sendable {
   /// No order of an exchange has such an id. A file may have it: it is below `FlowFile.integerMax`.
   public static let first: UInt64 = 1_000_000_000_000_000_000

@@ -1,10 +1,11 @@
-/// The basic mix of a `RandomFlow`, shared among many traders who send several operations at a time.
+/// Distributes the basic mix of a `RandomFlow` among many traders, who take turns to send several operations at a time.
 ///
-/// A connection acts for one account, so all operations of a frame are of one trader. The first operation of a turn is
-/// the flow's own, and decides whose turn it is: the owner of its target, or else the next trader. The others cancel
-/// and replace only that trader's orders. With turns of one operation, this is the `RandomFlow` itself.
+/// A connection acts for one account, so all operations in a frame belong to one trader. The first operation of a turn
+/// comes unchanged from the flow, and selects the trader: the owner of the order that it targets, or else the next
+/// trader in rotation. The turn's other operations cancel and replace only that trader's orders. With one operation per
+/// turn, the result equals the `RandomFlow` itself.
 ///
-/// It remembers the owner of every order, so it suits flows of some million operations.
+/// It remembers the owner of every order, so it suits flows of up to a few million operations.
 package struct TraderTurns {
   private var flow: RandomFlowIterator
   /// By trader, the ids of orders that may be open, oldest first.

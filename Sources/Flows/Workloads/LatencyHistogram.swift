@@ -1,6 +1,7 @@
-/// Counts of durations in constant memory. Their unit is the caller's: microseconds, or ticks of a clock.
+/// A histogram of durations that uses constant memory. The caller chooses the unit, such as microseconds or clock
+/// ticks.
 ///
-/// Log-linear: each power of two has the same number of buckets.
+/// The buckets are log-linear: each power of two has the same number of buckets.
 package struct LatencyHistogram: Codable, Sendable {
   private let precisionBits: Int
   private var counts: [Int]

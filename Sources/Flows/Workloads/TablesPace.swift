@@ -1,12 +1,13 @@
 import RialtoClient
 
-/// Finds the highest rate of operations that the tables of all nodes can follow. It uses no socket and no clock.
+/// A rate controller that finds the highest throughput at which all nodes keep their history tables up to date. It uses
+/// no socket and reads no clock.
 ///
-/// Each node allows the rate at which it writes its tables: more while its backlog is short, and less while it is long.
-/// The slowest node decides. A node has no say while it is silent, has nothing to write, or finds its tables locked.
-/// Times are microseconds of one monotonic clock.
+/// Each node allows the rate at which it writes its history tables. It allows more while its backlog is short, and less
+/// while its backlog is long. The slowest node sets the rate. A node is ignored while it does not answer, has nothing
+/// to write, or finds its tables locked. Times are microseconds of one monotonic clock.
 package struct TablesPace: Sendable {
-  /// The most that any node's tables were behind.
+  /// The largest lag of any node's history tables.
   package struct Lag: Codable, Hashable, Sendable {
     var entries: UInt64 = 0
     /// How long a final entry waited. It counts as waiting until a reading shows it in the tables.

@@ -1,7 +1,8 @@
 import RialtoClient
 import Synchronization
 
-/// Asks running nodes about their tables, and tells a sender on any thread what the `TablesPace` allows.
+/// Polls running nodes for the progress of their history tables. A sender on any thread can ask it for the rate that
+/// `TablesPace` allows.
 package final class TablesPacer: Sendable {
   /// It does not divide a second, so that the readings do not keep step with the nodes' own timers.
   private static let readMilliseconds = 47

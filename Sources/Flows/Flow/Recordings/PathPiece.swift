@@ -1,4 +1,4 @@
-/// A stretch of a recording's path, summed up like a candle.
+/// A segment of a recording's price path, summarised like a candle.
 package struct PathPiece: Equatable, Sendable {
   /// Far above any real sum. Larger ones are cut, so that no file can cause an overflow.
   private static let valueMax: UInt128 = 1 << 120

@@ -1,6 +1,6 @@
 import Primitives
 
-/// A time as market data and spreadsheets write it, from 1970 to 2199.
+/// Parses a time from 1970 to 2199, in the formats that market data and spreadsheets use.
 package struct RecordedTime {
   /// The order of day and month in a date such as `1/2/2025`.
   enum DateOrder { case dayFirst, monthFirst, unknown }

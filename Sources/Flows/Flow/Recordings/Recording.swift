@@ -1,7 +1,8 @@
-/// A market's recorded candles, and the path that its price takes through them.
+/// A market's recorded candles, and a price path that is interpolated through them.
 ///
-/// Within a candle, the path runs straight from open to low, high and close, a quarter of the time each, and then
-/// rests. A falling candle visits its high first. Outside candles the price rests. Times are milliseconds since 1970.
+/// Within a candle, the path moves linearly from the open to the low, then to the high, and then to the close. Each
+/// move takes a quarter of the candle's time, and the price is constant in the last quarter. A falling candle visits
+/// its high first. The price is also constant between candles. Times are milliseconds since 1970.
 package struct Recording: Sendable {
   /// Prices and volumes of files count in units of 10^-8.
   package static let decimals = 8
@@ -11,7 +12,8 @@ package struct Recording: Sendable {
   /// Long spans are summed up by blocks of so many points.
   private static let blockPoints = 1_024
 
-  /// A trade, or one of a candle's four prices. It is small, because ten million trades may need as many points.
+  /// A point of the price path: a trade, or one of a candle's four prices. The type is compact, because ten million
+  /// trades may need ten million points.
   package struct Point: Sendable {
     var nanoseconds: Int64
     let price: Int64
@@ -121,7 +123,7 @@ package struct Recording: Sendable {
 
   // MARK: One candle
 
-  /// Its prices are in the order in which the path visits them.
+  /// A candle whose four prices are in the order in which the path visits them.
   private typealias Candle = (time: Int64, prices: SIMD4<Int64>, volume: UInt128)
 
   private func time(at index: Int) -> Int64 {

@@ -1,4 +1,4 @@
-/// Which columns of a file of candles or trades hold what.
+/// The meaning of each column in a file of candles or trades.
 struct RecordingColumns {
   /// Lines that may stand above the first row: a title, details of an export.
   private static let linesAboveMax = 20

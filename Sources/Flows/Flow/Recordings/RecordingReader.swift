@@ -1,4 +1,4 @@
-/// Reads a file of candles or trades, piece by piece: such a file may be larger than memory.
+/// Reads a file of candles or trades incrementally, because the file may be larger than memory.
 package struct RecordingReader {
   static let lineBytesMax = 1 << 20
   /// Pieces are collected up to this size, so that the first one holds the header.
@@ -154,7 +154,7 @@ package struct RecordingReader {
   }
 }
 
-/// Reads the times of one file. Some forms can be understood only beside the others.
+/// Parses the times of one file. Some times are ambiguous, and only the file's other times show how to read them.
 private struct RecordedTimes {
   private var order = RecordedTime.DateOrder.unknown
   /// About the first date that can be read in two ways, and the place of its first point.

@@ -1,5 +1,5 @@
-/// Turns the bytes of a recorded market into CSV in UTF-8, piece by piece. A JSON array of arrays gets a line for each
-/// row.
+/// Incrementally converts the bytes of a market recording to CSV in UTF-8. In a JSON array of arrays, each inner array
+/// becomes one line.
 struct RecordingText {
   private static let lineFeed = UInt8(ascii: "\n")
 

@@ -1,6 +1,6 @@
 import RialtoClient
 
-/// A node that takes no operations at present: the reason, and the pauses between retries.
+/// The retry state for a node that currently accepts no operations: the reason, and the delay between retries.
 struct Backoff: Sendable {
   /// The user is told after this long.
   static let toldAfter = Duration.seconds(1)

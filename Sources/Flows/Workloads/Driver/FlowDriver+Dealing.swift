@@ -216,7 +216,8 @@ extension FlowDriver {
   }
 }
 
-/// Gathers the outcomes of a batch. A node answers them together, so they share one look at the clock and the lane.
+/// Collects the outcomes of one batch of operations. A node answers them together, so the driver reads the clock and
+/// updates the lane only once for the whole batch.
 private final class BatchAnswers: Sendable {
   private let state: Mutex<(outcomes: [Outcome], missing: Int)>
 

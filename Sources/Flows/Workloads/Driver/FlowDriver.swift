@@ -2,14 +2,15 @@ import Flow
 import RialtoClient
 import Synchronization
 
-/// Sends a flow of operations to several nodes, in rotation among those that have room, and counts their outcomes.
+/// Sends an order flow to several nodes, and counts the outcomes. It distributes the operations round robin among the
+/// nodes that have spare capacity.
 ///
-/// A flow of several accounts needs a connection to each node for each of them; an operation goes through one of its
-/// own account's.
+/// Each account of the flow needs its own connection to each node. An operation is sent through a connection of its own
+/// account.
 ///
-/// An operation whose outcome is unknown (its connection was lost) and one that a node could not take just then is sent
-/// again, to whichever node is next: its client order id takes effect once. A node that takes nothing is tried less and
-/// less often. When no node has taken anything for a while, the flow ends.
+/// The driver retries an operation at the next node if a lost connection leaves the outcome unknown, or if a node
+/// temporarily refuses the operation. The client order id makes the retry idempotent. The driver backs off from a node
+/// that accepts nothing. The flow ends when no node has accepted anything for a while.
 package final class FlowDriver: Sendable {
   package struct Settings: Sendable {
     package var instrument: Dot

@@ -2,7 +2,7 @@ import Flow
 import RialtoClient
 import Synchronization
 
-/// A node that a flow is sent to, in the name of one account: a connection acts for no other.
+/// A node that receives an order flow, and the one account for which the connection to that node acts.
 package struct FlowNode: Sendable {
   var name: String
   var account: AccountID
@@ -21,7 +21,8 @@ package struct FlowNode: Sendable {
   }
 }
 
-/// An operation under way, and when it should have been sent: waiting for room counts as latency.
+/// An operation in flight, and the time at which it was due to be sent. Time that it spends waiting under backpressure
+/// counts as latency.
 struct FlowPending: Sendable {
   var operation: FlowOperation
   /// By `FlowDriver.microseconds`. With an instant in it, every copy of this struct would call the runtime.
@@ -37,10 +38,11 @@ struct FlowPending: Sendable {
   var refusal: RequestRefusal?
 }
 
-/// One node's share of a flow, for one account.
+/// The part of an order flow that is sent to one node for one account.
 ///
-/// It takes its pauses and its reading of failures from the library, but has no `ReconnectPolicy`. That would move it
-/// to another node, or hold its operations back. A flow counts by node, and gives those operations to another lane.
+/// A lane uses the client library's retry delays and its classification of failures, but has no `ReconnectPolicy`. That
+/// policy would move the lane to another node, or hold back its operations. The driver counts operations per node, so
+/// it hands those operations to another lane instead.
 final class FlowLane: Sendable {
   enum Reaction: Sendable {
     /// Leave the lane alone for so long.

@@ -1,4 +1,4 @@
-/// Wakes one waiter; a notification that finds nobody waiting is kept for the next.
+/// Wakes one waiting task. If no task is waiting, the notification is kept for the next waiter.
 final class FlowSignal: Sendable {
   private let (notifications, sender) = AsyncStream<Void>.makeStream(bufferingPolicy: .bufferingNewest(1))
 

@@ -1,9 +1,10 @@
 import Flow
 import RialtoClient
 
-/// Where a driver's operations come from.
+/// The source of a `FlowDriver`'s operations: a random flow or a list.
 ///
-/// A copy made before the first `next` is independent. After it, only one owner may advance a random source.
+/// A copy that is made before the first call of `next` is independent of the original. After that call, only one owner
+/// may advance a random source.
 package struct FlowSource: @unchecked Sendable, IteratorProtocol {
   private enum Kind: Sendable {
     case random(RandomFlow)

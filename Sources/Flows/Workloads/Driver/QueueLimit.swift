@@ -1,7 +1,7 @@
-/// How many unanswered operations a flow keeps at each node.
+/// Limits the number of unanswered operations that a flow has in flight at each node.
 ///
-/// More nodes do not make a cluster faster, because each one matches every order. So all queues together hold only what
-/// the cluster accepts in 0.7 s. Longer queues would only delay the answers.
+/// More nodes do not make a cluster faster, because every node matches every order. So all queues together hold only as
+/// many operations as the cluster accepts in 0.7 s. Longer queues would only add latency.
 struct QueueLimit: Sendable {
   static let perNodeMax = 1_000
   static let totalMin = 3_000

@@ -2,9 +2,9 @@ import Flow
 import OrderBook
 import Primitives
 
-/// A flow, applied to one engine in the file's order.
+/// Applies an order flow to one local matching engine, in the order of the file.
 package struct Replay: ~Copyable {
-  /// Throws if a book of so many orders may not fit into memory at this line of the file.
+  /// Throws if a book with this many open orders may not fit into memory. `line` is the current line of the file.
   package typealias MemoryCheck = (_ openOrders: Int, _ line: Int) throws -> Void
 
   package private(set) var counts = ReplayCounts()

@@ -2,7 +2,7 @@ import Formats
 import OrderBook
 import Primitives
 
-/// How often something happened, by its reason.
+/// A count of occurrences for each reason.
 package struct ReasonCounts<Reason: OpenEnum>: Equatable {
   /// By raw value: a newer node may give any.
   private var counts = [Int](repeating: 0, count: 256)

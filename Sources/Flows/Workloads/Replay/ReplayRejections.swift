@@ -2,9 +2,10 @@ import Flow
 import OrderBook
 import Primitives
 
-/// Why operations of a flow had no effect: the first one for each reason that its row explains.
+/// Explains why operations of a flow were rejected. For each reason that an operation's row can explain, it keeps the
+/// first such operation.
 package struct ReplayRejections: Sendable {
-  /// The instrument when the book judged a row.
+  /// The state of the instrument at the time when the book processed a row.
   struct Market: Sendable {
     var status = TradingStatus.trading
     var terms = TradingTerms()
