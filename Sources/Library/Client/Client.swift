@@ -1,8 +1,8 @@
 /// The library's former name. New programs write `import RialtoClient`, which is all that they need.
 @_exported import RialtoClient
 
-/// `MarketLevelChange`, by its former name.
+/// The former name of `MarketLevelChange`.
 public typealias LevelChange = MarketLevelChange
 
-/// `EntryState`, by its former name.
+/// The former name of `EntryState`.
 public typealias UpdateState = EntryState

@@ -1,9 +1,9 @@
 import RialtoClient
 
-/// The judgement on whether nodes agree, for every command and for the page.
+/// Decides whether the nodes of a cluster agree. All commands and the web page use this verdict.
 ///
-/// Nodes are compared at a checkpoint, which stands still while orders arrive. An idle cluster closes no checkpoints,
-/// so nodes with the same entries must also have the same book now.
+/// Nodes are compared at a checkpoint, because a checkpoint does not change while orders arrive. An idle cluster
+/// creates no checkpoints, so nodes that have the same entries must also have the same current book.
 package struct Agreement: Sendable {
   package enum Verdict: String, Sendable {
     case agrees, differs

@@ -1,7 +1,7 @@
 import Formats
 import RialtoClient
 
-/// All nodes of a cluster at one moment, and whether they agree.
+/// The state of all nodes of a cluster at one point in time, and whether they agree.
 package struct ClusterReport: Sendable {
   package enum State: String, Sendable {
     case up, unreachable

@@ -1,8 +1,10 @@
 import RialtoClient
 
-/// Asks all nodes of a cluster how they are, whenever somebody looks. It finds them through those that it is given.
+/// Queries all nodes of a cluster for their status, on demand. It discovers the nodes through the addresses that it is
+/// given.
 ///
-/// Each node answers at its own pace: a node that hangs delays neither the report nor the questions to the others.
+/// Each node is queried independently, so a node that hangs delays neither the report nor the queries to the other
+/// nodes.
 package actor ClusterSurvey {
   /// A node that takes longer to connect or to answer is unreachable. No report shows an older answer.
   static let timeoutMilliseconds: Int64 = 1_500

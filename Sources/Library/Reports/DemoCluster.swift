@@ -1,6 +1,6 @@
 import RialtoClient
 
-/// A cluster of local processes that exists to be tried, as the page shows and controls it.
+/// A demo cluster of local processes, which the web page shows and controls.
 package protocol DemoCluster: Sendable {
   /// Its nodes, whether they run or not.
   func nodes() -> [DemoNode]

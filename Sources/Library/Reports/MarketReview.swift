@@ -1,8 +1,8 @@
 import RialtoClient
 
-/// Tells an operator why an instrument's terms keep it from trading, and what to do.
+/// Explains to an operator why an instrument's terms prevent trading, and what to do about it.
 ///
-/// The sentences are ASCII, since they also become HTTP headers.
+/// The sentences are ASCII, because they are also sent as HTTP headers.
 package struct MarketReview {
   /// The book rejects an order from this value on, in ticks × lots.
   private static let valueLimit: UInt128 = 1 << 96

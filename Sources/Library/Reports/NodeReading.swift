@@ -1,6 +1,6 @@
 import RialtoClient
 
-/// One node's answers about its state.
+/// One node's answers to a status query: its status, checkpoints and findings.
 package struct NodeReading: Sendable {
   package var status: NodeStatus
   /// Ascending: its newest ones, and those at which other nodes end. Nil if it does not tell them.

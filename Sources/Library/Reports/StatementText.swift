@@ -1,8 +1,8 @@
 import Formats
 import RialtoClient
 
-/// Writes a statement piece by piece. Only the last piece has the closing balances and the mark of the end, so a text
-/// that was cut never looks whole.
+/// Formats an account statement incrementally. Only the last piece has the closing balances and the end marker, so a
+/// truncated statement never looks complete.
 package struct StatementText {
   package enum Format: String, CaseIterable, Sendable {
     case text, csv, json

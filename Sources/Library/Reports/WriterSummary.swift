@@ -1,6 +1,6 @@
 import RialtoClient
 
-/// The writers, rules and origins of a cluster, according to its newest view.
+/// A cluster's writers, protocol version and origins, according to its newest view.
 package struct WriterSummary: Sendable {
   package let members: [String]
   package let writers: [String]
