@@ -5,9 +5,9 @@ import OrderBook
 import Primitives
 import Replica
 
-/// A bug that a test plants in every node, to show that the checkers notice it.
+/// A bug that a test injects into every node, to show that the checkers detect it.
 ///
-/// Most defects replace a value at a point of the core's `Seam`.
+/// Most defects replace a value at one of the core's injection points (`Seam`).
 package enum Defect: Sendable {
   // Commits and recovery
   /// Acknowledges orders before the sync.
@@ -50,6 +50,8 @@ package enum Defect: Sendable {
   case noRelay
   /// Finalises everything below all promises, without waiting for acks.
   case finalByPromisesAlone
+  /// Reports an entry to its client as final once a quorum has acked it, as Raft may. It waits for no promises.
+  case finalAtQuorum
   /// Counts a promise before it holds the entries that the promise covers.
   case beatBeforePrefix
   /// Counts promises and acks from other views.
@@ -229,6 +231,16 @@ package enum Defect: Sendable {
     }
   }
 
+  /// The premature report of `finalAtQuorum`, for the newest entry of the process that a quorum has acked.
+  func earlyReport(of process: SimulatedProcess) -> OrderReport? {
+    guard self == .finalAtQuorum, let me = process.replica.member else { return nil }
+    let sequence = process.replica.gossip.frontier.majorityAcked(me)
+    guard sequence > 0 else { return nil }
+    var report = OrderReport(entry: Dot(origin: me, sequence: sequence), state: .done)
+    report.isFinal = true
+    return report
+  }
+
   /// Plants a defect of tallies in a message that a process sends.
   func falsified(_ message: PeerMessage, of process: SimulatedProcess) -> PeerMessage {
     guard case .tally(var tally) = message, let me = process.replica.member,
@@ -270,7 +282,7 @@ package enum Defect: Sendable {
   private var hooks: [Seam.Point: Seam.Hook] {
     let (yes, no) = (always(true), always(false))
     switch self {
-    case .continuesTerm, .undoForgetsStop, .removesAtOnce: return [:]
+    case .continuesTerm, .undoForgetsStop, .removesAtOnce, .finalAtQuorum: return [:]
     case .tallyAcksForAll, .tallyRaisesPromises, .collectorAcksEarly: return [:]
     case .acknowledgesBeforeSync:
       return [.commitGate: hook { (_: Bool, effect: Effect) in if case .accepted = effect { false } else { true } }]

@@ -33,6 +33,7 @@ extension Simulation {
       let entry = clients.submissions[submission]
       guard entry.node == index, !entry.isAnswered else { return }
       clients.countRequest(submission, 1)
+      for index in checkers.indices { checkers[index].received(submission: submission) }
       let request = UInt64(submission) << 16 | UInt64(entry.attempts) << 8
       node.timeline.note(.submitted(submission: submission, commands: entry.commands.count), at: now)
       var sent = Submission(
@@ -53,6 +54,7 @@ extension Simulation {
         command: command)
     }
     acknowledge(entries, areFollowed: clients.submissions[submission].wantsReports, node)
+    check(node) { $0.accepted(submission: submission, entries, self) }
     let after = clients.submissions[submission].after
     if let early = stamps.first(where: { $0 <= after }) {
       fail("stamps", "\(first) has the stamp \(early), its client had asked for one after \(after)")

@@ -4,13 +4,14 @@ import OrderBook
 import Primitives
 import Replica
 
-/// A cluster of whole replicas in virtual time, in one thread, with everything that may go wrong.
+/// A deterministic simulation of a cluster of complete replicas, with fault injection. It runs in one thread and in
+/// virtual time.
 ///
-/// A seed decides everything: two runs of one seed and one profile are equal to the bit, in any process. Time passes
-/// from event to event; nothing reads a real clock. Each node runs the real `Runtime` (commits, links, restarts) over a
-/// disk, a network and clocks that fail.
+/// Two runs with the same seed and profile are identical bit for bit, in any process. Time advances from event to
+/// event, and nothing reads a real clock. Each node runs the production `Runtime` (commits, links, restarts) on a
+/// simulated disk, network and clocks, all of which can fail.
 ///
-/// Models: TigerBeetle's VOPR; FoundationDB's simulator.
+/// The design follows TigerBeetle's VOPR and FoundationDB's simulator.
 package final class Simulation {
   static let tickMicroseconds: UInt64 = 10_000
   /// Between an input and the end of the turn that it starts: what comes meanwhile belongs to the same turn.
@@ -303,6 +304,7 @@ package final class Simulation {
     } else {
       body(node, process)
       defect?.afterStep(of: process)
+      if let report = defect?.earlyReport(of: process) { reported([report], node) }
       watchHealth(node)
       check(node) { $0.step(node, self) }
     }
@@ -409,7 +411,7 @@ package final class Simulation {
   package func count(_ kind: FaultKind) { faultCounts[kind, default: 0] += 1 }
 }
 
-/// Something that must never be, and was.
+/// A violation of an invariant: which checker found it, when, and at which node.
 package struct Violation: Hashable, Sendable, CustomStringConvertible {
   package var checker: String
   package var message: String

@@ -5,7 +5,8 @@ import OrderBook
 import Primitives
 import Replica
 
-/// Watches a run for something that must never be. Each method gives a description of what is wrong, or nil.
+/// Checks one invariant of a simulated run. Each method that returns a string describes a violation, or returns nil if
+/// there is none.
 package protocol Checker {
   var name: String { get }
   /// A node has taken a step.
@@ -17,21 +18,25 @@ package protocol Checker {
   /// The first node has a view on its disk, and nobody has acted in it yet.
   mutating func decided(_ value: ViewValue, after before: ViewValue, _ world: Simulation) -> String?
   mutating func noticed(_ notice: Notice, _ node: SimulatedNode, _ world: Simulation) -> String?
-  /// A node told a client, which follows what becomes of them, that these are accepted.
+  /// A client's submission has reached a node. A retry arrives under the same number.
+  mutating func received(submission: Int)
+  /// A node has answered that it has accepted a submission as these entries.
+  mutating func accepted(submission: Int, _ entries: [Acknowledged], _ world: Simulation) -> String?
+  /// A node has accepted these entries from a client that asks for reports about them.
   mutating func followed(_ entries: [Acknowledged], _ node: SimulatedNode, _ world: Simulation)
-  /// A node told its clients what became of their commands.
+  /// A node has reported the results of commands to its clients.
   mutating func reported(_ reports: [OrderReport], _ node: SimulatedNode, _ world: Simulation) -> String?
   /// A node has refused an honest client's submission.
   mutating func refused(
     _ submission: ClientSubmission, _ reason: RefusalReason, _ node: SimulatedNode, _ world: Simulation
   ) -> String?
-  /// Whether it is told what is sent.
+  /// Whether the simulation calls `sent`.
   var hearsMessages: Bool { get }
   /// A node sends a message.
   mutating func sent(_ message: PeerMessage, _ node: SimulatedNode, _ world: Simulation) -> String?
   mutating func started(_ node: SimulatedNode, _ world: Simulation)
   mutating func faultBegan(_ fault: Fault, _ world: Simulation)
-  /// All is healed, and all agree.
+  /// Every fault has ended, and all nodes agree.
   mutating func end(_ world: Simulation) -> String?
 }
 
@@ -42,6 +47,8 @@ extension Checker {
   package mutating func finalised(_ item: FinalEntry, _ node: SimulatedNode, _ world: Simulation) -> String? { nil }
   package mutating func decided(_ value: ViewValue, after before: ViewValue, _ world: Simulation) -> String? { nil }
   package mutating func noticed(_ notice: Notice, _ node: SimulatedNode, _ world: Simulation) -> String? { nil }
+  package mutating func received(submission: Int) {}
+  package mutating func accepted(submission: Int, _ entries: [Acknowledged], _ world: Simulation) -> String? { nil }
   package mutating func followed(_ entries: [Acknowledged], _ node: SimulatedNode, _ world: Simulation) {}
   package mutating func reported(_ reports: [OrderReport], _ node: SimulatedNode, _ world: Simulation) -> String? {
     nil
@@ -73,7 +80,7 @@ extension EngineCommand {
   }
 }
 
-/// All checkers of a run.
+/// The sets of checkers that a run can use.
 package enum Checkers {
   /// For runs with too many members for the others.
   package static var ofBooks: [any Checker] { [ConvergenceChecker(), ConservationChecker()] }
@@ -89,7 +96,7 @@ package enum Checkers {
       ResubmissionChecker(nodes: nodes), OutcomesChecker(), ExtentChecker(), LimitsChecker(), StructureChecker(),
       FinalityChecker(nodes: nodes), MajorityChecker(nodes: nodes), DamageChecker(), SharesChecker(),
       TallyChecker(nodes: nodes), OneLegChecker(), HeldOrdersChecker(), WholeListsChecker(), TriggersChecker(),
-      StopsChecker(),
+      StopsChecker(), RealTimeChecker(),
     ]
   }
 }
