@@ -137,7 +137,7 @@ function drawBalances() {
   showBalances(byId("balances"), balances);
   const trouble = keyTrouble || account.troubles.balances;
   const hasOthers = balances.some(({ isCredit }) => isCredit);
-  const remark = hasOthers ? "* No money: the gateway adds up your trades in markets that are not funded." : "";
+  const remark = hasOthers ? "* Not a ledger balance: the gateway adds up your trades in unfunded markets." : "";
   show(byId("balance-note"), trouble || remark, trouble ? "note warn" : "note");
 }
 

@@ -93,7 +93,7 @@ async function request(path, { isFile, ...options } = {}, timeoutMilliseconds = 
     const text = await response.text();
     body = JSON.parse(path.includes("signature=") ? quoteLargeIntegers(text) : text);
   } catch {
-    throw new Error(isFile && response?.ok ? "The download broke off. Try again." : "The node did not answer.");
+    throw new Error(isFile && response?.ok ? "Download interrupted. Try again." : "The node did not answer.");
   }
   if (!response.ok) throw Object.assign(new Error(body.msg), { code: body.code, data: body.data });
   return body;

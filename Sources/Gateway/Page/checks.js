@@ -60,7 +60,7 @@ function* flawsOf(drafts) {
   // The orders of a list go by its id and a suffix.
   const bytesMax = clientIdBytesMax - (drafts.length > 1 ? ".1".length : 0);
   if (new TextEncoder().encode(ticket.client.value).length > bytesMax) {
-    yield [ticket.client, `May have at most ${bytesMax} bytes.`];
+    yield [ticket.client, `Must be at most ${bytesMax} bytes long.`];
   }
 }
 
@@ -70,13 +70,13 @@ function* warningsOf(drafts) {
   const { funded, minNotional, quote } = market.instrument, last = market.trades.at(-1)?.p, [first] = drafts;
   const isOco = ticket.type.value === "OCO";
   for (const leg of isShown(ticket.lossType) ? drafts.slice(-2) : []) {
-    const text = isOco ? misplacement(leg, last, "the last trade") : misplacement(leg, first.price, "the entry");
+    const text = isOco ? misplacement(leg, last, "the last trade") : misplacement(leg, first.price, "the entry price");
     if (text) yield [leg.fields[legPriceName(leg)], `${isOco ? "Must" : "Should"} ${text}`];
   }
   if (drafts.length === 1 && last && isPositive(first.stopPrice)) {
     const isReached = !(waitsForRise(first) ? isLess(last, first.stopPrice) : isLess(first.stopPrice, last));
-    const effect = first.fields.trail ? "tracking begins" : "the order enters";
-    if (isReached) yield [first.fields.stopPrice, `The last trade, ${last}, has reached it: ${effect} at once.`];
+    const effect = first.fields.trail ? "trailing begins" : "the order triggers";
+    if (isReached) yield [first.fields.stopPrice, `The last price, ${last}, has reached this one: ${effect} at once.`];
   }
   for (const order of drafts) {
     const { price, side, fields } = order, [low, high] = bandOf("limit", side), value = worthOf(order);
@@ -113,7 +113,7 @@ function* hintsOf([first, second]) {
   if (!isShown(ticket.heldQuantity) || textOf(ticket.heldQuantity) || !isPositive(second.quantity)) return;
   if (!isLess(second.quantity, roundToStep(first.quantity, market.instrument.quantityStep))) return;
   const fee = formatMoney(difference(first.quantity, afterFee(first.quantity, first)), market.instrument.base);
-  yield [ticket.heldQuantity, `The buy's fee may take ${fee}, so this sells less.`];
+  yield [ticket.heldQuantity, `The fee for the buy may be up to ${fee}, so this order sells less.`];
 }
 
 // Showing them

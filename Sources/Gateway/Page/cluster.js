@@ -6,15 +6,15 @@ const timelineMillisecondsMax = 15 * 60_000;
 const findingTones = { repaired: "good", outlived: "good", noticed: "warn", rebuilding: "warn" };
 const eventSentences = {
   suspected: ({ member }) => `${member} is not responding and is suspected`,
-  heard_again: ({ member }) => `${member} answers again`,
-  gave_up: ({ member }) => `Gave up waiting for ${member ?? "a member"}`,
+  heard_again: ({ member }) => `${member} is responding again`,
+  gave_up: ({ member }) => `${member ?? "A member"} is unreachable`,
   wedged: () => "A view change began",
   entered: ({ view }) => `View ${view} began`,
   added: ({ member, view }) => `${member} joined in view ${view}`,
   removed: ({ member, view }) => `${member} was removed in view ${view}`,
-  dropped: ({ member, view }) => `${member} stopped writing in view ${view}`,
-  resumed: ({ member, view }) => `${member} writes again in view ${view}`,
-  renewed: ({ member, view }) => `${member} writes again in view ${view}, as a new origin`,
+  dropped: ({ member, view }) => `${member} stopped being a writer in view ${view}`,
+  resumed: ({ member, view }) => `${member} is a writer again in view ${view}`,
+  renewed: ({ member, view }) => `${member} is a writer again in view ${view}, with a new log`,
   joined: () => `${cluster.node} became a member`,
   sealed: () => `${cluster.node} is no longer a member`,
 };
@@ -48,13 +48,13 @@ function conditionOf(member) {
   if (member.state !== "up") return [member.state, member.state === "paused" ? "warn" : "bad"];
   if (member.health !== "sound") return [member.health, member.health === "rebuilding" ? "warn" : "bad"];
   if (member.verdict === "differs") return ["differs", "bad"];
-  if (isCutOff(member)) return ["cut off", "bad"];
+  if (isCutOff(member)) return ["isolated", "bad"];
   if (!member.member) return ["not a member", "warn"];
   if (member.finality_stopped) return ["finality stopped", "warn"];
   if (member.starting) return ["starting", "warn"];
   if (!member.writer) return ["not writing", "warn"];
   if (member.not_ready) return ["not ready", "warn"];
-  if (member.holding_up) return ["holds up finality", "warn"];
+  if (member.holding_up) return ["delays finality", "warn"];
   return member.verdict === "behind" ? ["behind", "warn"] : ["up", "good"];
 }
 
@@ -67,7 +67,7 @@ function isCutOff({ cut_from }) {
 const idleWord = members => members.every(member => member.starting) ? "starting" : "not writing";
 
 function roleOf({ writer, member, state }) {
-  return writer ? "writer" : member ? "member, no writer" : state === "up" ? "" : "not in the view";
+  return writer ? "writer" : member ? "member, not a writer" : state === "up" ? "" : "not in the view";
 }
 
 function drawMembers() {
@@ -80,7 +80,7 @@ function drawMembers() {
   const unready = up.filter(member => member.writer && member.not_ready && !member.starting).map(({ name }) => name);
   const idle = cluster.members.filter(member => member.member && !member.writer);
   const [verdict, tone] = hasFault ? [judgement, "bad"]
-    : up.some(isCutOff) ? [`${up.filter(isCutOff).length} of ${cluster.members.length} cut off`, "warn"]
+    : up.some(isCutOff) ? [`${up.filter(isCutOff).length} of ${cluster.members.length} isolated`, "warn"]
     : missing.length ? [`${missing.join(", ")} missing`, "bad"]
     : cluster.origins >= cluster.origins_max ? ["no origins left", "bad"]
     : unready.length ? [`${unready.join(", ")} not ready`, "bad"]
@@ -147,7 +147,7 @@ async function runDemoAction(button) {
   const query = node === undefined ? "" : `?${new URLSearchParams({ node })}`;
   const name = button.ariaLabel ?? button.textContent;
   const note = (text, tone = "") => show(byId("demo-note"), text, `note ${tone}`);
-  if (connection === "gone") return note(`${cluster.node} is gone. Use the page of another node.`, "bad");
+  if (connection === "gone") return note(`${cluster.node} is unreachable. Open another node's page.`, "bad");
   runningActions.add(button);
   note(`${name}: working…`);
   try {

@@ -1,7 +1,7 @@
 // The forms that act on an account: transfers, cancel-after, and the audit of the ledger.
 
 const transferVerbs = { DEPOSIT: "Deposit", WITHDRAWAL: "Withdraw", PAYMENT: "Transfer" };
-const unknownOutcome = "The outcome of this transfer is unknown. Send it again: its id takes effect once.";
+const unknownOutcome = "The outcome of this transfer is unknown. Retry with the same id: it is applied only once.";
 const demoAdminKey = { name: "demo-0", secret: "demo-0", fingerprint: "1d7c350f" };
 
 const transferForm = byId("transfer").elements;
@@ -76,8 +76,8 @@ function transferFlaw({ type, amount, party, id }) {
 
 async function sendTransfer() {
   if (isTransferring) return;
-  if (connection === "gone") return noteTransfer("The node is gone. Use the page of another node.", "bad");
-  const obstacle = keyTrouble || (isFrozen() ? frozenNotice : "This API key may not do that.");
+  if (connection === "gone") return noteTransfer("The node is unreachable. Open another node's page.", "bad");
+  const obstacle = keyTrouble || (isFrozen() ? frozenNotice : "This API key lacks the permission.");
   if (byId("send").ariaDisabled === "true") return noteTransfer(obstacle, "bad");
   const fields = Object.fromEntries(["type", "amount", "asset", "party"].map(name =>
     [name, transferForm[name].value.trim()]));
@@ -92,7 +92,7 @@ async function sendTransfer() {
   const wasUnsettled = Boolean(unsettled.use(storage => storage.getItem(name)));
   unsettled.use(storage => storage.setItem(name, JSON.stringify(fields)));
   isTransferring = true;
-  noteTransfer("Waiting until it is final…");
+  noteTransfer("Waiting until the transfer is final…");
   let record, failure;
   try {
     record = await signedRequest("POST", "rialto/v1/transfers", parameters, { key: isPayment ? ownKey() : adminKey() });
@@ -114,10 +114,10 @@ async function sendTransfer() {
 }
 
 function explainTransfer(error) {
-  if (error.code === -2015 && transferForm.type.value === "PAYMENT") return "Only a key with the scope trade may pay.";
-  if (error.message.includes("'asset'")) return "An asset has up to 16 capitals, digits and - . _ /, such as USD.";
+  if (error.code === -2015 && transferForm.type.value === "PAYMENT") return "Transfers need a key with trade scope.";
+  if (error.message.includes("'asset'")) return "An asset name is up to 16 of A-Z 0-9 - . _ /, such as USD.";
   if (error.message.includes("'amount'")) return "The amount may be at most 10^20.";
-  return /'(toA|a)ccount'/.test(error.message) ? "No account has so large a number." : explain(error);
+  return /'(toA|a)ccount'/.test(error.message) ? "The account number is too large." : explain(error);
 }
 
 function tellTransfer({ id, type, amount, asset, account: from, toAccount, status, reason, repeated }, failure) {
@@ -142,7 +142,7 @@ function drawCancelAfter() {
 
 async function setCancelAfter(seconds) {
   if (!isDecimal(seconds) || decimalsOf(seconds) > 3 || isLess("86400", seconds)) {
-    return noteOrder("Cancel-after takes 0 to 86400 seconds, with at most three decimals.", "bad");
+    return noteOrder("Cancel-after must be 0 to 86400 seconds, with at most three decimals.", "bad");
   }
   const state = account;
   noteOrder("");
@@ -166,7 +166,7 @@ async function runAudit() {
   try {
     const { time, conserved, assets } = await signedRequest("GET", "rialto/v1/audit", {}, { key: adminKey() });
     const verdict = !assets.length ? ["no assets yet", "badge"]
-      : conserved ? ["all money is accounted for", "badge good"] : ["the ledger is wrong", "badge bad"];
+      : conserved ? ["all money is accounted for", "badge good"] : ["the ledger does not balance", "badge bad"];
     const advice = conserved ? "" : " Run `rialto findings`, and audit another node.";
     drawAudit(verdict, `Final balances at ${formatTime(time)}.${advice}`, assets);
     byId("audit").scrollIntoView({ block: "nearest" });
@@ -181,7 +181,7 @@ function drawAudit(verdict, remark, assets) {
   show(byId("audit-facts"), remark);
   showList(byId("audit-assets"), assets, ({ asset }) => asset, () => fromTemplate("audited"), (row, sums) => {
     const [name, result, ...numbers] = row.cells;
-    const wrong = sums.wrongAccounts ? `; ${formatCount(sums.wrongAccounts)} wrong accounts` : "";
+    const wrong = sums.wrongAccounts ? `; ${formatCount(sums.wrongAccounts)} inconsistent accounts` : "";
     show(name, sums.asset);
     show(result.firstChild, ...sums.conserved ? ["conserved", "badge good"] : [`not conserved${wrong}`, "badge bad"]);
     ["supply", "free", "locked", "needed"].forEach((field, i) => show(numbers[i], formatExact(sums[field])));

@@ -87,13 +87,13 @@ function adviceFor({ instrument, top }) {
     return [
       ["No instrument yet. In a terminal, open a market and fund your account:",
         [define, deposit(100000, "USD"), deposit(2, "BTC")].join("\n")],
-      ["Or send random orders to a market without money:", flow],
+      ["Or send random orders to an unfunded market:", flow],
       ["Or start a separate exchange that has funded markets and market makers:", "rialto demo"],
-      ["In a source checkout, put the program on your path first:", "PATH=$(Scripts/build):$PATH"],
+      ["In a source checkout, put the binary on your PATH first:", "PATH=$(Scripts/build):$PATH"],
     ];
   }
   if (instrument.status === "POST_ONLY") return [[`${instrument.name} has no trades, and is post-only.`, ""]];
-  if (instrument.status !== "TRADING") return [[`${instrument.name} has no trades, and takes no orders.`, ""]];
+  if (instrument.status !== "TRADING") return [[`${instrument.name} has no trades, and is closed.`, ""]];
   const missing = top.bids.length + top.asks.length ? "trades" : "orders";
   const options = (instrument.name === "BTC-USD" ? "" : ` --symbol ${instrument.name}`)
     + (instrument.funded ? " --funded" : "");

@@ -22,7 +22,7 @@ const changeKeys = (method, body) => sendChange(byId("add-key"), method, "keys",
 
 /** Throws the text if it has a warning, so that the note does not look like a success. */
 function tellKeyChange(done, { lacking, warning }) {
-  const text = done + (lacking?.length ? ` These nodes do not know it yet: ${lacking.join(", ")}.` : "");
+  const text = done + (lacking?.length ? ` The change has not reached these nodes yet: ${lacking.join(", ")}.` : "");
   if (warning) throw new Error(`${text} ${warning}`);
   return text;
 }
@@ -53,7 +53,7 @@ function forgetNewKey() {
 
 function removeKey({ key, label, account: number }) {
   const name = label ?? key, own = key === ownKey().name ? " This page is using that key." : "";
-  const consequences = `It stops working for good. The open orders of account ${number} stay.${own}`;
+  const consequences = `The key is revoked permanently. The orders of account ${number} stay open.${own}`;
   runConfirmedTask("keys-note", `Remove the key ${name}?`, consequences, "Remove", async () => {
     const answer = await changeKeys("DELETE", { key });
     if (byId("new-key-name").value === key) forgetNewKey();

@@ -41,7 +41,7 @@ async function refreshOperator(state = operator) {
   } catch (error) {
     state.troubles.changes = explainTask(error);
     if (!crypto.subtle || [-1022, -2014, -2015].includes(error.code)) {
-      state.refusal = error.code === -2015 ? "This API key is unknown here, or lacks the scope admin." : explain(error);
+      state.refusal = error.code === -2015 ? "This API key is unknown, or lacks the admin scope." : explain(error);
       state.isAdmin = false;
       if (state === operator) byId("key-details").open = true;
     }
@@ -58,7 +58,7 @@ async function refreshOperator(state = operator) {
 
 function drawOperator() {
   const isAdmitted = !operator.refusal && Boolean(adminKey());
-  const welcome = isDemoKey() ? "This gateway takes demo keys, so you act as its admin, demo-0."
+  const welcome = isDemoKey() ? "This gateway accepts demo keys, so you act as its admin, demo-0."
     : "Each change is recorded with the label of your key.";
   const trouble = operator.refusal || operator.troubles.changes;
   const advice = trouble ? `${trouble} This view needs an admin key.` : "Checking your key…";
@@ -170,9 +170,9 @@ const saveSubject = () => runTask("subject-note", async () => {
 
 function toggleFreeze() {
   const { account: number, frozen, openOrders } = operator.subject, verb = frozen ? "Unfreeze" : "Freeze";
-  const consequences = frozen ? "It can order, pay and withdraw again. Its cancelled orders do not come back."
-    : `This cancels all its open orders (now ${formatCount(openOrders)}). Until you unfreeze it, it cannot order, pay `
-      + "or withdraw. It keeps its money, and still receives deposits and payments.";
+  const consequences = frozen ? "It can trade, transfer and withdraw again. Its cancelled orders are not restored."
+    : `This cancels all its open orders (now ${formatCount(openOrders)}). Until you unfreeze it, it cannot trade, `
+      + "transfer or withdraw. It keeps its money, and still receives deposits and payments.";
   const change = () => changeSubject(number, { frozen: !frozen });
   runConfirmedTask("freeze-note", `${verb} account ${number}?`, consequences, verb, change);
 }
@@ -207,7 +207,7 @@ const saveInstrument = () => runTask("instrument-note", async () => {
 
 function drawInstrumentForm() {
   const form = byId("instrument-terms"), { instrument } = market;
-  const obstacle = !instrument ? marketTrouble || "No instrument yet. The view Trade shows how to define one."
+  const obstacle = !instrument ? marketTrouble || "No instrument yet. The Trade tab shows how to define one."
     : isListed(instrument) ? "" : `${instrument.name} is delisted, so its terms cannot change.`;
   show(byId("no-instrument"), obstacle);
   set(byId("no-instrument"), "hidden", !obstacle);
@@ -236,7 +236,7 @@ function describeChange({ action, account: number, toAccount, symbol, asset, amo
 }
 
 function drawChanges() {
-  show(byId("changes-scope"), `newest ${changesShown}; all: rialto export admin`);
+  show(byId("changes-scope"), `newest ${changesShown}; for all, run: rialto export admin`);
   show(byId("changes-note"), operator.troubles.changes ?? "", "note warn");
   showList(byId("changes"), operator.changes, ({ entry }) => entry, change => {
     const { time, author, authorFingerprint, via, terms, id, status, reason } = change;

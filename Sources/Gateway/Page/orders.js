@@ -10,21 +10,21 @@ const statusWords = {
 };
 /** Reasons that are not listed show in lower case. */
 const reasonWords = {
-  INSUFFICIENT_BALANCES: "not enough free money", INSUFFICIENT_FUNDS: "not enough free money",
-  BELOW_MINIMUM: "worth less than the minimum", NOT_TRADING: "the instrument takes no orders",
-  INSUFFICIENT_LIQUIDITY: "the book ran out", DELISTED: "the instrument was delisted",
-  CANCEL_AFTER: "cancel-after ran out", DUPLICATE_ID: "another order has this client id",
+  INSUFFICIENT_BALANCES: "insufficient balance", INSUFFICIENT_FUNDS: "insufficient balance",
+  BELOW_MINIMUM: "below the minimum order value", NOT_TRADING: "the instrument is not trading",
+  INSUFFICIENT_LIQUIDITY: "insufficient liquidity", DELISTED: "the instrument was delisted",
+  CANCEL_AFTER: "the cancel-after timer expired", DUPLICATE_ID: "duplicate client order id",
   INVALID_AMOUNT: "the amount is 0, or exceeds what the ledger can hold", INVALID_TRANSFER: "it pays its own account",
   TOO_MANY_ASSETS: "the ledger can hold no more assets", FROZEN: "the account is frozen",
   EXECUTION_RULE_PRICE_RANGE_EXCEEDED: "stopped at the price band", OUTSIDE_PRICE_BAND: "outside the price band",
   OFF_PRICE_STEP: "not a multiple of the price step", OFF_QUANTITY_STEP: "not a multiple of the quantity step",
   TOO_MANY_ORDERS: "the account has too many open orders", WOULD_MATCH_IMMEDIATELY: "post-only, but it would trade",
-  UNFILLED_IOC_QUANTITY_EXPIRED: "the rest could not trade at once", GOOD_TILL_DATE: "its date has come",
-  UNFILLED_FOK_ORDER_EXPIRED: "it could not trade whole", OCO_TRIGGER: "the other leg traded, triggered or ended",
-  OTO_PHASE_ONE_EXPIRED: "the first order ended unfilled", RELEASE_UNFUNDED: "not enough free money on release",
-  RELEASE_REFUSED: "the book refused it on release", REJECTED: "the book refused it on release",
-  LEG_PRICES: "the last trade is not between the legs", TOO_MANY_STEPS: "it met too many orders at once",
-  STOPS_WAITING: "triggered stops of other accounts come first",
+  UNFILLED_IOC_QUANTITY_EXPIRED: "the remainder could not fill immediately", GOOD_TILL_DATE: "expiry time reached",
+  UNFILLED_FOK_ORDER_EXPIRED: "it could not fill completely", OCO_TRIGGER: "the other leg traded, triggered or closed",
+  OTO_PHASE_ONE_EXPIRED: "the first order closed unfilled", RELEASE_UNFUNDED: "insufficient balance on activation",
+  RELEASE_REFUSED: "rejected on activation", REJECTED: "rejected on activation",
+  LEG_PRICES: "the last trade is not between the legs", TOO_MANY_STEPS: "it reached the limit of fills per order",
+  STOPS_WAITING: "triggered stops of other accounts have priority",
 };
 const listWords = { OCO: "OCO", OTO: "OTO", OTOCO: "bracket" };
 
@@ -84,23 +84,23 @@ function explain({ code, message }) {
   if (message.includes("PRICE_FILTER")) return multiple("price", priceStep);
   if (message.includes("LOT_SIZE")) return multiple("quantity", quantityStep);
   if (message.includes("PERCENT_PRICE")) return explainBand();
-  if (message.includes("immediately match")) return `${name} is post-only, and this order would trade at once.`;
+  if (message.includes("immediately match")) return `${name} is post-only, and this order would trade immediately.`;
   if (message.includes("disabled on this account")) return frozenNotice;
-  if (message.includes("relationship of the prices")) return "The last trade must lie between the target and the stop.";
-  if (message.includes("MAX_NUM_ALGO_ORDERS")) return "The account has too many orders that lock no money.";
+  if (message.includes("relationship of the prices")) return "The last price must be between the target and the stop.";
+  if (message.includes("MAX_NUM_ALGO_ORDERS")) return "The account has too many orders that lock no funds.";
   if (message.includes("MAX_NUM_ORDERS")) return "The account has too many open orders. Cancel one first.";
   if (message.includes("NOTIONAL")) return explainValue();
   if (message.includes("insufficient balance")) return explainShortfall();
-  if (message.includes("Market is closed")) return `${name} takes no orders now. You can still cancel.`;
+  if (message.includes("Market is closed")) return `${name} is not accepting orders. You can still cancel.`;
   if (message.includes("'quoteOrderQty'")) {
     return `The amount must be a positive decimal number with at most ${decimalsOf(tick) + decimalsOf(lot)} decimals.`;
   }
-  if (message.includes("Duplicate")) return "Another order has this client id.";
+  if (message.includes("Duplicate")) return "Another order has this client order id.";
   return {
     1007: "The node accepted the request, but it is not final yet.",
     1022: "The secret does not match this API key.",
     1100: "Price, quantity and amount must be decimal numbers, such as 0.5.",
-    2011: "The order has already ended.",
+    2011: "The order is already closed.",
     2015: "The node does not accept this API key for this request.",
   }[-code] ?? message;
 }
@@ -111,7 +111,7 @@ function explainValue() {
   if (hasMinimum && drafts.map(worthOf).some(value => !value || isLess(value, minNotional))) {
     return `An order must be worth at least ${formatMoney(minNotional, quote)}.`;
   }
-  if (drafts[0].quoteOrderQty) return "The amount pays for no lot, or is too large.";
+  if (drafts[0].quoteOrderQty) return "The amount is worth less than one lot, or is too large.";
   return "Price times quantity is too large.";
 }
 
@@ -135,7 +135,7 @@ function warnOfEndedStop(order, isAnswer = false) {
   if (!isAnswer && (order.status === "FILLED" || order.reason === "OCO_TRIGGER")) return;
   const kind = order.type.startsWith("STOP_LOSS") ? "stop" : "take-profit";
   const ending = [statusWords[order.status], order.reason && reasonInWords(order.reason)].filter(Boolean).join(", ");
-  noteOrder(`The ${kind} is not open: ${ending}.${isAnswer ? " A new order needs a new client id." : ""}`, "bad");
+  noteOrder(`The ${kind} is not open: ${ending}.${isAnswer ? " A new order needs a new client order id." : ""}`, "bad");
 }
 
 // Following the account
@@ -323,7 +323,7 @@ function stateInWords(order) {
   if (order.held) return "held until the first order is filled";
   if (!triggerOf(order)) return statusWords[order.status];
   if (order.isWorking) return `triggered, ${statusWords[order.status]}`;
-  return order.trailingTime > 0 ? `tracking since ${formatTime(order.trailingTime)}` : "waiting";
+  return order.trailingTime > 0 ? `trailing since ${formatTime(order.trailingTime)}` : "waiting";
 }
 
 /** An order's id is its number in two parts: the origin, which has the lowest 16 bits, and the sequence. */
@@ -341,7 +341,7 @@ function drawOrder(row, order) {
   show(terms, [list, triggerOf(order), ...conditionsOf(order)].filter(Boolean).join(" · "));
   const after = order.finalAfter === undefined ? "" : ` after ${formatDuration(order.finalAfter)}`;
   show(badge, looksFinal ? `final${after}` : "tentative", `badge ${looksFinal ? "good" : "warn"}`);
-  set(badge, "title", after && "Measured in this browser, from sending the request to hearing that it is final");
+  set(badge, "title", after && "Measured in this browser, from sending the request until the order was reported final");
   const isTold = order.status === "FILLED" && isZero(order.origQuoteOrderQty);
   const traded = !isZero(order.executedQty) && !isTold && `${trimZeros(order.executedQty)} traded`;
   const reason = order.reason && reasonInWords(order.reason);

@@ -7,7 +7,7 @@ const namedNodesMax = 32;
 /** A repair takes a moment. Its finding stays in the picture long enough to be read. */
 const damageShownMilliseconds = 60_000;
 const bookHues = [255, 55, 160, 325, 100, 205];
-const shortConditions = { up: "", "holds up finality": "slow", "finality stopped": "no finality" };
+const shortConditions = { up: "", "delays finality": "slow", "finality stopped": "no finality" };
 
 const namesOf = members => members.map(({ name }) => name).join(", ");
 const letterOf = group => group === null ? "?" : group < 26 ? String.fromCharCode(65 + group) : String(group + 1);
@@ -50,8 +50,8 @@ function drawPicture() {
   drawLines(byId("links"), gossipLinks(), places, radius);
   drawLines(byId("hops"), tracedNodes().map(({ from, name }) => ({ from, to: name })), places, radius + 4);
   const older = cluster.members.filter(({ state, gossips_to }) => state === "up" && !gossips_to);
-  show(byId("link-note"), "Lines are gossip links; dashed if only one end reports it."
-    + (older.length ? ` Too old to report links: ${namesOf(older)}.` : ""));
+  show(byId("link-note"), "Lines are gossip links; a link is dashed if only one end reports it."
+    + (older.length ? ` These nodes run a version that reports no links: ${namesOf(older)}.` : ""));
   drawBooks();
   drawMutex();
   drawDamage();
@@ -125,16 +125,16 @@ function drawBooks() {
 function drawMutex() {
   const { holder, last_holder, grants_total } = cluster.join_mutex;
   const joins = `${formatCount(grants_total)} ${grants_total === 1 ? "join" : "joins"} so far.`;
-  show(byId("mutex"), holder ? `${holder} holds it, and is joining.`
+  show(byId("mutex"), holder ? `${holder} holds the mutex while it joins.`
     : last_holder ? `Free. ${last_holder} held it last; ${joins}`
-    : grants_total ? `Free; ${joins}` : "Free. A new node holds it for a moment while it joins.");
+    : grants_total ? `Free; ${joins}` : "Free. A new node holds the mutex briefly while it joins.");
 }
 
 function drawDamage() {
   const create = () => element("div", "", element("h3", "bad"), element("p"), element("p"));
   showList(byId("damage"), cluster.members.map(damageOf).filter(Boolean), ({ node }) => node, create,
     ({ children: [title, finding, orders] }, { node, state, text, details }) => {
-      show(title, `◆ Damage at ${node}: ${state}`);
+      show(title, `◆ Corruption at ${node}: ${state}`);
       show(finding, text);
       show(orders, details.join("\n"));
     });

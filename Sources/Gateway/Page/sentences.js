@@ -5,7 +5,7 @@ const selfTradeWords = {
   EXPIRE_TAKER: ["cancel newest", "the newer one is cancelled"],
   EXPIRE_MAKER: ["cancel oldest", "the older one is cancelled"],
   EXPIRE_BOTH: ["cancel both", "both are cancelled"],
-  DECREMENT: ["decrement", "both lose the smaller quantity"],
+  DECREMENT: ["decrement", "both are reduced by the smaller quantity"],
 };
 
 const formatMoment = milliseconds => `${formatDate(milliseconds)} ${formatTime(milliseconds)}`;
@@ -45,14 +45,14 @@ function describePrices(order) {
   const reached = `a trade is at or ${waitsForRise(order) ? "above" : "below"} ${typedNumber(stopPrice)}`;
   if (!fields.trail) return fields.stopPrice ? `${limit} when ${reached}` : limit;
   const turn = `${isBuy ? "rises" : "falls"} ${typedNumber(trail)}\u00a0% from its ${isBuy ? "low" : "high"}`;
-  return `${limit} when the price ${turn}${stopPrice && `, tracked once ${reached}`}`;
+  return `${limit} when the price ${turn}${stopPrice && `, starting once ${reached}`}`;
 }
 
 function describeConditions({ type, timeInForce, goodTillDate, icebergQty }) {
   return [
-    type === "LIMIT_MAKER" && "It is rejected if it would trade at once.",
+    type === "LIMIT_MAKER" && "It is rejected if it would trade immediately.",
     {
-      IOC: "Any part that cannot trade at once is cancelled.", FOK: "It trades whole at once, or not at all.",
+      IOC: "Any part that cannot fill immediately is cancelled.", FOK: "It fills in full immediately, or not at all.",
       GTD: `It expires at ${goodTillDate ? formatMoment(goodTillDate) : "…"}.`,
     }[timeInForce],
     icebergQty && `The book shows ${typedNumber(icebergQty)} ${market.instrument.base} at a time.`,
@@ -67,7 +67,7 @@ function describeTicket(drafts) {
       capitalized(deed([first])), ...describeConditions(first),
       held.length && `Once all of it is filled, ${deed(held)}`,
     ],
-    isShown(ticket.lossType) && "The first of the two to trade or trigger ends the other.",
+    isShown(ticket.lossType) && "When one of the two trades or triggers, the other one expires.",
     selfTrade && `If two of your orders would trade, ${selfTrade[1]}.`,
   ].filter(Boolean).join(" ");
 }

@@ -85,21 +85,22 @@ function drawConnection() {
   const isGone = connection === "gone";
   const node = cluster?.node ?? "The node";
   const tone = { live: "good", gone: "bad" }[connection] ?? "";
-  show(byId("connection"), cluster ? `${node} · ${connection}` : connection, `badge ${tone}`);
-  set(document, "title", cluster ? `Rialto · ${node}${isGone ? " is gone" : ""}` : "Rialto");
+  const word = isGone ? "offline" : connection;
+  show(byId("connection"), cluster ? `${node} · ${word}` : word, `badge ${tone}`);
+  set(document, "title", cluster ? `Rialto · ${node}${isGone ? " is unreachable" : ""}` : "Rialto");
   set(document.body, "className", isGone ? "gone" : "");
 
   let parts = [];
   if (isGone) {
     const others = cluster?.members.filter(member => member.http && member.name !== node && member.state === "up");
     const age = heardAt ? ` The data below is from ${formatTime(heardAt)}.` : "";
-    parts = [element("b", "", `${node} is gone.`), `${age} This page reconnects automatically.`];
+    parts = [element("b", "", `${node} is unreachable.`), `${age} This page reconnects automatically.`];
     if (others?.length) parts.push(cluster.demo ? " Heal the cluster from another node:" : " Other nodes:");
     for (const member of others ?? []) {
       parts.push(" ", Object.assign(element("a", "", member.name), { href: pageOf(member) }));
     }
   } else if (servingMember()?.finality_stopped) {
-    parts = [element("b", "", "Finality has stopped."), ` Orders stay tentative until ${node} reaches a majority.`];
+    parts = [element("b", "", "Finality has stopped."), ` Orders stay tentative until ${node} reaches a quorum.`];
     if (servingMember().stale) parts.push(" The data below may be out of date.");
   } else if (servingMember()?.stale) {
     parts = [element("b", "", "The data below may be out of date."), ` ${node}: ${servingMember().stale}.`];

@@ -5,7 +5,7 @@
 const bandNames = {
   limit: { BUY: "bidMultiplier", SELL: "askMultiplier" }, fill: { BUY: "bidLimitMult", SELL: "askLimitMult" },
 };
-const frozenNotice = "This account is frozen: it cannot order, pay or withdraw. Ask the operator.";
+const frozenNotice = "This account is frozen: it cannot trade, transfer or withdraw. Contact the operator.";
 
 const isFrozen = () => Boolean(account.facts?.rialto.frozen);
 const takesOrders = ({ status }) => status === "TRADING" || status === "POST_ONLY";

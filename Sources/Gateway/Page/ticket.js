@@ -208,7 +208,7 @@ function drawTicket() {
   const conditions = conditionsOf({ ...type !== "OCO" && first, selfTradePreventionMode: ticket.selfTrade.value });
   show(byId("conditions-chosen"), conditions.join(", ") || "none");
   const closure = ticketClosure();
-  const caution = status === "POST_ONLY" ? "Post-only: an order that would trade at once is rejected." : "";
+  const caution = status === "POST_ONLY" ? "Post-only: an order that would trade immediately is rejected." : "";
   show(byId("ticket-warning"), closure || caution);
   set(byId("place"), "ariaDisabled", String(Boolean(closure)));
   drawMessages(drafts);
@@ -244,7 +244,7 @@ function requestOf(drafts, clientId) {
 }
 
 async function placeOrder() {
-  if (connection === "gone") return noteOrder("The node is gone. Use the page of another node.", "bad");
+  if (connection === "gone") return noteOrder("The node is unreachable. Open another node's page.", "bad");
   if (!market.instrument) return noteOrder(marketTrouble || "Define an instrument first.", "bad");
   if (!takesOrders(market.instrument)) return noteOrder(explain({ message: "Market is closed" }), "bad");
   noteOrder("");
@@ -266,7 +266,7 @@ async function placeOrder() {
   try {
     const answer = await signedRequest("POST", `api/v3/${path}`, parameters, { onSend });
     for (const report of answer.orderReports ?? [answer]) {
-      if (earlier.has(report.orderId)) noteOrder("The node already has this order. A client id takes effect once.");
+      if (earlier.has(report.orderId)) noteOrder("The node already has this order, and did not place it again.");
       // Events may overtake the answer, and are newer then.
       if (!orders.has(report.orderId) && watch === orderWatch) takeOrder(fromAnswer(report));
       setTimeout(recoverOrder, retryMilliseconds, report.orderId);
@@ -277,7 +277,8 @@ async function placeOrder() {
     const isUnknown = wasSent && !error.code;
     // With the same client id, a second try cannot place the order twice.
     if (isUnknown) ticket.client.value = clientId;
-    const advice = isUnknown ? " Send the order again now: its client id counts once for about ten minutes." : "";
+    const advice = isUnknown
+      ? " Send the order again now: its client order id prevents a duplicate for about ten minutes." : "";
     tellRefusal(ids[0], error.message, explain(error) + advice);
   }
   for (const id of ids) sendTimes.delete(id);

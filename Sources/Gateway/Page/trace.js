@@ -44,12 +44,12 @@ async function refreshTrace(asked = trace) {
 }
 
 function traceNote() {
-  if (!trace) return "Click one of your orders to see its way from node to node.";
-  if (trace.error || !trace.answer) return trace.error ?? "Asking the nodes…";
-  const notes = ["Arrows show who delivered it. Times count from the first arrival, by each node's own clock."];
-  if (trace.answer.order !== trace.id) notes.push(`It was resubmitted as ${trace.answer.order}.`);
+  if (!trace) return "Click one of your orders to see how it spread from node to node.";
+  if (trace.error || !trace.answer) return trace.error ?? "Querying the nodes…";
+  const notes = ["Arrows show the order's path. Times are relative to the first arrival, by each node's own clock."];
+  if (trace.answer.order !== trace.id) notes.push(`The order was resubmitted as ${trace.answer.order}.`);
   if (tracedNodes().some(({ held, arrived_ms }) => held && !arrived_ms)) {
-    notes.push("A node forgets arrivals after an hour, and at a restart.");
+    notes.push("A node keeps arrival times for an hour, and loses them when it restarts.");
   }
   return notes.join(" ");
 }
@@ -61,7 +61,7 @@ function arrivalInWords(member) {
   const isAuthor = member.origin === parseInt(trace.answer.order);
   return [
     from || (isAuthor ? "a client" : "–"),
-    arrived_ms ? sinceFirstArrival(arrived_ms) : held ? "forgotten" : "not yet",
+    arrived_ms ? sinceFirstArrival(arrived_ms) : held ? "time unknown" : "not yet",
     !final ? (held ? "tentative" : "–") : final_ms && arrived_ms ? sinceFirstArrival(final_ms) : "yes",
   ];
 }

@@ -233,7 +233,7 @@ def manage_keys(screen: Screen, admin: dict[str, str]) -> None:
 
     enter_key(screen, bot)
     expect(screen("#account-name")).to_have_text("account 7")
-    expect(screen("#admission")).to_contain_text("lacks the scope admin")
+    expect(screen("#admission")).to_contain_text("lacks the admin scope")
     expect(screen("#tasks")).to_be_hidden()
     expect(screen("#new-key-secret")).to_have_value("")
 

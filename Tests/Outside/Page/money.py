@@ -92,7 +92,7 @@ def transfers(screen: Screen) -> None:
     expect(move(screen, "Transfer", "0.000000000000000001", "GOLD", "8")).to_contain_text("to account 8 is final")
     expect_balance(screen, "GOLD", "12,345,678,901,234,567,890")
     for arguments, words in [
-        (("Withdraw", "1", "BTC"), "refused: not enough free money"),
+        (("Withdraw", "1", "BTC"), "refused: insufficient balance"),
         (("Deposit", "1", "GOLD", "", HOSTILE_ID), f"belongs to a deposit of {large} GOLD"),
         (("Deposit", "-1", "GOLD"), "positive decimal number"),
         (("Deposit", "0." + "1" * 19, "GOLD"), "at most 18 decimals"),
@@ -170,7 +170,7 @@ def cancel_after(screen: Screen) -> None:
     expect(screen("#deadline")).to_have_text("off")
     screen("#seconds").fill("0.001")
     screen.button("Set").click()
-    expect(screen.order("ask")).to_contain_text("cancel-after ran out")
+    expect(screen.order("ask")).to_contain_text("cancel-after timer expired")
     expect_balance(screen, "BTC", "1.999")
 
 

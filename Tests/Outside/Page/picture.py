@@ -28,7 +28,7 @@ def watch_a_demo(first: Screen) -> None:
         screen.until("the hash has changed", lambda: screen.page.evaluate("seen.hashes.size > 1"))
         assert screen.page.evaluate("seen.changes") == 0
 
-        screen.demo("Split in two")
+        screen.demo("Partition")
         screen.expect_books("AABB")
         expect(screen("#links line")).to_have_count(2)
         expect(screen("#books small")).to_contain_text(["tentative book"] * 2)

@@ -201,24 +201,24 @@ def kill(screen):
     expect(screen.state("n2")).to_have_text("down")
     screen.expect_books("A?A")
     expect(screen("#links line")).to_have_count(1)
-    expect(screen("#events")).to_contain_text("n2 stopped writing")
-    expect(screen.member("n2")).to_contain_text("member, no writer")
+    expect(screen("#events")).to_contain_text("n2 stopped being a writer")
+    expect(screen.member("n2")).to_contain_text("member, not a writer")
     expect(screen("#cluster-facts")).to_contain_text("2 of 3 up · 2 writing")
     expect(screen("#agreement")).to_have_text("n2 missing")
     expect(screen("#remarks")).to_contain_text("n2 is down or cut off")
-    expect(other("#banner")).to_contain_text("n2 is gone")
+    expect(other("#banner")).to_contain_text("n2 is unreachable")
     expect(other("#members")).to_have_css("filter", "grayscale(1)")
     expect(other("#banner a", has_text="n1")).to_have_attribute("href", screen.url)
     screen.demo("Heal all")
     screen.expect_healthy()
     expect(other("#banner")).to_be_empty()
-    expect(screen("#events")).to_contain_text("n2 writes again")
+    expect(screen("#events")).to_contain_text("n2 is a writer again")
     expect_final(other.place("Buy", "1", "70", "back"), "open")
     other.expect_no_errors(allowed=DISCONNECTED + "|status of 503")
 
     # A paused node closes no connection: the page has to notice the silence.
     screen.demo("Pause n2")
-    expect(other("#banner")).to_contain_text("n2 is gone")
+    expect(other("#banner")).to_contain_text("n2 is unreachable")
     screen.demo("Heal all")
     expect(other("#banner")).to_be_empty()
     other.page.close()
@@ -228,8 +228,8 @@ def kill(screen):
 @scenario
 def cut_off(screen):
     """A node that is cut off stands out until it is healed."""
-    screen.demo("Cut off n3")
-    expect(screen.state("n3")).to_have_text("cut off")
+    screen.demo("Isolate n3")
+    expect(screen.state("n3")).to_have_text("isolated")
     expect(screen.member("n3")).to_contain_text("no link to n1, n2")
     screen.place("Buy", "1", "60", "apart").click()
     screen.expect_books("AAB")
@@ -259,7 +259,7 @@ def corrupt(screen):
     expect(screen("#findings li", has_text="n2:").first.locator(".badge")).to_have_text("repaired")
     screen.expect_healthy()
     expect(screen("[data-name=n2] .damage")).to_be_visible()
-    expect(screen("#damage")).to_contain_text(re.compile("Damage at n2: repaired.*(BTC|ETH)-USD", re.DOTALL))
+    expect(screen("#damage")).to_contain_text(re.compile("Corruption at n2: repaired.*(BTC|ETH)-USD", re.DOTALL))
     screen.until("one hash", lambda: len(set(screen(".hash").all_text_contents())) == 1)
 
 

@@ -56,7 +56,7 @@ def gossip(browser: Browser, directory: pathlib.Path) -> None:
             screen.page.wait_for_timeout(3000)
         expect(screen("#damage")).to_contain_text("repaired")
         screen.expect_healthy(9)
-        screen.demo("Split in two")
+        screen.demo("Partition")
         expect(screen("#members .hash", has_text="behind")).to_have_count(4)
         screen.place("Buy", "0.01", "50000", "traced").click()
         expect(screen("#hops line")).to_have_count(4)
@@ -77,7 +77,7 @@ def main(directory):
         with flow(rate=500):
             screen.page.wait_for_timeout(FLOW_SECONDS * 1000 / 3)
             screen.demo("Kill n3")
-            expect(screen("#events")).to_contain_text("n3 stopped writing")
+            expect(screen("#events")).to_contain_text("n3 stopped being a writer")
             save(screen, directory, "killed")
             screen.demo("Heal all")
             screen.expect_healthy()
@@ -97,7 +97,7 @@ def main(directory):
             save(screen, directory, "trading")
 
             screen.button("Pause n1").click()
-            expect(screen("#banner")).to_contain_text("n1 is gone")
+            expect(screen("#banner")).to_contain_text("n1 is unreachable")
             screen.page.evaluate("scrollTo(0, 0)")
             save(screen, directory, "gone")
 

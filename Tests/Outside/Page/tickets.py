@@ -92,7 +92,7 @@ def conditions(screen: Screen) -> None:
     """Times in force, post-only, an iceberg and self-trade prevention reach the book, and show in the list."""
     send(screen, "Buy", "LIMIT", "dated", price="90", until="2099-01-02T03:04", iceberg="0.25", postOnly=True)
     expect(screen("#ticket-sentence")).to_have_text(
-        "Buy 1 ADA at 90 or less. It is rejected if it would trade at once. It expires at 2099-01-02 03:04:00. "
+        "Buy 1 ADA at 90 or less. It is rejected if it would trade immediately. It expires at 2099-01-02 03:04:00. "
         "The book shows 0.25 ADA at a time."
     )
     expect(screen("#bids button span")).to_have_text(["90.00", "0.250"])
@@ -101,9 +101,9 @@ def conditions(screen: Screen) -> None:
     # The iceberg and post-only are hidden now, so they are not sent.
     other("sell", "0.5", "100")
     send(screen, "Buy", "LIMIT", "whole", price="100", timeInForce="FOK")
-    expect_order(screen, "whole", "expired · it could not trade whole", "fill or kill")
+    expect_order(screen, "whole", "expired · it could not fill completely", "fill or kill")
     send(screen, "Buy", "LIMIT", "part", timeInForce="IOC", selfTrade="EXPIRE_BOTH")
-    state = "expired · 0.5 traded · the rest could not trade at once"
+    state = "expired · 0.5 traded · the remainder could not fill immediately"
     expect_order(screen, "part", state, "immediate or cancel · self-trade: cancel both")
     screen.fill("Buy", "LIMIT", timeInForce="", selfTrade="", iceberg="", postOnly=False)
     expect(screen("#conditions-chosen")).to_have_text("none")
@@ -114,7 +114,7 @@ def conditions(screen: Screen) -> None:
 def triggers(screen: Screen) -> None:
     """Stops, take-profits and trailing stops wait, also through a reload, and show when they track and trigger."""
     screen.fill("Sell", "STOP_LOSS", trigger="101", quantity="0.1")
-    expect(screen.message("trigger")).to_contain_text("the order enters at once")
+    expect(screen.message("trigger")).to_contain_text("the order triggers at once")
     send(screen, "Sell", "STOP_LOSS", "stop", trigger="50")
     cancel(screen, "stop", "waiting", "stop at ≤ 50.00")
     send(screen, "Buy", "STOP_LOSS_LIMIT", "stop-limit", trigger="150", limit="151")
@@ -123,13 +123,13 @@ def triggers(screen: Screen) -> None:
     expect_order(screen, "profit", "waiting", "take-profit at ≥ 105.00")
     send(screen, "Sell", "TRAILING", "trail", trail="1.5", start="105", limit="")
     expect(screen("#ticket-sentence")).to_have_text(
-        "Sell 0.1 ADA at market when the price falls 1.5 % from its high, tracked once a trade is at or above 105."
+        "Sell 0.1 ADA at market when the price falls 1.5 % from its high, starting once a trade is at or above 105."
     )
     expect_order(screen, "trail", "waiting")
     screen.load()
     expect_order(screen, "trail", "waiting", "trails by 1.5 % from ≥ 105.00")
     trade_at(screen, "106")
-    expect_order(screen, "trail", r"tracking since \d\d:\d\d:\d\d")
+    expect_order(screen, "trail", r"trailing since \d\d:\d\d:\d\d")
     cancel(screen, "profit", "triggered, open")
     other("buy", "0.2", "100")
     other("sell", "0.1", "100")
@@ -183,9 +183,9 @@ def bracket(screen: Screen) -> None:
     screen.page.keyboard.type("guard\n")
     expect(screen("#ticket-sentence")).to_have_text(
         "Buy 1 ADA at 100 or less. Once all of it is filled, sell 0.998 ADA at 120 or more, or at market when a trade "
-        "is at or below 90. The first of the two to trade or trigger ends the other."
+        "is at or below 90. When one of the two trades or triggers, the other one expires."
     )
-    expect(screen.message("heldQuantity")).to_contain_text("fee may take 0.002 ADA")
+    expect(screen.message("heldQuantity")).to_contain_text("may be up to 0.002 ADA")
     for leg in ["guard.2", "guard.3"]:
         expect_order(screen, leg, "held until the first order is filled", r"bracket \d+-\d+ · .*")
     for width, height in [*PHONES, (1600, 1000)]:
@@ -214,7 +214,7 @@ def oto(screen: Screen) -> None:
 
     screen("#conditions summary").click()
     send(screen, "Buy", "OTO", "missed", timeInForce="IOC", heldSide="same", nextType="MARKET")
-    assert expect_order(screen, "missed.2", "expired · the first order ended unfilled").inner_text().startswith("Buy")
+    assert expect_order(screen, "missed.2", "expired · the first order closed unfilled").inner_text().startswith("Buy")
     command("instrument set ADA-USD --status delisted")
     screen.load()
 
