@@ -1,12 +1,12 @@
 import NIOCore
 import NIOPosix
 
-/// Speaks HTTP, WebSocket and FIX for a node, as a client of it.
+/// The server for HTTP, WebSocket and FIX. It is a client of a node.
 ///
-/// It connects, starts and stops its parts. Each part gets only the parts that it uses.
+/// It wires its components together, and starts and stops them. Each component gets only the components that it uses.
 ///
-/// One event loop is the executor of all parts: a call from one to another, or from a channel's handler with
-/// `assumeIsolated`, stays on the thread, and so does an `await`.
+/// One event loop is the executor of all components. So a call between components, a call from a channel handler with
+/// `assumeIsolated`, and an `await` all stay on the same thread.
 package actor Gateway {
   private let configuration: GatewayConfiguration
   private let group: MultiThreadedEventLoopGroup

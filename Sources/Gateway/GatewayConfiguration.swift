@@ -1,7 +1,7 @@
 import Logging
 import Resources
 
-/// All that a gateway needs to know before it starts.
+/// The settings with which a gateway starts.
 package struct GatewayConfiguration: Sendable {
   /// Port 0 lets the system pick one.
   package var listen: Address
@@ -52,7 +52,7 @@ package struct GatewayConfiguration: Sendable {
   }
 }
 
-/// Why a gateway cannot start; a sentence for a person.
+/// Why a gateway cannot start, as a human-readable message.
 package struct GatewayError: Error, CustomStringConvertible {
   package let description: String
   init(_ description: String) { self.description = description }

@@ -1,10 +1,10 @@
 import NIOCore
 
-/// Runs the gateway's actors, and the tasks that prefer it, on one event loop.
+/// An executor that runs the gateway's actors, and the tasks that prefer this executor, on one event loop.
 ///
-/// An actor's executor is not enough. A task that waits for a continuation is resumed on its own executor first. Unless
-/// it prefers this one, that is a thread of the global pool: two more changes of thread for each order. A task that
-/// does prefer it passes from one of the gateway's actors to another without suspending.
+/// An actor executor alone is not enough. A task that waits for a continuation is first resumed on its own task
+/// executor. By default that is a thread of the global pool, which costs two more thread switches for each order. A
+/// task that prefers this executor also moves between the gateway's actors without suspending.
 actor LoopExecutor: SerialExecutor, TaskExecutor {
   nonisolated let loop: any EventLoop
 
@@ -32,8 +32,8 @@ actor LoopExecutor: SerialExecutor, TaskExecutor {
 
 /// An actor that runs on the gateway's event loop.
 ///
-/// Parts that channel handlers call are classes instead, because `assumeIsolated` allocates twice. Their async methods
-/// take `#isolation`, so they stay on their caller's executor, which MUST be the loop.
+/// Components that are called by channel handlers are classes instead, because `assumeIsolated` allocates twice. Their
+/// async methods take `#isolation`, so they stay on their caller's executor, which MUST be the event loop.
 protocol LoopActor: Actor {
   nonisolated var executor: LoopExecutor { get }
 }
@@ -42,7 +42,7 @@ extension LoopActor {
   nonisolated var unownedExecutor: UnownedSerialExecutor { executor.asUnownedSerialExecutor() }
 }
 
-/// The clock of the event loop, which never goes back.
+/// The monotonic clock of the event loop.
 enum Uptime {
   static var milliseconds: Int64 { Int64(NIODeadline.now().uptimeNanoseconds / 1_000_000) }
 }

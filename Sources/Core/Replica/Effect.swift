@@ -261,16 +261,17 @@ public indirect enum Notice: Equatable, Sendable, CustomStringConvertible {
     case .badSignature(let origin, let from):
       "batch of \(names.origin(origin)) from \(names.peer(from)) has a bad signature"
     case .fork(let origin, let sequence, let from):
-      "\(names.origin(origin)) has two logs at sequence \(sequence)"
+      "\(names.origin(origin)) has forked its log at sequence \(sequence)"
         + (from.map { " (seen from \(names.peer($0)))" } ?? "")
     case .forkUndecided(let origin, let isBroken):
       isBroken
-        ? "both logs of \(names.origin(origin)) are final on some node; finality has stopped"
-        : "either log of \(names.origin(origin)) may be final on some node; finality waits for the silent members"
+        ? "both forks of the log of \(names.origin(origin)) are final on some node; finality has stopped"
+        : "either fork of the log of \(names.origin(origin)) may be final on some node; "
+          + "finality waits for the unreachable members"
     case .quarantined(let origin, let through, let ahead):
-      "entries of \(names.origin(origin)) up to \(through) are \(ahead) ms ahead of this clock; they wait"
+      "entries of \(names.origin(origin)) up to \(through) are \(ahead) ms ahead of this clock; deferring them"
     case .unbelieved(let origin):
-      "stamps of \(names.origin(origin)) have been too far ahead for too long; proposing a view without it"
+      "timestamps of \(names.origin(origin)) have been too far ahead for too long; proposing a view without it"
     case .bookMismatch(let peer, let mine, let theirs, let passed):
       "book differs from that of \(names.peer(peer)) for the same entries: mine \(mine.prefix(12)), "
         + "theirs \(theirs.prefix(12)); self-check "
@@ -279,21 +280,21 @@ public indirect enum Notice: Equatable, Sendable, CustomStringConvertible {
     case .unprovenClaim(let peer, let sequence):
       "\(names.peer(peer)) claims \(sequence.counted("entry")) of this node's log but has sent none of them"
     case .suspected(let member): "no answer from \(names.member(member)), directly or through other members"
-    case .heardAgain(let member): "\(names.member(member)) is heard again"
+    case .heardAgain(let member): "peer \(names.short(member)) is reachable again"
     case .gaveUp(let member, let evidence):
-      "\(names.member(member)) is given up: silent for \(evidence.microseconds / 1_000) ms"
+      "peer \(names.short(member)) is unreachable: no heartbeat for \(evidence.microseconds / 1_000) ms"
         + (evidence.isRefused ? ", its address refuses connections" : "")
     case .wedged(let view): "view \(view) is being changed"
     case .entered(let view, let me):
       "view \(view.number): members \(view.members.map(names.short).joined(separator: " "))"
         + (view.writers == view.members ? "" : ", writers \(view.writers.map(names.short).joined(separator: " "))")
-        + (me.map { ", this node is \(names.short($0))" } ?? ", this node follows")
+        + (me.map { ", this node is \(names.short($0))" } ?? ", this node is not a member")
     case .dropping(let writer, let reason):
       "proposing to drop \(names.member(writer)) from the writers: \(reason)"
     case .dropped: "this node was dropped from the writers; it writes again once it has kept up for a while"
-    case .removing(let member): "\(names.member(member)) has been silent for too long; proposing a view without it"
+    case .removing(let member): "\(names.member(member)) has been unreachable for too long; proposing a view without it"
     case .olderProgram(let peer):
-      "\(names.peer(peer)) runs an older program that cannot follow this cluster: upgrade it"
+      "\(names.peer(peer)) runs a version that is too old for this cluster's protocol: upgrade it"
     case .clusterFull:
       "this node cannot join: the cluster has \(Limits.membersMax) members, which is the limit. It follows them, and "
         + "joins once one is removed (`rialto leave`, `rialto expel`)"
@@ -304,7 +305,7 @@ public indirect enum Notice: Equatable, Sendable, CustomStringConvertible {
     case .voided(let origin, let after, let entries):
       "\(entries.counted("entry")) of \(names.origin(origin)) after \(after) \(entries.are) void: its log ends there"
     case .resubmitted(let origin, let again, let told):
-      "the void tail of \(names.origin(origin)) is done: sent again \(again), rejected \(told)"
+      "finished resubmitting the void entries of \(names.origin(origin)): \(again) resubmitted, \(told) rejected"
     case .voidTailLost(let origin, let entries):
       "cannot resubmit \(entries.counted("void entry")) of \(names.origin(origin)): missing from disk"
     case .diskLost(let peer, let held, let theirs):

@@ -2,7 +2,8 @@ import Logging
 import NIOCore
 import Resources
 
-/// Decides who may do what at the gateway, and how often. Belongs to the gateway's event loop, and never waits.
+/// The gateway's authentication, authorisation and rate limiting. Belongs to the gateway's event loop, and never
+/// blocks.
 final class Access: @unchecked Sendable {
   /// Calls that are not answered yet, and an account's share of them.
   private static let callsMax = 65_536

@@ -1,4 +1,4 @@
-/// Keys and limits, ready for lookups. Many keys take long to index, so any thread may do that.
+/// An index of API keys and account limits. Indexing many keys is slow, so any thread may build the table.
 package struct GatewayKeyTable: Sendable {
   fileprivate let keys: [String: AccountKey]
   fileprivate let hasPublicKeys: Bool
@@ -11,7 +11,7 @@ package struct GatewayKeyTable: Sendable {
   }
 }
 
-/// The keys `demo-N`. It keeps those that were asked for, since making one allocates.
+/// A cache of the demo keys `demo-N`. It keeps the keys that were requested, because creating one allocates.
 private final class DemoKeys {
   private static let keptMax = 16_384
   private var kept: [String: AccountKey] = [:]
@@ -27,7 +27,7 @@ private final class DemoKeys {
   }
 }
 
-/// Keys that may sign, and whether they have. Belongs to one thread.
+/// The API keys that may sign requests, and the verification of their signatures. Belongs to one thread.
 struct KeyRing {
   /// Nil while demo keys are taken.
   private var keys: [String: AccountKey]?

@@ -1,6 +1,6 @@
 import NIOCore
 
-/// Names by which older clients follow an account's events: knowing the name is enough.
+/// The listen keys: bearer tokens with which older clients subscribe to an account's events, without a signature.
 struct ListenKeys {
   static let minutes: Int64 = 60
   /// Nobody gets a new one beyond these, until some have ended.

@@ -1,6 +1,6 @@
 import NIOCore
 
-/// Counts requests and orders against their limits.
+/// The rate limiter: counts requests and orders against their limits.
 struct RateLimits {
   /// At the limit of its address, an account may still use one of so many parts of that limit.
   private static let shareParts = 10
@@ -75,8 +75,8 @@ struct RateLimits {
   }
 }
 
-/// Counts for each key, from 0 in every window of time. Windows follow the clock, as clients expect: one of a minute
-/// begins at second 0.
+/// A fixed-window counter for each key, which restarts from 0 in every window. Windows are aligned with the clock, as
+/// clients expect: a one-minute window begins at second 0.
 struct WindowCounter<Key: Hashable> {
   let seconds: UInt64
   let limit: Int
@@ -119,7 +119,8 @@ struct WindowCounter<Key: Hashable> {
   var secondsLeft: Int { Int(seconds - Self.nowSeconds % seconds) }
 }
 
-/// The unit that requests are counted for: an IPv4 address, or an IPv6 /64 network, which one user holds entirely.
+/// The address by which requests are rate-limited: an IPv4 address, or an IPv6 /64 network, because one user controls a
+/// whole /64.
 struct ClientAddress: Hashable, Sendable, CustomStringConvertible {
   private let network: UInt64
 

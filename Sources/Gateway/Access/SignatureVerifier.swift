@@ -1,8 +1,9 @@
 import NIOCore
 
-/// Verifies Ed25519 and RSA signatures, before their requests are served. Belongs to the gateway's event loop.
+/// Verifies Ed25519 and RSA signatures before their requests are served. Belongs to the gateway's event loop.
 ///
-/// A signature costs as much as many orders, whether it is valid or not. So accounts take turns, in short slices.
+/// Verifying a signature, valid or not, costs as much as processing many orders. So accounts are served round robin, in
+/// short time slices.
 final class SignatureVerifier: @unchecked Sendable {
   /// Requests that wait, and an account's share of them. A connection has at most one.
   private static let waitingMax = 2_048

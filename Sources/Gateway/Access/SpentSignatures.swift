@@ -1,8 +1,9 @@
 import NIOCore
 
-/// The signatures that may not come again, for as long as their requests are fresh.
+/// Replay protection: the signatures that were already used. Each is kept for as long as its request could still be
+/// valid.
 ///
-/// The limit is per account, so that no account can keep another from renewing its cancel-after.
+/// The size limit is per account, so that no account can prevent another from renewing its cancel-after timer.
 struct SpentSignatures {
   static let perAccountMax = 100_000
   /// The longest time in which a signed request is fresh.

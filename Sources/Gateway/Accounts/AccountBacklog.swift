@@ -1,7 +1,8 @@
 import NIOCore
 import Resources
 
-/// Spreads one account's burst of news over many turns, and keeps all that comes later behind it.
+/// A queue that spreads a burst of one account's events over many event-loop iterations. The account's later work
+/// queues behind the burst, which preserves the order.
 ///
 /// Belongs to the gateway's event loop.
 final class AccountBacklog: @unchecked Sendable {

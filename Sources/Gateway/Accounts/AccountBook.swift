@@ -1,7 +1,7 @@
-/// An account's open orders and what it has traded, as final events make them.
+/// An account's open orders and traded totals, derived from final events.
 ///
-/// It holds as many orders as the account has in the books; `AccountSession.openOrdersMax` bounds those that come
-/// through here.
+/// It holds every order that the account has in the books. `AccountSession.openOrdersMax` limits only the orders that
+/// are placed through this gateway.
 struct AccountBook: Sendable {
   /// How many trades may queue while the totals of earlier trades are fetched. Beyond this the fetch fails.
   private static let tradesWaitingMax = 100_000

@@ -6,7 +6,7 @@ extension AccountSession {
   }
 
   /// Orders and lists from the moment that they are sent until they are final, each once; and amends that hold funds.
-  var ordersInFlight: [Submission] {
+  var ordersInFlight: [InFlightCommand] {
     var seen: Set<ClientOrderID> = []
     // If several orders share an id, any one of them may take effect.
     let all = Array(submissions.tentative.values) + submissions.unanswered.all

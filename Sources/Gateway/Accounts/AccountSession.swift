@@ -1,6 +1,7 @@
-/// One account: its open orders, and its commands that are not final yet.
+/// The gateway's state for one account: its open orders, and its commands that are not final yet.
 ///
-/// Belongs to the gateway's event loop. Its lane lives there as well, and calls it directly.
+/// Belongs to the gateway's event loop. The account's lane (its channel on the shared connection to the node) runs on
+/// the same loop, and calls the session directly.
 final class AccountSession: @unchecked Sendable {
   /// Entries that are in the log and not final; beyond it new orders are refused.
   private static let tentativeMax = 65_536
@@ -56,7 +57,7 @@ final class AccountSession: @unchecked Sendable {
   /// Everything up to here is final, and was received before the last tick.
   private var finalStamp = Stamp.zero
 
-  private(set) var submissions = Submissions()
+  private(set) var submissions = InFlightCommands()
   /// The monitor's tick in which the last entry arrived.
   private var entryTick: UInt64?
 
@@ -156,7 +157,7 @@ final class AccountSession: @unchecked Sendable {
     return nil
   }
 
-  func send(_ submission: Submission, waiter: @escaping (Submission.Completion) -> Void) {
+  func send(_ submission: InFlightCommand, waiter: @escaping (InFlightCommand.Completion) -> Void) {
     submission.waiter = waiter
     guard let lane else { return submission.refuse(.unavailable("No node is reachable.")) }
     submission.tick = monitor.ticks
@@ -166,12 +167,14 @@ final class AccountSession: @unchecked Sendable {
     let commands = submission.list?.commands ?? [submission.command]
     // A closure that captures only one object needs no allocation.
     lane.submit(commands, for: submission, until: .uptimeNanoseconds(end * 1_000_000)) { [self] in
-      handle($0, unsafeDowncast($1, to: Submission.self))
+      handle($0, unsafeDowncast($1, to: InFlightCommand.self))
     }
   }
 
   /// Sends a command before it suspends, and waits for the result.
-  func submit(_ submission: Submission, isolation: isolated (any Actor)? = #isolation) async -> Submission.Completion {
+  func submit(
+    _ submission: InFlightCommand, isolation: isolated (any Actor)? = #isolation
+  ) async -> InFlightCommand.Completion {
     await withCheckedContinuation { waiter in send(submission) { waiter.resume(returning: $0) } }
   }
 
@@ -183,7 +186,7 @@ final class AccountSession: @unchecked Sendable {
     lane?.withdrawCommands()
   }
 
-  private func handle(_ outcome: Outcome, _ submission: Submission) {
+  private func handle(_ outcome: Outcome, _ submission: InFlightCommand) {
     submissions.unanswered.remove(submission)
     switch outcome {
     case .accepted(let acceptance): accept(submission, acceptance)
@@ -192,7 +195,7 @@ final class AccountSession: @unchecked Sendable {
     }
   }
 
-  private func accept(_ submission: Submission, _ acceptance: Acceptance) {
+  private func accept(_ submission: InFlightCommand, _ acceptance: Acceptance) {
     submissions.accept(submission, acceptance)
     let isHopeless = monitor.isFinalityStopped && !submission.acceptsTentative
     if isHopeless || submission.deadlineMilliseconds <= Uptime.milliseconds {

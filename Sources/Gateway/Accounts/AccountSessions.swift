@@ -1,6 +1,7 @@
 import NIOCore
 
-/// Opens a session for each account that trades or is followed, and sends queries and commands on the account's lane.
+/// The registry of account sessions. It opens a session for each account that trades or has subscribers, and sends
+/// queries and commands on the account's lane (its channel on the shared connection to the node).
 ///
 /// Belongs to the gateway's event loop.
 final class AccountSessions: @unchecked Sendable {

@@ -1,4 +1,5 @@
-/// An account's balance in one asset, as clients see it: money in the ledger, or else credit.
+/// An account's balance in one asset, as clients see it: funds in the ledger, or credit if the ledger does not have the
+/// asset.
 struct AssetBalance: Sendable {
   let asset: String
   let decimals: Int
@@ -30,9 +31,10 @@ extension AssetBalance {
   }
 }
 
-/// The assets that instruments and the ledger know.
+/// All assets that appear in an instrument or in the ledger.
 ///
-/// An asset in the ledger never shows credit, even if an unfunded instrument trades it: funded orders cannot spend it.
+/// An asset in the ledger never shows credit, even if an unfunded instrument trades it, because funded orders cannot
+/// spend credit.
 struct Assets: Sendable {
   /// For an asset that no instrument trades.
   private static let decimalsDefault = 8

@@ -1,4 +1,4 @@
-/// Keeps the old state of a node that is cut off or behind from passing for the current state.
+/// Prevents stale reads: a node that is partitioned or lagging must not have its old state served as current.
 actor Freshness: LoopActor {
   /// An order that is not final at this age is overdue.
   private static let overdueMilliseconds: Int64 = 1_000

@@ -1,6 +1,7 @@
-/// An account's lists that have an open order, as final events make them.
+/// An account's order lists that have an open order, derived from final events.
 ///
-/// No event says that a list has ended, so this derives it. The account's open orders bound its size.
+/// No event reports that a list has closed, so this type derives that from the list's orders. The number of the
+/// account's open orders bounds its size.
 struct OpenLists: Sendable {
   private struct Record {
     var list: ListDetail

@@ -1,6 +1,6 @@
-/// An account's open orders. Each is stored once, by its dot; the indexes hold only dots.
+/// An account's open orders. Each is stored once, under its order id; the indexes hold only order ids.
 struct OpenOrders: Sendable {
-  /// One state of an order. Orders are large, so tables that grow and lists that wait copy only references.
+  /// A boxed state of an order. Orders are large, so growing hash tables and queued lists copy only references.
   final class Row: Sendable {
     let order: AccountOrder
 

@@ -1,7 +1,7 @@
 import NIOCore
 
-/// The timers of all account sessions. A tick visits only the sessions that have requests in flight or a deadline that
-/// has passed, so idle accounts cost next to nothing.
+/// Runs the timers of all account sessions. A tick visits only the sessions that have requests in flight or an expired
+/// deadline, so idle accounts cost almost nothing.
 ///
 /// Belongs to the gateway's event loop.
 final class SessionMonitor: @unchecked Sendable {

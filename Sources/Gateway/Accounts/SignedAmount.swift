@@ -1,6 +1,6 @@
-/// How much of an asset: a whole number of its smallest parts, of either sign.
+/// A positive or negative amount of an asset, as an integer number of its smallest units.
 ///
-/// It has 256 bits, since money has the decimals of prices and quantities together. Beyond them it wraps.
+/// It has 256 bits, because an amount has the decimals of a price plus those of a quantity. It wraps on overflow.
 struct SignedAmount: Hashable, Sendable {
   private var high: UInt128
   private var low: UInt128

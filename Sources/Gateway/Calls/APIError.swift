@@ -1,4 +1,4 @@
-/// A refusal as clients know it. Libraries tell errors apart by these texts, so they are fixed to the letter.
+/// An error response of the API. Client libraries distinguish errors by their texts, so the texts must not change.
 struct APIError: Error, Hashable, Sendable {
   var status: Int
   var code: Int

@@ -32,7 +32,7 @@ struct Call: Sendable {
   var caller: KeyName? { isAdmin ? account?.name : nil }
 }
 
-/// Called on the gateway's event loop.
+/// Receives the result of a call, on the gateway's event loop.
 typealias AnswerHandler = @Sendable (Result<Answer, APIError>) -> Void
 
 /// An operation's result: JSON text, the same over HTTP and over a socket.

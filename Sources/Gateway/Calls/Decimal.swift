@@ -1,4 +1,4 @@
-/// Exact decimals, in and out. No number here ever passes through floating point.
+/// Parses and formats exact decimal numbers. No number here ever passes through floating point.
 enum Decimal {
   static let range = "^([0-9]{1,20})(\\.[0-9]{1,20})?$"
 

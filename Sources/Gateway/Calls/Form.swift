@@ -1,8 +1,9 @@
 import Glibc
 
-/// A query and a body: names and values, percent-encoded and joined by `&`.
+/// The URL-encoded parameters of a request, from its query string and its body: names and values, percent-encoded and
+/// joined by `&`.
 ///
-/// Names and values stay in the text that was sent, and become strings only when they are read.
+/// Names and values stay in the received bytes, and are decoded into strings only when they are read.
 struct Form {
   private struct Field {
     /// In `text`.
@@ -12,7 +13,7 @@ struct Form {
     var nameCount: Int { name.upperBound &- name.lowerBound }
   }
 
-  /// A few names, which a field is compared with where it lies.
+  /// A small set of parameter names. A field is compared with them in place, without a copy.
   struct Names {
     /// Each after its length.
     fileprivate let bytes: [UInt8]
@@ -20,7 +21,7 @@ struct Form {
     init(_ names: Set<String>) { bytes = names.flatMap { [UInt8($0.utf8.count)] + $0.utf8 } }
   }
 
-  /// The query or the body.
+  /// The query string or the body.
   struct Part {
     /// The signature's pair, with the `&` that joins it.
     fileprivate var unsigned = 0..<0
@@ -28,7 +29,7 @@ struct Form {
     fileprivate(set) var malformed: String?
   }
 
-  /// The parts around the signatures, without an array of them.
+  /// The signed bytes of a request: the ranges before, between and after the signatures. It allocates no array.
   struct Signed: RandomAccessCollection {
     fileprivate let text: [UInt8]
     fileprivate let ranges: (Range<Int>, Range<Int>, Range<Int>)

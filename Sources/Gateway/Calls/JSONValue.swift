@@ -1,4 +1,4 @@
-/// JSON that a client sent, with the text of each value as it was written: signatures cover numbers digit by digit.
+/// Parsed JSON from a client. Each value keeps its original text, because a signature covers a number digit by digit.
 struct JSONValue: Hashable, Sendable {
   indirect enum Content: Hashable, Sendable {
     /// In their order; a name may come twice.

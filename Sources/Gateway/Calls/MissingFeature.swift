@@ -1,4 +1,4 @@
-/// A part of the public API that Rialto does not have. A request for it is refused with its name.
+/// A feature of the Binance API that Rialto does not implement. A request for it is refused with the feature's name.
 struct MissingFeature: Sendable {
   private let name: String
   /// How its paths and its methods of the WebSocket API begin.

@@ -174,7 +174,7 @@ enum Operation: Int, CaseIterable, Sendable {
   private static let apiParameters = Set(routes.filter { $0.request.contains(" /api/") }.flatMap(\.parameters))
   static let commonParameters = Route.common
 
-  /// The operations of one path.
+  /// The operations of one path, by HTTP method.
   struct Methods: Sendable {
     fileprivate var all: [(method: String, operation: Operation)] = []
 

@@ -1,7 +1,7 @@
-/// Names and values as a client gave them, decoded; an empty value counts as missing.
+/// The decoded parameters of a request. An empty value counts as missing.
 ///
-/// It notes which of them are read, and the answer warns of all others. So no route can ignore one in silence, as long
-/// as it reads only what it uses. Belongs to the one task that answers the request.
+/// This type records which parameters are read, and the response warns about all others. So no route can silently
+/// ignore a parameter, as long as it reads only those that it uses. Belongs to the one task that answers the request.
 final class Parameters: @unchecked Sendable {
   /// Nothing calls out while it changes, so the checks of exclusive access are off.
   @exclusivity(unchecked) private(set) var form: Form

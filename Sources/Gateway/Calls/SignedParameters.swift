@@ -1,4 +1,4 @@
-/// `params` of a request, and what their signature covers.
+/// The `params` of a WebSocket request, and the payload that their signature covers.
 struct SignedParameters {
   let parameters: Parameters
   /// All but the signature, ascending by name, as `name=value` joined by `&`, not percent-encoded.

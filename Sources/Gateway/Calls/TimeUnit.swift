@@ -1,4 +1,4 @@
-/// The unit in which a client wants the times of answers and events.
+/// The unit in which a client wants the timestamps of responses and events.
 enum TimeUnit: Sendable {
   case millisecond, microsecond
 

@@ -1,4 +1,4 @@
-/// Sentences beside an answer that say what the gateway has ignored, assumed or left out.
+/// The warnings of a response: sentences that say what the gateway has ignored, assumed or omitted.
 struct Warnings: Sendable {
   /// Proxies have room for 4 KiB of headers.
   static let countMax = 8

@@ -1,4 +1,4 @@
-/// Finds the changes at a node between two polls.
+/// Detects what has changed at a node between two polls.
 struct NodeChanges {
   private var view: UInt64?
   private var checkpoint: UInt64?
@@ -26,7 +26,7 @@ struct NodeChanges {
   }
 }
 
-/// Reports on the gateway's node and on its cluster, when asked and as events.
+/// Reports the status of the gateway's node and of its cluster, on request and as a stream of events.
 actor ClusterReporter: LoopActor {
   /// A status grows with the cluster, so a larger one is asked less often.
   private static let clusterIntervalMilliseconds = (min: 250, perNode: 40, max: 1_000)

@@ -13,7 +13,7 @@ struct ServerEvent {
   }
 }
 
-/// An answer that never ends: Server-Sent Events. Belongs to the gateway's event loop.
+/// A streaming HTTP response of Server-Sent Events. Belongs to the gateway's event loop.
 final class EventStream: @unchecked Sendable {
   private let channel: any Channel
   let wantsCluster: Bool

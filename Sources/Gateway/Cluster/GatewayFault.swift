@@ -1,4 +1,4 @@
-/// Why nodes refuse a separate gateway until its operator acts.
+/// Why the nodes refuse a standalone gateway. Each cause lasts until an operator intervenes.
 enum GatewayFault: Sendable {
   /// Its cluster was replaced by a restore. Books, order ids and keys in its memory are those of the old one.
   case restored
@@ -22,7 +22,8 @@ enum GatewayFault: Sendable {
 
   func logLine(of refusal: Refusal, at node: Address) -> String {
     switch self {
-    case .restored: "the cluster was restored, and \(node) is of the new one: stop the old nodes; restart this gateway"
+    case .restored:
+      "the cluster was restored, and \(node) belongs to the new one: stop the old nodes; restart this gateway"
     case .credential:
       "this gateway cannot log in at \(node): \(refusal.text); check --cluster-secret or RIALTO_KEY_FILE"
     }

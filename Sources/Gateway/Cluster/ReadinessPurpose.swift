@@ -1,7 +1,7 @@
-/// The commands that a readiness probe asks about.
+/// The kind of command for which a readiness probe checks the node.
 ///
-/// All members hold the same book, so they run short of memory together. A load balancer that asks about orders then
-/// removes all of them, and no client can send the cancels that would help.
+/// All members hold the same book, so they run low on memory at the same time. A load balancer that probes readiness
+/// for orders then removes all of them, and no client can send the cancels that would help.
 enum ReadinessPurpose {
   case orders
   case cancels

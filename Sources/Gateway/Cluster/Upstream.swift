@@ -2,8 +2,8 @@ import Logging
 import NIOCore
 import Synchronization
 
-/// The gateway's one connection, for the market and for all accounts. The client library chooses its node and moves
-/// it. This type logs that, and remembers the refusals that need an operator.
+/// The gateway's single connection to the cluster, shared by market data and all accounts. The client library chooses
+/// the node and fails over. This type logs the failovers, and records the refusals that need an operator.
 final class Upstream: Sendable {
   private final class Observer: Sendable {
     let fault = Mutex<GatewayFault?>(nil)
@@ -18,10 +18,10 @@ final class Upstream: Sendable {
 
     func take(_ event: SharedConnection.Event) {
       switch event {
-      case .moved(let old, home, _): logger.notice("the gateway returns from \(old) to its own node")
+      case .moved(let old, home, _): logger.notice("the gateway switches back from \(old) to its own node")
       case .moved(let old, let new, let reason):
         let isOfStart = old == home && .now() < startEnd
-        logger.log(level: isOfStart ? .notice : .warning, "the gateway moves from \(old) to \(new): \(reason)")
+        logger.log(level: isOfStart ? .notice : .warning, "the gateway fails over from \(old) to \(new): \(reason)")
       case .dialled(let node, nil):
         complaints.withLock { $0[node] = nil }
         fault.withLock { if $0 == .credential { $0 = nil } }

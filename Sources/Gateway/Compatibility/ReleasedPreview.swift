@@ -1,4 +1,5 @@
-/// Stands in for the verdict of a node before 0.5.0, which cannot preview an order. It knows nothing of money.
+/// The gateway's substitute for an order preview, for nodes before 0.5.0, which cannot preview an order. It does not
+/// check funds.
 struct ReleasedPreview {
   private static let rulesOfProtection: UInt8 = 4
 

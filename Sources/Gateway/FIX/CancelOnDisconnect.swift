@@ -1,5 +1,6 @@
-/// Keeps the cancel-after of accounts running while a FIX session asks for that, and cancels their orders when such a
-/// session is lost. If this gateway cannot do so, the timer does. Belongs to the gateway's event loop.
+/// Implements cancel-on-disconnect for FIX. While a session requests it, this type keeps renewing the account's
+/// cancel-after timer, and it cancels the account's orders when the session is lost. If this gateway cannot send the
+/// cancel, the timer expires and cancels the orders. Belongs to the gateway's event loop.
 final class CancelOnDisconnect: @unchecked Sendable {
   static let timerMilliseconds: Int64 = 10_000
   private static let renewalMilliseconds: Int64 = 3_000

@@ -1,6 +1,7 @@
 import FIX
 
-/// The levels of one book that a FIX client has been told, and the messages that bring it up to date.
+/// The price levels of one book as last sent to a FIX client. It produces the messages that bring the client up to
+/// date.
 struct FIXBookView {
   /// MDUpdateAction (279).
   private enum Action: Int {

@@ -1,6 +1,7 @@
 import FIX
 
-/// A FIX client that has shown its key: admits its requests, keeps them in order, and reports its account's orders.
+/// An authenticated FIX client. This type admits the client's requests, keeps them in order, and sends it the execution
+/// reports of its account.
 ///
 /// Belongs to the gateway's event loop.
 final class FIXClient: @unchecked Sendable {
@@ -77,7 +78,7 @@ final class FIXClient: @unchecked Sendable {
     request.holder = try access.begin(operation, of: account)
   }
 
-  /// The rest of a request. It MUST see to the request's end, or throw.
+  /// The asynchronous part of a request. It MUST make sure that the request is completed, or throw.
   typealias Work = @Sendable (isolated LoopExecutor) async throws(APIError) -> Void
 
   /// Continues a request in a task, while later requests are served.

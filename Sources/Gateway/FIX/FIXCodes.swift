@@ -1,6 +1,6 @@
 import FIX
 
-/// A term of an order that has a number in FIX.
+/// An attribute of an order whose values have numeric codes in FIX.
 protocol FIXCoded: CaseIterable {
   var fixCode: Int { get }
 }

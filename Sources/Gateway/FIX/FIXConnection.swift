@@ -1,10 +1,10 @@
 import FIX
 import NIOCore
 
-/// Runs a `FIXSession` on a socket, and keeps a slow or greedy client from delaying others.
+/// Runs a `FIXSession` on a socket, and keeps a slow or flooding client from delaying others.
 ///
-/// Belongs to the gateway's event loop. Its callers may be in the middle of any work: `send` and `logOut` only take
-/// notes, and a later turn acts on them.
+/// Belongs to the gateway's event loop. Its callers may be in the middle of any work, so `send` and `logOut` only
+/// record what to do. A later task on the event loop does it.
 final class FIXConnection: ChannelDuplexHandler, @unchecked Sendable {
   typealias InboundIn = ByteBuffer
   typealias OutboundIn = Never

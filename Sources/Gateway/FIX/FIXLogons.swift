@@ -1,7 +1,7 @@
 import FIX
 import Logging
 
-/// Admits FIX clients, and knows who is logged on. Belongs to the gateway's event loop.
+/// Authenticates FIX Logons, and tracks which clients are logged on. Belongs to the gateway's event loop.
 final class FIXLogons: @unchecked Sendable {
   /// Each report is written once for each session of its account.
   private static let sessionsPerAccountMax = 32

@@ -1,6 +1,7 @@
 import FIX
 
-/// Orders, cancels and replaces over FIX. A command that takes effect is answered by the reports of its entry.
+/// Handles orders, cancels and replaces over FIX. A command that takes effect gets no separate response: the execution
+/// reports of its entry answer it.
 ///
 /// Its synchronous methods are not isolated, so that a connection can call them directly on the event loop.
 actor FIXOrderEntry: LoopActor {
@@ -59,7 +60,7 @@ actor FIXOrderEntry: LoopActor {
 
   /// - Parameter conclude: gets the final entry, after its reports were sent. It must not call the session.
   private nonisolated func send(
-    _ submission: Submission, _ request: FIXRequest, _ session: AccountSession,
+    _ submission: InFlightCommand, _ request: FIXRequest, _ session: AccountSession,
     conclude: @escaping ((AccountEntry, wasSentBefore: Bool)) -> Void
   ) throws(APIError) {
     // While the request waited, its key may have been removed, or the lost session's orders cancelled.
@@ -74,8 +75,8 @@ actor FIXOrderEntry: LoopActor {
   /// The record of a cancel, a replace or a mass cancel.
   private nonisolated func submission(
     _ command: EngineCommand, _ request: FIXRequest, _ market: Market?, hold: Hold = (0, 0)
-  ) -> Submission {
-    Submission(
+  ) -> InFlightCommand {
+    InFlightCommand(
       command, market?.instrument.symbol, name: request.message.text(.clOrdID),
       withinMilliseconds: Self.finalWithinMilliseconds, hold: hold)
   }

@@ -1,8 +1,8 @@
 import NIOCore
 import Resources
 
-/// The ClOrdIDs that this gateway's reports have used, and that the book never learns or soon forgets: those of
-/// cancels and refused requests, and those that a replace has superseded. Belongs to the gateway's event loop.
+/// Remembers the ClOrdIDs that this gateway's reports have used, but that the book never stores or soon drops: the ids
+/// of cancels and of refused requests, and the ids that a replace has superseded. Belongs to the gateway's event loop.
 final class FIXOrderNames {
   static let perAccountMax = 10_000
 
@@ -14,7 +14,7 @@ final class FIXOrderNames {
     fileprivate var places = 1
   }
 
-  /// The request that has ended an order.
+  /// The request that has closed an order.
   struct Ending {
     let id: ClientOrderID
     /// It asked for no more than was filled. The book calls that order cancelled, and FIX calls it filled.

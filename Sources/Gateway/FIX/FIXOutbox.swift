@@ -1,7 +1,8 @@
 import FIX
 import NIOCore
 
-/// Messages that wait for a client to read. They have no numbers yet, so a Logout can take their place.
+/// The queue of messages that wait until a client reads. They have no sequence numbers yet, so they can be discarded in
+/// favour of a Logout.
 struct FIXOutbox {
   private enum Item {
     case one(FIXBody)

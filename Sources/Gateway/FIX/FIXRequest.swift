@@ -1,6 +1,6 @@
 import FIX
 
-/// A request of a FIX client, until it is answered. Belongs to the gateway's event loop.
+/// A request of a FIX client that is not answered yet. Belongs to the gateway's event loop.
 final class FIXRequest: @unchecked Sendable {
   enum Kind { case newOrder, cancel, replace, massCancel, orderStatus, massStatus, trades, marketData }
 

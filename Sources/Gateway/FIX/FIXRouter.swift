@@ -1,6 +1,6 @@
 import FIX
 
-/// Passes each FIX request to the part that answers it. Call it on the gateway's event loop.
+/// Routes each FIX request to its handler. Call it on the gateway's event loop.
 struct FIXRouter: Sendable {
   let orders: FIXOrderEntry
   let queries: FIXQueries

@@ -1,16 +1,16 @@
 import FIX
 import NIOCore
 
-/// The market data of one FIX session. Belongs to the gateway's event loop.
+/// The market data subscriptions of one FIX session. Belongs to the gateway's event loop.
 ///
-/// Books are compared and written in the account's slices of time, and only while the client keeps up.
+/// Book updates are computed and written in the account's time slices, and only while the client keeps up with reading.
 final class FIXSubscriptions: @unchecked Sendable {
   static let symbolsMax = 1_024
   static let perSymbolMax = 4
 
-  /// One symbol of one request.
+  /// The subscription to one symbol of a market data request.
   private final class Subscription: MarketWatcher, @unchecked Sendable {
-    /// Can transition to any later one.
+    /// The state of a subscription. Each phase can transition to any later one.
     enum Phase { case awaitsSnapshot, follows, ended }
 
     unowned let owner: FIXSubscriptions

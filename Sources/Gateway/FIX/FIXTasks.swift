@@ -1,7 +1,7 @@
 import NIOCore
 
-/// Tasks that outlive their FIX connections. The gateway waits for them before it ends its event loop, to which this
-/// belongs.
+/// Tracks the tasks that outlive their FIX connections. The gateway waits for them before it shuts down its event loop.
+/// Belongs to that loop.
 final class FIXTasks: @unchecked Sendable {
   private let executor: LoopExecutor
   private var running = 0

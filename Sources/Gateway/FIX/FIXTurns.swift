@@ -1,8 +1,10 @@
 import NIOCore
 
-/// Gives FIX connections their turns in one task, after the present work of the event loop, to which it belongs.
+/// Schedules the pending work of all FIX connections in one task, which runs after the event loop's current work.
+/// Belongs to that loop.
 ///
-/// Each write is a system call. So clients that wait for an answer come before those that only get reports.
+/// Each write is a system call. So clients that wait for a response are served before clients that only receive
+/// reports.
 final class FIXTurns: @unchecked Sendable {
   private let loop: any EventLoop
   private var due: [FIXConnection] = []

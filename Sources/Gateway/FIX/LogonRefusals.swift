@@ -1,4 +1,5 @@
-/// Decides which refused Logons get a line in the log. Each cause has its own limit, so a flood hides no other cause.
+/// Rate-limits the log lines about refused Logons. Each cause has its own limit, so a flood with one cause hides no
+/// other cause.
 struct LogonRefusals {
   private static let periodMilliseconds: Int64 = 60_000
   static let linesPerCauseMax = 5

@@ -1,7 +1,7 @@
 /// The requests of a FIX session that are in flight.
 ///
-/// It recognises a request's event by the order, and not by the entry. A command that is sent again after a move, or
-/// resubmitted by its node, takes effect in an entry that the gateway has not heard of.
+/// An event is matched to its request by the order, not by the entry id. The reason is that a command may be resent
+/// after a failover, or resubmitted by its node, and then takes effect in an entry whose id the gateway does not know.
 struct UnansweredRequests {
   private(set) var count = 0
   private(set) var hasMassCancel = false

@@ -1,6 +1,7 @@
 import NIOCore
 
-/// The body of an answer whose length is not known at its start. Chunks let the client tell a cut from the end.
+/// A streamed response body whose length is not known in advance. Chunked encoding lets the client distinguish a
+/// truncated body from a complete one.
 struct DownloadBody: Sendable {
   /// A client that takes longer for one piece loses its connection.
   private static let pieceSecondsMax: Int64 = 60

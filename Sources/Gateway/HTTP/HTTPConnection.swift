@@ -2,7 +2,7 @@ import NIOCore
 import NIOHTTP1
 import NIOWebSocket
 
-/// One connection that speaks HTTP: its requests are answered one after the other. Belongs to the gateway's event loop.
+/// One HTTP connection. Its requests are answered one at a time, in order. Belongs to the gateway's event loop.
 final class HTTPConnection: ChannelDuplexHandler, RemovableChannelHandler, @unchecked Sendable {
   typealias InboundIn = HTTPServerRequestPart
   typealias OutboundIn = Never

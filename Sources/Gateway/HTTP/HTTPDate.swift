@@ -1,10 +1,10 @@
 import Glibc
 
-/// A time as HTTP writes it: `Sun, 06 Nov 1994 08:49:37 GMT`.
+/// Formats a time as an HTTP date: `Sun, 06 Nov 1994 08:49:37 GMT`.
 enum HTTPDate {
   static func text(seconds: Int) -> String { UTCTime.text(seconds: seconds, "%a, %d %b %Y %H:%M:%S GMT") }
 
-  /// Formats the present time at most once a second.
+  /// Caches the formatted current time, so that it is formatted at most once per second.
   struct Clock {
     private var last = (seconds: 0, text: "")
 

@@ -1,7 +1,8 @@
 import NIOCore
 import NIOHTTP1
 
-/// The parts of a request that its answer needs. The rest is freed while it is still in the processor's cache.
+/// The parts of a request that are needed to write its response. The rest of the request is freed early, while it is
+/// still in the CPU cache.
 struct Responder {
   let connection: HTTPConnection
   let path: String

@@ -1,7 +1,7 @@
 import NIOCore
 import NIOHTTP1
 
-/// A request, whole. Only the connection that receives it changes it.
+/// A complete HTTP request. Only the connection that receives it mutates it.
 final class HTTPRequest: @unchecked Sendable {
   let head: HTTPRequestHead
   /// Still percent-encoded.
@@ -67,9 +67,9 @@ final class HTTPRequest: @unchecked Sendable {
   }
 }
 
-/// An answer, whole.
+/// A complete HTTP response.
 struct HTTPResponse: Sendable {
-  /// How a request's method and version shape its answer.
+  /// How a request's method and HTTP version affect the framing of its response.
   struct Framing {
     let hasBody: Bool
     /// Such a client needs to be told of keep-alive, and knows no chunks.

@@ -1,9 +1,9 @@
 import NIOCore
 import NIOHTTP1
 
-/// Which web pages may read and sign.
+/// The cross-origin policy: which web pages may read responses, and which may send signed requests.
 struct OriginPolicy: Sendable {
-  /// The pages that may read an answer.
+  /// The web origins that may read a response.
   enum Readers {
     case noPage
     case anyPage(isAskedByPage: Bool)

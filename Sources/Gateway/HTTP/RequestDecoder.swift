@@ -1,9 +1,10 @@
 import NIOCore
 import NIOHTTP1
 
-/// SwiftNIO's decoder of requests, able to continue after an offer to upgrade that the gateway declines.
+/// A wrapper of SwiftNIO's request decoder that continues after the gateway declines a protocol upgrade.
 ///
-/// SwiftNIO's own stops at any such offer. Java's `HttpClient` offers HTTP/2 with every request.
+/// SwiftNIO's decoder stops at any upgrade request, and Java's `HttpClient` requests an upgrade to HTTP/2 with every
+/// request.
 final class RequestDecoder: ByteToMessageDecoder {
   typealias InboundOut = HTTPServerRequestPart
 

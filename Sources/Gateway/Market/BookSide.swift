@@ -1,4 +1,4 @@
-/// The levels of one side of a book, best last, since most changes happen there.
+/// The price levels of one side of a book. The best level is stored last, because most changes happen there.
 struct BookSide: Sendable {
   struct Level: Hashable, Sendable {
     var priceTicks: Int64

@@ -1,5 +1,6 @@
-/// Candles of one instrument in every interval. It begins with the candles that the node keeps in memory, and adds
-/// new trades as they come. Still older trades are read page by page, newest first, only as far back as somebody asks.
+/// The candles of one instrument, in every interval. It starts with the candles that the node keeps in memory, and adds
+/// new trades as they arrive. Older trades are fetched on demand, page by page and newest first, only as far back as a
+/// client requests.
 struct CandleBook: Sendable {
   /// Memory covers this many intervals back from now. Older candles are read for each call.
   static let reach: UInt64 = 1_500
@@ -7,7 +8,7 @@ struct CandleBook: Sendable {
   private static let edgeTradesMax = 50_000
   private static let minute: UInt64 = 60_000
 
-  /// The minute in which the last 24 hours begin, in candles of a millisecond.
+  /// The minute in which the rolling 24-hour window begins, as candles of one millisecond each.
   private struct Edge {
     let minute: UInt64
     var candles: [Candle] = []

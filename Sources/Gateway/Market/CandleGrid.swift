@@ -1,4 +1,4 @@
-/// Where the candles of an interval begin and end in a time zone.
+/// The boundaries of an interval's candles in a time zone.
 struct CandleGrid: Hashable, Sendable {
   let interval: CandleInterval
   /// How far local time is ahead of UTC; 0 if that moves no candle.

@@ -1,4 +1,5 @@
-/// How long a candle lasts. Intervals are counted from 1970 in UTC; weeks begin on Monday, months on their first day.
+/// The duration of a candle. Intervals are counted from 1970 in UTC; weeks begin on Monday, and months on their first
+/// day.
 enum CandleInterval: String, CaseIterable, Sendable {
   case second = "1s"
   case minute = "1m"

@@ -1,4 +1,5 @@
-/// The newest candles of one interval. It grows at both ends: by new trades, and by older ones that are read for it.
+/// The newest candles of one interval. The series grows at both ends: new trades extend its end, and older trades that
+/// are fetched for it extend its start.
 struct CandleSeries: Sendable {
   /// Beyond this the series drops its oldest candles.
   private static let rowsMax = 2_000

@@ -1,4 +1,4 @@
-/// The sockets that follow one stream. Belongs to the gateway.
+/// The WebSockets that subscribe to one stream. Belongs to the gateway.
 final class Feed {
   private final class Follower {
     let sink: any EventSink
@@ -67,7 +67,7 @@ final class Feed {
   }
 }
 
-/// Sockets that follow the market, by stream.
+/// The WebSockets that subscribe to market data, by stream.
 struct MarketFollowers {
   /// By instrument. A stream has few forms of its name, so these lists are short.
   private(set) var feeds: [Dot: [Feed]] = [:]

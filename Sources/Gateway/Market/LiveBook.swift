@@ -1,8 +1,8 @@
-/// The book of one instrument as its node tells it, and what has changed since any update.
+/// The gateway's copy of one instrument's book, which can produce the changes since any earlier update.
 ///
-/// Each change of levels is an update with a number. A level keeps the number of the update that changed it last, even
-/// once it is gone. One scan finds what a client must hear that knows the book as of some update. Slow clients, late
-/// ones and merged events need nothing else.
+/// Each change of the levels is a numbered update. A level keeps the number of the update that last changed it, even
+/// after the level is removed. So one scan finds the changes for a client that has seen a given update. That scan is
+/// all that slow clients, late subscribers and coalesced events need.
 struct LiveBook: Sendable {
   /// Levels that are gone, kept for clients that have not heard of it. Beyond this the gateway tells those clients,
   /// whether they read or not.

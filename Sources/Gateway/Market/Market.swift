@@ -1,4 +1,4 @@
-/// An instrument as this interface names and counts it.
+/// An instrument, with the names and units that the gateway's API uses for it.
 struct Market: Hashable, Sendable {
   let dot: Dot
   private(set) var instrument: Instrument
@@ -43,7 +43,8 @@ struct Market: Hashable, Sendable {
   func isNamed(_ name: InstrumentName) -> Bool { name == .dot(dot) || name == .symbol(instrument.symbol) }
 }
 
-/// How an order names its instrument. A node of version 0.1.0 tells only the symbol, which is unique there.
+/// How an order refers to its instrument. A node of version 0.1.0 sends only the symbol, which is unique in that
+/// version.
 enum InstrumentName: Hashable, Sendable {
   case dot(Dot)
   case symbol(Symbol)
@@ -57,7 +58,8 @@ extension AccountOrder {
   func isIn(_ market: Market) -> Bool { market.isNamed(instrumentName) }
 }
 
-/// All instruments, by the names that clients may use. A delisted one keeps its names until they are defined again.
+/// All instruments, indexed by the names that clients may use. A delisted instrument keeps its names until a new
+/// definition reuses them.
 struct Markets: Sendable {
   /// Ascending by dot.
   private(set) var includingDelisted: [Market] = []

@@ -1,4 +1,4 @@
-/// The instruments, the assets and the time, as the node told them last. Reading them never waits.
+/// A cache of the instruments, the assets and the time, as the node last reported them. Reading it never waits.
 ///
 /// Belongs to the gateway's event loop.
 final class MarketCatalog: @unchecked Sendable {

@@ -1,6 +1,7 @@
-/// Whether anybody needs books and trades.
+/// Tracks whether any client currently needs books and trades.
 ///
-/// Following them costs the node and the gateway time for every order, and most nodes have no client that looks.
+/// A subscription to them costs the node and the gateway CPU time for every order, and most nodes have no client that
+/// reads market data.
 struct MarketDemand {
   /// How long they are followed after their last use. Candles that were read from history last as long.
   static let lingerMilliseconds: Int64 = 600_000

@@ -1,4 +1,5 @@
-/// The prices and volumes of a listing before it opened. They count in candles and tickers, but they are no trades.
+/// The prices and volumes of an instrument before it was listed. They are included in candles and tickers, but they are
+/// not trades.
 package protocol MarketPast: Sendable {
   /// From its first price until the listing opened, in milliseconds. No trade is earlier than its end.
   var span: Range<UInt64> { get }

@@ -1,4 +1,4 @@
-/// Follows one instrument, and writes its own messages. It is called on the gateway's event loop.
+/// A subscriber to one instrument that encodes its own messages. It is called on the gateway's event loop.
 protocol MarketWatcher: AnyObject, Sendable {
   /// It reads the book when it has time.
   func noteBookChange()

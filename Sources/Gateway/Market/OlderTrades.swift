@@ -1,4 +1,4 @@
-/// Reads the trades of an instrument page by page, newest first, without a gap or a repetition.
+/// Reads the trades of an instrument page by page, newest first, without gaps or duplicates.
 struct OlderTrades: Sendable {
   private static let pageMax = HistoryWindow.countMax
 

@@ -1,4 +1,4 @@
-/// Something that clients follow: `btcusd@depth@100ms`.
+/// A market data stream to which clients subscribe, such as `btcusd@depth@100ms`.
 struct Stream: Hashable, Sendable {
   enum Content: Hashable, Sendable {
     /// Levels that have changed.

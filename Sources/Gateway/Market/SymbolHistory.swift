@@ -1,5 +1,5 @@
-/// Reads the history of a symbol across its listings. An operator changes a tick or lot by delisting the instrument
-/// and defining it again, and clients know only the symbol.
+/// Reads the history of a symbol across all its listings. To change a tick or lot size, an operator delists the
+/// instrument and defines it again, but clients know only the symbol.
 struct SymbolHistory: Sendable {
   /// The listing that the symbol stands for now.
   let market: Market

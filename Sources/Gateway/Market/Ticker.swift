@@ -1,4 +1,4 @@
-/// The trades of an instrument in a span of time, in JSON.
+/// The statistics of an instrument's trades in a time window, as JSON.
 struct Ticker {
   private let market: Market
   private let span: TickerSpan
@@ -67,7 +67,7 @@ struct Ticker {
   }
 }
 
-/// The average price of an instrument's last minutes, weighted by volume, in JSON.
+/// The volume-weighted average price of an instrument over the last few minutes, as JSON.
 struct AveragePrice {
   static let minutes: UInt64 = 5
 

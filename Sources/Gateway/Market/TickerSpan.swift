@@ -1,4 +1,4 @@
-/// The time that a ticker covers.
+/// The time window that a ticker covers.
 enum TickerSpan: Hashable, Sendable {
   /// The last 24 hours, to the millisecond.
   case day
@@ -7,7 +7,7 @@ enum TickerSpan: Hashable, Sendable {
   /// Since midnight in a time zone.
   case tradingDay(zoneMinutes: Int)
 
-  /// The trades of a span, and the price before them where a ticker shows it.
+  /// The totals of a window's trades, and the last price before the window if the ticker shows it.
   typealias Summary = (total: Candle, beforeTicks: Int64?)
 
   /// - Parameter text: `1m` to `59m`, `1h` to `23h`, or `1d` to `7d`.

@@ -1,4 +1,4 @@
-/// Joins the trades that successive connections tell into one sequence, without a gap or a repetition.
+/// Merges the trades that successive connections deliver into one sequence, without gaps or duplicates.
 struct TradeSequence: Sendable {
   /// The gateway gives up missed trades if there are more than this.
   static let missingMax = 100_000

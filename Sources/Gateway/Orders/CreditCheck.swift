@@ -4,7 +4,8 @@ typealias Hold = (lots: UInt128, value: UInt128)
 /// - Precondition: both are of one side.
 func larger(_ one: Hold, _ other: Hold) -> Hold { one < other ? other : one }
 
-/// `--check-funds`: one gateway refuses orders of unfunded instruments that cost more than their account's credit.
+/// Implements `--check-funds`: this gateway refuses an order in an unfunded instrument if it costs more than its
+/// account's credit.
 ///
 /// Belongs to the gateway's event loop.
 final class CreditCheck: Sendable {
@@ -68,7 +69,7 @@ final class CreditCheck: Sendable {
   }
 
   private func covers(
-    _ hold: Hold, of side: Side, _ market: Market, beside inFlight: [Submission], in session: AccountSession,
+    _ hold: Hold, of side: Side, _ market: Market, beside inFlight: [InFlightCommand], in session: AccountSession,
     freeing freed: Hold = (0, 0)
   ) -> Bool {
     var held = AccountBook()
@@ -125,7 +126,7 @@ final class CreditCheck: Sendable {
   }
 }
 
-extension Submission {
+extension InFlightCommand {
   /// The lots that it takes from the opposite side of a book, if it is a market order of this side and instrument.
   fileprivate func marketLots(_ side: Side, _ market: Market, _ opposite: BookSide) -> UInt128 {
     guard case .order(let order) = command, order.instrument == market.dot, order.side == side, order.type == .market

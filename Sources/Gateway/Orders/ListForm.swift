@@ -1,4 +1,4 @@
-/// The four requests that place a list, and what each calls the parameters of its orders.
+/// The four kinds of request that place an order list, with the parameter names that each uses for its orders.
 enum ListForm: Sendable {
   case oco, oto, otoco
   /// `order/oco`, which names no types: one leg is a `LIMIT_MAKER`, the other a stop-loss.

@@ -1,4 +1,4 @@
-/// A new list as a client asks for it.
+/// A client's request for a new order list.
 struct ListRequest: Sendable {
   /// Without a client id if the client gave none. Of two legs the stop-loss comes first.
   var list: OrderList
@@ -32,7 +32,7 @@ extension ListRequest {
   }
 }
 
-/// Reads the orders of a list, and checks that their types fit their places.
+/// Parses the orders of a list, and checks that each order's type is allowed for its role in the list.
 private struct ListReader {
   typealias Names = OrderFields.Names
 

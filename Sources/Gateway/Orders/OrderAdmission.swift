@@ -33,7 +33,7 @@ struct OrderAdmission: Sendable {
     if counted == nil { countPace(in: session) }
     // With an id it can be sent again.
     if order.clientOrderID.isNone { order.clientOrderID = sessions.makeClientOrderID() }
-    let submission = Submission(
+    let submission = InFlightCommand(
       .order(order), market.instrument.symbol, withinMilliseconds: request.finalWithinMilliseconds, hold: hold ?? (0, 0)
     )
     submission.acceptsTentative = request.acceptsTentative
@@ -46,7 +46,7 @@ struct OrderAdmission: Sendable {
   /// - Returns: with `Answer.orderCount`.
   func admit(
     _ request: ListRequest, _ market: Market, _ session: AccountSession
-  ) throws(APIError) -> (submission: Submission, list: OrderList, orderCount: Int)? {
+  ) throws(APIError) -> (submission: InFlightCommand, list: OrderList, orderCount: Int)? {
     var list = request.list
     for id in list.orders.map(\.clientOrderID) + [list.clientID] { try checkRoom(for: id, in: session) }
     let hold = credit.applies(in: market) ? credit.hold(for: list, market, in: session) : (0, 0)
@@ -54,7 +54,7 @@ struct OrderAdmission: Sendable {
     let count = try access.countOrders(list.orders.count, of: session.account)
     for _ in list.orders { countPace(in: session) }
     if list.clientID.isNone { list.clientID = sessions.makeClientOrderID() }
-    let submission = Submission(
+    let submission = InFlightCommand(
       list.commands[list.orders.count], market.instrument.symbol, withinMilliseconds: request.finalWithinMilliseconds,
       hold: hold ?? (0, 0))
     (submission.list, submission.acceptsTentative) = (list, request.acceptsTentative)

@@ -1,6 +1,6 @@
 /// The parameters that describe one order. A request has one set of them, or one for each order of its list.
 struct OrderFields {
-  /// What a request calls each parameter. An empty name stands for one that the request does not have.
+  /// The name of each parameter in a request. An empty name means that the request has no such parameter.
   struct Names: Sendable {
     var side = "side"
     var type = "type"

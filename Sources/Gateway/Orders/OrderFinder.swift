@@ -1,4 +1,5 @@
-/// Finds orders and lists by their names, and calls one unknown only with a majority behind the node.
+/// Looks up orders and order lists by their ids. It answers "not found" only after a quorum has confirmed that the node
+/// is up to date.
 actor OrderFinder: LoopActor {
   /// How long to keep searching where a majority's word leaves open that another node has just taken the item.
   private static let searchMilliseconds: Int64 = 250

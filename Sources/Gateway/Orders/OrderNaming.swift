@@ -1,4 +1,4 @@
-/// How a request names an order or a list: by its number, by its client's name for it, or by both.
+/// How a request identifies an order or a list: by its numeric id, by its client order id, or by both.
 struct OrderNaming: Sendable {
   private let dot: Dot?
   private let name: String?
@@ -39,9 +39,9 @@ extension [OrderReference] {
   var hasClientID: Bool { contains { if case .client = $0 { true } else { false } } }
 }
 
-/// A cancel as a client asks for it.
+/// A client's request to cancel.
 struct CancelRequest: Sendable {
-  /// Each has other names for the parameters.
+  /// What the request cancels. Each target uses different parameter names.
   enum Target { case order, replacedOrder, list }
 
   let order: OrderNaming

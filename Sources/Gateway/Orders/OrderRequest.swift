@@ -1,4 +1,4 @@
-/// A new order as a client asks for it.
+/// A client's request for a new order.
 struct OrderRequest: Sendable {
   enum ResponseType: Sendable {
     case ack, result, full

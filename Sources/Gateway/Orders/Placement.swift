@@ -1,6 +1,6 @@
-/// The submission of an admitted order, and the form of its answer.
+/// The in-flight command of an admitted order, and the format of its response.
 struct Placement: Sendable {
-  let submission: Submission
+  let submission: InFlightCommand
   let market: Market
   /// None if the gateway has made up the id.
   let givenID: ClientOrderID
@@ -22,7 +22,7 @@ struct Placement: Sendable {
 
   /// The order's state after its own entry, with the trades of that entry.
   /// - Returns: nil unless the entry is final and the book has taken the order.
-  func answer(ifTakenBy completion: Submission.Completion) -> Answer? {
+  func answer(ifTakenBy completion: InFlightCommand.Completion) -> Answer? {
     guard case .final(let entry, _, _) = completion, let state = entry.state(of: entry.entry),
       state.detail.rejectCause == nil
     else { return nil }
@@ -39,7 +39,7 @@ extension AccountEntry {
   func trades(takenBy order: Dot) -> TakenTrades { TakenTrades(events: events, order: order) }
 }
 
-/// The trades that an order has made on arrival, without an array of them.
+/// Iterates over the trades that an order made on arrival, without allocating an array.
 struct TakenTrades: Sequence, IteratorProtocol {
   fileprivate let events: [AccountEvent]
   fileprivate let order: Dot

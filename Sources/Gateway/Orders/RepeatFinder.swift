@@ -1,7 +1,8 @@
 /// An order with the trades that it made on arrival.
 typealias OrderReport = (order: AccountOrder, trades: [AccountTrade])
 
-/// Finds the order or list that a request repeats, so that a resend gets the answer of the first request.
+/// Finds the order or list that a retried request duplicates, so that the retry gets the same response as the first
+/// request.
 actor RepeatFinder: LoopActor {
   private let sessions: AccountSessions
   private let catalog: MarketCatalog

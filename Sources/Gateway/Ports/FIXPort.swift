@@ -2,9 +2,10 @@ import Glibc
 import Logging
 import NIOCore
 
-/// Listens for FIX only while the gateway could accept a Logon. Belongs to the gateway's event loop.
+/// The FIX port. It listens only while the gateway could accept a Logon. Belongs to the gateway's event loop.
 ///
-/// QuickFIX/J tries its next address only if the TCP connection fails. A Logout would bring it back here for ever.
+/// QuickFIX/J tries its next address only if the TCP connection fails. After a Logout, it would reconnect to this
+/// gateway forever.
 final class FIXPort: @unchecked Sendable {
   /// A shorter trouble, such as a start or a move, leaves the port open.
   private static let graceMilliseconds: Int64 = 2_000
@@ -72,7 +73,7 @@ final class FIXPort: @unchecked Sendable {
     do {
       _ = try await opening.get()
       hasLoggedFailure = false
-      logger.notice("the FIX port takes connections again")
+      logger.notice("the FIX port accepts connections again")
     } catch {
       channel = nil
       holdPort()

@@ -2,7 +2,8 @@ import Glibc
 import NIOCore
 import Resources
 
-/// Whose share a connection uses: that of the account whose key it has shown, or else that of its address.
+/// Whose quota a connection counts against: the account with whose key it has authenticated, or otherwise its IP
+/// address.
 enum ConnectionHolder: Hashable, Sendable {
   case account(AccountID)
   case address(ClientAddress)
@@ -31,7 +32,7 @@ protocol ListenerConnection: AnyObject {
   func stop()
 }
 
-/// Supervises the connections of all ports, which share their limits.
+/// Tracks the connections of all ports, and enforces the connection limits that the ports share.
 ///
 /// Belongs to the gateway's event loop.
 final class Listener: @unchecked Sendable {

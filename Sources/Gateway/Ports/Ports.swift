@@ -22,7 +22,7 @@ final class Ports: @unchecked Sendable {
     (self.access, self.loop) = (access, loop)
   }
 
-  /// The protocol of a port, by the option that opens it.
+  /// The protocol of a port. The raw value is the option that opens the port.
   private enum Port: String {
     case http = "--http"
     case fix = "--fix"

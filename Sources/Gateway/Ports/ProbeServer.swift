@@ -3,11 +3,11 @@ import NIOHTTP1
 import NIOPosix
 import Synchronization
 
-/// Serves liveness, readiness and metrics, and nothing else: on a port of their own, or in place of a gateway that
+/// A minimal HTTP server for liveness, readiness and metrics. It runs on a separate port, or in place of a gateway that
 /// cannot start yet.
 ///
-/// It has its own thread, so it answers before there is a node and while a gateway is busy. Each connection gets one
-/// answer.
+/// It has its own thread, so it responds before the node has started and while the gateway is busy. Each connection
+/// gets one response.
 package final class ProbeServer: Sendable {
   /// Beyond this, the oldest connection is closed: idle ones must not lock a probe out.
   static let connectionsMax = 64
@@ -119,7 +119,7 @@ package final class ProbeServer: Sendable {
   }
 }
 
-/// Reads one request, and closes after its answer.
+/// Reads one request, sends the response, and closes the connection.
 private final class ProbeConnection: ChannelInboundHandler {
   typealias InboundIn = HTTPServerRequestPart
 

@@ -1,4 +1,4 @@
-/// Liveness, readiness and metrics, for the gateway's own port and for a `ProbeServer`.
+/// Serves liveness, readiness and metrics, on the gateway's own port and for a `ProbeServer`.
 actor HealthRoutes: LoopActor {
   static var liveness: JSON { JSON.object { $0["live"] = true } }
 

@@ -1,8 +1,9 @@
 import NIOHTTP1
 
-/// Answers preflights, and the paths that have no `Operation`: most of `/rialto/v1`, the page and the metrics.
+/// Serves CORS preflight requests, and the paths that have no `Operation`: most of `/rialto/v1`, the live page and the
+/// metrics.
 ///
-/// Its caller has checked nothing.
+/// The caller has not authenticated or checked these requests.
 actor OwnRoutes: LoopActor {
   static let prefix = "/rialto/v1/"
   private static let eventsPath = prefix + "events"

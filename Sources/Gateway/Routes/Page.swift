@@ -1,6 +1,7 @@
 import CPage
 
-/// `GET /`: market and cluster, live. `CPage` embeds the files of the folder `Page`; they are joined here.
+/// The live web page of the market and the cluster, served at `GET /`. `CPage` embeds the files of the folder `Page`,
+/// and this type combines them into one document.
 enum Page {
   /// Without indentation and without the lines that are comments. So no string of a script may span lines.
   private static let script = Array(

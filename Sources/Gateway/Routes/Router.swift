@@ -1,4 +1,4 @@
-/// Passes each call to the part that answers it, whether the call came over HTTP or a WebSocket.
+/// Routes each call to its handler, whether the call arrived over HTTP or a WebSocket.
 ///
 /// Call it on the gateway's event loop.
 struct Router: Sendable {

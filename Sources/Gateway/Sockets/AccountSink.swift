@@ -1,6 +1,7 @@
 import NIOCore
 
-/// An account's events on one socket, in the wrapper that its client expects. Belongs to the gateway's event loop.
+/// Sends an account's events to one WebSocket, in the envelope that its client expects. Belongs to the gateway's event
+/// loop.
 final class AccountSink: SocketFollower, @unchecked Sendable {
   let account: AccountID
   private let socket: WebSocket

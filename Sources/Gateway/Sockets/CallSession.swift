@@ -25,7 +25,7 @@ final class CallSession: SocketSession, @unchecked Sendable {
   private var held: CircularBuffer<CheckedContinuation<Void, Never>>?
   private(set) var holder: ConnectionHolder
 
-  /// Side effects of a request that its answer reports, whether it succeeds or not.
+  /// The side effects of a request that its response reports, whether the request succeeds or not.
   private struct Outcome {
     /// The account whose new orders the request counts against.
     var trader: AccountID?

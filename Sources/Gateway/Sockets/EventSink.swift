@@ -1,14 +1,14 @@
 import NIOCore
 import NIOWebSocket
 
-/// A WebSocket, as the market's feeds see it. Belongs to the gateway's event loop.
+/// The interface through which market data feeds write to a WebSocket. Belongs to the gateway's event loop.
 protocol EventSink: AnyObject, Sendable {
   /// False while the other side does not read what was written: then events that may be merged wait, others queue.
   var isWritable: Bool { get }
   func send(_ event: SocketEvent)
 }
 
-/// Text for sockets, encoded once for all that follow a stream.
+/// A WebSocket message, encoded once for all subscribers of a stream.
 final class SocketEvent: @unchecked Sendable {
   /// `btcusd@trade`; nil for an account's.
   let stream: String?

@@ -1,7 +1,7 @@
 import NIOCore
 
-/// The protocol of `/ws` and `/stream`: events of the streams that the client names. Belongs to the gateway's event
-/// loop.
+/// The protocol of `/ws` and `/stream`: sends the events of the streams to which the client subscribes. Belongs to the
+/// gateway's event loop.
 final class StreamSession: SocketSession, EventSink, @unchecked Sendable {
   static let streamsMax = 1_024
   /// Libraries connect to paths such as `/ws/0` or `/ws/feed`, and subscribe then. A longer word is a listen key.

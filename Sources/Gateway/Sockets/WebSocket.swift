@@ -13,7 +13,8 @@ protocol SocketSession: AnyObject, Sendable {
   func close()
 }
 
-/// One WebSocket: frames, pings, and what waits for a slow client. Belongs to the gateway's event loop.
+/// One WebSocket connection: its frames, its pings, and the output that is buffered for a slow client. Belongs to the
+/// gateway's event loop.
 final class WebSocket: ChannelDuplexHandler, @unchecked Sendable {
   typealias InboundIn = WebSocketFrame
   typealias OutboundIn = Never

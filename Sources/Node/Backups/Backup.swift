@@ -4,7 +4,7 @@ import Primitives
 import Provisioning
 import Storage
 
-/// How far the unpacking of a backup has come.
+/// The progress of unpacking a backup.
 package enum BackupProgress: Equatable, Sendable {
   /// The total is nil unless the source is a regular file.
   case reading(bytes: UInt64, total: UInt64?)

@@ -71,7 +71,8 @@ enum BackupPiece: Equatable {
   }
 }
 
-/// Each piece ends with a hash of itself and of the hash before it, so none can be changed, dropped or moved.
+/// The hash chain of a backup. Each piece ends with a hash over the piece and the previous hash, so a changed, missing
+/// or reordered piece is detected.
 private struct PieceChain {
   private let sha = SHA256()
   private var last = Hash256.zero
@@ -113,7 +114,7 @@ struct BackupEncoder {
   }
 }
 
-/// Checks the bytes of a backup as they arrive, in slices of any size. It holds one piece at a time.
+/// Decodes and verifies a backup as its bytes arrive, in chunks of any size. It buffers one piece at a time.
 struct BackupDecoder {
   private static let lengthBytes = 4
 

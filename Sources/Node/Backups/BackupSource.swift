@@ -6,7 +6,7 @@ import Primitives
 import Provisioning
 import Storage
 
-/// Makes the bytes of a backup from a node's directory, which it sees as it was at one moment.
+/// Produces the bytes of a backup from a consistent point-in-time view of a node's data directory.
 /// - Important: used from one thread at a time.
 package final class BackupSource {
   static let sliceBytes = 128 << 10

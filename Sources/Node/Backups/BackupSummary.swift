@@ -3,7 +3,7 @@ import Membership
 import Primitives
 import Provisioning
 
-/// Says what a backup holds, and up to when.
+/// Describes what a backup contains, and up to which time.
 package struct BackupSummary: Equatable, Sendable {
   private static let genesisBytesMax = 1 << 20
   private static let notesMax = 16

@@ -1,7 +1,7 @@
 import Membership
 import Primitives
 
-/// Says which cluster has written a row: the first one, or one that a restore has founded.
+/// Determines which cluster wrote a row: the original cluster, or a successor that a restore created.
 package struct ExportLineage: Sendable {
   /// Oldest first. The rows after `after` carry the tag, up to the next restore.
   let restores: [(after: Stamp, tag: String)]

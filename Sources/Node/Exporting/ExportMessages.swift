@@ -9,16 +9,18 @@ package enum ExportTable: UInt8, CaseIterable, Sendable, ByteCodable {
   case admin = 4
 }
 
-/// The raw value also stands for a set of columns. Other columns need a new value, so that an export gets the same
-/// text from nodes of different versions.
+/// The output format of an export. The raw value also identifies a set of columns. A change of columns needs a new
+/// value, so that an export gets the same text from nodes of different versions.
 package enum ExportFormat: UInt8, CaseIterable, Sendable, ByteCodable {
   case jsonl = 1
   case csv = 2
 }
 
-/// Names a row: `1234@9f3c01ab`, or `1234` if it was written before rules 4 and before any restore.
+/// A cursor that identifies a row: `1234@9f3c01ab`, or `1234` if the row was written before protocol version 4 and
+/// before any restore.
 ///
-/// Other clusters give the same numbers to other rows, and so may a restored one. The tag tells them apart.
+/// Another cluster gives the same numbers to different rows, and a restored cluster may do so too. The tag after `@`
+/// identifies the cluster.
 package struct ExportCursor: Hashable, Sendable, ByteRecord, CustomStringConvertible {
   static let tagDigits = 8
 
@@ -49,8 +51,8 @@ package struct ExportCursor: Hashable, Sendable, ByteRecord, CustomStringConvert
   package var description: String { tag.isEmpty ? "\(number)" : "\(number)@\(tag)" }
 }
 
-/// The number of an order or a transfer, with its key in the tables. It spares a node the search, and holds at every
-/// node of the cluster.
+/// The row number of an order or a transfer, with its key in the history tables. It saves a node the search for that
+/// row, and is valid at every node of the cluster.
 package struct ExportMark: Hashable, Sendable, ByteRecord {
   var number: UInt64
   var stamp: Int64
@@ -66,7 +68,7 @@ package struct ExportMark: Hashable, Sendable, ByteRecord {
   }
 }
 
-/// Asks for the rows after a cursor. A node keeps nothing between two questions.
+/// A request for the rows after a cursor. A node keeps no state between two requests.
 package struct ExportQuestion: Hashable, Sendable, ByteRecord, ByteMessage {
   package var table: ExportTable
   var format: ExportFormat
@@ -97,7 +99,7 @@ package struct ExportQuestion: Hashable, Sendable, ByteRecord, ByteMessage {
   private var formatCode: UInt8 { format.rawValue + (addsProtection ? Self.protectionOffset : 0) }
 }
 
-/// The next rows, perhaps none.
+/// One page of an export: the next rows, which may be none.
 package struct ExportPage: Hashable, Sendable, ByteRecord {
   /// A page takes no further row once it is this long. A row is far shorter than the rest of a frame.
   static let textBytesTarget = ClientLimits.inspectionBytesMax - 8_192

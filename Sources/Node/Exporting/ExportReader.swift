@@ -4,10 +4,11 @@ import Primitives
 import RialtoClient
 import Storage
 
-/// Answers an `ExportQuestion` from the tables, with a bounded amount of work.
+/// Answers an `ExportQuestion` from the history tables, with a bounded amount of work.
 ///
-/// Fills and admin entries have stored numbers. Ended orders and transfers are numbered by their place in the order of
-/// entries. The reader finds such a number by counting back from the last row, so it needs no older history.
+/// Fills and admin entries have stored row numbers. Closed orders and transfers are numbered by their position in the
+/// total order of entries. The reader finds such a row by counting back from the last row, so it needs no older
+/// history.
 package struct ExportReader: Sendable {
   /// Rows that one answer reads, and index entries that it steps over in search of a cursor.
   var rowsMax = 512
@@ -26,7 +27,7 @@ package struct ExportReader: Sendable {
     (self.lineage, self.releasedThrough, self.final) = (lineage, releasedThrough, final)
   }
 
-  /// Ends a search with an answer that has no rows.
+  /// Thrown to end a search early, with an answer that has no rows.
   private struct Detour: Error {
     let answer: ExportAnswer
     init(_ answer: ExportAnswer) { self.answer = answer }
@@ -219,7 +220,7 @@ package struct ExportReader: Sendable {
   private func isComplete(_ store: StoreReader) -> Bool { store.counts().entries >= final.entries }
 }
 
-/// Reads each instrument of a page once. Only terms that never change are used.
+/// A cache that reads each instrument of a page once. Only the immutable terms of an instrument are used.
 private struct Instruments {
   let store: StoreReader
   var read: [Dot: Instrument] = [:]

@@ -44,7 +44,8 @@ import Testing
           try await cluster.start("n2", peers: ["n1"], snapshotSeconds: 1, auditBacklogMax: 3)
         }
       }
-      #expect(cluster.log.contains("audit tables fall behind") && cluster.log.contains("audit tables have caught up"))
+      #expect(cluster.log.contains("history tables are lagging"))
+      #expect(cluster.log.contains("history tables have caught up"))
       for name in cluster.names { #expect(try await cluster.stop(name) == nil) }
       let expected = try orders(cluster, "n1")
       #expect(expected.count > 1_000)

@@ -40,7 +40,7 @@ import Testing
       let dot = try await third.accepted(.limit(instrument, .buy, 7, 1)).dot
       try await third.leavePatiently()
       try await expectMembers(cluster, ["n1", "n2"])
-      #expect(!cluster.log.contains("is given up"), "it said so itself")
+      #expect(!cluster.log.contains("is unreachable: no heartbeat"), "it said so itself")
       let first = try await cluster.connect("n1")
       try await first.accepted(.limit(instrument, .sell, 9, 1))
       let end = try await agreement(cluster, ["n1", "n2"])

@@ -105,7 +105,7 @@ import Testing
       }
       try await cluster.start("n1", snapshotSeconds: 1, retainedEntries: 0)
       try await cluster.withGateway(at: "n1", expectThePresent)
-      #expect(cluster.log.contains("from the tables") == losesSavedPresent)
+      #expect(cluster.log.contains("from the history tables") == losesSavedPresent)
     }
   }
 
@@ -114,7 +114,7 @@ import Testing
       try await tradeUntilCompacted(cluster)
       try await cluster.start("n1", snapshotSeconds: 1, retainedEntries: 0)
       try await cluster.start("n2", peers: ["n1"], snapshotSeconds: 1, configure: { $0.fetchesHistory = false })
-      try await eventually("n2 has the present") { cluster.log.contains("have come from another member") }
+      try await eventually("n2 has the present") { cluster.log.contains("open orders from another member") }
       #expect(cluster.log.contains("starting from snapshot"))
       try await cluster.withGateway(at: "n2") { http in
         try await expectThePresent(http)

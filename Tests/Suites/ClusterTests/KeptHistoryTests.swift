@@ -94,7 +94,7 @@ import Testing
       try await cluster.stop("n1")
       try await cluster.start("n1", snapshotSeconds: 1, retainedEntries: 0)
       try await cluster.start("n2", peers: ["n1"], snapshotSeconds: 1)
-      try await eventually("n2 has the history") { cluster.log.contains("this node's history is whole") }
+      try await eventually("n2 has the history") { cluster.log.contains("this node's history is complete") }
       #expect(cluster.log.contains("starting from snapshot"))
       first = try await cluster.connect("n1")
       let second = try await cluster.connect("n2")

@@ -105,7 +105,8 @@ import Testing
       try await cluster.start("n1", snapshotSeconds: 1, retainedEntries: 0)
       try await cluster.start("n2", peers: ["n1"], snapshotSeconds: 1)
       try await eventually("n2 has the history") {
-        cluster.log.contains("this node's history is whole") && cluster.log.contains("have come from another member")
+        cluster.log.contains("this node's history is complete")
+          && cluster.log.contains("open orders from another member")
       }
       try await expectMembers(cluster, ["n1", "n2"])
       for name in ["n1", "n2"] {

@@ -85,7 +85,7 @@ import Testing
       try await cluster.stop("n1")
       try await cluster.start("n1")
       try await cluster.start("n2", peers: ["n1"])
-      try await eventually("n2 has the history") { cluster.log.contains("this node's history is whole") }
+      try await eventually("n2 has the history") { cluster.log.contains("this node's history is complete") }
       try await expectMembers(cluster, ["n1", "n2"])
       let clients = [try await cluster.connect("n1"), try await cluster.connect("n2")]
       for client in clients {

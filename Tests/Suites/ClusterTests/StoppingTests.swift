@@ -77,7 +77,7 @@ import Testing
       let end = try await agreement(cluster, cluster.names)
       #expect(end.orders == 12 && end.origins == 3)
       // With a slow disk a restart takes over half a second, and then the others rightly find the node gone.
-      #expect(cluster.log.count("is given up") == cluster.log.count("its address refuses connections"))
+      #expect(cluster.log.count("no heartbeat for") == cluster.log.count("its address refuses connections"))
     }
   }
 

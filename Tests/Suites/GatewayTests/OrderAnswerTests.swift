@@ -26,7 +26,7 @@ import Testing
   /// 503 says that nothing has happened.
   @Test(arguments: [false, true]) func aRefusalIsUncertainIfAnotherNodeMayHaveTheCommand(wasSentBefore: Bool) async {
     let completion = await withCheckedContinuation { waiter in
-      let submission = Submission(
+      let submission = InFlightCommand(
         .cancelAll(CancelAll(account: AccountID(7))), Market.bitcoin.instrument.symbol, withinMilliseconds: 0)
       submission.waiter = { waiter.resume(returning: $0) }
       if wasSentBefore { submission.noteRepeat() }
@@ -43,7 +43,7 @@ import Testing
     let ofOrder = AccountEntry(entry: order.dot, stamp: Stamp(1), events: [AccountEvent(.rejected, order)])
     for entry in [ofOrder, AccountEntry(entry: order.dot, stamp: Stamp(1), rejection: cause)] {
       var isFinal: Bool?
-      let submission = Submission(.tick, nil, withinMilliseconds: 0)
+      let submission = InFlightCommand(.tick, nil, withinMilliseconds: 0)
       submission.waiter = { isFinal = (try? $0.finalEntry()) != nil }
       if wasSentBefore { submission.noteRepeat() }
       submission.end(with: entry)
@@ -52,8 +52,8 @@ import Testing
   }
 
   @Test func submissionsLeaveTheirSetInAnyOrder() {
-    let all = (0..<6).map { _ in Submission(.tick, Market.bitcoin.instrument.symbol, withinMilliseconds: 0) }
-    var (set, plain, random) = (SubmissionSet(), Set<ObjectIdentifier>(), SeededGenerator(seed: 1))
+    let all = (0..<6).map { _ in InFlightCommand(.tick, Market.bitcoin.instrument.symbol, withinMilliseconds: 0) }
+    var (set, plain, random) = (InFlightCommandSet(), Set<ObjectIdentifier>(), SeededGenerator(seed: 1))
     for _ in 0..<200 {
       let submission = all[random.pick(0...5)]
       if random.chance(1, of: 2) {

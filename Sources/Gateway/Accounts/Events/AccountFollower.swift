@@ -1,4 +1,4 @@
-/// Receives the final events of an account, on the gateway's event loop.
+/// A subscriber to the final events of an account. It is called on the gateway's event loop.
 protocol AccountFollower: AnyObject, Sendable {
   var unsentBytes: Int { get }
   /// It has missed events that no later one replaces, and gets no more.
@@ -7,12 +7,12 @@ protocol AccountFollower: AnyObject, Sendable {
   func turnAway(because cause: String)
 }
 
-/// Receives the events of orders and balances as JSON, which is encoded once for all of them.
+/// A subscriber that receives order and balance events as JSON. Each event is encoded once for all such subscribers.
 protocol SocketFollower: AccountFollower {
   func send(_ event: SocketEvent)
 }
 
-/// Receives the entries themselves, and nothing about balances.
+/// A subscriber that receives the account's final entries themselves, and no balance events.
 protocol EntryFollower: AccountFollower {
   /// - Parameter markets: they include the instruments of all its orders.
   func receive(_ news: EntryNews, _ markets: Markets)

@@ -1,10 +1,10 @@
-/// Something final that the followers of an account must learn.
+/// A final event that must be delivered to the subscribers of an account.
 enum AccountNews {
   case entry(EntryNews)
   case funds(FundsUpdate)
 }
 
-/// A final entry, with what the account's session knows about it.
+/// A final entry, with the context that the account's session has for it.
 struct EntryNews {
   let entry: AccountEntry
   /// Those that it has started or ended.
@@ -15,8 +15,8 @@ struct EntryNews {
   var name: String?
 }
 
-/// Sends an account's followers the events of its orders and balances as they become final, and its watchers the
-/// tentative states too. Belongs to the gateway's event loop.
+/// Publishes an account's order and balance events. Its followers receive the events as they become final, and its
+/// watchers also receive tentative states. Belongs to the gateway's event loop.
 final class AccountReporter: @unchecked Sendable {
   private let marketData: MarketData
   private let catalog: MarketCatalog

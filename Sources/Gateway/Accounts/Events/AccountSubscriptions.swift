@@ -1,4 +1,4 @@
-/// Prepares an account's session for a follower, so that the follower misses no event.
+/// Prepares an account's session for a new subscriber, so that the subscriber misses no event.
 actor AccountSubscriptions: LoopActor {
   private let sessions: AccountSessions
   private let freshness: Freshness

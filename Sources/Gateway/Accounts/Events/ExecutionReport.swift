@@ -1,4 +1,4 @@
-/// `executionReport`: one thing that happened to an order.
+/// The `executionReport` event: one change of an order.
 struct ExecutionReport: Sendable {
   var event: AccountEvent
   /// When it happened.

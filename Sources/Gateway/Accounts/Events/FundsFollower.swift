@@ -1,4 +1,5 @@
-/// Passes the changes of an account's final money on to its session. The library resumes them after a move.
+/// Forwards the final changes of an account's funds to its session. The client library resumes the subscription after a
+/// failover to another node.
 final class FundsFollower: Sendable {
   private typealias Updates = AsyncThrowingStream<FundsUpdate, any Error>
 

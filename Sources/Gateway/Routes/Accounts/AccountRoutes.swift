@@ -1,4 +1,4 @@
-/// An account's balances and terms in the shapes of the trading API. The gateway keeps no copy of the terms.
+/// Serves an account's balances and terms in the formats of the trading API. The gateway does not cache the terms.
 actor AccountRoutes: LoopActor {
   private let sessions: AccountSessions
   private let freshness: Freshness

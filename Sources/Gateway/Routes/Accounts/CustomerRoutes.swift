@@ -1,4 +1,5 @@
-/// `/rialto/v1/account` and `/rialto/v1/changes`: accounts as their operator sees them, and the admins' changes.
+/// Serves `/rialto/v1/account`, the operator's view of an account, and `/rialto/v1/changes`, the record of admin
+/// changes.
 actor CustomerRoutes: LoopActor {
   private let sessions: AccountSessions
   private let freshness: Freshness

@@ -1,6 +1,8 @@
-/// Listen keys, a key's rights, and `/rialto/v1/keys`, where an admin manages the keys of a secure cluster.
+/// Serves listen keys, the permissions of an API key, and `/rialto/v1/keys`, where an admin manages the keys of a
+/// secure cluster.
 ///
-/// An admin's requests take the market's lane, which ends with its node. An account's lane moves, and so refuses them.
+/// An admin's requests use the market data lane of the connection, which closes when its node is lost. An account's
+/// lane fails over to another node, and therefore refuses these requests.
 actor KeyRoutes: LoopActor {
   /// How long an answer waits until its change has reached this gateway.
   private static let arrivalMilliseconds: Int64 = 2_000

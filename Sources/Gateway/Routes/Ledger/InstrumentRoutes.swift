@@ -1,4 +1,4 @@
-/// `/rialto/v1/instruments`.
+/// Serves `/rialto/v1/instruments`.
 actor InstrumentRoutes: LoopActor {
   private let sessions: AccountSessions
   private let marketData: MarketData

@@ -1,4 +1,4 @@
-/// The history of deposits and withdrawals in Binance's shapes.
+/// Serves the history of deposits and withdrawals in Binance's formats.
 actor MovementRoutes: LoopActor {
   private static let fiatRows = (usual: UInt64(100), max: UInt64(500))
 

@@ -1,6 +1,6 @@
-/// `/rialto/v1/transfers` and `/rialto/v1/audit`.
+/// Serves `/rialto/v1/transfers` and `/rialto/v1/audit`.
 ///
-/// The gateway may do everything at its node, so it has to check the rights of its own clients.
+/// The gateway has full permissions at its node, so it must check the permissions of its own clients itself.
 actor TransferRoutes: LoopActor {
   private let sessions: AccountSessions
   private let marketData: MarketData

@@ -1,4 +1,5 @@
-/// Gathers a page of the transfers of state currencies, or of coins. A node lists one asset or all, so this reads all.
+/// Collects one page of either fiat transfers or crypto transfers. A node can list the transfers of one asset or of all
+/// assets, so this type reads all assets and filters them.
 struct TransferSelection {
   typealias Page = (records: [TransferRecord], total: UInt64)
 

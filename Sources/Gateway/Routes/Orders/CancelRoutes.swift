@@ -1,6 +1,6 @@
 import NIOCore
 
-/// What a cancel has ended: one order, or the open orders of one list.
+/// The result of a cancel: one cancelled order, or the cancelled orders of one list.
 struct Cancellation: Sendable {
   /// Never empty.
   var orders: [AccountOrder]
@@ -20,7 +20,7 @@ extension Cancel {
   }
 }
 
-/// Cancels orders and lists, now or after a timeout, and reduces orders.
+/// Cancels orders and lists, immediately or after a timeout, and reduces the quantity of orders.
 actor CancelRoutes: LoopActor {
   private let sessions: AccountSessions
   private let finder: OrderFinder
@@ -82,7 +82,7 @@ actor CancelRoutes: LoopActor {
     let session =
       list.isNone ? try await sessions.connectedSession(account) : try await sessions.sessionWithLists(account)
     let completion = await session.submit(
-      Submission(
+      InFlightCommand(
         .cancel(cancel), market.instrument.symbol, name: request.name,
         withinMilliseconds: request.finalWithinMilliseconds))
     let (entry, wasSentBefore) = try completion.finalEntry()
@@ -109,7 +109,7 @@ actor CancelRoutes: LoopActor {
     let session = if let ready = sessions.readySession(account) { ready } else { try await sessions.session(account) }
     await session.completeLists()
     let completion = try await sessions.connectedSession(account)
-      .submit(Submission(.cancelAll(all), market.instrument.symbol, withinMilliseconds: milliseconds))
+      .submit(InFlightCommand(.cancelAll(all), market.instrument.symbol, withinMilliseconds: milliseconds))
     let (entry, wasSentBefore) = try completion.finalEntry()
     // A cancel-after that was due ends the orders of other instruments, too.
     let ended = entry.events.indices.filter {
@@ -170,7 +170,7 @@ actor CancelRoutes: LoopActor {
       order.detail.list.isNone ? try await sessions.session(account) : try await sessions.sessionWithLists(account)
     let listBefore = session.list(.dot(order.detail.list))
     let completion = await session.submit(
-      Submission(.amend(amend), market.instrument.symbol, withinMilliseconds: within))
+      InFlightCommand(.amend(amend), market.instrument.symbol, withinMilliseconds: within))
     let (entry, wasSentBefore) = try completion.finalEntry()
     // A cancel-after that was due ends the order just before the amend.
     if entry.rejectCause == nil, let change = entry.events.last(where: { $0.order.dot == order.dot }) {

@@ -1,4 +1,4 @@
-/// A list and its orders, as the request that placed it finds them.
+/// A list and its orders, in the state that is reported to the request that placed the list.
 private struct PlacedList: Sendable {
   var list: ListDetail
   var reports: [OrderReport]

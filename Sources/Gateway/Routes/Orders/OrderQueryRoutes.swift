@@ -1,4 +1,4 @@
-/// Answers queries for one order or list, and for an account's open ones.
+/// Answers queries for one order or list, and for an account's open orders and lists.
 actor OrderQueryRoutes: LoopActor {
   static let ordersPerStep = 128
   /// Enough for the text of most orders. A long answer that outgrows its memory is copied in one turn.

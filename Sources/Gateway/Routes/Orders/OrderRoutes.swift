@@ -76,7 +76,7 @@ actor OrderRoutes: LoopActor {
   }
 
   private func answer(
-    _ placement: Placement, _ completion: Submission.Completion, _ session: AccountSession
+    _ placement: Placement, _ completion: InFlightCommand.Completion, _ session: AccountSession
   ) async throws(APIError) -> Answer {
     if let answer = placement.answer(ifTakenBy: completion) { return answer }
     switch completion {

@@ -1,4 +1,4 @@
-/// Asks the book what it would do with an order.
+/// Serves order previews: a dry run that shows what the book would do with an order.
 actor PreviewRoutes: LoopActor {
   private let sessions: AccountSessions
   private let freshness: Freshness

@@ -2,10 +2,10 @@ import Foundation
 import Logging
 import Wire
 
-/// The file `addresses` in a node's directory: its port, and where it last knew the other members.
+/// The file `addresses` in a node's directory: the node's port, and the last known addresses of the other members.
 ///
-/// With it, nodes that were started without `--listen` and `--peer` find each other after all of them have stopped. It
-/// is only a hint: a node ignores a damaged one, and runs on if it cannot write it.
+/// It lets nodes that were started without `--listen` and `--peer` find each other after all of them have stopped. The
+/// file is only a hint: a node ignores it if it is damaged, and keeps running if it cannot write it.
 package struct AddressFile: Codable, Equatable, Sendable {
   package static let name = "addresses"
   private static let writer = DispatchQueue(label: "addresses")
@@ -29,7 +29,7 @@ package struct AddressFile: Codable, Equatable, Sendable {
         let text = String(decoding: try JSONEncoder().encode(self), as: UTF8.self)
         try SecretFile.replace(directory + "/" + Self.name, text + "\n")
       } catch {
-        logger.warning("cannot remember this node's port and peers: \(error)")
+        logger.warning("cannot save this node's port and peers: \(error)")
       }
     }
   }

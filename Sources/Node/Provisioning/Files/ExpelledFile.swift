@@ -1,7 +1,7 @@
 import Foundation
 import Primitives
 
-/// The keys of expelled nodes as a file: 64 hexadecimal digits on each line.
+/// The file that lists the public keys of expelled nodes: 64 hexadecimal digits on each line.
 package enum ExpelledFile {
   private static func path(_ directory: String) -> String { directory + "/expelled" }
 

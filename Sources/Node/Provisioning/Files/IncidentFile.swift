@@ -2,7 +2,7 @@ import Foundation
 import OrderBook
 import Primitives
 
-/// The file `incidents` in a node's directory: the losses of final entries that it has learnt of, a line each.
+/// The file `incidents` in a node's directory. Each line records one loss of final entries that the node knows of.
 package struct IncidentFile: Sendable {
   package static let name = "incidents"
 

@@ -1,7 +1,7 @@
 import Foundation
 
-/// The file `left` in the directory of a node that has left its cluster. A service manager or a reboot runs the same
-/// command again, and must not make it a member again.
+/// The marker file `left` in the directory of a node that has left its cluster. A service manager or a reboot may run
+/// the same command again, and the marker keeps the node from rejoining.
 package struct LeftFile: Sendable {
   package static let name = "left"
 

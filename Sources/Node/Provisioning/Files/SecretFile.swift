@@ -1,7 +1,7 @@
 import Foundation
 import Storage
 
-/// A small file that only its owner may read: a node's key, a store's token.
+/// A small file that only its owner may read, such as a node's key or a data directory's token.
 public enum SecretFile {
   /// The file of a data directory that holds the shared account keys.
   package static let accountsName = "accounts"

@@ -1,10 +1,10 @@
 import Foundation
 import Storage
 
-/// The file `secure` in a node's directory. It makes later starts secure, since one forgotten flag would show the whole
-/// log to anybody.
+/// The marker file `secure` in a node's directory. It makes every later start secure, because one forgotten flag would
+/// otherwise expose the whole log to anybody.
 ///
-/// It is empty, except while a running cluster becomes secure node by node.
+/// The file is empty, except while a running cluster is switched to secure mode node by node.
 package struct SecureFile: Sendable {
   private static let transition = "other members may still run without --secure\n"
 

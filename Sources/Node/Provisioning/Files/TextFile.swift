@@ -1,6 +1,6 @@
 import Foundation
 
-/// The text of a small file that a person may have saved with an editor, also on Windows.
+/// Reads a small text file that a person may have saved with an editor, including on Windows.
 enum TextFile {
   private static let byteOrderMark = CharacterSet(charactersIn: "\u{feff}")
 

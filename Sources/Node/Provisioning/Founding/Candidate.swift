@@ -1,7 +1,7 @@
 import Membership
 import Primitives
 
-/// What an empty node tells the others about itself.
+/// The message in which an empty node (one that has no cluster yet) describes itself to other nodes.
 ///
 /// ```
 /// public key · name · token u64 · expected varint · signed list (public key · name · token u64)…

@@ -5,9 +5,10 @@ import NIOPosix
 import Primitives
 import Wire
 
-/// Finds the cluster of an empty node that has the cluster secret: it is invited to one, or founds one with its peers.
+/// Finds a cluster for an empty node that has the cluster secret. The node is either invited to an existing cluster, or
+/// founds one with its peers.
 ///
-/// It carries out the steps of `Founding`. The process may end at any point.
+/// This type performs the steps that `Founding` decides. The process may safely crash at any point.
 package struct ClusterSearch {
   package enum Outcome {
     case founded(Genesis)

@@ -1,16 +1,17 @@
 import Membership
 import Primitives
 
-/// Decides whether an empty node joins a cluster, founds one, or waits. It has no clock, socket or file.
+/// The state machine that decides whether an empty node joins a cluster, founds one, or waits. It has no clock and does
+/// no I/O.
 ///
-/// A member list names each node with its token. A node signs at most one list under a token, and a cluster starts only
+/// A member list names each node with its token. A node signs at most one list per token, and a cluster starts only
 /// with the signatures of all its members. So no two clusters share a founder.
 ///
-/// Nodes that saw different peers may sign different lists, none of which can get all signatures. A node that has proof
-/// of that withdraws: it counts its token up, and may sign again.
+/// Nodes that saw different peers may sign different lists, so that no list can collect all its signatures. A node that
+/// has proof of this deadlock withdraws: it increments its token, and may then sign again.
 /// - Source: `docs/internals/protocol.md`, "Founding".
 struct Founding {
-  /// What a round has found at one address of the peers.
+  /// The result of contacting one peer address in a round.
   struct Reply: Equatable, Sendable {
     enum Content: Equatable, Sendable {
       case silent(reason: String)

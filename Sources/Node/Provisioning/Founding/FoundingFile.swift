@@ -4,7 +4,8 @@ import Primitives
 
 /// The file `founding`: the member list that an empty node has signed, as a signed `Candidate` in hexadecimal.
 ///
-/// It counts only while the file `token` has the token that it names. So one write withdraws a node.
+/// It is valid only while its token equals the one in the file `token`. So a node withdraws its signature with a single
+/// write.
 struct FoundingFile {
   let directory: String
   let key: Ed25519

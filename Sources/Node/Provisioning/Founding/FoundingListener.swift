@@ -6,10 +6,10 @@ import Synchronization
 import Transport
 import Wire
 
-/// Holds the port of a node that has no cluster yet.
+/// Listens on the port of a node that has no cluster yet.
 ///
-/// Its handshake names the cluster id zero. It tells its `Candidate` to other empty nodes that prove the secret, and
-/// refuses everybody else with the reason for which it waits.
+/// Its handshake uses the cluster id zero. It sends its `Candidate` to other empty nodes that prove that they have the
+/// cluster secret. It refuses all other connections, and tells them what the node is waiting for.
 final class FoundingListener: ConnectionOwner, HandshakeGate, @unchecked Sendable {
   /// Under this client name a node asks its peers. Other clients would take this node for a member.
   static let clientName = "node looking for its cluster"

@@ -6,7 +6,7 @@ import RialtoClient
 import Transport
 import Wire
 
-/// Asks other nodes, with the cluster secret, what they are and for an invitation.
+/// Queries other nodes for their state and requests an invitation, authenticated by the cluster secret.
 package struct PeerSurvey: Sendable {
   private static let timeoutMilliseconds: Int64 = 2_000
   private static let invitationMilliseconds: UInt64 = 3_600_000

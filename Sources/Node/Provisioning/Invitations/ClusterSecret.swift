@@ -5,7 +5,8 @@ import Wire
 
 /// The secret that all machines of a cluster share. Its holder may found the cluster, join it and administer it.
 ///
-/// Each line of its file is one secret. All are accepted and the first is used, so that it can be rotated.
+/// Each line of its file is one secret. A node accepts all of them and presents the first, so that the secret can be
+/// rotated.
 package struct ClusterSecret: Equatable, Sendable {
   /// Its name in a client's proof. No account's key has a blank in its name.
   package static let keyName = "cluster secret"

@@ -1,8 +1,8 @@
 import Wire
 
-/// Why access is denied. The text repeats nothing that the other side has sent.
+/// Why access is denied. The text never echoes data that the other side has sent.
 package struct Denial: Error, Hashable {
-  /// As metrics and the log name it.
+  /// The reason, under the name that appears in metrics and log messages.
   package enum Reason: String, CaseIterable {
     case plain, tls, proof, scope, expelled, sockets
     case noKey = "no_key"

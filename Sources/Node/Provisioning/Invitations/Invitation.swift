@@ -3,7 +3,7 @@ import Membership
 import Primitives
 import RialtoClient
 
-/// All that a new node has to know of its cluster. It holds no secret.
+/// The information about a cluster that a new node needs to join it. It contains no secret.
 ///
 /// ```
 /// InvitationGrant · flags u8 (1 secure, 2 restored) · founders (public key · name · token u64)… ·

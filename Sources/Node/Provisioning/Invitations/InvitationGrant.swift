@@ -1,6 +1,7 @@
 import Primitives
 
-/// A member's signed permission for the holder of a ticket to join, once, under one name.
+/// A member's signed permission to join once, under one name. It is granted to the holder of a ticket, which is the key
+/// pair in an invitation.
 ///
 /// ```
 /// name · view · expiry · ticket's public key · inviter's public key · signature
@@ -43,10 +44,11 @@ package struct InvitationGrant: Hashable, Sendable, ByteRecord {
   }
 }
 
-/// An invited node sends this in its handshakes: `InvitationGrant · the ticket's signature`.
+/// The proof of an invitation, which an invited node sends in its handshakes: `InvitationGrant · the ticket's
+/// signature`.
 ///
-/// The ticket signs `"rialto.pass.1" ‖ cluster id ‖ the node's public key`. So a proof is no secret:
-/// another node cannot use it.
+/// The ticket signs `"rialto.pass.1" ‖ cluster id ‖ the node's public key`. So a proof need not be secret: another node
+/// cannot use it.
 package struct JoinProof: Hashable, Sendable, ByteRecord, ByteMessage {
   package var grant: InvitationGrant
   let signature: Signature

@@ -6,10 +6,11 @@ import NIOPosix
 import RialtoClient
 import Runtime
 
-/// One backup that a running node sends to a client. A thread of its own reads the file, a slice for each request.
+/// Streams one backup from a running node to a client. A dedicated thread reads the SQLite file, one chunk for each
+/// request.
 ///
-/// The backup ends at a checkpoint. So the tables stop at the end of the current second, until the file has that
-/// second's checkpoint and the thread holds it still.
+/// The backup ends at a checkpoint. So writes to the history tables pause at the end of the current second, until the
+/// file contains that second's checkpoint and the thread has opened its read transaction.
 final class BackupSender {
   /// Without a checkpoint by then, finality has stopped, and the backup takes all stored batches.
   private static let checkpointMilliseconds: Int64 = 4_000
@@ -33,7 +34,7 @@ final class BackupSender {
     case ended(RequestRefusal?)
   }
 
-  /// Used on the thread only.
+  /// Holds the backup's source. Only the backup's thread uses it.
   private final class Reader: @unchecked Sendable { var source: BackupSource? }
 
   let session: ClientSession

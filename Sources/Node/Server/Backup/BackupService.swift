@@ -47,7 +47,7 @@ final class BackupService: NodePart {
     let began = time - min(time, backup.ageMilliseconds)
     lastBackupMilliseconds = began
     do { try disk.writeSmallFile { () throws(StartError) in try file.save(began) } } catch {
-      logger.warning("a restart will forget the time of this backup: \(error)")
+      logger.warning("cannot save the time of this backup, so a restart will lose it: \(error)")
     }
   }
 

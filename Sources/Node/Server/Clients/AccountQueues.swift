@@ -4,10 +4,11 @@ import OrderBook
 import Primitives
 import Replica
 
-/// The commands that wait for a batch, in one queue for each account.
+/// Fair queueing of the commands that wait for a batch, with one queue for each account.
 ///
-/// Every customer of every node waits behind whatever a node has logged. So an account may have only its share under
-/// way, and the rest waits here. Shares count plain commands; an expensive command counts as many.
+/// Once a node has logged a command, the later commands of all customers on all nodes wait behind it. So an account may
+/// have only its quota (its "share" in the code) in flight, and its other commands wait here. Quotas are measured in
+/// plain commands; an expensive command counts as many plain ones.
 /// - Source: `docs/internals/protocol.md`.
 struct AccountQueues {
   /// The share of an account that is alone keeps the cluster busy.

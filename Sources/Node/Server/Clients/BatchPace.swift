@@ -2,20 +2,21 @@ import NIOCore
 import Primitives
 import Replica
 
-/// Decides when the orders that wait become a batch, and when its commit begins.
+/// The batching policy: decides when the waiting orders become a batch, and when the batch's commit begins.
 ///
-/// A batch costs the cluster as much as a hundred orders in it: a signature, a check and a commit at each node, and
-/// their messages. So orders leave as soon as the batches before them are final, and batches grow with the load.
+/// The fixed cost of a batch equals that of a hundred orders: a signature, a verification and a commit at each node,
+/// and the messages for them. So a node sends its orders as soon as the previous batches are final, and batches grow
+/// with the load.
 ///
-/// Busy writers fall into rounds. The first batch makes the others send theirs, or a promise. Each node commits all of
-/// them at once, and one heartbeat from each makes them final:
+/// Busy writers synchronise into rounds. The first batch makes the other writers send their own batch, or a promise.
+/// Each node commits all these batches together, and one heartbeat from each node makes them final:
 /// ```
 /// n1  final, send ········· commit, ack ···· final, send
 /// n2  final ····· send ···· commit, ack ···· final ····· send
 /// n3  final ····· promise · commit, ack ···· final ····· send
 /// ```
-/// That pays only while the other writers are near: finality takes about as long as a node's own work for it. With
-/// distant or sick ones, batches overlap and no commit waits.
+/// Rounds help only while the latency to the other writers is low, so that finality takes about as long as a node's own
+/// work for it. With distant or degraded writers, batches overlap and no commit is delayed.
 struct BatchPace {
   /// Writers are near while a batch is final within so many times the turn that commits it.
   static let nearTurns: Int64 = 6

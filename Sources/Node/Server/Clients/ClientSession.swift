@@ -4,7 +4,7 @@ import Replica
 import RialtoClient
 import Transport
 
-/// One account on a client connection, as the node sees it.
+/// The node's state for one account on a client connection.
 final class ClientSession {
   /// Subscriptions that one session may have.
   static let subscriptionsMax = 64

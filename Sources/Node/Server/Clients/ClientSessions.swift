@@ -4,7 +4,8 @@ import Replica
 import RialtoClient
 import Transport
 
-/// A client's connection, which the sessions of its lanes share. Lane 0 is the session of the handshake.
+/// A client's connection. It multiplexes lanes, each of which is a separate session. Lane 0 is the session that the
+/// handshake opened.
 final class ClientLink {
   /// In a second, with a key that is no admin's.
   static let laneClosingsMax = 64

@@ -153,7 +153,7 @@ final class CommandHandler: NodePart {
     configuration.reserveMemory(resting * MemoryGuard.reservedBytesPerOrder)
     memory.update(use, restingOrders: resting)
     if let refusal = memory.refusal, !wasRefusing { logger.error("\(refusal.text)") }
-    if memory.refusal == nil, wasRefusing { logger.warning("this node takes new orders again") }
+    if memory.refusal == nil, wasRefusing { logger.warning("this node accepts new orders again") }
     guard use?.isShort == true else { return }
     for session in sessions.all {
       // One account's updates must not end the connection of all.

@@ -1,7 +1,7 @@
 import NIOCore
 import RialtoClient
 
-/// When a client's commands arrived that are not answered yet.
+/// The arrival times of a client's commands that are not answered yet.
 struct Arrivals {
   /// Frames beyond these are not measured.
   static let framesMax = 8_192
@@ -26,7 +26,7 @@ struct Arrivals {
   }
 }
 
-/// How long the commands of this node's clients take to be accepted, and to be final.
+/// The latencies of the commands of this node's clients: until they are accepted, and until they are final.
 struct CommandTimes {
   private(set) var accepted = DurationCounts()
   private(set) var final = DurationCounts()

@@ -2,7 +2,7 @@ import EventLog
 import Present
 import RialtoClient
 
-/// An `AccountEntry` whose events are bytes already, which take a fifth of their memory.
+/// An `AccountEntry` whose events are already encoded. Encoded events need a fifth of the memory.
 struct EncodedEntry {
   struct Event {
     /// Where it lies in `bytes`.
@@ -25,7 +25,7 @@ struct EncodedEntry {
   }
 }
 
-/// The effects of a run of final entries, with each event of an account encoded once for all its followers.
+/// The effects of a run of consecutive final entries. Each event of an account is encoded once for all its subscribers.
 struct EncodedNews {
   fileprivate struct Summary {
     var eventCount = 0
@@ -41,7 +41,7 @@ struct EncodedNews {
   private let events: [EncodedEntry.Event]
   private let bytes: [UInt8]
 
-  /// Takes the steps of one run at a time, and keeps its memory for the next.
+  /// Encodes the steps of one run of entries at a time, and reuses its buffers for the next run.
   final class Encoder {
     /// After a longer run it frees that memory.
     private static let keptEventsMax = 1_024

@@ -1,6 +1,6 @@
 import RialtoClient
 
-/// The bytes of an `AccountUpdate`, as a current client reads them.
+/// An `AccountUpdate`, encoded in the format for clients of the current version.
 struct EncodedUpdate {
   private static let eventsMax = AccountUpdate.eventsMax
   static let usualEventBytes = 112

@@ -2,7 +2,7 @@ import DequeModule
 import Resources
 import RialtoClient
 
-/// One session's subscriptions to final events, and their updates that wait for room on its connection.
+/// One session's subscriptions to final events, and the updates that are queued until its connection is writable.
 final class Follower {
   /// Updates that may wait, besides the account's open orders.
   static let updatesWaitingMax = 4_096

@@ -1,6 +1,6 @@
 import RialtoClient
 
-/// Turns looks at the final book into the updates for one follower of an account's funds.
+/// Produces the updates for one subscriber to an account's funds, by comparing successive reads of the final book.
 struct FundsFeed {
   let account: AccountID
   /// Whether a final entry may have changed a balance since the last look.
@@ -43,7 +43,7 @@ struct FundsFeed {
   }
 }
 
-/// Turns looks at the final book into the updates for one follower of the catalog.
+/// Produces the updates for one subscriber to the catalog, by comparing successive reads of the final book.
 struct CatalogFeed {
   /// Whether a final entry may have changed the catalog since the last look.
   var isStale = true

@@ -3,7 +3,7 @@ import NIOCore
 import Replica
 import RialtoClient
 
-/// The changes of the market since the previous round.
+/// The changes of the market since market data was last published.
 struct MarketRound {
   /// Delisted ones first: their last changes precede the snapshot of a successor with the same symbol.
   let listings: [Listing]

@@ -1,10 +1,10 @@
 import Present
 import RialtoClient
 
-/// Encodes the open orders with which an account's subscription begins.
+/// Encodes the snapshot of open orders with which an account's subscription begins.
 ///
-/// They must be those of one moment, and many take too long for one turn. So `advance` encodes them beforehand, and
-/// `finish` encodes only those that have changed since.
+/// The snapshot must be consistent, but encoding many orders takes too long for one event-loop iteration. So `advance`
+/// encodes them incrementally beforehand, and `finish` encodes only the orders that have changed since.
 final class OpeningDraft {
   /// Fewer orders need no `advance`.
   static let ordersPerStep = 2_048

@@ -2,7 +2,7 @@ import NIOCore
 import Replica
 import RialtoClient
 
-/// The commands of this node's clients, and their latencies.
+/// Queues the commands of this node's clients until they enter a batch, and measures their latencies.
 final class OrderIntake {
   /// A dropped writer resumes after a second, or after two if it was dropped before. Clients wait ten for an answer.
   static let holdMillisecondsMax: Int64 = 3_000

@@ -3,12 +3,12 @@ import NIOCore
 import Primitives
 import Replica
 
-/// Keeps a writer from taking orders faster than they become final.
+/// Flow control that keeps a writer from accepting orders faster than they become final.
 ///
-/// Taking an order is cheap, and every node has to match it. So many writers together can take far more than the
-/// cluster gets through. As in TCP, a writer has a window of commands that are not final, sized by the time that they
-/// need. The others wait at their node, where they cost the other nodes nothing. In a small cluster it only times the
-/// batches, for `AccountQueues`.
+/// Accepting an order is cheap, but every node has to match it. So many writers together can accept far more orders
+/// than the cluster can process. As in TCP, each writer has a window of commands that are not final yet, sized by the
+/// time that they take to become final. Further commands wait at their node, where they cost the other nodes nothing.
+/// In a small cluster the window limits nothing, and only measures the latency of batches for `AccountQueues`.
 struct OrderWindow {
   /// The time to finality at a full load, unless the nodes are too far apart for it.
   static let target = TimeAmount.milliseconds(400)

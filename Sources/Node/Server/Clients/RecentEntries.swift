@@ -3,7 +3,8 @@ import OrderBook
 import Primitives
 import Resources
 
-/// The newest final entries of all accounts. A stream that comes from another node resumes from them.
+/// A buffer of the newest final entries of all accounts. A subscription that fails over from another node resumes from
+/// this buffer.
 struct RecentEntries<Entry> {
   static var millisecondsMax: UInt64 { 30_000 }
   /// Above this rate nothing is kept: it would cost throughput, and be overwritten before a client has moved.

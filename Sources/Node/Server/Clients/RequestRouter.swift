@@ -3,7 +3,7 @@ import Replica
 import RialtoClient
 import Transport
 
-/// Checks the right of each request of a client, and passes it to its handler.
+/// Authorises each request of a client, and routes it to its handler.
 final class RequestRouter: NodePart {
   let driver: ReplicaDriver
   private let sessions: ClientSessions

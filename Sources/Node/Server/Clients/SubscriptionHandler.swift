@@ -1,7 +1,7 @@
 import Replica
 import RialtoClient
 
-/// Begins and ends the subscriptions of clients, and publishes the market's changes.
+/// Starts and ends the subscriptions of clients, and publishes market data updates.
 final class SubscriptionHandler: NodePart {
   let driver: ReplicaDriver
   private let sessions: ClientSessions

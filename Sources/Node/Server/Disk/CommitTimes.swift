@@ -1,6 +1,6 @@
 import RialtoClient
 
-/// How long commits took.
+/// The latencies of commits to disk.
 struct CommitTimes {
   private(set) var lastMicroseconds: UInt64 = 0
   private(set) var all = DurationCounts()

@@ -3,11 +3,11 @@ import NIOCore
 import Runtime
 import Storage
 
-/// Takes one commit at a time to the journal's files on the sync thread, and times it.
+/// Writes one commit at a time to the journal's files on the sync thread, and measures its latency.
 final class JournalSyncer {
   private typealias Outcome = (error: StoreError?, ended: NIODeadline)
 
-  /// Belongs to the thread while the job is under way, and to the loop between two jobs.
+  /// The data of one commit. The sync thread owns it while the job runs, and the event loop owns it between two jobs.
   private final class Commit: @unchecked Sendable {
     var write: JournalWrite?
     var delayMilliseconds: UInt64 = 0

@@ -10,11 +10,11 @@ import Runtime
 import Storage
 import StoredReplica
 
-/// A node's journal and its SQLite file, as its runtime uses them. It reports failed writes to the node, which
-/// decides what follows.
+/// The storage of a node: its journal and its SQLite file, as its runtime uses them. It reports failed writes to the
+/// node, which decides how to react.
 ///
-/// Commits go into the journal on the sync thread. The file is written by another thread and read here, so a
-/// program that holds its write lock delays only the tables.
+/// The sync thread appends commits to the journal. Another thread writes the SQLite file, and this type reads it. So
+/// another program that holds the file's write lock delays only the history tables.
 final class NodeDisk {
   /// Batches that are dropped from the log at once.
   private static let compactionBatches = 128
@@ -181,11 +181,11 @@ final class NodeDisk {
   /// Undoes other programs' changes to the history tables, also those made during a stop. A read-only node cannot.
   func restoreChangedRows() {
     guard !isReadOnly(), (try? store.hasChangedRows()) == true else { return }
-    let rows = ifUnlocked("cannot write the audit tables") { (store) throws(StoreError) in
+    let rows = ifUnlocked("cannot write the history tables") { (store) throws(StoreError) in
       try store.tables.restoreChangedRows()
     }
     guard let rows, rows > 0 else { return }
-    logger.warning("another program had changed \(rows.counted("row")) of the audit tables; all are restored")
+    logger.warning("another program had changed \(rows.counted("row")) of the history tables; all are restored")
   }
 
   /// Damages the file, for a demonstration.
@@ -257,7 +257,9 @@ final class NodeDisk {
   /// Drops the saved present, if that is possible at once.
   func forgetPresent() {
     heldSave = nil
-    _ = ifUnlocked("cannot drop the saved present") { (store) throws(StoreError) in try store.tables.forgetPresent() }
+    _ = ifUnlocked("cannot delete the saved read model") { (store) throws(StoreError) in
+      try store.tables.forgetPresent()
+    }
   }
 
   func forgetAudit() {
@@ -275,7 +277,7 @@ final class NodeDisk {
   }
 }
 
-/// Reads a node's log beside other work.
+/// Reads a node's log while the node continues its other work.
 struct NodeLogReader: LogReader {
   fileprivate let disk: NodeDisk
   fileprivate var recovery: LogRecovery<WholeLog>

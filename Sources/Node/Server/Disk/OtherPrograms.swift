@@ -41,10 +41,10 @@ struct OtherPrograms {
     if let lock = disk.report.lock {
       if !holdsLock, now - lock.since >= .milliseconds(Self.lockMilliseconds) {
         holdsLock = true
-        logger.warning("\(lock.error). Until then the node still takes orders, and the tables fall behind")
+        logger.warning("\(lock.error). Until then the node still accepts orders, but order history lags")
       }
     } else if exchange(&holdsLock, with: false) {
-      logger.notice("the file is writable again")
+      logger.notice("the database file is writable again")
     }
     let held = disk.tables.walHeldBytes
     if let until = excused?.until, now < until { excused = (until, held) }

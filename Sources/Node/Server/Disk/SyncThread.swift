@@ -2,16 +2,16 @@ import Foundation
 import NIOCore
 import Resources
 
-/// The thread that does a node's writes which end in a sync, one at a time and in order.
+/// The thread that performs all writes of a node that end in an fsync, one at a time and in order.
 ///
-/// The event loop waits a bounded time for each. On a healthy disk the write ends within that time, and the loop
-/// continues as if it had written itself. Otherwise the loop continues without the result.
+/// The event loop waits a bounded time for each write. On a healthy disk the write completes within that time, and the
+/// loop continues as if the write had been synchronous. Otherwise the loop continues without the result.
 final class SyncThread: @unchecked Sendable {
   private protocol Work: AnyObject {
     func run(on thread: SyncThread)
   }
 
-  /// One piece of work. It may be started again once its result is there.
+  /// One unit of work for the thread. It may be started again once its result is available.
   final class Job<Value>: Work, @unchecked Sendable {
     private let body: @Sendable () -> Value
     // Under the thread's lock.

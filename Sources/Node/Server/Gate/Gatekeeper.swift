@@ -3,8 +3,8 @@ import Replica
 import RialtoClient
 import Storage
 
-/// Shows that the gate has admitted a read. Only this file can make one, and `NodeDisk`, `ReadingThread` and
-/// `BackupSender` read the store only for one.
+/// A token that proves that the `ReadGate` has admitted a read. Only this file can create one, and `NodeDisk`,
+/// `ReadingThread` and `BackupSender` require one to read the store.
 struct Admission {
   /// False if the read tolerates lag, and a step has failed.
   let isWhole: Bool
@@ -27,7 +27,7 @@ struct Admission {
   var hasFiledCuts: Bool { disk.hasFiledCuts }
 }
 
-/// Carries out the verdicts of a node's `ReadGate`, and owns the threads that read its file.
+/// Executes the decisions of a node's `ReadGate`, and owns the threads that read the node's SQLite file.
 final class Gatekeeper: NodePart {
   /// On full processors the event loop and the lookups go first.
   private static let bulkNiceness: Int32 = 5

@@ -2,7 +2,8 @@ import DequeModule
 import NIOCore
 import OrderBook
 
-/// How far a node has come. A position may go back, as the tables do in a repair.
+/// The progress of a node in each stage that a read can wait for. A position may decrease, as that of the history
+/// tables does during a repair.
 protocol ReadProgress {
   var bookState: BookState { get }
   func reached(_ stage: ReadStage) -> UInt64
@@ -21,9 +22,9 @@ enum ReadObstacle: Equatable {
   case busy(ReadWorker)
 }
 
-/// Decides whether a read waits, is refused or is admitted, and holds those that wait.
+/// Admission control for reads: decides whether a read is admitted, waits or is refused, and queues the waiting reads.
 ///
-/// It is pure: the caller brings the time and the node's progress, and carries out the verdicts.
+/// It does no I/O: the caller supplies the time and the node's progress, and executes the decisions.
 /// - Source: `docs/internals/reads.md`.
 struct ReadGate<Read> {
   struct Ticket {

@@ -1,7 +1,7 @@
 import NIOCore
 import RialtoClient
 
-/// What a read needs before it may be answered. `ReadGate` checks the fields in this order.
+/// The preconditions that must hold before a read may be answered. `ReadGate` checks the fields in this order.
 struct ReadNeeds: Equatable {
   /// How long a client waits for the disk.
   static let diskPatience = TimeAmount.seconds(5)
@@ -15,7 +15,7 @@ struct ReadNeeds: Equatable {
     init(_ stage: ReadStage, _ position: UInt64? = nil) { (self.stage, self.position) = (stage, position) }
   }
 
-  /// The worst book that will do.
+  /// The minimum state of the book that the query requires.
   var book: BookState
   var steps: [Step] = []
   /// For all steps together; nil for no limit.
@@ -26,12 +26,12 @@ struct ReadNeeds: Equatable {
 }
 
 extension ReadNeeds {
-  /// The node has all that is final anywhere now.
+  /// The node has every entry that is final on any node now.
   static func majority(book: BookState) -> ReadNeeds {
     ReadNeeds(book: book, steps: [Step(.confirmed)], patience: .milliseconds(Int64(FreshnessAnswer.waitMilliseconds)))
   }
 
-  /// The tables have so many final entries and fills, and know every void entry.
+  /// The history tables contain this many final entries and fills, and record every void entry.
   static func tables(entries: UInt64, fills: UInt64) -> ReadNeeds {
     ReadNeeds(book: .fetching, steps: [Step(.entriesInTables, entries), Step(.fillsInTables, fills), Step(.cutsFiled)])
   }
@@ -46,7 +46,7 @@ enum BookState: Comparable, CaseIterable {
   case whole
 }
 
-/// Something that advances by itself, and that a read can wait for. Each case names the unit of its positions.
+/// A background process of the node whose progress a read can wait for. Each case names the unit of its positions.
 enum ReadStage: CaseIterable {
   /// Stamps. The newest one is not final anywhere yet, so only a majority can bring the node there.
   case confirmed
@@ -79,7 +79,7 @@ enum ReadStage: CaseIterable {
   }
 }
 
-/// Something that serves only a few reads at a time. Accounts take turns at it.
+/// A resource that serves only a few reads at a time. Accounts get it round robin.
 enum ReadWorker: CaseIterable {
   /// The next look at the final book.
   case ledgerLook

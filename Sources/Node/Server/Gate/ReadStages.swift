@@ -2,7 +2,8 @@ import NIOCore
 import Replica
 import RialtoClient
 
-/// Reports to the gate how far each stage has come, hastens the stages that reads wait for, and words the refusals.
+/// Reports the progress of each stage to the `ReadGate`, speeds up the stages that reads wait for, and writes the texts
+/// of refusals.
 final class ReadStages: NodePart, ReadProgress {
   /// A read does not wait for tables that lack more entries: they would not catch up in time.
   private static let awaitedEntriesMax: UInt64 = 1_000_000

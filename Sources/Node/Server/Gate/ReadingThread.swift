@@ -4,7 +4,8 @@ import NIOPosix
 import Storage
 import Synchronization
 
-/// Reads a node's file beside its loop. It has its own SQLite connection, which sees the latest commit.
+/// A thread that reads a node's SQLite file off the event loop. It has its own SQLite connection, which sees the latest
+/// commit.
 final class ReadingThread: @unchecked Sendable {
   private let directory: String
   private let loop: any EventLoop

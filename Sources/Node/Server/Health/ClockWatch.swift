@@ -1,6 +1,6 @@
 import RialtoClient
 
-/// Notices when the cluster's time diverges from a node's clock, and when they agree again.
+/// Detects when cluster time diverges from a node's clock, and when they agree again.
 struct ClockWatch {
   enum Change: Equatable {
     case diverged(warning: String)

@@ -1,12 +1,15 @@
 import Primitives
 
-/// Judges whether a node's final state is current: whether it lacks nothing that was final elsewhere two seconds ago.
+/// Decides whether a node's final state is current, which means that it includes everything that was final on any node
+/// two seconds ago.
 ///
-/// A recent stamp that becomes final proves that. An idle cluster makes no stamp final and an overloaded one only old
-/// ones, so signs that the node is in step count too. But a node that was paused reads old heartbeats as if they were
-/// new. So after a lapse, signs count only once they have lasted. Without proof or signs, the node asks for a proof.
+/// If a recent timestamp becomes final, that proves it. But an idle cluster makes no timestamp final, and an overloaded
+/// cluster only old ones. So indirect signs that the node is in sync with its peers count too. However, a node that was
+/// paused reads old heartbeats as if they were new. So after an interruption, the signs count only once they have
+/// persisted for a while. With neither proof nor signs, the node requests a proof: it waits for a recent timestamp to
+/// become final.
 ///
-/// All times but stamps are milliseconds of the monotonic clock.
+/// All times other than timestamps are milliseconds of the monotonic clock.
 /// - Source: `docs/internals/protocol.md`.
 struct Freshness {
   static let ageMillisecondsMax: Int64 = 2_000

@@ -3,7 +3,7 @@ import NIOCore
 import Replica
 import RialtoClient
 
-/// Watches a node's book, finality and clock, logs their changes, and explains why the node takes no orders.
+/// Monitors a node's book, finality and clock, logs their changes, and explains why the node does not accept orders.
 final class HealthMonitor {
   /// Finality counts as stopped after this long without progress and without a majority.
   private static let stoppedMilliseconds: UInt64 = 2_000

@@ -1,10 +1,10 @@
 import Resources
 import RialtoClient
 
-/// Decides when a node refuses new orders, so that the kernel does not kill it for its memory.
+/// Decides when a node refuses new orders, so that the kernel's out-of-memory killer does not kill it.
 ///
-/// A book reuses the memory of orders that have ended, but never returns it. So a node that is short of memory takes
-/// orders again once its book has shrunk, up to the size that the book had before.
+/// A book reuses the memory of closed orders, but never returns it to the system. So a node that is low on memory
+/// accepts orders again once its book has shrunk, until the book is back at its previous size.
 struct MemoryGuard {
   /// While memory is short, a client that has this much to read is dropped.
   static let clientQueueBytesMax = 1 << 20

@@ -3,7 +3,8 @@ import NIOCore
 import Replica
 import RialtoClient
 
-/// Membership events and pauses of finality, by this node's clock. A benchmark gets exact times without polling often.
+/// A record of membership events and pauses of finality, timed by this node's clock. It gives a benchmark exact times
+/// without frequent polling.
 struct NodeHistory {
   /// The newest ones are kept.
   static let eventsMax = 96

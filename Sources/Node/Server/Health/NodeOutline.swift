@@ -2,7 +2,7 @@ import NIOCore
 import Replica
 import RialtoClient
 
-/// A node's view of its cluster, in the detail that a person at its terminal needs.
+/// A summary of the cluster as one node sees it, for display in the node's terminal.
 package struct NodeOutline: Equatable, Sendable {
   package struct Member: Equatable, Sendable {
     package var name: String

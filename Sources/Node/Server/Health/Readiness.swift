@@ -1,7 +1,7 @@
 import Replica
 import RialtoClient
 
-/// Judges whether this node can take orders, and whether its answers are current. If not, it names the cause.
+/// Decides whether this node can accept orders, and whether its answers are current. If not, it reports the cause.
 final class Readiness: NodePart {
   let driver: ReplicaDriver
   private let disk: NodeDisk

@@ -3,7 +3,8 @@ import NIOCore
 import Primitives
 import Replica
 
-/// The first minute of a process. Nodes start one after the other, so a member that has not connected yet is no fault.
+/// The grace period in the first minute of a process. Nodes start one after the other, so a member that has not
+/// connected yet is not reported as a fault.
 struct StartPeriod {
   static let seconds: Int64 = 60
 

@@ -1,7 +1,8 @@
 import RialtoClient
 import Storage
 
-/// Follows the hash of all trades, which is computed beside the loop, in steps, until it has the newest fill.
+/// Drives the computation of the hash of all trades. The hash is computed off the event loop, in steps, until it covers
+/// the newest fill.
 final class TradesHashReader {
   /// Other bulk reads run between two steps.
   private static let hashedFillsMax: UInt64 = 8_192

@@ -4,12 +4,14 @@ import NIOCore
 import NIOPosix
 import RialtoClient
 
-/// Measures everything that the event loop does between two polls of its sockets. Belongs to that loop.
+/// Measures each turn (iteration) of the event loop: all its work between two polls of its sockets. Belongs to that
+/// loop.
 ///
-/// A reading of the thread's processor time is a system call, so the meter takes at most one in a millisecond. A turn
-/// may therefore be charged up to a millisecond of the turns before it, or pass that much on to the next.
+/// Reading the thread's CPU time is a system call, so the meter reads it at most once per millisecond. A turn may
+/// therefore be charged up to a millisecond of earlier turns, or pass that much on to the next turn.
 final class TurnMeter: NIOEventLoopMetricsDelegate, @unchecked Sendable {
-  /// The names are shown in the status, the metrics and the log.
+  /// The kinds of work to which the time of a turn is attributed. The names appear in the status, the metrics and log
+  /// messages.
   enum Work: Int, CaseIterable {
     /// Sockets, TLS, and tasks without a name.
     case other
@@ -127,7 +129,7 @@ final class TurnMeter: NIOEventLoopMetricsDelegate, @unchecked Sendable {
   func explainDrop(syncMilliseconds: UInt64, at now: NIODeadline = .now()) {
     guard let turn = lastSlowest.value, let lastTick else { return }
     logger.warning(
-      "longest delays before the drop",
+      "longest delays before this node was dropped from the writers",
       metadata: [
         "turn_ms": "\(turn.wallMicroseconds / 1_000)", "turn_cpu_ms": "\(turn.processorMicroseconds / 1_000)",
         "turn_work": "\(turn.work)", "sync_ms": "\(syncMilliseconds)",

@@ -3,9 +3,10 @@ import NIOCore
 import OrderBook
 import Storage
 
-/// Fetches the admin entries that this node's tables lack from the other members, newest first.
+/// Fetches the admin entries that are missing from this node's history tables from the other members, newest first.
 ///
-/// These rows are numbered and never pruned. So unlike `HistoryFetcher` it ignores `--keep`, and saves no progress.
+/// These rows are numbered and never pruned. So, unlike `HistoryFetcher`, this type ignores `--keep` and does not save
+/// its progress.
 final class AdminFetcher {
   private static let pagesMax = 16
 

@@ -1,6 +1,6 @@
 import NIOCore
 
-/// Decides when a fetcher of older rows takes its next step.
+/// Paces the fetching of older history rows: decides when a fetcher runs its next step.
 struct FetchPace {
   static let restMin = TimeAmount.milliseconds(250)
   static let restMax = TimeAmount.seconds(60)

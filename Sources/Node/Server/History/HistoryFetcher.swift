@@ -4,10 +4,11 @@ import NIOCore
 import RialtoClient
 import Storage
 
-/// Fetches the history that this node's tables lack from the other members, one page at a time.
+/// Fetches the order history that is missing from this node's history tables from the other members, one page at a
+/// time.
 ///
-/// A round tries each member in turn, and stays with one as long as it helps. The store keeps the progress, so another
-/// member or a restart continues where the last page ended.
+/// A round tries the members one after the other, and stays with a member as long as it supplies rows. The progress is
+/// stored, so the fetch continues after the last page when it switches to another member or the node restarts.
 /// - Source: `docs/internals/history.md`.
 final class HistoryFetcher {
   private static let answerMilliseconds: Int64 = 10_000
@@ -139,8 +140,8 @@ final class HistoryFetcher {
       endAttempt()
     case .done:
       if let before = fetchingBefore.take(), let mark = disk.historyStart?.mark, mark.stamp < before {
-        let extent = mark.stamp == .zero ? "is whole" : "begins at \(mark.stamp.utcText)"
-        logger.notice("older history has come from other members; this node's history \(extent)")
+        let extent = mark.stamp == .zero ? "is complete" : "begins at \(mark.stamp.utcText)"
+        logger.notice("fetched older history from other members; this node's history \(extent)")
       }
       endAttempt()
     }
@@ -158,7 +159,7 @@ final class HistoryFetcher {
       }
     } then: { [self, generation = pace.generation] outcome in
       guard generation == pace.generation else { return }
-      for peer in outcome.unreachable { logger.info("\(peer) did not answer a question about older history") }
+      for peer in outcome.unreachable { logger.info("\(peer) did not answer a request for older history") }
       if let reply = outcome.value { take(reply) } else { endAttempt() }
     }
   }

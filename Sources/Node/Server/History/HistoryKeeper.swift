@@ -4,7 +4,7 @@ import Replica
 import RialtoClient
 import Storage
 
-/// Keeps the node's history between its bounds: fetches the rows that it lacks, and drops those that are too old.
+/// Maintains the node's order history: fetches the rows that are missing, and prunes the rows that are too old.
 final class HistoryKeeper: NodePart {
   let driver: ReplicaDriver
   private let tables: TableKeeper

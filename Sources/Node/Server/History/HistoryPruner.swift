@@ -3,7 +3,8 @@ import NIOCore
 import Primitives
 import Storage
 
-/// Has the thread of the tables drop what is older than `--keep`, in passes of small steps.
+/// Prunes the history that is older than `--keep`. The `TableThread` deletes the rows, in passes that consist of small
+/// steps.
 final class HistoryPruner {
   /// The rows of one table that a step drops: some 20 ms of work.
   private static let rowsAtOnce = 4_000

@@ -1,7 +1,7 @@
 import RialtoClient
 import Storage
 
-/// A member's question about history that it lacks. A node that cannot help refuses with `notFound`.
+/// A member's request for older history that it does not have. A node that cannot supply it refuses with `notFound`.
 enum OlderHistoryQuestion: Equatable, Sendable {
   /// The answer is a `HistoryPage`.
   case rows(HistoryRequest)

@@ -2,7 +2,7 @@ import NIOCore
 import Storage
 import Synchronization
 
-/// One step of work on the thread of the tables. The node polls for its result.
+/// One step of work on the `TableThread`. The node polls for its result.
 final class TableJob<Value: Sendable>: Sendable {
   private let result = Mutex<(value: Value, took: TimeAmount)?>(nil)
 

@@ -6,9 +6,10 @@ import RialtoClient
 import Storage
 import StoredReplica
 
-/// Derives the tables and the present again after a repair of the book. Other threads do the work.
+/// Rebuilds the history tables and the read model after a repair of the book. Other threads do the work.
 ///
-/// The node serves nothing until the end, and its finding stays open. So a restart begins again.
+/// The node serves no requests until the rebuild is complete, and its finding stays open until then. So after a restart
+/// the rebuild starts over.
 /// - Source: `docs/internals/integrity.md`.
 final class TableRepair {
   /// With more orders in the tables, or more new entries meanwhile, another member supplies the present.
@@ -28,7 +29,7 @@ final class TableRepair {
     case finished(PresentState?)
   }
 
-  /// In their order. `ask` may repeat, or return to `rewind`.
+  /// The steps of the rebuild, in order. `ask` may repeat, or return to `rewind`.
   private enum Step {
     case rewind
     case derive(entries: UInt64)
@@ -49,7 +50,7 @@ final class TableRepair {
     case reporting(Event)
   }
 
-  /// The reading thread gives up the present.
+  /// Transfers ownership of the read model from the reading thread, which keeps no reference to it.
   private struct Handover: @unchecked Sendable { let present: PresentState }
 
   private let disk: NodeDisk
@@ -132,7 +133,7 @@ final class TableRepair {
       guard kept.isKeeping, peers == nil || disk.tables.counts.orders <= Self.readOrdersMax else {
         return state = .reporting(.finished(nil))
       }
-      read("the present") {
+      read("the read model") {
         Handover(present: try PresentState(tables: $0, beginning: try $0.historyBeginning()))
       } then: {
         .finished($0?.present)
@@ -150,7 +151,7 @@ final class TableRepair {
       return try store.tables.rewindTables(to: contents.auditSeed)
     } then: { [self] entries in
       guard let entries else { return .reporting(.lostSnapshot) }
-      logger.notice("deriving the tables again from \(base == 0 ? "the start of the log" : "snapshot \(base)")")
+      logger.notice("rebuilding the history tables from \(base == 0 ? "the start of the log" : "snapshot \(base)")")
       tables.resume()
       return .due(.derive(entries: max(entries, finalEntries)))
     }
@@ -159,7 +160,8 @@ final class TableRepair {
   private func ask(_ peers: [PeerQueries.Peer]?, _ requests: [HistoryRequest], round: Int) {
     guard let peers, round < Self.roundsMax else {
       if isLogSound, !disk.isCompacted, disk.tables.counts.entries <= Self.replayedEntriesMax { return begin(at: 0) }
-      logger.warning("the last change and placed quantity of some older orders are estimates; see `rialto verify`")
+      logger.warning(
+        "the last update time and original quantity of some older orders are estimates; see `rialto verify`")
       return state = .due(.compare)
     }
     state = .waiting
@@ -200,7 +202,7 @@ final class TableRepair {
       guard edition == reads.edition else { return }
       // The thread has no room: the next tick tries again.
       if case .failure(is RequestRefusal) = result { return state = before }
-      if case .failure(let error) = result { logger.error("cannot read \(what) from the tables: \(error)") }
+      if case .failure(let error) = result { logger.error("cannot read \(what) from the history tables: \(error)") }
       state = .reporting(then(try? result.get()))
     }
   }

@@ -5,7 +5,7 @@ import Replica
 import RialtoClient
 import Storage
 
-/// Answers the questions with which `rialto diff` compares nodes.
+/// Answers the queries with which `rialto diff` compares nodes.
 final class Comparisons: NodePart {
   /// An overview waits for tables that lack at most this many entries.
   private static let overviewEntriesAwaitedMax: UInt64 = 30_000

@@ -2,7 +2,7 @@ import Replica
 import RialtoClient
 import Storage
 
-/// Injects the faults that a client of a demo cluster asks for.
+/// Injects the faults that a client of a demo cluster requests.
 final class FaultInjection: NodePart {
   let driver: ReplicaDriver
   private let disk: NodeDisk
@@ -23,7 +23,7 @@ final class FaultInjection: NodePart {
     try checkDemo(needsSoundBook: false)
     switch fault {
     case .links(let cuts):
-      logger.notice("links cut", metadata: ["nodes": "\(cuts.count)"])
+      logger.notice("injected network partition changed", metadata: ["nodes": "\(cuts.count)"])
       links.cut(cuts)
     case .corrupt(let kind, let seed): return try corrupt(kind, seed: seed)
     case .pause(let milliseconds):

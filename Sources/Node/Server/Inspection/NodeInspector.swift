@@ -5,7 +5,8 @@ import OrderBook
 import Primitives
 import Replica
 
-/// Answers comparison questions from the replica's memory, and holds the books that were captured for them.
+/// Answers the queries of a comparison between nodes from the replica's memory, and holds the copies of the book that
+/// were captured for these queries.
 final class NodeInspector {
   /// Books held at once; the oldest makes room.
   private static let booksMax = 8

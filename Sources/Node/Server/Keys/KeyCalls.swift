@@ -1,7 +1,8 @@
 import NIOCore
 import RialtoClient
 
-/// Requests about account keys that wait: changes for the members' disks, and followers for a change.
+/// The pending requests about account keys: changes that wait until the members have stored them, and subscribers that
+/// wait for a change.
 final class KeyCalls {
   private static let changesMax = 256
   private static let followersMax = 4_096

@@ -14,7 +14,7 @@ enum KeyFrames {
   }
 }
 
-/// From member to member, in a frame of the type `KeyFrames.type`.
+/// A message about account keys between two members, sent in a frame of the type `KeyFrames.type`.
 enum KeyMessage: Hashable, Sendable, ByteMessage {
   /// 1: the sender trusts the receiver, and wants its records.
   case follow

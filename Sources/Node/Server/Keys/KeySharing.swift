@@ -3,7 +3,8 @@ import Replica
 import RialtoClient
 import Transport
 
-/// The account keys that secure members share: requests to change or follow them, and their exchange over links.
+/// Manages the account keys that secure members share. It handles requests to change the keys or subscribe to them, and
+/// exchanges the keys with peers.
 final class KeySharing: NodePart, @unchecked Sendable {
   let driver: ReplicaDriver
   private let links: PeerLinks

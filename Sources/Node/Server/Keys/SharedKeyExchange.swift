@@ -4,10 +4,10 @@ import NIOCore
 import RialtoClient
 import Transport
 
-/// Keeps the shared account keys of a secure member equal to those of its peers, and on disk.
+/// Replicates the shared account keys between a secure member and its peers, and stores them on disk.
 ///
-/// On each link, a side that trusts the other asks to follow it. The other side, once it trusts the first, sends all
-/// its records and then every change, also those that it has learnt from others.
+/// On each link, a node subscribes to its peer once it trusts that peer. When the peer trusts the subscriber too, it
+/// sends all its records and then every change, including changes that it has received from other nodes.
 /// - Source: `docs/internals/keys.md`.
 final class SharedKeyExchange {
   private static let pagesAtOnceMax = 4

@@ -8,8 +8,8 @@ import Synchronization
 
 /// The file `accounts` in a member's directory: `"rialto.accounts.1\n" · records · SHA-256 of all before`.
 ///
-/// It is replaced as a whole, off the event loop. A file that cannot be read is never replaced: it may be the
-/// operator's own, or the last copy.
+/// It is replaced as a whole, off the event loop. An unreadable file is never replaced, because it may be a file of the
+/// operator's, or the last copy of the keys.
 final class SharedKeyFile {
   static let name = SecretFile.accountsName
   private static let magic = Array("rialto.accounts.1\n".utf8)

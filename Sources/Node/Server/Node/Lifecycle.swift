@@ -5,7 +5,7 @@ import RialtoClient
 import Runtime
 import Storage
 
-/// Holds a node's phase, which only this file changes. Parts ask here for a stop or a reload.
+/// Owns a node's phase, which only this file changes. Other components request a stop or a reload here.
 final class Lifecycle {
   fileprivate(set) var phase = NodePhase.running
   let leaving = PendingLeave()
@@ -142,7 +142,7 @@ extension NodeServer {
     case .full?:
       logger.critical("\(failure): \(error)")
       becomeReadOnly(.full)
-      logger.critical("Unanswered orders may or may not be there after the restart.")
+      logger.critical("Orders that got no answer may or may not exist after the restart.")
     case .locked?:
       logger.error("\(failure): \(error)")
       becomeReadOnly(.locked)
@@ -153,7 +153,7 @@ extension NodeServer {
   /// The history thread has given up, so a node in a temporary outage would wait forever.
   func tableThreadFailed(_ error: StoreError) {
     if phase.outage?.isTemporary == true { life.phase.setOutage(nil) }
-    cannotWrite("cannot write the tables", error)
+    cannotWrite("cannot write the history tables", error)
   }
 
   /// Discards everything unsent and drops all connections. Peers then drop this node as a writer.
@@ -171,7 +171,7 @@ extension NodeServer {
   func resumeIfUnlocked() -> Bool {
     guard phase.outage?.isTemporary == true, disk.isUnlocked() else { return false }
     life.phase.setOutage(nil)
-    logger.notice("the file is writable and has caught up; reloading from disk")
+    logger.notice("the database file is writable and has caught up; reloading from disk")
     life.reload()
     return true
   }

@@ -6,7 +6,7 @@ import Replica
 import Resources
 import RialtoClient
 
-/// All that a node needs to know before it starts.
+/// The settings with which a node starts.
 public struct NodeConfiguration: Sendable {
   public static let version = "0.6.0"
 
@@ -109,7 +109,7 @@ public struct NodeConfiguration: Sendable {
   }
 }
 
-/// A step of joining at which a node may be told to die.
+/// A step of joining at which a node can be configured to crash, for fault injection.
 public enum DeathPoint: String, Sendable, CaseIterable {
   /// It has just taken the join mutex.
   case lease

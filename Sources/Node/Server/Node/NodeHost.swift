@@ -7,7 +7,7 @@ import Primitives
 import Replica
 import Runtime
 
-/// Passes each effect of the runtime to the part that carries it out.
+/// Dispatches each effect of the runtime to the component that executes it.
 final class NodeHost: NodePart, Host {
   /// The pause between two pieces of the log, which lets other work run.
   private static let readPauseMicroseconds: Int64 = 1_000

@@ -1,4 +1,5 @@
-/// Why a node cannot write to its disk. Meanwhile it takes no orders and has no links, but it still answers reads.
+/// Why a node cannot write to its disk. During the outage the node accepts no orders and has no links to peers, but it
+/// still answers reads.
 enum DiskOutage {
   /// Lasts until the node is restarted.
   case full
@@ -26,7 +27,7 @@ enum DiskOutage {
 
 /// The life cycle of a node.
 ///
-/// A disk outage can begin during a reload or a stop, and it outlasts both. So these phases carry it along.
+/// A disk outage can begin during a reload or a stop, and persists beyond both. So these two phases store the outage.
 enum NodePhase: Equatable {
   /// Can transition to: `readOnly`, `reloading`, `stopping`, `halted`, `stopped` (if the start fails).
   case running

@@ -5,10 +5,11 @@ import Replica
 import RialtoClient
 import Runtime
 
-/// One running node: a runtime on a file, sockets and the system's clock.
+/// One running node: a runtime that is connected to real storage, sockets and the system clock.
 ///
-/// It makes the node's parts, calls them in each turn and tick, and starts and stops them. A part owns its state, and
-/// gets the parts that it needs, never the server. Everything runs on one event loop.
+/// It creates the node's components, calls them in each event-loop iteration (turn) and timer tick, and starts and
+/// stops them. A component owns its state, and is given the components that it needs, never the server itself.
+/// Everything runs on one event loop.
 public final class NodeServer: NodePart, @unchecked Sendable {
   // First, so that its offset does not change when other parts change size.
   /// Where a command on this host reaches this node.

@@ -4,7 +4,8 @@ import Replica
 import RialtoClient
 import Runtime
 
-/// Gives a node's parts its replica, settings and clock, and schedules its turns and ticks.
+/// Gives a node's components access to its replica, settings and clock, and schedules its event-loop iterations (turns)
+/// and timer ticks.
 final class ReplicaDriver: @unchecked Sendable {
   static let tickMilliseconds: Int64 = 5
   /// An idle cluster should leave the machine alone.
@@ -101,10 +102,10 @@ final class ReplicaDriver: @unchecked Sendable {
   func cancelTick() { nextTick.cancel() }
 }
 
-/// A part of a node that works with its replica. It belongs to the node's event loop.
+/// A component of a node that works with the replica. It belongs to the node's event loop.
 ///
-/// A write to a socket can close it, and the node hears of that during the write. So code that borrows the replica
-/// must not write to a socket: it returns its answer instead.
+/// A write to a socket can close the socket, and the node's close handler then runs re-entrantly during the write. So
+/// code that borrows the replica must not write to a socket: it returns its answer instead.
 protocol NodePart: AnyObject {
   var driver: ReplicaDriver { get }
 }

@@ -1,9 +1,12 @@
 import OrderBook
 import Primitives
 
-/// The incidents that a node knows besides those of its book: its cluster's restore, and the set-backs in its file.
+/// The incidents (losses of final entries) that a node knows in addition to those in its book: the restore that created
+/// its cluster, and the set-backs in its file `incidents`. In a set-back, a majority of the members has restarted from
+/// older copies of their data.
 ///
-/// The file holds a lock until its entry is final. Before rules 5 there is no such entry.
+/// The file keeps a payout lock in force until the entry that records the lock is final. Before protocol version 5
+/// there is no such entry.
 final class KnownIncidents {
   /// An `Incident`.
   static let frameType: UInt8 = 0x3b

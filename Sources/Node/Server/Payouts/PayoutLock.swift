@@ -4,9 +4,10 @@ import Gossip
 import Replica
 import RialtoClient
 
-/// Holds all payouts back while an incident is open: a ledger that lacks withdrawals could pay the same money twice.
+/// Blocks all payouts while an incident (a loss of final entries) is open, because a ledger that is missing withdrawals
+/// could pay out the same money twice.
 ///
-/// It stores the evidence of lost final entries, and spreads it to all nodes.
+/// It stores the evidence of the lost entries, and sends it to all nodes.
 /// - Source: `docs/internals/views.md`, rule 41.
 final class PayoutLock: NodePart {
   private static let incidentsInStatusMax = 64
@@ -135,7 +136,7 @@ final class PayoutLock: NodePart {
     do {
       try incidents.saveIfNeeded()
     } catch {
-      logger.error("cannot store the lock of payouts: \(error)")
+      logger.error("cannot store the payout lock: \(error)")
     }
     let open = openSetBacks
     if exchange(&incidents.announced, with: open.last) != open.last, let text = advice(on: open) {

@@ -1,7 +1,7 @@
 import Foundation
 import Primitives
 
-/// How many connections a node has room for, and how many it reserves for members.
+/// The maximum number of connections of a node, and how many of them it reserves for members.
 public struct ConnectionLimits {
   /// Files that the store, its readers and the system open later on.
   private static let otherFiles = 16

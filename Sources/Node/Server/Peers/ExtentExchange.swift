@@ -6,7 +6,8 @@ import Replica
 import Transport
 import Wire
 
-/// Compares the extent of this node's final history with those of its peers, to detect disks that were set back.
+/// Compares the extent of this node's final history with that of each peer, to detect disks that were replaced by older
+/// copies.
 final class ExtentExchange: NodePart {
   let driver: ReplicaDriver
   private let disk: NodeDisk
@@ -86,7 +87,8 @@ final class ExtentExchange: NodePart {
     let isFirst = parted.add(testimony.key, boot: testimony.boot, wasSetBack: wasSetBack, at: .now())
     let other = replica.registered(testimony.origin)?.name ?? "a member"
     if wasSetBack {
-      logger.error("\(other) has continued from an older copy, without entries that are final here; it is ignored")
+      logger.error(
+        "\(other) has continued from an older copy of its data, which lacks entries that are final here; it is ignored")
     }
     if isLacking {
       logger.error(

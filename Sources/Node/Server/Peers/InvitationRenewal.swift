@@ -4,8 +4,8 @@ import NIOPosix
 import RialtoClient
 import Transport
 
-/// A node with the cluster secret gets a new invitation by itself, if its own has expired or if it knows none of the
-/// present members.
+/// Automatically obtains a new invitation for a node that has the cluster secret, if its invitation has expired or if
+/// it knows none of the current members.
 final class InvitationRenewal: NodePart, @unchecked Sendable {
   private static let renewalPauseSeconds: Int64 = 1
 

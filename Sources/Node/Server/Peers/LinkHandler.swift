@@ -7,7 +7,8 @@ import Replica
 import Transport
 import Wire
 
-/// Makes links of the connections between nodes, and passes each frame to the replica or to the part that it is for.
+/// Turns connections between nodes into peer links, and dispatches each frame to the replica or to the component that
+/// handles it.
 final class LinkHandler: NodePart {
   let driver: ReplicaDriver
   private let addresses: NodeAddresses
@@ -76,7 +77,7 @@ final class LinkHandler: NodePart {
     guard let rules = replica.rules(of: peer), rules < replica.viewValue.rules else { return }
     links.noteOutdated(link)
     dials.warn(
-      "a peer is refused", "its program is too old for this cluster; upgrade it", about: link.remote?.host ?? "")
+      "a peer is refused", "its version is too old for this cluster; upgrade it", about: link.remote?.host ?? "")
   }
 
   private func isOutdated(_ key: PublicKey, boot: UInt64) -> Bool {

@@ -5,9 +5,11 @@ import Primitives
 import Replica
 import Wire
 
-/// Tells a lost majority of disks from nodes that are only down: waiting helps in one case, and never in the other.
+/// Detects that a majority of the members have lost their disks, as opposed to being only down. Waiting helps if nodes
+/// are down, but never if their disks are lost.
 ///
-/// A node that cannot join says so on its links. It stands for a lost disk if a member has its key or its name.
+/// A node that cannot join announces that on its links. It counts as a lost disk if a member has the same key or the
+/// same name.
 final class LostDisks: NodePart {
   /// `name prefixed`. The sender is no member, wants to be one, and hears no majority.
   static let frameType: UInt8 = 0x3d

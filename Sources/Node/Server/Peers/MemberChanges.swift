@@ -3,7 +3,8 @@ import NIOCore
 import Replica
 import RialtoClient
 
-/// Invites and expels nodes, lets this one leave, and keeps the file of the members' addresses.
+/// Handles membership requests: invites and expels nodes, and makes this node leave. It also maintains the file of the
+/// members' addresses.
 final class MemberChanges: NodePart {
   let driver: ReplicaDriver
   private let life: Lifecycle
@@ -161,7 +162,7 @@ final class MemberChanges: NodePart {
       }
       let missing = replica.awaitedNodes(driver.now()).map { ": it hears nothing from \($0)" } ?? ""
       call?.refuse(.notReady, "no majority lets this node go\(missing); it stays a member")
-      logger.warning("no majority has let this node go; it stays a member")
+      logger.warning("no quorum has agreed to remove this node; it stays a member")
     }
   }
 

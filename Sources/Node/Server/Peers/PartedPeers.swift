@@ -4,12 +4,13 @@ import Primitives
 import Replica
 import Transport
 
-/// The peers whose final history contradicts this node's, because a majority was set back to older copies.
+/// The peers whose final history contradicts this node's, because a majority of the members has restarted from older
+/// copies of their data.
 ///
-/// Both sides ignore each other's frames, so neither history gets entries or views of the other.
+/// Both sides ignore each other's frames, so neither history receives entries or views from the other.
 /// - Source: `docs/internals/views.md`, rule 40.
 final class PartedPeers {
-  /// The extent of one process of a member.
+  /// The extent of its final history that one process of a member has reported.
   struct Testimony {
     let key: PublicKey
     let boot: UInt64

@@ -6,7 +6,7 @@ import RialtoClient
 import Runtime
 import Transport
 
-/// The links to other nodes, at most one for each, and the cuts that were injected into them.
+/// The links to other nodes, at most one per node, and the network partitions that were injected as faults.
 ///
 /// A link's `tag` is the boot number of the process at its other end.
 final class PeerLinks: NodePart {

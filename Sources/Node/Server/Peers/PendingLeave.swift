@@ -1,6 +1,7 @@
 import Replica
 
-/// The request that this node leave its cluster, or only the writers: a node that stops hands over and stays a member.
+/// A pending request for this node to leave the cluster, or to stop being a writer. A node that shuts down does only
+/// the latter: it hands over its writer role, and stays a member.
 final class PendingLeave {
   /// How long the members have to decide on a view without this node.
   static let timeoutMilliseconds: Int64 = 3_000

@@ -2,10 +2,11 @@ import Membership
 import Replica
 import RialtoClient
 
-/// The record that an origin's node has left for good. The members then remove it, and no longer report it as missing.
+/// A marker that an origin's node has left permanently. The members then remove the origin, and no longer report it as
+/// missing.
 ///
-/// It has the form of a key that nobody holds, and is stored and passed on in the list of expelled keys. So earlier
-/// versions carry it along. It bars nobody, because a node that joins again has a new origin.
+/// The marker is encoded as a public key that nobody holds, and is stored and replicated in the list of expelled keys.
+/// So earlier versions replicate it too. It bans no node, because a node that joins again has a new origin.
 enum Departure {
   private static let prefix = Array("rialto: this origin has left: ".utf8)
 
@@ -21,7 +22,7 @@ enum Departure {
   static func isMark(_ key: PublicKey) -> Bool { key.bytes.starts(with: prefix) }
 }
 
-/// Current, former and dropped members, as they follow from a view and the list of expelled keys.
+/// The current, former and dropped members, derived from a view and the list of expelled keys.
 struct Roster {
   typealias Node = (origin: OriginIndex, node: RegisteredOrigin)
 

@@ -2,7 +2,7 @@ import NIOCore
 import Replica
 import RialtoClient
 
-/// Serves the reads that name the book hash, which may have to catch up first.
+/// Serves the reads whose answer includes the book hash. The hash may first have to be brought up to date.
 final class BookHashReads: NodePart {
   let driver: ReplicaDriver
   private let reads: Gatekeeper

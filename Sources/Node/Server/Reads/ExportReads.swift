@@ -5,7 +5,8 @@ import Replica
 import RialtoClient
 import Storage
 
-/// Serves pages of whole tables, off the loop: exports, admin entries, and the history that another member lacks.
+/// Serves pages of whole history tables, off the event loop: exports, admin entries, and the history that another
+/// member is missing.
 final class ExportReads: NodePart {
   /// A row waits at most this long for a majority's attestations. Members that joined an idle cluster attest nothing.
   private static let attestationWaitMilliseconds: Int64 = 3_000

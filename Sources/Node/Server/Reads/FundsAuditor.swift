@@ -3,7 +3,7 @@ import OrderBook
 import Primitives
 import Replica
 
-/// Audits the final ledger in steps. One scan answers all the questions that came before it began.
+/// Audits the final ledger incrementally. One scan answers all audit requests that arrived before the scan began.
 final class FundsAuditor: NodePart {
   private static let stepUnits = 4_096
   /// An audit works for this long, and then leaves the loop to others for as long.

@@ -1,9 +1,9 @@
 import NIOCore
 
-/// Paces the reads that name the book hash while more has changed than one slice can hash.
+/// Throttles the reads that need the book hash, when more of the book has changed than can be hashed in one time slice.
 ///
-/// Matching pauses for their slices, which could otherwise never catch up. Then the readers rest, so that polling
-/// cannot take most of the time.
+/// Matching pauses while the hash is updated for these reads, because otherwise the hash might never catch up.
+/// Afterwards such reads are delayed for a while, so that polling clients cannot consume most of the node's time.
 struct HashPause {
   private static let restFactor: Int64 = 4
   private static let restMax = TimeAmount.milliseconds(250)

@@ -2,7 +2,7 @@ import Present
 import RialtoClient
 import Storage
 
-/// Why memory and tables together cannot give a whole answer.
+/// Why the node's memory and its history tables together cannot give a complete answer.
 enum HistoryGap: Error, Equatable {
   /// Memory has forgotten what the tables do not have yet. They need this many final entries and fills.
   case behind(entries: UInt64 = 0, fills: UInt64 = 0)
@@ -10,10 +10,10 @@ enum HistoryGap: Error, Equatable {
   case beforeBeginning
 }
 
-/// Where the tables of a node begin that joined from a snapshot, or has dropped old rows.
+/// Where the history tables begin, on a node that joined from a snapshot or has pruned old rows.
 typealias HistoryBeginning = (fills: UInt64, stamp: Stamp)
 
-/// The trades in memory that a window asks for.
+/// The trades in memory that fall into the window of a query.
 struct RecentPart<Row: Sendable>: Sendable {
   /// Ascending.
   let rows: [Row]
@@ -35,17 +35,17 @@ struct RecentPart<Row: Sendable>: Sendable {
   }
 }
 
-/// An account's orders or order lists in memory that the tables may lack, or have in an older state.
+/// An account's orders or order lists in memory, which may be missing or outdated in the history tables.
 struct RecentRows<Row: Sendable>: Sendable {
   var rows: [Row]
   /// Tables with this many final entries have all others.
   let entriesForgotten: UInt64
 }
 
-/// Joins a part of the node's memory with its tables. An answer is whole as of the moment when the part was taken, or
-/// the reader throws the `HistoryGap`.
+/// Merges rows that were copied from the node's memory with its history tables. An answer is complete as of the moment
+/// of that copy; otherwise the reader throws a `HistoryGap`.
 ///
-/// It holds no reference to the node, so that long lists can be read in another thread.
+/// It holds no reference to the node, so that long lists can be read on another thread.
 struct HistoryReader {
   let store: StoreReader
   /// Nil if nothing that is asked about can be older than the tables.

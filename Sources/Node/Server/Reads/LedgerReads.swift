@@ -3,9 +3,11 @@ import NIOCore
 import Replica
 import RialtoClient
 
-/// Serves balances, transfers and listings. They come from the book alone, never from the present or the tables.
+/// Serves balances, transfers and listings. They are read from the book alone, never from the read model or the history
+/// tables.
 ///
-/// Reads share a look at the final book. The pauses between two looks bound the time that they take.
+/// Waiting reads share one access to the final book. Pauses between two accesses limit the share of the node's time
+/// that these reads consume.
 final class LedgerReads: NodePart {
   /// The pause after a look, as a multiple of the time that the look took.
   private static let restFactor: Int64 = 9

@@ -1,7 +1,8 @@
 import RialtoClient
 import Storage
 
-/// Reads one page of an account's movements from the tables. It merges the account's fills and its lists of transfers.
+/// Reads one page of an account's movements (changes of its balances) from the history tables. It merges the account's
+/// fills with its lists of transfers.
 struct MovementReader {
   private typealias Movement = AccountStatement.Movement
 

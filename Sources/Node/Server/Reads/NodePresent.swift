@@ -6,7 +6,8 @@ import Replica
 import RialtoClient
 import Storage
 
-/// Owns a node's present. One that began with a snapshot's book is completed from a peer.
+/// Owns a node's read model. A read model that was initialised from a snapshot's book is incomplete, and is completed
+/// from a peer.
 final class NodePresent {
   /// Final entries that are kept while a member is asked for its present; with more, the attempt is abandoned.
   private static let keptEntriesMax = 500_000
@@ -64,15 +65,15 @@ final class NodePresent {
         }
       }
     } catch {
-      logger.warning("cannot read the saved present; reading the tables instead: \(error)")
+      logger.warning("cannot load the saved read model; rebuilding it from the history tables: \(error)")
     }
     do {
-      logger.info("reading open orders, balances and candles from the tables")
+      logger.info("reading open orders, balances and candles from the history tables")
       let store = admission.tables
       reset(to: try PresentState(tables: store, beginning: try store.historyBeginning()), needsSaving: true)
       return true
     } catch {
-      logger.warning("cannot read the tables; fetching balances and candles from another member: \(error)")
+      logger.warning("cannot read the history tables; fetching balances and candles from another member: \(error)")
       return false
     }
   }

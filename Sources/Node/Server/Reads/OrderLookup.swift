@@ -3,7 +3,7 @@ import Replica
 import RialtoClient
 import Storage
 
-/// An order that a client has named, as it stands now.
+/// The current state of an order that a client has looked up.
 struct FoundOrder {
   var order: FinalOrder
   /// The dot by which the client knows it from now on: the one that it asked for, unless that only repeats the order.
@@ -24,14 +24,15 @@ enum ReadPlan {
   case readTables(earliest: Stamp, @Sendable (HistoryReader) throws -> QueryAnswer)
 }
 
-/// A lookup needs rows whose search may take long. The search runs on another thread, and then the lookup runs again.
+/// Thrown when a lookup needs rows that may be slow to find. The search runs on another thread, and then the lookup is
+/// retried.
 struct TableSearch: Error {
   let run: @Sendable (StoreReader, inout SearchedRows) throws -> Void
 }
 
 /// The results of one lookup's searches.
 struct SearchedRows: Sendable {
-  /// An order's fills in the tables.
+  /// An order's fills in the history tables.
   struct Fills {
     let all: [StoredFill]
     /// Lacks the fills whose other order was dropped.
@@ -53,10 +54,11 @@ struct SearchedRows: Sendable {
   var fillSearchesLeft = 3
 }
 
-/// Looks up the orders and trades of one account. Memory has every open order; the tables have older ones.
+/// Looks up the orders and trades of one account. Every open order is in memory; older orders are in the history
+/// tables.
 ///
-/// On the loop it reads only single rows by their keys. Its methods throw `TableSearch` for other rows, and also
-/// `HistoryGap`, `RequestRefusal` and `StoreError`.
+/// On the event loop it reads only single rows by their keys. For other rows its methods throw `TableSearch`. They also
+/// throw `HistoryGap`, `RequestRefusal` and `StoreError`.
 struct OrderLookup {
   let account: AccountID
   let present: NodePresent

@@ -2,7 +2,7 @@ import Formats
 import RialtoClient
 import Storage
 
-/// A read of orders or trades, which may need the tables or another member.
+/// A read of orders or trades, which may need the history tables or another member.
 struct HistoryRead {
   let asked: ClientRead
   /// Begins the refusal if no member knows better.
@@ -19,8 +19,8 @@ struct HistoryRead {
   var call: ClientCall { asked.call }
 }
 
-/// Serves orders, lists and trades. A read that memory and tables cannot answer completely waits for the tables, goes
-/// to another member, or is refused. It never gets a partial answer.
+/// Serves queries for orders, lists and trades. If memory and the history tables cannot answer a read completely, the
+/// read waits for the tables, is forwarded to another member, or is refused. It never gets a partial answer.
 final class OrderReads: NodePart {
   let driver: ReplicaDriver
   private let disk: NodeDisk

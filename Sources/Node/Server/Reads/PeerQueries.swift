@@ -2,7 +2,7 @@ import NIOPosix
 import Present
 import RialtoClient
 
-/// Asks other members for the history that this node lacks.
+/// Queries other members for the history that this node does not have.
 final class PeerQueries {
   private static let connectMilliseconds: Int64 = 1_000
   private static let answerMilliseconds: Int64 = 2_000
@@ -68,7 +68,8 @@ final class PeerQueries {
 
   /// - Parameter then: gets nil if no member has a complete present.
   func fetchPresent(from peers: [Peer], then: @escaping (PresentState?) -> Void) {
-    // The task that decodes it keeps no reference.
+    // A read model that was fetched from a peer. It is safe to send, because the task that decodes it keeps no
+    // reference.
     struct Fetched: @unchecked Sendable { let state: PresentState }
     ask(peers, as: AccountID(0), milliseconds: Self.presentMilliseconds) { client -> Fetched? in
       var bytes: [UInt8] = []

@@ -2,7 +2,8 @@ import Present
 import Replica
 import RialtoClient
 
-/// Serves candles, the extents of the logs, and copies of the present for members that lack a complete one.
+/// Serves candles, the extents of the logs, and copies of the read model for members whose own read model is
+/// incomplete.
 final class PresentReads: NodePart {
   let driver: ReplicaDriver
   private let present: NodePresent

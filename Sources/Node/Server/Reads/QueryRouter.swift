@@ -13,7 +13,7 @@ struct ClientRead {
   let answerConfirmed: ((Admission) -> Void)?
 }
 
-/// Takes each query through the gate, and to the handler that answers it.
+/// Passes each query through the `ReadGate`, and routes it to the handler that answers it.
 final class QueryRouter: NodePart {
   let driver: ReplicaDriver
   private let disk: NodeDisk

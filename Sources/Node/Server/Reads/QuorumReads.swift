@@ -1,6 +1,6 @@
 import RialtoClient
 
-/// Says whether this node's answers are current, and holds back those that need a majority behind them.
+/// Reports whether this node's answers are current, and delays the answers that a quorum must confirm first.
 final class QuorumReads {
   private let readiness: Readiness
   private let reads: Gatekeeper

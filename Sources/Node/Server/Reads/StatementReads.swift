@@ -4,7 +4,8 @@ import RialtoClient
 import Storage
 import Synchronization
 
-/// Serves the pages of statements, and the lists of deposits and withdrawals, from the tables and off the loop.
+/// Serves the pages of statements, and the lists of deposits and withdrawals. It reads the history tables off the event
+/// loop.
 final class StatementReads: NodePart {
   /// `--keep` moves the start of history. A refusal names a time that lasts this long, or half the age that is kept.
   private static let adviceMillisecondsMax: UInt64 = 600_000

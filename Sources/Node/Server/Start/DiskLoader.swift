@@ -105,7 +105,7 @@ struct DiskLoader {
       throw error
     }
     logger.notice(
-      "the file is rewritten",
+      "the database file was rewritten",
       metadata: [
         "log": salvage.isLogDamaged ? "partly lost; fetching it from peers" : "intact",
         "records": salvage.areRecordsDamaged || salvage.isJournalDamaged

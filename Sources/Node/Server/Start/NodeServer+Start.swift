@@ -65,7 +65,7 @@ extension NodeServer {
   }
 }
 
-/// Hands accepted channels to the node. Until it exists they are closed, and the other side retries.
+/// Hands accepted channels to the node. Until the node exists, it closes them, and the other side retries.
 private final class AcceptRelay: @unchecked Sendable {
   /// Set and read on the event loop only.
   weak var connector: Connector?

@@ -1,9 +1,10 @@
 import EventLog
 import Primitives
 
-/// Final entries that the tables of orders and fills may lack.
+/// The queue of final entries that may not be in the history tables yet.
 ///
-/// They are kept in memory up to a limit. Beyond it nothing is kept, and the tables are made from the log.
+/// They are kept in memory up to a limit. Beyond the limit the queue is discarded, and the history tables are derived
+/// from the log instead.
 struct AuditBacklog: Sendable {
   /// Shorter runs are merged up to this length, so the number of runs does not grow with the number of turns.
   static let mergedItems = 2_048

@@ -4,10 +4,11 @@ import Primitives
 import Replica
 import Storage
 
-/// Derives the missing rows of the audit tables from the log: entries are read back and applied to a book of its own.
+/// Derives the missing rows of the history tables from the log. It reads the entries back, and applies them to a
+/// separate book.
 ///
-/// So a node under load keeps nothing in memory for the tables, however far behind they are. The book takes the memory
-/// of one more book while it is behind.
+/// So a node under load buffers no entries for the history tables, however far they lag. The cost is the memory of one
+/// more book while they lag.
 struct AuditReplay: ~Copyable {
   /// The effort of one step. It keeps a run to some 40,000 fills, however few entries have caused them.
   static let effortMax = 1 << 20
@@ -57,7 +58,7 @@ struct AuditReplay: ~Copyable {
     return (recorder.run, false)
   }
 
-  /// Keeps what the entries after a position did.
+  /// Records the effects of the entries after a given position.
   private struct Recorder: HistoryObserver {
     let position: OrderKey
     var run = AppliedRun()
@@ -69,7 +70,7 @@ struct AuditReplay: ~Copyable {
   }
 }
 
-/// Why the tables cannot be derived from the log yet.
+/// Why the history tables cannot be derived from the log yet.
 struct ReplayFailure: Error, CustomStringConvertible {
   let description: String
 }

@@ -2,7 +2,7 @@ import Primitives
 import Resources
 import Storage
 
-/// Writes the tables of orders and fills, a run at a time: from memory, or from the log.
+/// Writes the history tables, one run of entries at a time. The entries come from memory or from the log.
 struct AuditWriter: ~Copyable {
   /// The most entries in one transaction. An order that begins and ends within a run is written once; one that
   /// outlasts its run costs three times as much.
@@ -54,7 +54,7 @@ struct AuditWriter: ~Copyable {
       if let state = try? store.reader.contents(of: snapshot) { return AuditReplay(from: state) }
     }
     guard store.reader.logBase.isEmpty else {
-      throw ReplayFailure(description: "the log does not reach back to the end of the tables")
+      throw ReplayFailure(description: "the log does not reach back to the end of the history tables")
     }
     return AuditReplay(from: nil)
   }

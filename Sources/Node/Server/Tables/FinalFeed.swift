@@ -6,8 +6,8 @@ import Replica
 import RialtoClient
 import Storage
 
-/// Passes final entries to the present, the subscribers and the tables. After a repair or a reload it derives the
-/// present and the tables again.
+/// Passes final entries to the read model, the subscribers and the history tables. After a repair or a reload, it
+/// rebuilds the read model and the history tables.
 final class FinalFeed: NodePart {
   let driver: ReplicaDriver
   private let disk: NodeDisk
@@ -57,7 +57,7 @@ final class FinalFeed: NodePart {
     guard replica.healthState.serves, phase.isActive else { return }
     if present.beginAsking(at: .now()) { fetchPresent() }
     if let before = present.adopt() {
-      logger.info("balances, candles and the times of open orders have come from another member")
+      logger.info("fetched balances, candles and the times of open orders from another member")
       followers.resubscribe(after: before)
     }
     present.saveIfNeeded(to: disk)

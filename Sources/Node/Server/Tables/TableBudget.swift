@@ -2,10 +2,11 @@ import Glibc
 import NIOCore
 import Resources
 
-/// How much processor time the tables of orders and fills get.
+/// The CPU time budget for writing the history tables.
 ///
-/// They get all that they need, unless they have fallen back to the log and the rate is still high. Then orders come
-/// first: the tables get only what the machine's processors and the cgroup's quota have to spare.
+/// The budget is unlimited, unless the tables lag so far that they are derived from the log, and throughput is still
+/// high. Then orders have priority: the tables get only the time that the machine's processors and the cgroup's quota
+/// have to spare.
 struct TableBudget {
   /// Final entries a second. At lower rates the tables catch up even on a machine that is never idle.
   static let highRate = 100 * min(1_000, ControlGroup.own.milliprocessors ?? .max)

@@ -5,7 +5,7 @@ import Replica
 import RialtoClient
 import Storage
 
-/// The node's side of its tables: keeps their backlog, and wakes their thread.
+/// The event loop's side of the history tables: it holds their backlog, and wakes the `TableThread`.
 final class TableKeeper {
   /// Commits and final entries wait this long for more, since every transaction rewrites the last page of each tree.
   private static let lingerMilliseconds: Int64 = 250
@@ -82,7 +82,7 @@ final class TableKeeper {
 
   /// Drops the backlog. The missing rows are derived from the log instead.
   private func fallBehind(by count: Int) {
-    if backlog.gap == nil { logger.info("audit tables fall behind", metadata: ["entries": "\(count)"]) }
+    if backlog.gap == nil { logger.info("history tables are lagging", metadata: ["entries": "\(count)"]) }
     backlog.fallBehind()
   }
 
@@ -111,10 +111,10 @@ final class TableKeeper {
   /// Acts on the thread's latest report.
   func noteProgress(at now: NIODeadline) {
     if let failure = disk.takeReplayFailure() {
-      logger.error("cannot rebuild the audit tables from the log yet: \(failure)")
+      logger.error("cannot rebuild the history tables from the log yet: \(failure)")
       nextReplay = now + .milliseconds(Self.retryMilliseconds)
     }
-    if backlog.forget(through: disk.tables.auditPosition) { logger.info("audit tables have caught up") }
+    if backlog.forget(through: disk.tables.auditPosition) { logger.info("history tables have caught up") }
     others.watch(at: now)
   }
 

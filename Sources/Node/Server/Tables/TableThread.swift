@@ -6,12 +6,12 @@ import Primitives
 import Resources
 import Storage
 
-/// The thread that writes a node's SQLite file: commits from the journal, snapshots, and what final entries did.
+/// The thread that writes a node's SQLite file: commits from the journal, snapshots, and the effects of final entries.
 ///
-/// No order waits for it. It has no clock, and works when the node wakes it. For rare changes the node borrows the
-/// store.
+/// No order waits for this thread. It has no timer, and works only when the node wakes it. For rare changes, the node
+/// borrows the store from the thread.
 final class TableThread: @unchecked Sendable {
-  /// How far it has come.
+  /// The thread's progress.
   struct Report: Sendable {
     var tables: StoreProgress
     /// All the processor time that went into orders and fills.
@@ -27,7 +27,7 @@ final class TableThread: @unchecked Sendable {
     var hasChore = false
   }
 
-  /// The orders and fills that it may write.
+  /// The orders and fills that the thread may write, and its time budget for them.
   struct Audit: Sendable {
     var backlog = AuditBacklog()
     var chainStarts: [Hash256] = []

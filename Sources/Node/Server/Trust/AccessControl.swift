@@ -56,7 +56,7 @@ final class AccessControl: NodePart {
       let old = allowances[account]?.limits
       let limits = renewLimits(of: account)
       guard keyed.contains(account), limits.completed(by: old) != limits else { continue }
-      logger.warning("account \(account) has lost a limit: none of its keys names it any more")
+      logger.warning("account \(account) has lost a limit: none of its keys sets that limit any more")
     }
   }
 

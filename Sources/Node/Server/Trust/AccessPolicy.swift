@@ -16,7 +16,7 @@ enum Principal: Hashable {
   case clusterSecret([UInt8])
 }
 
-/// Decides who may connect, and who may stay. It has neither clock nor socket.
+/// Decides who may connect, and who may stay connected. It has no clock and does no I/O.
 struct AccessPolicy {
   /// The evidence of a node that is not secure. No `JoinProof` is this short.
   private static let openEvidence: [UInt8] = [0]

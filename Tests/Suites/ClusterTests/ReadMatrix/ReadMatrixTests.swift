@@ -107,7 +107,7 @@ import Testing
     }
     // The others keep their whole logs, so n9 must be told to take a snapshot. Its tables are still empty.
     try await joiner.loop.submit { joiner.replica.snapshots.isWanted = true }.get()
-    try await eventually("n9 has joined") { cluster.log.contains("have come from another member") }
+    try await eventually("n9 has joined") { cluster.log.contains("open orders from another member") }
     try await joiner.shortenMemory()
     return items
   }

@@ -1,7 +1,8 @@
-/// The one record of a request in flight: its command, its progress through the log, and the caller that waits.
+/// A client's command that is in flight: the command, its progress through the log, and the caller that waits for it.
+/// The gateway keeps no other record of the request.
 ///
 /// Belongs to the gateway's event loop.
-final class Submission: FinalityWaiter, @unchecked Sendable {
+final class InFlightCommand: FinalityWaiter, @unchecked Sendable {
   enum Completion: Sendable {
     /// Its entry is final. If it was sent before, an earlier entry may have done it.
     /// - Parameter lists: those that the entry has started or ended.
@@ -47,7 +48,7 @@ final class Submission: FinalityWaiter, @unchecked Sendable {
   var events: [AccountEvent] = []
   /// The lists that those events have started or ended.
   var changedLists: [ListDetail] = []
-  /// Its index in the `SubmissionSet` that has it.
+  /// Its index in the `InFlightCommandSet` that has it.
   fileprivate var place: Int?
 
   init(
@@ -99,17 +100,18 @@ final class Submission: FinalityWaiter, @unchecked Sendable {
   }
 }
 
-/// Submissions in no order, without hashing. A submission is in at most one such set.
-struct SubmissionSet {
-  private(set) var all: [Submission] = []
+/// An unordered set of in-flight commands that needs no hashing: each command stores its own index. So a command can be
+/// in at most one such set.
+struct InFlightCommandSet {
+  private(set) var all: [InFlightCommand] = []
 
-  mutating func insert(_ submission: Submission) {
+  mutating func insert(_ submission: InFlightCommand) {
     guard submission.place == nil else { return }
     submission.place = all.count
     all.append(submission)
   }
 
-  mutating func remove(_ submission: Submission) {
+  mutating func remove(_ submission: InFlightCommand) {
     guard let place = submission.place.take() else { return }
     let last = all.removeLast()
     if last !== submission { (all[place], last.place) = (last, place) }
