@@ -1,7 +1,7 @@
 import OrderBook
 import Primitives
 
-/// The bytes of one node of the book hash.
+/// The bytes that are hashed for one node of the book's hash tree.
 struct HashNode {
   var writer = ByteWriter()
   init(_ tag: UInt8) {

@@ -3,7 +3,7 @@ import Primitives
 
 /// Rules 5: the tracker counts an entry's steps, and accepts a delay or an unsliced iceberg only if they explain it.
 extension LotTracker {
-  /// How far the newest entry has come.
+  /// The tracker's progress through the matching steps of the newest entry.
   struct Progress {
     /// The steps that the events prove.
     var steps = 0

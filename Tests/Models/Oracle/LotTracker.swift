@@ -1,10 +1,10 @@
 import OrderBook
 import Primitives
 
-/// Follows every order through its events and keeps account of its lots.
+/// Tracks every order through its events, and accounts for all of its lots.
 ///
-/// It knows what the events mean, and price-time priority; not how orders are matched. Once it has thrown it is of no
-/// more use.
+/// The tracker knows the meaning of the events and price-time priority, but does not match orders. It must not be used
+/// after it has thrown.
 package struct LotTracker: Sendable {
   package struct Account: Sendable {
     package let dot: Dot
@@ -35,7 +35,7 @@ package struct LotTracker: Sendable {
       set { lots.open = Int128(newValue) }
     }
   }
-  /// Time: the entry, and the step within it.
+  /// An order's time priority: the entry, and the step within that entry.
   struct Place: Equatable, Sendable {
     var entry: Int
     var step: Int
@@ -43,7 +43,7 @@ package struct LotTracker: Sendable {
       (left.entry, left.step) < (right.entry, right.step)
     }
   }
-  /// What an event says cannot be.
+  /// The error for an event that contradicts the earlier events.
   package struct Mistake: Error {
     package var text: String
   }

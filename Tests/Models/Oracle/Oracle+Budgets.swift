@@ -11,7 +11,8 @@ extension Oracle {
     var mayTake = true
   }
 
-  /// The turns in one queue. Tickets begin at 2; an order that has run out of steps has 1.
+  /// The round-robin state of one queue of triggered stops. Tickets begin at 2, and an order that has run out of steps
+  /// has ticket 1.
   struct Rota: Sendable {
     var lastServed: Int64 = 1
     var lastOfRound: Int64 = 1

@@ -3,7 +3,7 @@ import Primitives
 
 /// Cancels and amends.
 extension Oracle {
-  /// Where an open order is.
+  /// The position of an open order in the oracle's arrays.
   struct Place {
     var book: Int
     var side: Int

@@ -3,7 +3,7 @@ import Primitives
 
 /// Money. The oracle keeps one sum for each account and asset, and no lock: it adds up the open orders when asked.
 extension Oracle {
-  /// One asset, and its owners.
+  /// One asset, and the accounts that hold it.
   struct Vault: Sendable {
     var asset: Asset
     /// By account; none is empty.

@@ -3,7 +3,7 @@ import Primitives
 
 /// How the entries of a list are collected, judged and placed.
 extension Oracle {
-  /// An order of a list whose own entry has not come yet.
+  /// An order of an order list, while the list's own entry has not arrived yet.
   struct Part: Sendable {
     var order: Order
     var dot: Dot

@@ -3,7 +3,7 @@ import Primitives
 
 /// Each account's own share of names and tombstones, for those that the shared room has dropped early.
 extension Oracle {
-  /// An account has lost a tombstone.
+  /// Records that one of an account's tombstones was evicted.
   struct Loss {
     var account: AccountID
     var stoneSecond: UInt64

@@ -3,7 +3,7 @@ import Primitives
 
 /// Stops, take-profits and trailing stops: how they wait, and what happens when a trade reaches them.
 extension Oracle {
-  /// What an entry still has to do when its incoming order is done.
+  /// The work that remains for an entry after its incoming order has been processed.
   enum Step: Sendable {
     case enter(RestingOrder)
     case release(working: RestingOrder)
@@ -118,7 +118,7 @@ extension Oracle {
   }
 }
 
-/// The queues in which the book hash and the queries have waiting orders.
+/// The queues in which the book hash and the queries list waiting orders.
 enum WaitingQueue: UInt8 {
   case rising = 2
   case falling, trailingBuys, trailingSells, held, triggered, stalled

@@ -1,12 +1,13 @@
 import OrderBook
 import Primitives
 
-/// The rules of the book over plain arrays, as slow and as plain as can be: what the engine must agree with.
+/// The reference implementation of the matching rules, with which the engine must agree. It uses plain arrays, and
+/// favours simplicity over speed.
 ///
-/// Written from the rules, not from the engine. It undoes nothing: taking back is keeping a copy. It forgets nothing
-/// either: an order leaves half a kilobyte. Dictionaries answer questions here; nothing goes through one.
+/// It was written from the rules, not from the engine. It has no undo: to roll back, keep a copy. It also never frees
+/// anything, so each order costs half a kilobyte. Dictionaries are used only for lookups, and are never iterated.
 package struct Oracle: Sendable {
-  /// A stop that has not been triggered, a held order, or a queued or stalled one.
+  /// An order that waits outside the book: an untriggered stop, or a held, queued or stalled order.
   struct Waiting: Equatable, Sendable {
     var order: RestingOrder
     /// Key of the entry by which it began to wait where it waits now.
@@ -16,7 +17,7 @@ package struct Oracle: Sendable {
     /// Set while it waits for a budget. A stalled stop has none.
     var ticket: Int64?
   }
-  /// One instrument.
+  /// The order book of one instrument.
   struct Book: Sendable {
     var dot: Dot
     var instrument: Instrument
@@ -29,12 +30,13 @@ package struct Oracle: Sendable {
     var stops: [[Waiting]] = [[], []]
     var rota = Rota()
   }
-  /// What an order is known by: its client order id, or a dot that is not its own.
+  /// An alias of an order: its client order id, or an order id other than its own.
   struct Name: Hashable {
     var account: AccountID
     var name: OrderReference
   }
-  /// What a name stands for: an order, or the orders of a list. Copies differ in nothing that it keeps.
+  /// The content that an alias refers to: an order, or the orders of a list. It omits the fields in which resubmitted
+  /// copies differ.
   struct Content: Equatable, Sendable {
     /// Nil for one order.
     var kind: ListKind?
@@ -55,7 +57,7 @@ package struct Oracle: Sendable {
       return content
     }
   }
-  /// A name that an order or a list has taken.
+  /// An alias that an order or a list has claimed.
   struct Taken: Sendable {
     var dot: Dot
     var name: OrderReference
@@ -66,7 +68,7 @@ package struct Oracle: Sendable {
     /// Its number among the own names.
     var number: UInt64 = 0
   }
-  /// A cancel that came before its order.
+  /// A tombstone: a cancel that arrived before its order.
   struct Stone: Sendable {
     var account: AccountID
     var target: OrderReference
@@ -291,7 +293,7 @@ package struct Oracle: Sendable {
 }
 
 extension Oracle {
-  /// How often what is rare has happened.
+  /// Counts how often each rare case has occurred.
   struct Tally: Sendable {
     /// By the incoming order's mode.
     var selfTrades: [SelfTradePrevention: Int] = [:]

@@ -1,7 +1,7 @@
 import OrderBook
 import Primitives
 
-/// Where an order's lots went.
+/// An order's lots, divided by what has happened to them.
 package struct OrderLots: Equatable, Sendable {
   /// All that was ever asked for: amends that ask for more add to it.
   var placed: Int128

@@ -1,9 +1,10 @@
 import OrderBook
 import Primitives
 
-/// Judges from events alone whether the queues of triggered stops are fair to every account.
+/// Checks, from events alone, that the queues of triggered stops are fair to every account.
 ///
-/// It knows nothing of the tickets and rounds that engine and oracle keep. Once it has thrown it is of no more use.
+/// The tracker does not know the tickets and rounds that the engine and the oracle use. It must not be used after it
+/// has thrown.
 package struct QueueTracker: Sendable {
   package typealias Mistake = LotTracker.Mistake
 

@@ -1,4 +1,5 @@
-/// The branches by which rules 5 keep a stop alive. The oracle counts them, so a test can demand that it meets each.
+/// The code paths by which protocol version 5 keeps a stop order open. The oracle counts them, so a test can require
+/// that each is covered.
 enum StopBranch: CaseIterable, Sendable {
   // Reductions that a release takes into account
   case workingAmended, heldAmended, workingMakerDecremented, workingTakerDecremented

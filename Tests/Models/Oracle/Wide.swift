@@ -1,6 +1,7 @@
 import OrderBook
 
-/// A count of 256 bits. No price, quantity and step multiply to more, so the oracle never asks whether something fits.
+/// A 256-bit unsigned integer. Every product of a price, a quantity and a step fits, so the oracle needs no overflow
+/// checks.
 struct Wide: Comparable, Sendable {
   private var high: UInt128 = 0
   private var low: UInt128

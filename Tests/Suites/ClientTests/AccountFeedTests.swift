@@ -5,7 +5,7 @@ import Testing
 
 @testable import RialtoClient
 
-/// An account's entries, when one subscription takes over from another.
+/// An account's feed delivers each entry exactly once when a new subscription replaces a lost one.
 @Suite(.takesTurns) struct AccountFeedTests {
   private static let open = AccountUpdate.open([], isTruncated: false, trades: 0, through: .zero)
   /// Two entries share a stamp, and the third comes in two parts.
@@ -94,7 +94,7 @@ import Testing
   }
 }
 
-/// Commands that the old node has accepted, and whose final entries have not come.
+/// Commands that the previous node accepted, but whose final entries had not arrived when the connection was lost.
 @Suite(.takesTurns, .endsIfItHangs) struct AwaitedCommandTests {
   private final class Waiter: FinalityWaiter {
     var isAwaited = true

@@ -84,7 +84,7 @@ extension RandomMessages {
   }
 }
 
-/// What travels in the bytes of an inspection: an account's final orders and trades.
+/// The encoding of an account's final orders and trades, which are sent inside inspection messages.
 @Suite(.takesTurns) struct AccountMessageTests {
   /// Encodes, decodes, and cuts and alters the bytes: whatever comes of that is refused or has the one encoding.
   private func check<Message: Equatable>(

@@ -7,7 +7,7 @@ import Wire
 
 @testable import TestSupport
 
-/// Either direction, so that every test covers both.
+/// A request or a node's message, so that every test covers both directions.
 enum AnyMessage: Equatable {
   case request(ClientRequest)
   case message(NodeMessage)

@@ -8,7 +8,8 @@ import Wire
 
 @testable import RialtoClient
 
-/// The session without a network: calls and messages in, frames out, time as an argument.
+/// The client session without a network. Tests pass in calls, messages and the time, and check the frames that come
+/// out.
 @Suite(.takesTurns) struct ClientSessionTests {
   private func session() -> ClientSession {
     ClientSession(nowMilliseconds: 0, requestTimeoutMilliseconds: 1_000, onUpdates: { _ in })

@@ -4,7 +4,7 @@ import Testing
 @testable import RialtoClient
 @testable import Wire
 
-/// How a client and a node of different versions get along.
+/// Feature negotiation between a client and a node of different releases.
 @Suite(.takesTurns) struct FeaturesTests {
   private struct Meeting {
     var typesToNode: [UInt8] = []

@@ -5,7 +5,8 @@ import TestSupport
 import Testing
 import Wire
 
-/// The bytes of a few messages, for ever: other languages implement the protocol by them.
+/// The exact bytes of a few messages. They must never change, because clients in other languages are written against
+/// them.
 @Suite(.takesTurns) struct GoldenMessageTests {
   private func check(_ message: AnyMessage, _ hex: String) throws {
     #expect(message.bytes.hex == hex)

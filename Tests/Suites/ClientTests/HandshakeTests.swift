@@ -5,7 +5,7 @@ import Wire
 
 private typealias Action = Handshake.Action
 
-/// Fixed keys, nonces and names: transcripts come out the same every time.
+/// Fixed keys, nonces and names, so that handshake transcripts are deterministic.
 private enum Fixture {
   static let cluster = SHA256().hash(Array("cluster".utf8))
   static let otherCluster = SHA256().hash(Array("another".utf8))

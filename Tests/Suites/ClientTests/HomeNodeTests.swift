@@ -4,7 +4,7 @@ import Testing
 
 @testable import RialtoClient
 
-/// The connection of a gateway that runs inside a node.
+/// The connection of a gateway that runs inside a node, and when it fails over to another node.
 @Suite(.takesTurns, .endsIfItHangs) struct HomeNodeTests {
   @Test func itLeavesItsHomeOnlyForAWriterThatTakesOrders() async throws {
     let (home, writer) = (try await StandInNode(obstacle: "starting"), try await StandInNode(obstacle: "starting"))

@@ -3,7 +3,7 @@ import Testing
 @testable import RialtoClient
 @testable import TestSupport
 
-/// Money in the client library: its messages, final outcomes, and a node that does not know it.
+/// Money in the client library: its messages, its final outcomes, and an older node that does not support money.
 @Suite(.takesTurns, .endsIfItHangs) struct MoneyClientTests {
   private static let usd = Asset("USD")!
   private static let deposit = Transfer(.deposit, Amount(units: 5), usd, account: AccountID(7), id: TransferID("d")!)

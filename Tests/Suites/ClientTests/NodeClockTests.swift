@@ -9,7 +9,7 @@ import Wire
 
 @testable import RialtoClient
 
-/// What a client learns of its node besides answers to orders.
+/// The information that a client receives from its node besides answers to orders, such as the node's time.
 @Suite(.takesTurns, .endsIfItHangs)
 struct NodeClockTests {
   private static func status(clock: UInt64?) -> NodeStatus {

@@ -3,7 +3,7 @@ import Testing
 
 @testable import RialtoClient
 
-/// Lists and protective orders at scripted nodes.
+/// The client library's order lists and protective orders, tested against scripted nodes.
 @Suite(.takesTurns, .endsIfItHangs) struct OrderListClientTests {
   private static var trailing: EngineCommand {
     var order = Order(

@@ -5,7 +5,7 @@ import Testing
 @testable import RialtoClient
 @testable import TestSupport
 
-/// Every message of the client protocol keeps its bytes and its limits.
+/// The encoding and the limits of every message of the client protocol never change.
 @Suite(.takesTurns) struct PinnedClientFormatTests {
   private func digest(of frame: ClientFrame, seeds: UInt64) -> String {
     var digest = FormatDigest()

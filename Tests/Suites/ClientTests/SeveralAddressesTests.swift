@@ -5,7 +5,7 @@ import Testing
 
 @testable import RialtoClient
 
-/// The connection of a gateway whose `--to` is one name.
+/// A gateway whose `--to` is one host name with several addresses.
 @Suite(.takesTurns, .endsIfItHangs) struct SeveralAddressesTests {
   private final class Places: Sendable { let all = Mutex<[Address]>([]) }
 

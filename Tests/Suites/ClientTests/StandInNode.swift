@@ -3,7 +3,7 @@ import TestSupport
 
 @testable import RialtoClient
 
-/// A scripted node that tells its status, and that a test can make unready, silent or dead.
+/// A scripted node that reports its status. A test can make it unready, unresponsive or dead.
 final class StandInNode: Sendable {
   struct State {
     var obstacle: String?
@@ -14,7 +14,8 @@ final class StandInNode: Sendable {
   }
 
   final class Shared: Sendable { let state = Mutex(State()) }
-  /// Returns whether it has dealt with the request. If not, commands are accepted and other questions are not found.
+  /// Returns whether the script has handled the request. Otherwise the node accepts commands, and answers other queries
+  /// with "not found".
   typealias Script = @Sendable (ClientRequest, ScriptedNode.Connection, Shared) -> Bool
 
   let node: ScriptedNode

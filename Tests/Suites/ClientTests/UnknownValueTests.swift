@@ -4,7 +4,7 @@ import Testing
 @testable import RialtoClient
 @testable import TestSupport
 
-/// A client accepts the values of a later version. A node refuses them.
+/// A client accepts unknown enum values from a later release, whereas a node refuses them.
 @Suite(.takesTurns, .endsIfItHangs) struct UnknownValueTests {
   private static let dot = Dot("1-4")!
   private static let command = Command.cancelAll(CancelAll(account: AccountID(7)))

@@ -5,7 +5,7 @@ import Synchronization
 import TestSupport
 import Testing
 
-/// What a client was told of its account's orders, put together.
+/// An account's orders, as a client reconstructs them from the updates that it has received.
 private struct FollowedAccount {
   private(set) var entries: [AccountEntry] = []
   /// As told last.
@@ -31,7 +31,7 @@ private struct FollowedAccount {
   var openOrders: [AccountOrder] { ordersByNumber.filter { !$0.detail.status.isTerminal } }
 }
 
-/// Clients that follow their account at any node, and ask for its history.
+/// Clients that subscribe to their account at any node, and query its history.
 @Suite(.takesTurns, .endsIfItHangs) struct AccountFollowingTests {
   private final class Followed: Sendable {
     let account = Mutex(FollowedAccount())

@@ -8,7 +8,7 @@ import Wire
 @testable import Provisioning
 @testable import Server
 
-/// What a client's key is good for at a node.
+/// The permissions that a client's key has at a node.
 @Suite(.takesTurns, .endsIfItHangs) struct AccountKeyTests {
   private static let trader = AccountKey.test("trader", account: 1, [.read, .trade])
   private static let reader = AccountKey.test("reader", account: 1, .read)

@@ -7,7 +7,7 @@ import Testing
 @testable import Replica
 @testable import Server
 
-/// A writer of a small cluster, in virtual time.
+/// The per-account queues of a writer in a small cluster, in virtual time.
 @Suite(.takesTurns) final class AccountQueuesTests {
   private let (hostile, honest) = (AccountID(66), AccountID(7))
   private var queues = AccountQueues()

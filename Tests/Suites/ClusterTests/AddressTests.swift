@@ -7,7 +7,7 @@ import TestSupport
 import Testing
 import Wire
 
-/// What nodes tell each other and their clients to dial, and what they make of the addresses that they are given.
+/// The addresses that nodes advertise to peers and clients, and how nodes interpret the addresses that they are given.
 @Suite(.takesTurns, .endsIfItHangs) struct AddressTests {
   private struct Running: Decodable {
     var address: String

@@ -6,7 +6,7 @@ import Testing
 @testable import RialtoClient
 @testable import Server
 
-/// Real nodes that say who changed what.
+/// Real nodes record which admin made each change.
 @Suite(.takesTurns, .endsIfItHangs) struct AdminEntryClusterTests {
   @Test func anEntryNamesTheProvedKeyAndNoOtherAlone() async throws {
     let label = String(repeating: "a", count: 64)

@@ -9,7 +9,7 @@ import Testing
 
 @testable import Server
 
-/// Audit tables that are made from the log are those that are made from memory.
+/// History tables that are derived from the stored log equal history tables that are written from memory.
 @Suite(.takesTurns, .endsIfItHangs) struct AuditBehindTests {
   private func orders(_ cluster: TestCluster, _ name: String) throws -> [OrderState] {
     let store = try Store.openReadOnly(directory: cluster.directory(name))
@@ -80,7 +80,7 @@ import Testing
   }
 }
 
-/// Batches of a busy node are long; a run is not, for all that.
+/// A busy node's long batches are written to the history tables in several short runs.
 @Suite(.takesTurns, .endsIfItHangs) struct AuditReplayTests {
   @Test func whatABatchGivesIsWrittenInSeveralRuns() async throws {
     try await withCluster(1) { cluster in
@@ -115,7 +115,7 @@ import Testing
   }
 }
 
-/// What only the tables know is not made up while they are behind.
+/// While the history tables lag, a node refuses the queries that only those tables can answer.
 @Suite(.takesTurns, .endsIfItHangs) struct AuditLagAnswerTests {
   @Test func whatIsNotKnownIsRefused() async throws {
     try await withCluster(1) { cluster in

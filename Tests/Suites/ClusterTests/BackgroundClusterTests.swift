@@ -6,7 +6,7 @@ import TestSupport
 import Testing
 import Wire
 
-/// `rialto cluster` as people use it: nodes that run in the background, and commands that come and go.
+/// `rialto cluster` as people use it: nodes run in the background, and separate commands control them.
 @Suite(.takesTurns, .endsIfItHangs) struct BackgroundClusterTests {
   /// Orders that nobody else has are not left behind.
   @Test func whoIsCutOffIsNotRemoved() async throws {

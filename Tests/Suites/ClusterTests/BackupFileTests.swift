@@ -11,7 +11,7 @@ import Testing
 @testable import Provisioning
 @testable import Server
 
-/// Backups of stopped nodes, and the file's checks.
+/// Backups of stopped nodes, and the integrity checks of a backup file.
 @Suite(.takesTurns) struct BackupFileTests {
   private func build(_ shape: BuiltHistory.Shape, in directory: String) throws -> BuiltHistory {
     let history = try BuiltHistory(shape, in: directory)

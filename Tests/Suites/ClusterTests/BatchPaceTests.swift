@@ -6,7 +6,7 @@ import Testing
 @testable import Replica
 @testable import Server
 
-/// A writer whose turns with a commit take about a millisecond.
+/// A writer whose event-loop iterations take about a millisecond when they include a commit.
 private struct Writer {
   var pace: BatchPace
   var round = RoundState()

@@ -10,7 +10,7 @@ import Testing
 @testable import CommandSupport
 @testable import OperatorCommands
 
-/// A book that is not what its log leads to, found by `diff` while the node leaves it as it is.
+/// `diff` finds a book that differs from the replay of its log, while the node does not repair that book.
 @Suite(.takesTurns) struct BookDifferenceTests {
   private static func source(_ cluster: TestCluster, _ name: String) async throws -> NodeSource {
     NodeSource(client: try await cluster.connect(name), address: try cluster.address(name))

@@ -10,7 +10,7 @@ import Testing
 @testable import Server
 @testable import Storage
 
-/// Keeps rules 5 from version 0.4.0, and nothing else.
+/// Compatibility with release 0.4.0: the features of protocol version 5 are hidden from it, and nothing else is.
 @Suite(.takesTurns) struct BudgetCompatibilityTests {
   private let released = Features.client.subtracting(.budgets)
   private let adoption = EngineCommand.adoptRules(.budgets(.standard))

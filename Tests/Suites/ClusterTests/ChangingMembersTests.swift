@@ -5,7 +5,7 @@ import Server
 import TestSupport
 import Testing
 
-/// Members come and go while a cluster runs.
+/// Members join and leave while a cluster runs.
 @Suite(.takesTurns) struct ChangingMembersTests {
   @Test func aNewNodeJoinsWhileTheOthersTrade() async throws {
     try await withCluster(3) { cluster in

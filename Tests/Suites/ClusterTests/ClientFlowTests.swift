@@ -6,7 +6,7 @@ import TestSupport
 import Testing
 import Wire
 
-/// What a client asks, and what it is told.
+/// A client's requests to real nodes, and the reports that it receives.
 @Suite(.takesTurns, .endsIfItHangs) struct ClientFlowTests {
   @Test func anOrderIsToldItsWholeLife() async throws {
     try await withCluster(3) { cluster in

@@ -6,11 +6,11 @@ import Synchronization
 import TestSupport
 import Testing
 
-/// A node's clock may be set while it runs, and may be wrong all the time.
+/// A node keeps working if its clock is set while it runs, or is permanently wrong.
 @Suite(.takesTurns) struct ClockStepTests {
   private static let hour: Int64 = 3_600_000
 
-  /// The system's, and so many milliseconds.
+  /// The system clock, plus an adjustable offset in milliseconds.
   private final class Clock: Sendable {
     private let offset = Atomic<Int64>(0)
     func step(by milliseconds: Int64) { offset.add(milliseconds, ordering: .relaxed) }

@@ -7,7 +7,7 @@ import Wire
 @testable import Provisioning
 @testable import Server
 
-/// Processes that have nothing but a secret and each other's addresses.
+/// Nodes that form a cluster from only a shared secret and each other's addresses.
 @Suite(.takesTurns, .endsIfItHangs) struct ClusterSecretTests {
   private static let first = String(repeating: "a", count: 32)
   private static let second = String(repeating: "b", count: 32)

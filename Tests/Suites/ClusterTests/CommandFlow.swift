@@ -3,11 +3,11 @@ import OrderBook
 import Primitives
 import Storage
 
-/// Commands of all kinds around one price, as the book takes them; the same for the same seed.
+/// A seeded flow of commands of all kinds around one price, applied to a real engine.
 ///
-/// Seeds above 100 add take-profits, trailing stops and order lists, whose entries alternate with those of other
-/// origins. Seeds above 200 also fund the instrument. Above 300, most amends give a new client order id. Above 400,
-/// entries have a budget of one step, so stops are queued, and ticks and rejected entries have fills.
+/// Seeds above 100 add take-profits, trailing stops and order lists, whose entries alternate with entries of other
+/// origins. Seeds above 200 also fund the instrument. Above 300, most amends assign a new client order id. Above 400,
+/// each entry has a budget of one matching step, so stops are queued, and ticks and rejected entries have fills.
 struct CommandFlow: ~Copyable {
   static let instrument = Dot(origin: OriginIndex(0), sequence: 1)
   private var engine = MatchingEngine()

@@ -6,7 +6,7 @@ import Testing
 
 @testable import Server
 
-/// The times behind the metrics of latency.
+/// The per-command times from which the latency metrics are computed.
 @Suite(.takesTurns) struct CommandTimesTests {
   private func at(_ milliseconds: UInt64) -> NIODeadline { .uptimeNanoseconds(milliseconds * 1_000_000) }
 

@@ -9,7 +9,7 @@ import Testing
 @testable import CommandSupport
 @testable import OperatorCommands
 
-/// What `diff` tells of nodes that run.
+/// The results of `diff` for running nodes.
 @Suite(.takesTurns) struct ComparisonTests {
   private static func source(_ cluster: TestCluster, _ name: String) async throws -> NodeSource {
     NodeSource(client: try await cluster.connect(name), address: try cluster.address(name))

@@ -4,7 +4,7 @@ import Testing
 
 @testable import Server
 
-/// An account's terms hold exactly, whatever nodes it uses.
+/// An account's terms are enforced exactly, whichever nodes the account uses.
 @Suite(.takesTurns, .endsIfItHangs) struct ControlsClusterTests {
   private static let suspect = AccountID(1)
 

@@ -6,7 +6,7 @@ import TestSupport
 import Testing
 import Wire
 
-/// More connections than a node may open files for.
+/// A node that receives more connections than its limit of open files allows.
 @Suite(.takesTurns, .endsIfItHangs) struct CrowdTests {
   /// Connections that are opened and forgotten, as by a monitor.
   private func forgotten(_ count: Int, to address: Address) throws -> [RawConnection] {

@@ -9,7 +9,7 @@ import TestSupport
 import Testing
 import Wire
 
-/// Data directories that are damaged, lost, or somebody else's.
+/// Data directories that are corrupted, lost, or belong to another node or cluster.
 @Suite(.takesTurns, .endsIfItHangs) struct DamagedDirectoryTests {
   private func file(_ cluster: TestCluster, _ name: String) -> String {
     cluster.directory(name) + "/" + Store.fileName

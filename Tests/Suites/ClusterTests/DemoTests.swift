@@ -3,7 +3,7 @@ import RialtoClient
 import TestSupport
 import Testing
 
-/// `rialto demo` as a newcomer uses it, and what it leaves behind.
+/// `rialto demo` as a newcomer uses it, and the cleanup after it exits.
 @Suite(.takesTurns, .endsIfItHangs) struct DemoTests {
   @Test func itsSuggestionsWorkAndItsMarketsSurviveFaults() async throws {
     let place = try TemporaryDirectory()

@@ -6,7 +6,7 @@ import Server
 import TestSupport
 import Testing
 
-/// `diff`, `hash`, `explain`, `findings` and `log` as people and scripts run them, on nodes that run.
+/// `diff`, `hash`, `explain`, `findings` and `log` as people and scripts run them, against running nodes.
 @Suite(.takesTurns) struct DiagnosisCommandTests {
   /// The target of a cancel is a dot or a client order id.
   @Test func theLogSaysWhatIsCancelled() async throws {

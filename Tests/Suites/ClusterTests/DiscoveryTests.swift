@@ -5,7 +5,7 @@ import TestSupport
 import Testing
 import Wire
 
-/// Any one address is enough: nodes find each other and agree.
+/// Peer discovery: any one address is enough for nodes to find each other and agree.
 @Suite(.takesTurns, .endsIfItHangs) struct DiscoveryTests {
   /// Waits until every node has a link to every other one.
   private func everybodyConnected(_ clients: [RialtoClient]) async throws {

@@ -9,7 +9,7 @@ import Testing
 
 /// The order and the bounds of the work that waits for a slow disk.
 @Suite(.takesTurns) struct DiskQueueTests {
-  /// `#expect` cannot change a value.
+  /// A class that wraps the value under test, because `#expect` cannot call mutating methods.
   private final class Disk {
     var queue = DiskQueue()
 

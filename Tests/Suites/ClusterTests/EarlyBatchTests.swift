@@ -6,8 +6,8 @@ import Storage
 import TestSupport
 import Testing
 
-/// A node that catches up stores the batches of a new origin before the view that admits that origin. It may be killed
-/// between the two.
+/// A node that catches up stores the batches of a new origin before it stores the view that admits that origin. The
+/// node must recover if it is killed between the two writes.
 @Suite(.takesTurns, .endsIfItHangs) struct EarlyBatchTests {
   /// Stops n1 and stores the first batch of an origin that its view lacks.
   private func storeEarlyBatch(_ cluster: TestCluster) async throws {

@@ -5,7 +5,7 @@ import Synchronization
 import TestSupport
 import Testing
 
-/// Orders whose date passes while nobody sends anything.
+/// Orders that reach their expiry time in an idle cluster.
 @Suite(.takesTurns, .endsIfItHangs) struct ExpiryTests {
   private func order(
     _ instrument: Dot, _ price: Int64, lots: Int64, stop: Int64 = 0, until expiry: Stamp

@@ -9,9 +9,9 @@ import Testing
 @testable import Server
 @testable import Storage
 
-/// Exports from tables that a real engine has filled.
+/// Exports from history tables that a real engine has filled.
 @Suite(.takesTurns) struct ExportReaderTests {
-  /// Applies commands as if two origins had written them, often with the same stamp.
+  /// Applies commands as if two origins had written them, often with the same timestamp.
   private struct Market: ~Copyable {
     var engine = MatchingEngine()
     var runs: [AppliedRun] = []

@@ -6,7 +6,7 @@ import Testing
 @testable import Provisioning
 @testable import Server
 
-/// The decision of empty nodes, without sockets or files.
+/// How empty nodes decide to found a cluster, tested without sockets or files.
 @Suite(.takesTurns) struct FoundingTests {
   fileprivate static let keys = (1...6).map { Ed25519(seed: Array(repeating: UInt8($0), count: 32))! }
 
@@ -87,7 +87,7 @@ import Testing
   }
 }
 
-/// Three to six empty nodes with `--expect 3`. A round asks one peer in each step, so rounds overlap.
+/// Three to six empty nodes with `--expect 3`. A round queries one peer per step, so rounds overlap.
 private struct World {
   private struct Node {
     var disk: Candidate

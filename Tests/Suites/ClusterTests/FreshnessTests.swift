@@ -4,7 +4,7 @@ import Testing
 
 @testable import Server
 
-/// The judgement of "current", on a clock that the test moves.
+/// How a node decides whether its state is current or stale, on a clock that the test controls.
 @Suite(.takesTurns) struct FreshnessTests {
   private final class Node {
     var freshness = Freshness()

@@ -7,7 +7,7 @@ import Testing
 @testable import Server
 @testable import Storage
 
-/// A full disk stops acknowledgements, not reads.
+/// A node with a full disk stops acknowledging writes, but still serves reads.
 @Suite(.takesTurns, .endsIfItHangs) struct FullDiskTests {
   /// No page can be added to the node's file any more.
   private func fillDisk(_ server: NodeServer) async throws {

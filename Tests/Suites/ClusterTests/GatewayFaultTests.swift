@@ -3,7 +3,7 @@ import FoundationNetworking
 import TestSupport
 import Testing
 
-/// A separate gateway that its nodes refuse.
+/// A standalone gateway whose nodes refuse its connection.
 @Suite(.takesTurns, .endsIfItHangs) struct GatewayFaultTests {
   private func get(_ path: String, at process: RialtoProcess, port: String = "http") async throws -> String {
     try await eventually("it listens") { process.output.hasSuffix("\n") }

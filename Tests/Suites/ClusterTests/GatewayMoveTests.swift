@@ -6,7 +6,7 @@ import Testing
 @testable import RialtoClient
 @testable import Server
 
-/// The gateway of a member that is no writer.
+/// A gateway fails over to a writer while its own member is not a writer.
 @Suite(.takesTurns, .endsIfItHangs) struct GatewayMoveTests {
   private static let account = 7
 

@@ -4,7 +4,7 @@ import Testing
 
 @testable import Gateway
 
-/// Every parameter has an effect, or the answer names it.
+/// Every HTTP parameter has an effect, or the response warns that it had none.
 @Suite(.takesTurns, .endsIfItHangs) struct HTTPParameterTests {
   private static let transfers = "/rialto/v1/transfers"
   private static let instruments = "/rialto/v1/instruments"

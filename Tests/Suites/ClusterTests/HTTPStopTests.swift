@@ -2,7 +2,7 @@ import RialtoClient
 import TestSupport
 import Testing
 
-/// No request costs an account its stop in silence.
+/// No HTTP request removes an account's stop order without saying so.
 @Suite(.takesTurns, .endsIfItHangs) struct HTTPStopTests {
   /// A funded market with a last trade at 100 and an ask at 105. Account 7 has 2 A and 200 B.
   private struct Market {

@@ -7,7 +7,7 @@ import Testing
 import Transport
 import Wire
 
-/// What comes before a handshake is over, and should not.
+/// Invalid input before a handshake has completed.
 @Suite(.takesTurns, .endsIfItHangs) struct HandshakeRefusalTests {
   /// The node still takes orders.
   private func stillServes(_ cluster: TestCluster, _ name: String = "n1") async throws {

@@ -10,7 +10,7 @@ import Testing
 @testable import Server
 @testable import Storage
 
-/// The tables of a node, which can skip to a snapshot, drop old rows and fetch them from other tables.
+/// A node's history tables. A test can make them skip to a snapshot, prune old rows, or fetch rows from other tables.
 final class HistoryTables {
   private let directory: TemporaryDirectory
   private(set) var store: Store

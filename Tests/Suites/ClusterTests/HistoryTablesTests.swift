@@ -10,7 +10,7 @@ import Testing
 @testable import Server
 @testable import Storage
 
-/// Tables that drop old rows, or fetch them from other tables, say what whole tables say.
+/// History tables that prune old rows, or fetch them from other tables, give the same answers as complete tables.
 @Suite(.takesTurns, .endsIfItHangs) struct HistoryTablesTests {
   private typealias Tables = HistoryTables
 

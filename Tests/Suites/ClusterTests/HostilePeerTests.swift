@@ -8,7 +8,7 @@ import Testing
 
 @testable import Wire
 
-/// What comes after the handshake, from members and clients, and should not.
+/// Invalid input from members and clients after the handshake.
 @Suite(.takesTurns, .endsIfItHangs) struct HostilePeerTests {
   // MARK: Clients
 

@@ -61,7 +61,7 @@ struct HostsTests {
   }
 }
 
-/// Two hosts with a cable between them.
+/// Two simulated hosts with a direct network link between them.
 private struct TwoHosts {
   /// Other runs of these tests use other names.
   let names = ["a", "b"].map { "rialto-\($0)-\(getpid())" }

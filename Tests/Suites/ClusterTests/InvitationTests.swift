@@ -8,7 +8,7 @@ import Wire
 @testable import Provisioning
 @testable import Server
 
-/// Which nodes a secure cluster lets in.
+/// Which nodes a secure cluster admits.
 @Suite(.takesTurns, .endsIfItHangs) struct InvitationTests {
   @Test func aNodeWithoutAnInvitationIsRefusedAndEnds() async throws {
     try await withSecureCluster(1) { cluster in

@@ -6,7 +6,7 @@ import Server
 import TestSupport
 import Testing
 
-/// All commands say the same about agreement.
+/// All commands give the same verdict on whether the nodes agree.
 @Suite(.takesTurns) struct JudgementTests {
   @Test func hashNeedsNoCheckpointInANewCluster() async throws {
     try await withCluster(1) { cluster in

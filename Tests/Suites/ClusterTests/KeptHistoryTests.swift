@@ -7,7 +7,7 @@ import Storage
 import TestSupport
 import Testing
 
-/// Real nodes that drop old history, and that fetch what they lack.
+/// Real nodes that prune old order history, and that fetch missing history from other members.
 @Suite(.takesTurns, .endsIfItHangs) struct KeptHistoryTests {
   private func trade(_ client: RialtoClient, _ instrument: Dot, until isDone: (NodeStatus) -> Bool) async throws {
     var seed: UInt64 = 0

@@ -6,7 +6,7 @@ import TestSupport
 import Testing
 import Wire
 
-/// All nodes are killed at once while they take orders. `RIALTO_KILLS` says how often.
+/// All nodes are killed at once while they accept orders. `RIALTO_KILLS` sets the number of repetitions.
 @Suite(.takesTurns, .endsIfItHangs) struct KillAllTests {
   private static let rounds = UInt64(ProcessInfo.processInfo.environment["RIALTO_KILLS"] ?? "") ?? 2
   /// Logs have no holes: of each node the newest orders are enough.

@@ -111,7 +111,7 @@ import Testing
     }
   }
 
-  /// Follows account 7 on a shared connection.
+  /// Subscribes to account 7 on a shared connection.
   private final class Follower: @unchecked Sendable {
     let addresses: Mutex<[Address]>
     private let events = Mutex<[String]>([])

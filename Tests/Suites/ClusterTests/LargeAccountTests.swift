@@ -5,7 +5,7 @@ import Testing
 @testable import CommandSupport
 @testable import OperatorCommands
 
-/// Accounts that a reader of JSON would round.
+/// Account ids so large that a JSON parser would round them.
 @Suite(.takesTurns, .endsIfItHangs) struct LargeAccountTests {
   private let large = "9007199254740993"
 

@@ -4,7 +4,7 @@ import Testing
 @testable import RialtoClient
 @testable import Server
 
-/// What one node tells its clients about money, and lets them do with it.
+/// One node's queries and commands about money, as its clients see them.
 @Suite(.takesTurns, .endsIfItHangs) struct LedgerClientTests {
   private typealias Body = (TestCluster, _ buyer: RialtoClient, _ seller: RialtoClient, Dot) async throws -> Void
 

@@ -8,7 +8,7 @@ import Wire
 @testable import Runtime
 @testable import Server
 
-/// Links between members that go silent, break or come twice.
+/// Links between members that stop responding, break or are duplicated.
 @Suite(.takesTurns, .endsIfItHangs) struct LinkTests {
   private func isConnected(_ client: RialtoClient, to name: String) async throws -> Bool {
     try await client.peers().first { $0.name == name }?.connected == true

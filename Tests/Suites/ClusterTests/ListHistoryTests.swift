@@ -11,7 +11,8 @@ import Testing
 @testable import Server
 @testable import Storage
 
-/// Memory and tables follow random protective orders and lists, wherever runs and snapshots divide their entries.
+/// The read model and the history tables track random protective orders and order lists correctly, wherever runs and
+/// snapshots divide their entries.
 @Suite(.takesTurns, .endsIfItHangs) struct ListHistoryTests {
   private static let accounts = (1...4).map { AccountID($0) }
 

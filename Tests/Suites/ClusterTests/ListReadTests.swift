@@ -9,7 +9,7 @@ import Testing
 
 @testable import Storage
 
-/// What real nodes say about lists and trailing stops: after a restart, a join from a snapshot, and a restore.
+/// Queries about order lists and trailing stops at real nodes: after a restart, a join from a snapshot, and a restore.
 @Suite(.takesTurns, .endsIfItHangs) struct ListReadTests {
   private struct Answers: Equatable {
     var open: [ListDetail]

@@ -11,7 +11,7 @@ import TestSupport
 import Testing
 import Wire
 
-/// Logs that clients ask for, and files of real nodes that are inspected and repaired.
+/// Clients' queries for logs, and the inspection and repair of real nodes' files.
 @Suite(.takesTurns, .endsIfItHangs) struct LogQueryTests {
   private func change(_ file: String, _ sql: String) throws {
     var database: OpaquePointer?

@@ -8,7 +8,8 @@ import Storage
 import TestSupport
 import Testing
 
-/// Disks lose sectors and pages, not single batches: whatever is lost of a node's log is fetched again from the others.
+/// A node fetches any lost part of its log from its peers. Disks lose whole sectors and pages, so adjacent batches are
+/// lost together.
 @Suite(.takesTurns, .endsIfItHangs) struct LostNeighboursTests {
   private func change(_ file: String, _ sql: String) throws {
     var database: OpaquePointer?
@@ -96,7 +97,7 @@ import Testing
     #expect(outcome.code == 0, "\(outcome)")
   }
 
-  /// Of `log`, what is below the newest snapshot, above it, or on both sides.
+  /// Which rows of `log` are lost: rows before the newest snapshot, after it, or on both sides of it.
   enum Place: String, CaseIterable {
     case begin = "first_sequence <= 60"
     case middle = "first_sequence BETWEEN 20 AND 70"

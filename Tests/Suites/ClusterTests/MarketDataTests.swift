@@ -6,7 +6,7 @@ import TestSupport
 import Testing
 import Wire
 
-/// A book that somebody keeps who only hears of its changes.
+/// A client's copy of the book, built only from incremental updates.
 private struct MirroredBook {
   private(set) var levels: [Side: [Int64: MarketLevel]] = [.buy: [:], .sell: [:]]
   private(set) var sequence: UInt64?

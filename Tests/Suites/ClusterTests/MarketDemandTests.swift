@@ -7,7 +7,7 @@ import Testing
 @testable import Gateway
 @testable import Server
 
-/// A gateway follows books and trades only while somebody asks, and no client can tell.
+/// A gateway subscribes to books and trades only while a client needs them, and no client can notice that.
 @Suite(.takesTurns, .endsIfItHangs) struct MarketDemandTests {
   private struct Scene {
     let server: NodeServer

@@ -4,7 +4,7 @@ import Testing
 
 @testable import Server
 
-/// A node that is down stays named until it is back or has left.
+/// A node that is down is listed as missing until it returns or has left the cluster.
 @Suite(.takesTurns, .endsIfItHangs) struct MissingNodeTests {
   private func expectMissing(_ names: [String], at name: String, _ cluster: TestCluster) async throws {
     let client = try await cluster.connect(name)

@@ -11,9 +11,9 @@ import Testing
 @testable import Server
 @testable import Storage
 
-/// Statements from tables that a real engine has filled.
+/// Account statements from history tables that a real engine has filled.
 @Suite(.takesTurns) struct MovementReaderTests {
-  /// Four origins write in turn with the same stamp, so each millisecond has four entries.
+  /// Four origins write in rotation with the same timestamp, so each millisecond has four entries.
   private final class Venue: @unchecked Sendable {
     let folder: TemporaryDirectory
     let store: Store

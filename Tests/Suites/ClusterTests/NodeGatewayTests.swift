@@ -5,7 +5,7 @@ import Testing
 
 @testable import CommandSupport
 
-/// A node that answers HTTP in its own process.
+/// A node that serves HTTP from its own process.
 @Suite(.takesTurns, .endsIfItHangs) struct NodeGatewayTests {
   /// Where a node says that it answers.
   private func place(_ node: RialtoProcess) async throws -> String? {

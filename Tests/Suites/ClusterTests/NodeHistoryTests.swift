@@ -7,7 +7,7 @@ import Testing
 
 @testable import Server
 
-/// What a node remembers of views, members and pauses.
+/// A node's record of past views, members and pauses.
 @Suite(.takesTurns) struct NodeHistoryTests {
   private static func members(_ places: [UInt32]) -> [OriginIndex] { places.map { OriginIndex($0) } }
 

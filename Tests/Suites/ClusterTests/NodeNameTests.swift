@@ -9,7 +9,7 @@ import Wire
 @testable import CommandSupport
 @testable import Commands
 
-/// Two members of one name could not be told apart.
+/// Members must have unique names, so that they can be told apart.
 @Suite(.takesTurns, .endsIfItHangs) struct NodeNameTests {
   private func join(_ cluster: TestCluster, from directory: String, more: [String] = []) throws -> RialtoProcess {
     let peer = try cluster.address("n1").description

@@ -3,7 +3,7 @@ import Testing
 
 @testable import Server
 
-/// The life cycle of a node, without a node.
+/// The state machine of a node's life cycle, tested without a node.
 @Suite(.takesTurns) struct NodePhaseTests {
   @Test func anOrderlyStopRunsTurnsUntilItEnds() {
     var phase = NodePhase.running

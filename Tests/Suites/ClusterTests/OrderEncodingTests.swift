@@ -9,10 +9,11 @@ import Testing
 @testable import Present
 @testable import Server
 
-/// Every field of an order survives each of its seven encodings. The compiler cannot find one that lacks a new field.
+/// Every field of an order survives each of the order's seven encodings. The compiler cannot detect an encoding that
+/// omits a new field.
 ///
-/// A new property of `Order` fails `everyPropertyHasASample`. Set it in `terms`, and the other tests name each place
-/// that loses it.
+/// A new property of `Order` makes `everyPropertyHasASample` fail. Set the property in `terms`, and the other tests
+/// then report each encoding that loses it.
 @Suite(.takesTurns) struct OrderEncodingTests {
   private static let stamp = Stamp(milliseconds: 1_700_000_000_000)
   private static let instruments = [1, 2].map { Dot(origin: OriginIndex(0), sequence: $0) }

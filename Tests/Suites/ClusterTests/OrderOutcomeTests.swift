@@ -7,7 +7,7 @@ import Testing
 @testable import Server
 @testable import Storage
 
-/// "What became of my order?" has one answer, whichever node is asked and however.
+/// A query for an order's outcome has the same answer at every node and through every interface.
 @Suite(.takesTurns, .endsIfItHangs) struct OrderFateTests {
   @Test func aRepetitionIsAnsweredWithTheOrderThatItRepeats() async throws {
     try await withCluster(1) { cluster in

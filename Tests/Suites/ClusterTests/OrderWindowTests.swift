@@ -6,7 +6,7 @@ import Testing
 @testable import Replica
 @testable import Server
 
-/// One of 48 writers, whose smallest window is 128 commands.
+/// The window of commands in flight at one of 48 writers, where the smallest window is 128 commands.
 @Suite(.takesTurns) struct OrderWindowTests {
   private var window = OrderWindow()
   private var round = RoundState()

@@ -8,7 +8,8 @@ import Testing
 
 @testable import Server
 
-/// A node is handed the evidence here. `SetBackTests` lets it find that.
+/// A node locks payouts when it has evidence that final entries were lost. These tests hand it the evidence, whereas in
+/// `SetBackTests` the node finds the evidence itself.
 @Suite(.takesTurns, .endsIfItHangs) struct PayoutLockTests {
   private func transfer(_ kind: Transfer.Kind, id: UInt64) -> Transfer {
     Transfer(kind, Amount(units: kind == .deposit ? 9 : 1), Asset("USD")!, account: AccountID(1), id: TransferID(id))

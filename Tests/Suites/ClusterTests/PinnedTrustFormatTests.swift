@@ -7,7 +7,7 @@ import Testing
 @testable import Provisioning
 @testable import Server
 
-/// Invitations and the evidence of handshakes keep their bytes and their limits.
+/// The encoding and the limits of invitations and of handshake evidence never change.
 @Suite(.takesTurns) struct PinnedTrustFormatTests {
   @Test func invitationsAndEvidence() throws {
     let keys = try [1, 2, 3].map { try #require(Ed25519(seed: Array(repeating: $0, count: 32))) }

@@ -4,7 +4,7 @@ import Testing
 
 @testable import Gateway
 
-/// Orders whose account has a session already are answered from within that session's work.
+/// Pipelined orders of an account that already has a session. The gateway answers them as part of that session's work.
 @Suite(.takesTurns, .endsIfItHangs) struct PipelinedOrderTests {
   private func request(_ terms: String) -> String {
     let query = "symbol=\(TestCluster.symbol)&price=5&\(terms)&recvWindow=60000&timestamp=\(nowMilliseconds())"

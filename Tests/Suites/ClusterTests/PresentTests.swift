@@ -10,7 +10,7 @@ import Testing
 @testable import Present
 @testable import Server
 
-/// Memory, alone or joined with tables that are behind, says what complete tables say.
+/// The read model, alone or combined with lagging history tables, gives the same answers as complete history tables.
 @Suite(.takesTurns, .endsIfItHangs) struct PresentTests {
   private static let instrument = CommandFlow.instrument
   private static let accounts = (1...4).map { AccountID($0) }

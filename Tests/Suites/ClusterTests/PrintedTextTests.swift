@@ -7,7 +7,7 @@ import Testing
 
 @testable import Storage
 
-/// What clients and peers have chosen stays text, wherever it is shown.
+/// Text that clients and peers have chosen is escaped wherever it is displayed.
 @Suite(.takesTurns, .endsIfItHangs) struct PrintedTextTests {
   private static let id = "a\u{1b}[2J\u{9b}\nstatus  filled"
 

@@ -8,7 +8,7 @@ import Synchronization
 import Testing
 import Wire
 
-/// A TCP connection that sends any bytes whatever, and reads only when asked to.
+/// A TCP connection that sends arbitrary bytes, and reads only when the test asks it to.
 final class RawConnection {
   enum Event: Equatable {
     case frame(Frame)
@@ -16,7 +16,7 @@ final class RawConnection {
     case closed
   }
 
-  /// How the other side ended it.
+  /// How the other side closed the connection.
   enum End: Equatable {
     case refused(RefusalCode, String)
     case goodbye(String)
@@ -24,7 +24,7 @@ final class RawConnection {
     case closed
   }
 
-  /// The socket, shared by the senders: a test, and a thread that keeps the link alive meanwhile.
+  /// The socket that two senders share: the test, and a thread that keeps the link alive.
   private final class Line: Sendable {
     let descriptor: Int32
     private let isOver = Mutex(false)

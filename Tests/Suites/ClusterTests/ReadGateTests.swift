@@ -19,7 +19,8 @@ private struct ScriptedNode: ReadProgress {
 
 private typealias Gate = ReadGate<Int>
 
-/// Sends random reads through a gate while stages advance, stall and go back, and judges every verdict.
+/// Sends random reads through a read gate while its stages advance, stall and rewind, and checks each of the gate's
+/// verdicts.
 private struct GateRun {
   struct Read {
     let account: AccountID?

@@ -5,7 +5,7 @@ import Server
 import TestSupport
 import Testing
 
-/// What clients are told and shown says whether it is final, and they may wait until it is.
+/// Every result that a client receives says whether it is final, and the client can wait until it is final.
 @Suite(.takesTurns) struct ReadLevelTests {
   /// With everybody on their own nothing becomes final, and nobody is sealed.
   private func apart(_ cluster: TestCluster) async throws { try await cluster.partition(cluster.names.map { [$0] }) }

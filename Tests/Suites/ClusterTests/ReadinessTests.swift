@@ -8,7 +8,7 @@ import Testing
 @testable import Server
 @testable import Storage
 
-/// What nodes and gateways say when something is wrong, and which node a client uses.
+/// The readiness that nodes and gateways report under faults, and which node a client then uses.
 @Suite(.takesTurns, .endsIfItHangs) struct ReadinessTests {
   /// `rialto gateway` in front of some nodes.
   private struct Front {

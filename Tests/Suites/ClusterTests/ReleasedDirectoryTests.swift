@@ -12,9 +12,9 @@ import Wire
 
 @testable import Server
 
-/// Every later version opens what a released one has written, and answers from it as that one did.
+/// Every later release opens the data that an earlier release has written, and gives the same answers from it.
 ///
-/// `Tests/Fixtures/Released` has a node's directory and the answers of each such version.
+/// `Tests/Fixtures/Released` has a node's directory and the expected answers for each release.
 @Suite(.takesTurns, .endsIfItHangs) struct ReleasedDirectoryTests {
   private static let releases = Repository.fixture("Released").path
 

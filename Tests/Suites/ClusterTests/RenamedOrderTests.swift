@@ -10,7 +10,7 @@ import Testing
 
 @testable import Storage
 
-/// Orders to which an amend has given a new client order id, in memory, in tables and on real nodes.
+/// Orders to which an amend has assigned a new client order id: in memory, in the history tables and on real nodes.
 @Suite(.takesTurns, .endsIfItHangs) struct RenamedOrderTests {
   @Test(arguments: ([301, 302] as [UInt64]).inDebugOnly(1)) func theTradesHashDoesNotDependOnWhenItIsTaken(
     seed: UInt64

@@ -8,7 +8,7 @@ import TestSupport
 import Testing
 import Wire
 
-/// A node that stops, however it does, comes back with everything it said.
+/// However a node stops, it restarts with everything that it has acknowledged.
 @Suite(.takesTurns, .endsIfItHangs) struct RestartTests {
   @Test func aNodeComesBackAsItWas() async throws {
     try await withCluster(1) { cluster in

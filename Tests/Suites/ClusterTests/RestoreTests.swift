@@ -6,7 +6,7 @@ import Testing
 
 @testable import Storage
 
-/// `rialto restore`, and the cluster that it founds, as an operator meets them.
+/// `rialto restore`, and the cluster that it founds, as an operator sees them.
 @Suite(.takesTurns, .endsIfItHangs) struct RestoreTests {
   private let folder: TemporaryDirectory
 

@@ -21,7 +21,7 @@ extension AccountPublicKey {
   }
 }
 
-/// Shows the same to everybody, and believes everybody.
+/// Presents the same evidence to every peer, and accepts every peer's evidence.
 struct ShownEvidence: HandshakeGate {
   var bytes: [UInt8] = []
 

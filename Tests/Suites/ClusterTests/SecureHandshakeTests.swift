@@ -8,11 +8,11 @@ import Wire
 @testable import Provisioning
 @testable import Server
 
-/// A proof is good for one key and one TLS session.
+/// A handshake proof is valid for only one key and one TLS session.
 @Suite(.takesTurns, .endsIfItHangs) struct SecureHandshakeTests {
   private static let key = AccountKey.test("bot", account: 9, [.read, .trade])
 
-  /// Shows one key, and signs with another one.
+  /// Presents one public key, but signs with a different key.
   private struct Pretender: Signatures {
     let publicKey: PublicKey
     let own: Ed25519

@@ -2,7 +2,7 @@ import Foundation
 import TestSupport
 import Testing
 
-/// Disks return from older copies, and the cluster continues without entries that were final.
+/// Disks are replaced by older copies, and the cluster continues without some entries that were final.
 @Suite(.takesTurns, .endsIfItHangs) struct SetBackTests {
   /// Three members and an account with 100 USD.
   private final class Venue {

@@ -6,7 +6,7 @@ import Testing
 @testable import RialtoClient
 @testable import Server
 
-/// The merge of the keys that members share, and their file.
+/// Merging the account keys that members share, and the file that stores those keys.
 @Suite(.takesTurns) struct SharedKeyMergeTests {
   private static func record(_ random: inout SeededGenerator, subjects: UInt64) -> KeyRecord {
     let (subject, version) = (random.next() % subjects, random.next() % 4)

@@ -7,7 +7,7 @@ import Testing
 @testable import Replica
 @testable import Server
 
-/// The account that fills a queue is the one that feels it. `Scripts/hostile` shows the same on real nodes.
+/// When an account fills a shared queue, only that account is affected. `Scripts/hostile` shows the same on real nodes.
 @Suite(.takesTurns, .endsIfItHangs) struct SharedQueueTests {
   private let hostile = AccountID(66)
   private let honest = AccountID(7)

@@ -6,7 +6,8 @@ import TestSupport
 import Testing
 import Wire
 
-/// A client that asks and does not read costs the node a bounded amount of memory, and nobody else anything.
+/// A client that sends queries but does not read the answers costs the node a bounded amount of memory, and does not
+/// affect other clients.
 @Suite(.runsAlone, .needsOptimisedCode, .endsIfItHangs) struct SlowClientTests {
   static let levels = 2_000
 
@@ -112,10 +113,10 @@ import Wire
   }
 }
 
-/// Somebody else whom the node is to serve meanwhile.
+/// A second client, which the node must keep serving during the test.
 ///
-/// The library gives a node up that says nothing for 15 s, which on a busy machine means nothing: then it comes back
-/// and asks again. Nothing that these tests ask does harm if it is done twice.
+/// The library disconnects from a node that sends nothing for 15 s, which can happen on a busy machine without any
+/// fault. This client then reconnects and retries. All queries in these tests are safe to repeat.
 private final class ReplicaSource {
   private let process: RialtoProcess
   private var client: RialtoClient

@@ -9,8 +9,8 @@ import Storage
 import TestSupport
 import Testing
 
-/// Snapshots of real nodes: a restart reads only what came after one, and who comes too late for the log starts from
-/// one.
+/// Snapshots of real nodes. A restart reads only the log after a snapshot, and a node that needs entries that have been
+/// compacted starts from a snapshot.
 @Suite(.takesTurns, .endsIfItHangs) struct SnapshotTests {
   /// Trades until every node has dropped some of its log.
   private func tradeUntilCompacted(_ cluster: TestCluster, _ instrument: Dot, _ names: [String]) async throws {

@@ -6,7 +6,7 @@ import Testing
 
 @testable import Gateway
 
-/// What the clients of a node that is cut off are told.
+/// The answers that clients receive from a node that is partitioned from its cluster.
 @Suite(.takesTurns, .endsIfItHangs) struct StaleNodeTests {
   private final class Follower: SocketFollower {
     let unsentBytes = 0

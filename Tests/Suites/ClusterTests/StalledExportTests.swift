@@ -9,7 +9,7 @@ import Testing
 @testable import Server
 @testable import Storage
 
-/// `rialto export` at a node that cannot give all rows.
+/// `rialto export` at a node that cannot provide all rows.
 @Suite(.takesTurns, .endsIfItHangs) struct StalledExportTests {
   @Test func itSaysThatItWaitsForTablesAndLeavesAFullDisk() async throws {
     try await withCluster(3) { cluster in

@@ -3,7 +3,7 @@ import Primitives
 import Reports
 import RialtoClient
 
-/// Orders and transfers of a few accounts with little money; the same for the same seed.
+/// A seeded flow of orders and transfers of a few accounts with little money.
 struct FundedFlow {
   /// Account 0 trades too, and account 1 gets a rebate.
   static let accounts = (0..<4).map { AccountID($0) }

@@ -8,7 +8,7 @@ import Wire
 @testable import Provisioning
 @testable import Server
 
-/// Being secure belongs to the cluster, not to a file on one disk.
+/// Secure mode is a property of the cluster, so losing a file on one disk does not turn it off.
 @Suite(.takesTurns, .endsIfItHangs) struct StayingSecureTests {
   /// As a node that is not secure and dials over TLS, as it does between hosts.
   private func knockOpen(_ cluster: TestCluster, as name: String, at target: String) async throws -> Refusal? {

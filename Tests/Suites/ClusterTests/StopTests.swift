@@ -5,7 +5,7 @@ import TestSupport
 import Testing
 import Wire
 
-/// Signals, and what a service manager is told.
+/// How a node handles signals, and how it notifies a service manager.
 @Suite(.takesTurns, .endsIfItHangs) struct StopTests {
   @Test(arguments: [SIGTERM, SIGINT, SIGHUP])
   func aStopKeepsTheMembership(_ signal: Int32) async throws {
@@ -56,7 +56,7 @@ import Wire
   }
 }
 
-/// Where a service manager hears how its services are.
+/// The socket on which a service manager receives status notifications.
 private final class NotifySocket {
   private let descriptor: Int32
   private var messages: [String] = []

@@ -6,7 +6,7 @@ import Server
 import TestSupport
 import Testing
 
-/// A node that is stopped stays a member; it leaves when it is told to.
+/// A node that is stopped stays a member. It leaves the cluster only when it is asked to leave.
 @Suite(.takesTurns) struct StoppingTests {
   static let pairs = [["n1", "n2"], ["n1", "n3"], ["n2", "n3"]]
 

@@ -4,7 +4,7 @@ import Testing
 
 @testable import Server
 
-/// How much time the tables get.
+/// How much CPU time the writing of the history tables may use.
 @Suite(.takesTurns) struct TableBudgetTests {
   /// On two processors, with tables that could use all of one, in runs of 200 ms.
   /// - Parameters:
@@ -54,7 +54,7 @@ import Testing
   }
 }
 
-/// When the audit tables may have processor time, of which there is a limited amount.
+/// Measuring how much spare CPU time is available for the history tables.
 @Suite(.takesTurns) struct ProcessorTimesTests {
   private func times(_ line: String) -> ProcessorTimes? { ProcessorTimes(Array(line.utf8)) }
 

@@ -9,7 +9,7 @@ import Testing
 @testable import Replica
 @testable import Storage
 
-/// A real node whose damaged book has written false rows.
+/// The repair of a real node whose corrupted book has written wrong rows to its history tables.
 @Suite(.takesTurns, .endsIfItHangs) struct TableRepairTests {
   enum Kill { case never, beforeFinding, afterFinding, afterRewind }
 

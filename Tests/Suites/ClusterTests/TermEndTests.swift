@@ -8,7 +8,8 @@ import Wire
 
 @testable import Server
 
-/// As whom a process comes back. Of two members neither can drop the other meanwhile.
+/// Whether a restarted process keeps its origin. The cluster has two members, so neither can drop the other during the
+/// restart.
 @Suite(.takesTurns, .endsIfItHangs) struct TermEndTests {
   /// Starts the first member again, and waits until it takes orders.
   private func launch(_ cluster: TestCluster) async throws -> (RialtoProcess, RialtoClient) {

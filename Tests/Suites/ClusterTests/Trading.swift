@@ -109,7 +109,7 @@ extension OrderList {
   }
 }
 
-/// Buys and sells around one price, with some cancels; the same for the same seed.
+/// A seeded flow of buys and sells around one price, with some cancels.
 struct TestFlow {
   private var generator: SeededGenerator
   private let instrument: Dot
@@ -159,7 +159,7 @@ struct TestFlow {
   }
 }
 
-/// What a client was told, as it came.
+/// Records the updates that a client receives, in order.
 final class UpdateRecorder: Sendable {
   private let updates = Mutex<[OrderUpdate]>([])
 

@@ -7,7 +7,7 @@ import Testing
 @testable import Server
 
 @Suite(.takesTurns) struct TurnMeterTests {
-  /// A meter with clocks that the test moves, after a start of nine seconds.
+  /// An event loop's meter with clocks that the test controls, after a startup that took nine seconds.
   private final class Loop {
     var now = NIODeadline.uptimeNanoseconds(0)
     var processor = TimeAmount.zero

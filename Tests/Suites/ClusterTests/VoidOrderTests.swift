@@ -4,7 +4,7 @@ import RialtoClient
 import TestSupport
 import Testing
 
-/// What a node accepted while it was cut off, after it is linked again but stays no writer.
+/// The orders that a node accepted during a partition, after the node has reconnected but is still not a writer.
 @Suite(.takesTurns, .endsIfItHangs) struct VoidOrderTests {
   /// Runs three nodes, of which the third is cut off, and stays no writer once the partition heals.
   private func withThirdCutOff(

@@ -6,7 +6,8 @@ import Testing
 
 @testable import Server
 
-/// The book has deposit 1 and withdrawal 2 of account 7, with these stamps.
+/// When a node withholds a transfer's result. The book has deposit 1 and withdrawal 2 of account 7, with the timestamps
+/// below.
 @Suite(.takesTurns) struct WithheldTransferTests {
   private let account = AccountID(7)
 

@@ -10,7 +10,7 @@ import Wire
 
 @testable import Server
 
-/// A member that is no writer, as its clients and its operator see it.
+/// A member that is not a writer, as its clients and its operator see it.
 @Suite(.takesTurns, .endsIfItHangs) struct WriterTests {
   /// Runs three nodes, of which the third has been dropped and is linked again.
   private func withDroppedThird(

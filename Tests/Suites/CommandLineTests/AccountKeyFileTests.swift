@@ -6,7 +6,7 @@ import Testing
 @testable import CommandSupport
 @testable import Commands
 
-/// The file of those who may sign requests, as people save it.
+/// The file of account keys that may sign requests, in the variations in which people save it.
 @Suite(.takesTurns) final class AccountKeyFileTests {
   private let path = NSTemporaryDirectory() + "rialto keys \(UUID().uuidString)"
 

@@ -2,7 +2,7 @@ import Foundation
 import TestSupport
 import Testing
 
-/// Flows that reach the budgets of rules 5.
+/// Replays of order flows that reach the matching-step budgets of protocol version 5.
 @Suite(.takesTurns) struct BudgetReplayTests {
   private func replay(_ rows: [String], _ options: String...) async throws -> CommandOutcome {
     let scratch = try TemporaryDirectory()

@@ -6,7 +6,7 @@ import Testing
 @testable import ClusterCommands
 @testable import CommandSupport
 
-/// How a cluster's directory comes and goes, and whom it takes for its nodes.
+/// Creating and removing a local cluster's directory, and recognising which nodes belong to it.
 @Suite(.takesTurns) struct ClusterDirectoryFilesTests {
   private let folder: TemporaryDirectory
   private var root: String { folder.path }

@@ -5,7 +5,7 @@ import Testing
 @testable import ClusterCommands
 @testable import CommandSupport
 
-/// What a cluster's directory remembers of its nodes.
+/// The state that a local cluster's directory stores about its nodes.
 @Suite(.takesTurns) struct ClusterDirectoryTests {
   private func withDirectory(_ nodes: Int, _ body: (ClusterDirectory) throws -> Void) throws {
     let folder = try TemporaryDirectory()

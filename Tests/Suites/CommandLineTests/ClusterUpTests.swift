@@ -6,7 +6,7 @@ import Testing
 @testable import CommandSupport
 @testable import Commands
 
-/// `rialto cluster up` and its kin, whatever comes between.
+/// `rialto cluster up` and related commands, when they are interrupted or run concurrently.
 @Suite(.takesTurns, .endsIfItHangs) struct ClusterUpTests {
   /// Nodes that run, by whatever command they were started.
   private func used(_ directory: ClusterDirectory) -> [String] {

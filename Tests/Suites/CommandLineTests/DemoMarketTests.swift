@@ -8,7 +8,7 @@ import Testing
 @testable import Commands
 @testable import Gateway
 
-/// `rialto demo --market`, without nodes: instruments, times, the past and the results.
+/// `rialto demo --market`, without nodes: its instruments, times, past candles and results.
 @Suite(.takesTurns) struct DemoMarketTests {
   private static let minute: Int64 = 60_000
   private static let hour = 60 * minute

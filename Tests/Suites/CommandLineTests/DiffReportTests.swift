@@ -9,7 +9,7 @@ import Testing
 @testable import Inspect
 @testable import OperatorCommands
 
-/// What `diff` advises and judges, of what the search and the nodes say.
+/// The verdict and the advice that `diff` derives from the results of its search and from the nodes' answers.
 @Suite(.takesTurns) struct DiffReportTests {
   private static func divergence(isRunning: Bool = true) -> Divergence {
     let overview = Overview(

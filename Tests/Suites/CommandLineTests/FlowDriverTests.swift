@@ -9,7 +9,7 @@ import Testing
 @testable import CommandSupport
 @testable import Workloads
 
-/// A flow against nodes that do not take everything.
+/// Sending an order flow to nodes that refuse some operations.
 @Suite("Flow driver", .takesTurns, .endsIfItHangs)
 struct FlowDriverTests {
   private static let full = RequestRefusal(.storage, "this node's disk is full; free space")

@@ -7,7 +7,7 @@ import Testing
 @testable import CommandSupport
 @testable import Workloads
 
-/// What a book makes of operations that it does not know itself.
+/// Replaying flow operations that have no direct equivalent in the book, such as partial cancels.
 @Suite("Replay: partial cancels and ids that are used again", .takesTurns)
 struct FlowReplayTests {
   private struct Result {
@@ -125,7 +125,7 @@ struct FlowReplayTests {
 
   // MARK: LOBSTER
 
-  /// A market that writes what happens as LOBSTER does.
+  /// A market that records its events in LOBSTER's format.
   private struct Exchange: ~Copyable {
     var engine = MatchingEngine()
     var tape = EventTape()

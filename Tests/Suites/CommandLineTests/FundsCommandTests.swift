@@ -2,7 +2,7 @@ import Foundation
 import TestSupport
 import Testing
 
-/// The commands that handle money, against nodes of their own.
+/// The commands that handle money, each tested against its own nodes.
 @Suite("Funds commands", .takesTurns, .endsIfItHangs)
 struct FundsCommandTests {
   private static func balances(_ account: Int, _ cluster: BackgroundCluster) async throws -> [String] {

@@ -5,7 +5,7 @@ import Testing
 
 @testable import CommandSupport
 
-/// Times and places in a history, as they are shown and given.
+/// How commands print and parse times and positions in the order history.
 @Suite("History text", .takesTurns)
 struct HistoryTextTests {
   /// A user who pastes a displayed time finds the item that it was shown for.

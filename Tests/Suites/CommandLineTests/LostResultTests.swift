@@ -1,7 +1,7 @@
 import TestSupport
 import Testing
 
-/// A result that could not be written is no result.
+/// A command fails if it cannot write its result.
 @Suite("Lost results", .takesTurns, .endsIfItHangs)
 struct LostResultTests {
   private static let message = "error: cannot write stdout: No space left on device\n"

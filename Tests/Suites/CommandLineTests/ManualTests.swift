@@ -2,7 +2,8 @@ import Commands
 import TestSupport
 import Testing
 
-/// The commands on all pages. `LaboratoryProgramTests` checks those of the laboratory, and `TidyTests` the links.
+/// The example commands on all pages of the manual. `LaboratoryProgramTests` checks the commands of `rialto-lab`, and
+/// `TidyTests` checks the links.
 @Suite(.takesTurns) struct ManualTests {
   @Test func everyCommandParsesAndEveryScriptExists() throws {
     let pages = try ManualPage.all()

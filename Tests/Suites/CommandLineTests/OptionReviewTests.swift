@@ -6,7 +6,7 @@ import Testing
 @testable import CommandSupport
 @testable import Commands
 
-/// No option, variable or default passes in silence.
+/// No option, variable or default is ignored or assumed without a message.
 @Suite(.takesTurns, .endsIfItHangs) struct OptionReviewTests {
   private func words(_ line: String) -> [String] { line.split(separator: " ").map(String.init) }
 

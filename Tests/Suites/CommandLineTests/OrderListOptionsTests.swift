@@ -7,7 +7,8 @@ import Testing
 @testable import CommandSupport
 @testable import TraderCommands
 
-/// The orders that the options for take-profits, trailing stops and lists make, and the options that are refused.
+/// The orders that the options for take-profits, trailing stops and order lists produce, and the options that are
+/// refused.
 @Suite("Order list options", .takesTurns)
 struct OrderListOptionsTests {
   private let record: InstrumentRecord

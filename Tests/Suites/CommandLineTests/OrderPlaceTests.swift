@@ -8,7 +8,7 @@ import Testing
 @testable import CommandSupport
 @testable import TraderCommands
 
-/// What the options of `rialto order place` make, and what they refuse.
+/// The orders that the options of `rialto order place` produce, and the options that are refused.
 @Suite("Order place", .takesTurns)
 struct OrderPlaceTests {
   private static let now: UInt64 = 1_795_230_000_000

@@ -6,7 +6,7 @@ import Testing
 @testable import ClusterCommands
 @testable import CommandSupport
 
-/// How command lines name partitions and stamps.
+/// The command-line syntax for partitions and timestamps.
 @Suite(.takesTurns) struct PartitionTests {
   @Test func groupsDoNotHearEachOther() throws {
     let groups = try PartitionPlan.groups("n1,n2/n3/n4", isOneWay: false)

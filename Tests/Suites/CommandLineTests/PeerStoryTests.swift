@@ -6,7 +6,7 @@ import Testing
 @testable import Commands
 @testable import Server
 
-/// What a peer says and decides, from its node's outlines.
+/// The messages and decisions of `rialto peer`, given the status outlines of its node.
 @Suite(.takesTurns) struct PeerStoryTests {
   /// - Parameter others: a name in capitals is not connected.
   private func outline(_ others: [String], isMember: Bool = true, books: [(UInt64, Int)] = []) -> NodeOutline {

@@ -4,7 +4,7 @@ import Testing
 
 @testable import Storage
 
-/// Where files go that nobody needs later.
+/// The location of temporary files.
 @Suite(.takesTurns) struct ScratchPlaceTests {
   @Test func whatIsInMemoryIsKnown() throws {
     let mounts = try String(contentsOfFile: "/proc/self/mounts", encoding: .utf8).split(separator: "\n")

@@ -5,7 +5,7 @@ import Testing
 
 @testable import Server
 
-/// Keys and tokens are for their owner's eyes.
+/// Files with keys and tokens are readable only by their owner.
 @Suite(.takesTurns) struct SecretFileTests {
   private let folder: TemporaryDirectory
   private var root: String { folder.path }

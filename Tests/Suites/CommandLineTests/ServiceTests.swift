@@ -9,7 +9,7 @@ import Testing
 @testable import Commands
 @testable import Server
 
-/// A node under a service manager: what it remembers, its probes, and its exit codes.
+/// A node under a service manager: its persisted settings, its probes, and its exit codes.
 @Suite(.takesTurns, .endsIfItHangs) struct ServiceTests {
   private struct Said: Decodable {
     var address: String

@@ -5,7 +5,7 @@ import Testing
 
 @testable import CommandSupport
 
-/// Nothing reads what a node or a gateway writes.
+/// A node or a gateway keeps running when nothing reads its output.
 @Suite(.takesTurns, .endsIfItHangs) struct StalledReaderTests {
   @Test func linesAreWrittenInOrderOrCounted() async throws {
     let pipe = Pipe()

@@ -7,7 +7,7 @@ import Wire
 @testable import CommandSupport
 @testable import OperatorCommands
 
-/// Tables of nodes.
+/// The layout of the tables that show the status of nodes.
 @Suite(.takesTurns) struct StatusTableTests {
   private func status(_ name: String, _ count: UInt64, health: String) -> NodeStatus {
     var status = NodeStatus(

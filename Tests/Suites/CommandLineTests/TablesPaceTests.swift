@@ -6,7 +6,8 @@ import Testing
 
 @Suite("A flow paced by the tables", .takesTurns)
 struct TablesPaceTests {
-  /// Node 0 writes its tables in runs of a tenth of a second. A test scripts the answers of node 1.
+  /// A model of two nodes. Node 0 writes its history tables every tenth of a second, and the test scripts the answers
+  /// of node 1.
   private struct Model {
     var pace = TablesPace()
     var now: Int64 = 0

@@ -2,7 +2,7 @@ import Foundation
 import TestSupport
 import Testing
 
-/// Shells in one empty folder, with `rialto` on the PATH, for lines as a person types them.
+/// Shells in one empty folder, with `rialto` on the PATH. They run command lines as a person would type them.
 struct Terminals {
   private static let setup = #"cd "$1" && PATH=$(dirname "$0"):$PATH && "#
 

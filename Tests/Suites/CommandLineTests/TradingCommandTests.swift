@@ -2,7 +2,7 @@ import Foundation
 import TestSupport
 import Testing
 
-/// What the trading commands tell, against nodes of their own.
+/// The output of the trading commands, each tested against its own nodes.
 @Suite("Trading commands", .takesTurns, .endsIfItHangs)
 struct TradingCommandTests {
   private static func run(_ line: String, _ address: String) async throws -> CommandOutcome {

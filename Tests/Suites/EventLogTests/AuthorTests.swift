@@ -5,7 +5,7 @@ import Testing
 
 @testable import EventLog
 
-/// Batches that name the admin who has sent their commands.
+/// Batches that record which admin sent their commands.
 @Suite(.takesTurns) struct AuthorTests {
   private let alice = Author(KeyName(label: "al", fingerprint: "0123abcd"), via: KeyName(label: "g"))
 

@@ -3,7 +3,7 @@ import Primitives
 import TestSupport
 import Testing
 
-/// What is kept of the checkpoints, and that it depends on nothing but which there are.
+/// Which checkpoints are retained. The choice depends only on which checkpoints exist.
 @Suite(.takesTurns) struct CheckpointListTests {
   private let sha = SHA256()
 

@@ -4,7 +4,7 @@ import Primitives
 import TestSupport
 import Testing
 
-/// The hashes of a checkpoint, built a second time by hand; and where its boundaries lie.
+/// A checkpoint's hashes, compared with hashes that the test computes independently, and a checkpoint's boundaries.
 @Suite(.takesTurns) struct CheckpointTests {
   private let sha = SHA256()
 

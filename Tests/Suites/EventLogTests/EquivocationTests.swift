@@ -4,7 +4,8 @@ import Primitives
 import TestSupport
 import Testing
 
-/// Two signed batches of one author for one place, and what looks like it and is not.
+/// Proofs of equivocation: two signed batches of one author for the same log position. Also similar pairs that prove
+/// nothing.
 @Suite(.takesTurns) struct EquivocationTests {
   private let sha = SHA256()
   private let cluster = SHA256().hash(Array("cluster".utf8))

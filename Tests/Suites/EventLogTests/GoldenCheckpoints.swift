@@ -3,9 +3,10 @@ import Primitives
 
 @testable import EventLog
 
-/// Checkpoints as a golden file: what was final in some seconds, the bytes that their log hash covers, and all hashes.
+/// The golden file of checkpoints: the final entries of a few seconds, the bytes that their log hash covers, and all
+/// hashes.
 enum GoldenCheckpoints {
-  /// Entries of one second in key order, each with its fills.
+  /// The entries of one second in the order of their sort keys, each with its fills.
   private typealias Second = [(dot: Dot, entry: Entry, fills: [FillAttestation])]
 
   private static func dot(_ origin: UInt32, _ sequence: UInt64) -> Dot {

@@ -2,7 +2,8 @@ import EventLog
 import OrderBook
 import Primitives
 
-/// Golden vectors as text: what a person reads, beside the bytes that stand for it. `decode.py` writes the same.
+/// The text format of the golden vectors: a readable description next to its encoded bytes. `decode.py` writes the same
+/// text.
 enum GoldenFormat {
   static func text(_ entry: Entry) -> String { "entry \(entry.stamp) \(text(entry.payload))" }
 

@@ -5,11 +5,12 @@ import Primitives
 import TestSupport
 import Testing
 
-/// The format is what Tests/Fixtures/Golden says it is. To regenerate the files after a deliberate change of format:
+/// The log format matches the files in Tests/Fixtures/Golden. To regenerate the files after a deliberate change of
+/// format:
 ///
 ///     RIALTO_REGENERATE=1 swift test --filter GoldenTests
 ///
-/// `decode.py --check` in that folder reads the same files with a decoder that shares nothing with this one.
+/// `decode.py --check` in that folder reads the same files with an independent decoder.
 @Suite(.takesTurns) struct GoldenTests {
   private static let directory = Repository.fixture("Golden")
   private static let regenerates = ProcessInfo.processInfo.environment["RIALTO_REGENERATE"] == "1"

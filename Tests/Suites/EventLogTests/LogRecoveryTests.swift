@@ -76,7 +76,7 @@ import Testing
 
   // MARK: Damage
 
-  /// Something that happens to the batch of origin 1 that holds sequences 41 to 60.
+  /// A corruption of the batch of origin 1 that holds sequence numbers 41 to 60.
   struct Damage: CustomTestStringConvertible, Sendable {
     var testDescription: String
     var kind: LogDamage.Kind

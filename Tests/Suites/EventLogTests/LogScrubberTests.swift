@@ -4,7 +4,7 @@ import Testing
 
 @testable import EventLog
 
-/// What is damaged in a stored log, or gone, is found; and only what was there fills the hole.
+/// The scrubber finds corrupted and missing batches in a stored log, and only the original batches can fill the gap.
 @Suite(.takesTurns) struct LogScrubberTests {
   private let sha = SHA256()
   private let start = Head(sequence: 0, hash: Hash256(word0: 9, word1: 8, word2: 7, word3: 6))

@@ -2,7 +2,7 @@ import EventLog
 import OrderBook
 import Primitives
 
-/// A stored log in memory: an index and rows, each of which a test may change as damage would.
+/// A stored log in memory. A test can change its index and its rows to simulate corruption.
 final class MemoryLog: LogSource {
   struct Broken: Error, Equatable {}
   enum Read: CaseIterable { case origins, places, row, extent }
@@ -76,7 +76,7 @@ final class MemoryLog: LogSource {
   }
 }
 
-/// Writes batches of several origins, chained as theirs would be.
+/// Writes batches of several origins, with valid hash chains.
 struct ChainWriter {
   private var heads: [OriginIndex: Head] = [:]
   private var generator: SeededGenerator
@@ -118,7 +118,7 @@ struct ChainWriter {
   }
 }
 
-/// A recovery of a log in memory; a class, because `#expect` cannot change a value.
+/// The recovery of a log in memory. It is a class, because `#expect` cannot call mutating methods.
 final class Recovering {
   private var recovery: LogRecovery<MemoryLog>
   var report: RecoveryReport { recovery.report }

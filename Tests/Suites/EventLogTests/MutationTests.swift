@@ -4,7 +4,7 @@ import Primitives
 import TestSupport
 import Testing
 
-/// There is one encoding of a batch: bytes are refused, or written again they are the very same.
+/// A batch has exactly one encoding. Mutated bytes are either refused, or encode back to the same bytes.
 @Suite(.takesTurns) struct MutationTests {
   /// - Returns: true if the bytes were accepted.
   @discardableResult

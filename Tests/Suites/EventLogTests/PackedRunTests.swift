@@ -5,7 +5,7 @@ import Testing
 @testable import EventLog
 @testable import OrderBook
 
-/// A run keeps entries and events packed. It must give back what plain arrays would.
+/// A run stores entries and events in packed form. It must return the same values as plain arrays would.
 @Suite(.takesTurns) struct PackedRunTests {
   private static func event(_ random: inout RandomPayloads) -> EngineEvent {
     let (dot, other, lots, open) = (random.dot(), random.dot(), random.signed(), random.signed())

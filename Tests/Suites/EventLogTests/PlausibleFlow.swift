@@ -2,8 +2,8 @@ import EventLog
 import OrderBook
 import Primitives
 
-/// What a busy exchange's log may look like: a few instruments at different price levels, many accounts, prices near a
-/// middle that wanders, client order ids that count up for each account.
+/// Generates a realistic log of a busy exchange. It has a few instruments at different price levels, many accounts,
+/// prices near a drifting mid price, and client order ids that count up for each account.
 struct PlausibleFlow {
   var generator: SeededGenerator
   var names = true

@@ -5,7 +5,7 @@ import Testing
 
 @testable import EventLog
 
-/// Released programs read a batch without its prefix.
+/// The batch prefix for protective orders. Older releases read the batch without that prefix.
 @Suite(.takesTurns) struct ProtectionPrefixTests {
   private static let bid = Order(
     instrument: Dot(origin: OriginIndex(0), sequence: 1), account: AccountID(7), side: .buy, priceTicks: 10,

@@ -3,9 +3,9 @@ import Primitives
 
 @testable import OrderBook
 
-/// Seeded commands, payloads and batches of every kind, with values from the ordinary to the largest there are.
+/// Seeded commands, payloads and batches of every kind, with values from typical to maximal.
 ///
-/// State that payloads of a batch share is hit both ways: accounts, instruments and shapes repeat often.
+/// Accounts, instruments and shapes often repeat, so payloads both hit and miss the encoder state that a batch shares.
 struct RandomPayloads {
   var generator: SeededGenerator
 

@@ -5,7 +5,8 @@ import Testing
 @testable import EventLog
 @testable import OrderBook
 
-/// Bytes that a careless decoder would take, one by one. `RefusedVectors` holds the same for other languages.
+/// Invalid encodings that a careless decoder would accept. `RefusedVectors` provides the same cases for other
+/// languages.
 @Suite(.takesTurns) struct RefusalTests {
   @Test(arguments: RefusedVectors.all) func isRefused(vector: RefusedVector) {
     #expect(refusal(vector.bytes) == vector.error, "\(vector.bytes.hex)")

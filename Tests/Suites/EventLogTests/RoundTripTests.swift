@@ -5,7 +5,7 @@ import Testing
 
 @testable import OrderBook
 
-/// What is written is what is read.
+/// Decoding returns exactly the value that was encoded.
 @Suite(.takesTurns) struct RoundTripTests {
   /// Writes commands as one run, reads them back, and checks that both contexts end in the same place.
   private func check(run commands: [EngineCommand], _ comment: Comment) throws {
@@ -190,7 +190,8 @@ import Testing
   }
 }
 
-/// What the format has no room for is cleared before the author applies it, or the author's book would differ.
+/// An author clears the fields that the format cannot encode before it applies a command. Otherwise its book would
+/// differ from the other nodes' books.
 @Suite(.takesTurns) struct CanonicalCommandTests {
   private let order = Order(
     instrument: Dot(origin: OriginIndex(0), sequence: 1), account: AccountID(1), side: .buy, priceTicks: 5,

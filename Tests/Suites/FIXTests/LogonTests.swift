@@ -2,8 +2,10 @@ import FIX
 import TestSupport
 import Testing
 
-/// The beginning and the end of a session. Here and in the other suites, a test's title begins with the situations of
-/// the FIX session test cases that it covers, as QuickFIX's scripts for FIX 4.4 name them.
+/// The beginning and the end of a FIX session.
+///
+/// In this suite and the other FIX suites, a test's title begins with the standard FIX session test cases that it
+/// covers. The cases are named as in QuickFIX's scripts for FIX 4.4.
 @Suite(.takesTurns) struct LogonTests {
   private static func opening(header: String) -> [UInt8] {
     Initiator.frame(Initiator.body("A", 1, "98=0|108=30", header: header))

@@ -3,7 +3,7 @@ import Testing
 
 @testable import Flow
 
-/// A file's reader refuses a guess, or names it.
+/// When a file is ambiguous, the reader either refuses it or reports its guess.
 @Suite(.takesTurns) struct FlowGuessTests {
   /// Fields are separated by `|` here, and rows are filled up with empty ones.
   private func read(_ rows: String..., units: FlowUnits? = nil) throws(FlowFileError) -> FlowContent {

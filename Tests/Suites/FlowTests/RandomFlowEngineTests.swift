@@ -5,7 +5,8 @@ import Testing
 @testable import Flow
 @testable import OrderBook
 
-/// A random flow follows its orders by dot; an engine that gets them by client order id must see the same market.
+/// A random flow tracks its orders by order id. An engine that receives them by client order id must reach the same
+/// market state.
 @Suite("Random flow and engine", .takesTurns)
 struct RandomFlowEngineTests {
   /// An engine to which a flow is applied, row n as entry n + 1.

@@ -7,7 +7,7 @@ import Testing
 
 @Suite("Random flow", .takesTurns)
 struct RandomFlowTests {
-  /// What a run of operations consists of.
+  /// Statistics about a sequence of operations.
   private struct Statistics {
     var counts: [FlowOperation.Kind: Int] = [:]
     var prices: [Int64] = []

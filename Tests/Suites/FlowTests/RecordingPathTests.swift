@@ -4,7 +4,7 @@ import Testing
 
 @testable import Flow
 
-/// The path through a recording, against sums over its rows.
+/// A recording's price path, compared with sums over the recording's rows.
 @Suite(.takesTurns) struct RecordingPathTests {
   private static let unit: Int64 = 100_000_000
 

@@ -2,7 +2,7 @@ import Flow
 import OrderBook
 import Primitives
 
-/// Writes operations as people and tools would: one way for a whole file, drawn from a seed.
+/// Writes operations in the CSV dialects that people and tools use. A seed chooses one dialect for the whole file.
 struct Speller {
   private enum Quoting: CaseIterable { case none, all, some }
 

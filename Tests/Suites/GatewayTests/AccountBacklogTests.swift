@@ -6,7 +6,7 @@ import Testing
 
 @testable import Gateway
 
-/// How one account's burst is spread over turns.
+/// How the gateway spreads one account's burst of work over several event-loop iterations.
 @Suite(.takesTurns) struct AccountBacklogTests {
   @Test func aTurnTakesOneSliceAndLaterStepsWait() {
     let (loop, slice) = (EmbeddedEventLoop(), AccountBacklog.sliceEvents)

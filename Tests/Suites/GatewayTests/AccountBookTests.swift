@@ -4,7 +4,7 @@ import Testing
 
 @testable import Gateway
 
-/// Open orders and balances, as an account's events make them.
+/// Open orders and balances, as the gateway derives them from an account's events.
 @Suite(.takesTurns) struct AccountBookTests {
   private static let markets = Markets([
     Listing(dot: Market.bitcoin.dot, instrument: Market.bitcoin.instrument),

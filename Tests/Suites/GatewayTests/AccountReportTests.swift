@@ -4,7 +4,7 @@ import Testing
 
 @testable import Gateway
 
-/// What sockets are told of an account's events.
+/// The reports that WebSockets receive for an account's events.
 @Suite(.takesTurns) struct AccountReportTests {
   private static let order = AccountOrder.limit(
     "0-2002", .sell, priceTicks: 6_425_050, lots: 100_000_000, name: "my-order-8", at: 1_790_000_000_123)

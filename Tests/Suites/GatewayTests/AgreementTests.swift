@@ -4,7 +4,7 @@ import Testing
 
 @testable import Gateway
 
-/// The judgement on agreement, and its words.
+/// The verdict on whether nodes agree, and its wording.
 @Suite(.takesTurns) struct AgreementTests {
   /// A node under load: no other has its entries or its book.
   private func busy(_ number: UInt64, newest: UInt64?, history: UInt8 = 0) -> NodeReading {

@@ -4,7 +4,7 @@ import Testing
 
 @testable import Gateway
 
-/// A request is either done as it was asked, or refused with the name of what cannot be done.
+/// A request is either executed exactly as given, or refused with the name of the unsupported part.
 @Suite(.takesTurns) struct CallRefusalTests {
   @Test(arguments: [
     "strategyId", "strategyType", "pegPriceType", "pegOffsetType", "pegOffsetValue", "stopprice",

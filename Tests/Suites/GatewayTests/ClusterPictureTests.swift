@@ -5,7 +5,7 @@ import Testing
 @testable import Gateway
 @testable import Reports
 
-/// The facts that the page draws: books, links and the join mutex.
+/// The data that the web page draws: books, links and the join mutex.
 @Suite(.takesTurns) struct ClusterPictureTests {
   /// Connected nodes under load: each was read at another moment.
   private func side(_ numbers: [UInt64], newest: UInt64, history: UInt8 = 0) -> [ClusterReport.Node] {

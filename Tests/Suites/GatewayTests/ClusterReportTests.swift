@@ -5,7 +5,7 @@ import Testing
 @testable import Gateway
 @testable import Reports
 
-/// Who agrees with whom, and what streams and metrics say of it.
+/// Which nodes agree with each other, and how streams and metrics report that.
 @Suite(.takesTurns) struct ClusterReportTests {
   static func status(_ name: String, view: UInt64 = 0, members: [String] = ["n1", "n2", "n3"]) -> NodeStatus {
     var status = NodeStatus(

@@ -4,7 +4,7 @@ import Testing
 
 @testable import Gateway
 
-/// HTTP as clients speak it, and as they should not.
+/// The HTTP listener, with valid and invalid requests.
 @Suite(.takesTurns) struct HTTPListenerTests {
   @Test func pipelinedRequestsAreAnsweredInTheirOrder() async throws {
     try await withLonelyGateway { _, address in

@@ -4,7 +4,7 @@ import Testing
 
 @testable import Gateway
 
-/// What the standards of HTTP, WebSocket and browsers ask of the gateway, and what it does behind a proxy.
+/// The gateway's conformance to the standards of HTTP, WebSocket and browsers, and its behaviour behind a proxy.
 @Suite(.takesTurns) struct HTTPStandardTests {
   private func answer(to text: String, at address: Address) async throws -> RawAnswer {
     var answer: RawAnswer?

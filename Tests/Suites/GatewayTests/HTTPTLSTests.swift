@@ -6,7 +6,7 @@ import Testing
 @testable import Gateway
 @testable import Wire
 
-/// HTTPS, with the certificate that a node makes for itself.
+/// HTTPS, with a node's self-generated certificate.
 @Suite(.takesTurns) struct HTTPTLSTests {
   @Test func aClientThatHasEndedItsDirectionIsAnswered() async throws {
     let tls = try TLSContext.listening()

@@ -7,7 +7,7 @@ import Testing
 
 @testable import Gateway
 
-/// An answer as it came over the network.
+/// An HTTP response, as it was received from the network.
 struct RawAnswer {
   var status: Int
   /// By name in lower case.

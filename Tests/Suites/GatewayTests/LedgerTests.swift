@@ -4,7 +4,7 @@ import Testing
 
 @testable import Gateway
 
-/// Money in requests and answers, as far as that needs no node.
+/// Money in HTTP requests and responses, in the cases that need no node.
 @Suite(.takesTurns) struct LedgerTests {
   private static let usd = Asset("USD")!
 

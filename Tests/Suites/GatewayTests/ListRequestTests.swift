@@ -4,7 +4,7 @@ import Testing
 
 @testable import Gateway
 
-/// What a new list may ask for, and which flaw is told.
+/// The validation of a request for a new order list, and which error is reported.
 @Suite(.takesTurns) struct ListRequestTests {
   private static let oco =
     "side=SELL&quantity=1&aboveType=LIMIT_MAKER&abovePrice=70&belowType=STOP_LOSS&belowStopPrice=55"

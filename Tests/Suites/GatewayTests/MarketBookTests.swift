@@ -7,7 +7,7 @@ import Testing
 @Suite(.takesTurns) struct MarketBookTests {
   typealias Levels = [Int64: UInt128]
 
-  /// A client that keeps the book as the interface says, and reads when it likes.
+  /// A client that maintains a local book as the API's documentation describes, and reads at arbitrary times.
   private struct Client {
     var known: UInt64
     var bids: Levels

@@ -1,6 +1,6 @@
 import RialtoClient
 
-/// Trades of one instrument, and what a node answers when it is asked for a window of them.
+/// The trades of one instrument, and a node's answer to a query for a window of those trades.
 struct MarketHistory {
   var trades: [StoredFill] = []
   static let instrument = Dot(origin: OriginIndex(1), sequence: 1)

@@ -5,7 +5,7 @@ import Testing
 @testable import Gateway
 @testable import Reports
 
-/// An operator hears of terms that keep a market from trading, and of no others.
+/// An operator is warned about terms that prevent trading in a market, and about no other terms.
 @Suite(.takesTurns) struct MarketReviewTests {
   /// The last trade is at 101, and the accounts hold 50 BTC and 10,000 USD.
   private func obstacles(_ change: String, bid: Int64? = nil, ask: Int64? = nil) throws -> [String] {

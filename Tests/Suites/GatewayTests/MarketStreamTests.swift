@@ -52,7 +52,7 @@ import Testing
     #expect(Self.markets["GOLD"]?.quote == "XXX")
   }
 
-  /// Belongs to one task.
+  /// A fake socket that records the events sent to it. Only one task uses it.
   private final class Socket: EventSink, @unchecked Sendable {
     var isWritable = true
     var texts: [String] = []

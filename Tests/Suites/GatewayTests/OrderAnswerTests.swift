@@ -4,7 +4,7 @@ import Testing
 
 @testable import Gateway
 
-/// Orders in the words of the interface.
+/// How the HTTP API represents orders and refusals.
 @Suite(.takesTurns) struct OrderAnswerTests {
   /// An order with the client order id `my-order-8`, of which a quarter has traded.
   private static let partlyFilled = AccountOrder.limit(

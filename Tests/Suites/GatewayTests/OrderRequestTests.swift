@@ -4,7 +4,7 @@ import Testing
 
 @testable import Gateway
 
-/// What a new order may ask for, and which flaw of several is told.
+/// The validation of a request for a new order, and which of several errors is reported.
 @Suite(.takesTurns) struct OrderRequestTests {
   private static let now: UInt64 = 1_790_000_000_000
 

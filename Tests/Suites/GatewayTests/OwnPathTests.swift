@@ -6,7 +6,8 @@ import Testing
 
 @testable import Gateway
 
-/// The page, metrics and `/rialto/v1`, as far as they need no node.
+/// A fake demo cluster that records its actions. It serves the tests of the web page, the metrics and `/rialto/v1` that
+/// need no node.
 @Suite(.takesTurns, .timeLimit(.minutes(30))) struct OwnPathTests {
   private final class Recorder: DemoCluster {
     let actions = Mutex<[DemoAction]>([])

@@ -6,13 +6,13 @@ import Testing
 
 @testable import Gateway
 
-/// The readers and writers that every order passes through, against plain ones.
+/// The optimised parsers and writers that every order passes through, compared with simple reference implementations.
 @Suite(.takesTurns) struct PlainReadingTests {
   private static func text(of parts: [String], countMax: Int, _ random: inout SeededGenerator) -> String {
     (0..<random.pick(0...countMax)).map { _ in parts.randomElement(using: &random)! }.joined()
   }
 
-  /// A query or a body.
+  /// A query string or a request body, as the reference implementation parses it.
   private struct PlainPart {
     var pairs: [[String]] = []
     var emptyNames: [String] = []

@@ -7,7 +7,7 @@ import Testing
 
 @testable import Gateway
 
-/// Keys and signatures of `timestamp=1`, as the command `openssl` has made them.
+/// Keys, and signatures of `timestamp=1`, that were generated with the command `openssl`.
 @Suite(.takesTurns) struct PublicKeyTests {
   private static let message = Array("timestamp=1".utf8)
   private static let ed25519 = pem("MCowBQYDK2VwAyEA5Mx4grNRpo7qcRxeKilLYkHHFc5KXe7gsOVDfS25IZ4=")

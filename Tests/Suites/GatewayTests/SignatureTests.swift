@@ -6,7 +6,7 @@ import Testing
 
 @testable import Gateway
 
-/// Keys, signatures and times, with the worked examples of the interface's page.
+/// Keys, signatures and request times, including the worked examples of the HTTP API's documentation.
 @Suite(.takesTurns) struct SignatureTests {
   private let demo = KeyRing(nil)
 

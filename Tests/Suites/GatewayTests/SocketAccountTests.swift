@@ -4,7 +4,7 @@ import Testing
 
 @testable import Gateway
 
-/// A socket that is meant for an account's events never stays silent about a key or a limit.
+/// A WebSocket for an account's events always reports an unknown key or an exceeded limit.
 @Suite(.takesTurns) struct SocketAccountTests {
   @Test(arguments: [String(repeating: "k", count: 64), "short"]) func anUnknownListenKeyIsTold(
     name: String

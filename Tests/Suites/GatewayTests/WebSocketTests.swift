@@ -5,7 +5,7 @@ import Testing
 
 @testable import Gateway
 
-/// WebSockets as clients speak them, and as they should not.
+/// WebSockets, with valid and invalid client behaviour.
 @Suite(.takesTurns) struct WebSocketTests {
   /// Libraries open their sockets on connections that have carried HTTP.
   @Test func anyRequestMayBeTheUpgrade() async throws {

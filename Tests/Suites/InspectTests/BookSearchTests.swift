@@ -7,12 +7,13 @@ import Testing
 @testable import Captures
 @testable import Inspect
 
-/// Two books of the same history, one of them with a bit flipped: the search names the order, or the level's sum.
+/// Two books have the same history, but one has a flipped bit. The search must identify the affected order, or the
+/// level's sum.
 @Suite(.takesTurns) struct BookSearchTests {
   private static let key = Ed25519(seed: [UInt8](repeating: 7, count: 32))!
   private static let instrument = Dot(origin: OriginIndex(0), sequence: 1)
 
-  /// A node that runs and has this book; of its log and tables it has nothing to tell.
+  /// A fake running node that has this book, and has no answers about its log or its history tables.
   struct Held: ReplicaSource {
     var label: String
     var isStored = false
@@ -33,7 +34,7 @@ import Testing
     }
   }
 
-  /// Puts its book right after it was asked for once.
+  /// A fake node that repairs its book after the first query for it.
   private actor Mended: ReplicaSource {
     nonisolated let label = "n2"
     nonisolated let isStored = false

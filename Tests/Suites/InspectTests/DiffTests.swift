@@ -6,7 +6,8 @@ import Primitives
 import TestSupport
 import Testing
 
-/// A fault is put into a copy of a history at a random place; the search between the two names that place, and why.
+/// A fault is injected at a random position into a copy of a history. The search must identify that position and the
+/// cause.
 @Suite(.takesTurns) struct DiffTests {
   @Test(arguments: FileFault.Kind.allCases) func theFirstDifferenceIsTheFault(_ kind: FileFault.Kind) async throws {
     let history = try VerificationTests.built.get().history

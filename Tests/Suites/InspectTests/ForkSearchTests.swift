@@ -7,7 +7,8 @@ import Testing
 @testable import Captures
 @testable import Inspect
 
-/// A log that its author has signed twice: told with both versions, and a divergence where two hold different ones.
+/// A log whose author has signed two versions. The search reports both versions, and reports a divergence if the two
+/// replicas hold different versions.
 @Suite(.takesTurns) struct ForkSearchTests {
   private static var sha: SHA256 { SHA256() }
   private static let cluster = sha.hash(Array("cluster".utf8))
@@ -43,7 +44,7 @@ import Testing
       hash: HashChain.link(previous: before, bytes: sealed.bytes, sha), sealed: sealed)
   }
 
-  /// Says what it is told to, and of everything else that it has nothing.
+  /// A fake node that gives the configured answers, and empty answers to all other queries.
   private struct Told: ReplicaSource {
     var label: String
     var isStored = false
@@ -70,7 +71,7 @@ import Testing
     }
   }
 
-  /// Has another batch after it was asked for one.
+  /// A fake node that returns a different batch after the first query for it.
   private actor Repairing: ReplicaSource {
     nonisolated let label = "n2"
     nonisolated let isStored = false

@@ -9,9 +9,9 @@ import Testing
 
 @testable import Replica
 
-/// What a replay derives, against what a replica has derived of the same log.
+/// A replay of a log derives the same results as a replica derived from that log.
 @Suite(.takesTurns) struct HistoryReplayTests {
-  /// Notes everything that a replay says.
+  /// Records everything that a replay reports.
   struct Notes: HistoryObserver {
     var entries = 0
     var fills = 0

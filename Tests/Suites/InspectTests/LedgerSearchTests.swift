@@ -7,11 +7,11 @@ import Testing
 @testable import Captures
 @testable import Inspect
 
-/// Two books that differ in one fact about money: the search names it.
+/// Two books differ in one item of their ledgers. The search must identify that item.
 @Suite(.takesTurns) struct LedgerSearchTests {
   private static let usd = Asset("USD")!
 
-  /// Answers in bytes, as a node does, and copies its ledger only when it is asked for raw hashes.
+  /// A fake node that encodes its answers as a real node does. It copies its ledger only for a query for raw hashes.
   private struct Node: ReplicaSource {
     let label = "node"
     let isStored = false

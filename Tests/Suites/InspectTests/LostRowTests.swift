@@ -7,7 +7,8 @@ import Testing
 @testable import Inspect
 @testable import Storage
 
-/// Two replicas with a long history, one of which has lost a row of a table: the search names it, and asks little.
+/// Two replicas have a long history, and one has lost a row of a table. The search must identify that row with few
+/// queries.
 @Suite(.takesTurns) struct LostRowTests {
   private static var sha: SHA256 { SHA256() }
   private static let cluster = sha.hash(Array("cluster".utf8))

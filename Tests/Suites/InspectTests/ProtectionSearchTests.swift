@@ -7,7 +7,8 @@ import Testing
 @testable import Captures
 @testable import Inspect
 
-/// Books that differ only in a tracking or a held order. Neither waits at a price, yet the search names the order.
+/// Books that differ only in a trailing stop that is tracking, or in a held order. Neither order is in a price level,
+/// but the search must still identify it.
 @Suite(.takesTurns) struct ProtectionSearchTests {
   private static let key = Ed25519(seed: [UInt8](repeating: 7, count: 32))!
   private static func dot(_ sequence: UInt64) -> Dot { Dot(origin: OriginIndex(0), sequence: sequence) }

@@ -10,7 +10,7 @@ import Testing
 
 @testable import Histories
 
-/// Damage is repaired from the others' copies, if they can prove it.
+/// Corruption is repaired from peers' copies, if those copies can be verified.
 @Suite(.takesTurns) struct RepairTests {
   private func verify(_ directory: String) throws -> VerificationReport {
     try Verification.run(try NodeFile(directory))

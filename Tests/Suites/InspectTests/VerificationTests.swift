@@ -9,7 +9,7 @@ import Storage
 import TestSupport
 import Testing
 
-/// A node's file that is sound is found sound; one that is damaged, damaged exactly there.
+/// Verification passes an intact file, and reports the exact location of any corruption.
 @Suite(.takesTurns) struct VerificationTests {
   /// One history for all tests of this suite, never changed; each test has its copy.
   static let built = Result { try Self.make(.init()) }

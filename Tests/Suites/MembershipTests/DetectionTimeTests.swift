@@ -20,7 +20,7 @@ func seeds(_ usual: Int) -> ClosedRange<UInt64> {
 /// How to see one seed again.
 func again(_ seed: UInt64) -> String { "again: RIALTO_SEEDS=\(seed)-\(seed) swift test --filter MembershipTests" }
 
-/// How soon a member that was killed is given up: by the first, and by all.
+/// How soon the first member, and then all members, declare a killed member unreachable.
 @Suite(.takesTurns) struct DetectionTimeTests {
   struct Times {
     var first: [Int] = []

@@ -3,7 +3,7 @@ import Primitives
 import TestSupport
 import Testing
 
-/// Nobody who lives is given up.
+/// The failure detector never declares a live member unreachable.
 @Suite(.takesTurns) struct FalseVerdictTests {
   /// Virtual time of a scenario: ten minutes where `RIALTO_SEEDS` asks for many seeds.
   static let minutes = isThorough ? 10 : 1

@@ -5,14 +5,15 @@ import Testing
 
 @testable import Membership
 
-/// Where the log of an author ends that has signed two: with what may be final, and nothing else.
+/// Where a view change ends a log whose author has signed two versions. The log keeps the entries that may be final,
+/// and no others.
 @Suite(.takesTurns) struct ForkTests {
   private static let liar = OriginIndex(0)
   private static let before = Head(sequence: 10, hash: SHA256().hash(Array("before".utf8)))
   private static let a = SHA256().hash(Array("a".utf8))
   private static let b = SHA256().hash(Array("b".utf8))
 
-  /// What a member holds: nothing past the fork, or a branch up to a sequence.
+  /// What a member holds of the forked log: nothing after the fork, or one branch up to a sequence number.
   private enum Holding {
     case nothing
     case branch(Hash256, UInt64, isFinal: Bool)

@@ -4,7 +4,7 @@ import Testing
 
 @testable import Membership
 
-/// Pauses, partitions and returns.
+/// The failure detector under pauses and partitions, and when members return.
 @Suite(.takesTurns) struct MembershipFaultTests {
   static func state(_ world: DetectorWorld, _ subject: Int, at observer: Int) -> SilenceWatch.State {
     world.processes[observer].watch.members[subject].state

@@ -4,7 +4,7 @@ import Testing
 
 @testable import Membership
 
-/// One watch, step by step. The members are 1, 3, 5, 7 and 9; this node is 1.
+/// One node's failure detector, step by step. The members are 1, 3, 5, 7 and 9, and this node is 1.
 @Suite(.takesTurns) final class SilenceWatchTests {
   private var watch = SilenceWatch(view: View(number: 4, members: [1, 3, 5, 7, 9].map { OriginIndex($0) }))
   private var now: UInt64 = 10_000_000

@@ -5,7 +5,7 @@ import Testing
 
 @testable import Membership
 
-/// Ballots with and without a prospect, and what a live member is sealed at.
+/// Ballots that can and cannot reach a quorum, and the position at which a live member's log is sealed.
 @Suite(.takesTurns) struct ViewChangeProspectTests {
   private static let hash = Hash256(word0: 1, word1: 2, word2: 3, word3: 4)
 

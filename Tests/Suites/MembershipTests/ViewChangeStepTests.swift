@@ -5,7 +5,7 @@ import Testing
 
 @testable import Membership
 
-/// Single steps, and runs in which somebody dies at a chosen one.
+/// Single steps of a view change, and runs in which a node dies at a chosen step.
 @Suite(.takesTurns) struct ViewChangeStepTests {
   // MARK: Durable before sent
 

@@ -5,7 +5,7 @@ import Testing
 
 @testable import Membership
 
-/// The next view, where members and writers differ.
+/// Computing the next view when some members are not writers.
 @Suite(.takesTurns) struct WriterViewTests {
   private let a = OriginIndex(0)
   private let b = OriginIndex(1)

@@ -4,7 +4,7 @@ import Testing
 
 @testable import OrderBook
 
-/// What the book says as of a stamp is what it would say after an entry of that stamp which it ignores.
+/// A query of the book as of a timestamp gives the same result as applying a no-op entry with that timestamp.
 @Suite(.takesTurns) struct AsOfTests {
   /// As the engine is, but without what is due by `stamp`.
   private static func state(_ engine: inout MatchingEngine, asOf stamp: Stamp) -> EngineState {

@@ -1,7 +1,8 @@
 import TestSupport
 import Testing
 
-/// What is wrong with an order, by example. Of several flaws the first in the order of these tests is told.
+/// Invalid orders, by example. If an order has several errors, the engine reports the first in the order of these
+/// tests.
 @Suite(.takesTurns) struct BadInputTranscripts {
   @Test func values() {
     check(

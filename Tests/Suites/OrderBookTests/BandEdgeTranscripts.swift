@@ -1,7 +1,7 @@
 import TestSupport
 import Testing
 
-/// Triggered stops that a price band holds back under rules 5, by example.
+/// Triggered stops that a price band holds back under protocol version 5, by example.
 @Suite(.takesTurns) struct BandEdgeTranscripts {
   @Test func aStopRestsAtTheEdgeThatHeldWhenItEntered() {
     check(

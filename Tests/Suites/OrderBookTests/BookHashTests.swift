@@ -5,7 +5,7 @@ import Testing
 
 @testable import OrderBook
 
-/// What the book hash commits to, and what it costs to keep.
+/// What the book hash covers, and the cost of keeping it up to date.
 @Suite(.takesTurns) struct BookHashTests {
   /// The format: a change of any of these values is a new format.
   @Test func goldenValues() {

@@ -2,9 +2,10 @@ import Primitives
 import TestSupport
 import Testing
 
-/// Rules 5 with budgets of a few steps against the oracle, with rollbacks, scrubbing and restarts from snapshots.
+/// Compares the engine with the oracle under protocol version 5 and budgets of a few matching steps, with rollbacks,
+/// scrubbing and restarts from snapshots.
 ///
-/// One seed is 4,000 entries over all profiles. For a million:
+/// One seed is 4,000 entries over all profiles. For a million entries:
 ///
 ///     RIALTO_SEEDS=1-250 Scripts/test --filter BudgetOracleTests
 @Suite(.takesTurns) struct BudgetOracleTests {

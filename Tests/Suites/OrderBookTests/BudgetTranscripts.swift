@@ -1,7 +1,7 @@
 import TestSupport
 import Testing
 
-/// Budgets of steps, by example.
+/// Budgets of matching steps, by example.
 @Suite(.takesTurns) struct BudgetTranscripts {
   @Test func anOrderHasItsSteps() {
     check(

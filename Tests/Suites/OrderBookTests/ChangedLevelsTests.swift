@@ -4,7 +4,7 @@ import Testing
 
 @testable import OrderBook
 
-/// A view kept from `takeChangedLevels` alone is the book, also after rollbacks.
+/// A copy of the book that is updated only from `takeChangedLevels` equals the book, even after rollbacks.
 @Suite(.takesTurns) struct ChangedLevelsTests {
   private struct Key: Hashable {
     var instrument: Dot

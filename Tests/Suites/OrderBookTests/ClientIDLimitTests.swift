@@ -4,7 +4,7 @@ import Testing
 
 @testable import OrderBook
 
-/// The operator's limit of remembered client order ids, and how long they last.
+/// The operator's limit on remembered client order ids, and how long the ids are remembered.
 @Suite(.takesTurns) struct ClientIDLimitTests {
   private struct Desk: ~Copyable {
     var engine: MatchingEngine

@@ -4,7 +4,8 @@ import Testing
 
 @testable import OrderBook
 
-/// Client order ids in numbers: the window's two ends, and the hashes that are kept of what lies between.
+/// Large numbers of client order ids: both ends of the window in which they are remembered, and the cached hashes of
+/// the ids within it.
 @Suite(.takesTurns) struct ClientIDTests {
   private static func order(_ number: UInt64, _ instrument: Dot, _ stamp: Stamp) -> Order {
     Order(

@@ -5,8 +5,10 @@ import Testing
 @testable import Oracle
 @testable import OrderBook
 
-/// No lot is lost or made, no order is overfilled, nobody trades before his turn: checked after every entry from events
-/// alone, without the oracle, and on the oracle too.
+/// No lot is lost or created, no order is overfilled, and no order trades out of priority.
+///
+/// The tests check this after every entry from the events alone, without comparing with the oracle. They also check the
+/// oracle's events.
 @Suite(.takesTurns) struct ConservationTests {
   static func problem<Book: BookUnderTest & ~Copyable>(_ entries: [Entry], in book: consuming Book) -> String? {
     var tracker = LotTracker()

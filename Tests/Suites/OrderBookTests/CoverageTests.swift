@@ -5,9 +5,10 @@ import Testing
 
 @testable import Oracle
 
-/// The random flows reach every rule, often enough to mean something; else other tests prove less than they seem to.
+/// The random flows exercise every matching rule often enough. Otherwise the other tests would prove less than they
+/// seem to.
 @Suite(.takesTurns) struct CoverageTests {
-  /// How often what was seen.
+  /// How often each case was seen.
   private struct Counts {
     var counts: [String: Int] = [:]
     mutating func see(_ what: String, _ times: Int = 1) { counts[what, default: 0] += times }

@@ -4,7 +4,7 @@ import Testing
 
 @testable import OrderBook
 
-/// No entry costs more than its budget, or than what it changes.
+/// The cost of an entry is bounded by its budget, or by the amount of state that it changes.
 @Suite(.takesTurns) struct EntryCostTests {
   private static let budget = StepBudget(slicedSteps: 4, stepsMax: 16)
 

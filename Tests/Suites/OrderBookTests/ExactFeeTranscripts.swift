@@ -3,7 +3,7 @@ import Primitives
 import TestSupport
 import Testing
 
-/// Fees and the minimum under rules 4, by example.
+/// Fees and the minimum order value under protocol version 4, by example.
 @Suite(.takesTurns) struct ExactFeeTranscripts {
   @Test func theSlicesOfAnIcebergDoNotChangeTheFee() {
     check(

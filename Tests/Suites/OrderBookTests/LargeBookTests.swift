@@ -4,7 +4,7 @@ import Testing
 
 @testable import OrderBook
 
-/// Work that grows with a book is done in slices, or not at all.
+/// Any work that grows with the size of the book is done incrementally, or is avoided.
 @Suite(.takesTurns) struct LargeBookTests {
   private final class Market {
     var engine = MatchingEngine()

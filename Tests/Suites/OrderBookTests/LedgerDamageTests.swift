@@ -4,7 +4,8 @@ import Testing
 
 @testable import OrderBook
 
-/// Damage to the ledger is found: in memory by the scrub and the audit, in a snapshot by its reader.
+/// Corruption of the ledger is detected: in memory by the scrubber and the audit, and in a snapshot by the snapshot's
+/// reader.
 @Suite(.takesTurns) struct LedgerDamageTests {
   private static let dollars = Asset("USD")!
 

@@ -5,7 +5,7 @@ import Testing
 
 @testable import OrderBook
 
-/// A full ledger refuses more by name, keeps working, and comes back from its snapshot.
+/// A full ledger rejects additions with a specific reason, keeps working, and can be restored from its snapshot.
 @Suite(.takesTurns) struct LedgerLimitTests {
   private static func definition(_ base: String, _ quote: String) -> EngineCommand {
     let funding = Funding(base: Asset(base)!, quote: Asset(quote)!)

@@ -5,7 +5,7 @@ import Testing
 
 @testable import OrderBook
 
-/// Orders that are sent again under another dot: every name leads to the one order there is.
+/// Orders that are sent again under another order id. Each of an order's ids must resolve to the same single order.
 @Suite(.takesTurns) struct NamesTests {
   /// Engine and oracle, which must agree on every event and hash.
   private struct Books: ~Copyable {

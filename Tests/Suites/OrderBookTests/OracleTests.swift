@@ -5,8 +5,8 @@ import Testing
 
 @testable import OrderBook
 
-/// The engine against the oracle, on random flows: every event of every entry, and every few entries all that the two
-/// hold.
+/// Compares the engine with the oracle on random flows: every event of every entry, and their complete state every few
+/// entries.
 @Suite(.takesTurns) struct OracleTests {
   /// Two million entries: every event is compared. Invariants are checked after each one in `agreesAfterEachEntry`.
   @Test(arguments: FlowProfile.all) func agrees(on profile: FlowProfile) {

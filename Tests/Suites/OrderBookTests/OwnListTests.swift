@@ -4,7 +4,8 @@ import Testing
 
 @testable import OrderBook
 
-/// An account's newest names and tombstones last their ten minutes, whatever another account sends.
+/// An account's newest client order ids and tombstones are remembered for their full ten minutes, whatever another
+/// account sends.
 @Suite(.takesTurns) struct OwnListTests {
   private struct Desk: ~Copyable {
     var engine = MatchingEngine(clientOrderIDsMax: 200)

@@ -4,7 +4,7 @@ import Testing
 
 @testable import OrderBook
 
-/// A preview says what the book then does, and changes nothing.
+/// A preview predicts exactly what the book then does, and changes no state.
 @Suite(.takesTurns) struct PreviewTests {
   private static let market = Dot(origin: OriginIndex(0), sequence: 1)
   private static let rules = [BookRules.shares, .budgets(.standard)]

@@ -12,7 +12,7 @@ extension PriceLadder {
   }
 }
 
-/// The ladder against a sorted array of prices, near and far, with a window that moves.
+/// Compares the price ladder with a sorted array, for near and distant prices, while the ladder's window moves.
 @Suite(.takesTurns) struct PriceLadderTests {
   private struct Model {
     var bids: Set<Int64> = []

@@ -2,7 +2,7 @@ import Oracle
 import OrderBook
 import Primitives
 
-/// What `CoverageTests` must see of take-profits, trailing stops and lists.
+/// The cases of take-profits, trailing stops and order lists that `CoverageTests` must see.
 enum ProtectionCoverage {
   static let triggeredLegEnded = "triggered leg that never enters"
 

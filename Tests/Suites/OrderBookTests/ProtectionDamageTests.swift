@@ -4,7 +4,7 @@ import Testing
 
 @testable import OrderBook
 
-/// Damage to extremes and lists is found, whether it is in memory or in a snapshot.
+/// Corruption of trailing stops' extreme prices and of order lists is detected, both in memory and in a snapshot.
 @Suite(.takesTurns) struct ProtectionDamageTests {
   private static let instrument = Dot(origin: OriginIndex(0), sequence: 1)
   /// Both track. The older one has seen a trade at 1,010, and the newer one only that at 1,005.

@@ -5,7 +5,8 @@ import Testing
 
 @testable import OrderBook
 
-/// Under small budgets, the events alone show that lots are conserved, steps are bounded and queues are fair.
+/// Under small budgets of matching steps, the events alone show that lots are conserved, steps are bounded and queues
+/// are fair.
 @Suite(.takesTurns) struct QueueTrackerTests {
   /// - Parameter told: changes the budget that the tracker believes in.
   private func problem(_ entries: [Entry], told: (inout StepBudget) -> Void = { _ in }) -> String? {

@@ -1,7 +1,7 @@
 import TestSupport
 import Testing
 
-/// The release of held orders under rules 5, by example.
+/// The release of held orders under protocol version 5, by example.
 @Suite(.takesTurns) struct ReleaseTranscripts {
   @Test func exitsShrinkToWhatTheFeeLeavesWhateverTheTermsAreNow() {
     check(

@@ -1,7 +1,8 @@
 import TestSupport
 import Testing
 
-/// Self-trade prevention, by example: the incoming order says what happens when it meets one of its own account.
+/// Self-trade prevention, by example. The incoming order's mode decides what happens when it meets an order of its own
+/// account.
 @Suite(.takesTurns) struct SelfTradeTranscripts {
   @Test func none() {
     check(

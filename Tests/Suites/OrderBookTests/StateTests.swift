@@ -5,7 +5,7 @@ import Testing
 
 @testable import OrderBook
 
-/// The engine's state in bytes, and back.
+/// Serialising and restoring the engine's state.
 @Suite(.takesTurns) struct StateTests {
   static func bytes(_ engine: borrowing MatchingEngine, pieceBytes: Int = 1_000) -> [UInt8] {
     var out = PieceWriter(pieceBytes: pieceBytes)

@@ -4,9 +4,10 @@ import Testing
 
 @testable import Oracle
 
-/// Stops and exits under rules 5 against the oracle, with rollbacks, scrubbing and restarts from snapshots.
+/// Compares the engine with the oracle for stops and exit orders under protocol version 5, with rollbacks, scrubbing
+/// and restarts from snapshots.
 ///
-/// One seed is 2,000 entries over all profiles. For a million:
+/// One seed is 2,000 entries over all profiles. For a million entries:
 ///
 ///     RIALTO_SEEDS=1-500 Scripts/test --filter StopOracleTests
 @Suite(.takesTurns) struct StopOracleTests {

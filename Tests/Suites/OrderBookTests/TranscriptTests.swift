@@ -1,7 +1,7 @@
 import TestSupport
 import Testing
 
-/// The rules, by example: what orders do without any flag, and what becomes of them.
+/// The matching rules, by example: orders without any flags, and their outcomes.
 @Suite(.takesTurns) struct TranscriptTests {
   @Test func limitOrders() {
     check(

@@ -3,7 +3,7 @@ import Primitives
 import TestSupport
 import Testing
 
-/// Stop buys without a limit lock no money, so each account may have only so many.
+/// Stop buys without a limit price lock no money, so each account may have only a limited number of them.
 @Suite(.takesTurns) struct UnbackedOrderTests {
   @Test(arguments: [false, true], [false, true]) func theCapNeedsRules4AndFunding(isAdopted: Bool, isFunded: Bool) {
     var venue = Venue()

@@ -4,7 +4,7 @@ import Testing
 
 @testable import OrderBook
 
-/// Taking entries back, and settling them.
+/// Rolling entries back, and settling them so that they can no longer be rolled back.
 @Suite(.takesTurns) struct UndoTests {
   private struct Point {
     var mark: UInt64
@@ -162,7 +162,7 @@ import Testing
   }
 }
 
-/// Dots and stamps for tests that do not care about them: one origin, a millisecond an entry.
+/// Generates entry ids and timestamps for tests that do not depend on them: one origin, and one millisecond per entry.
 struct TestLog {
   private var sequence: UInt64 = 0
   var stamp = Stamp(milliseconds: 1_000_000)

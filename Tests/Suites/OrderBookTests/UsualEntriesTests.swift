@@ -5,9 +5,10 @@ import Testing
 
 @testable import OrderBook
 
-/// The short way that most entries go and the way that every entry can go: one book, one tape, one undoing.
+/// The engine's fast path and its general path produce the same book, the same events and the same rollbacks.
 @Suite(.takesTurns) struct UsualEntriesTests {
-  /// What can be gone back to: marks of the two engines, which keep unlike numbers of records, and the flow.
+  /// A rollback target: the state of the flow, and one mark for each engine, because the engines keep different numbers
+  /// of undo records.
   private struct Point {
     var short: UInt64
     var long: UInt64
@@ -62,7 +63,7 @@ import Testing
     #expect(few * 10 < many * 9)
   }
 
-  /// What the runs of a test have come to.
+  /// The accumulated counts of a test's runs.
   private struct Tally {
     var entries = 0
     /// Entries by the kind of their newest undo record.

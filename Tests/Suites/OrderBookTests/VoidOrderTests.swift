@@ -5,7 +5,7 @@ import Testing
 @testable import Oracle
 @testable import OrderBook
 
-/// Void orders that come again with their age: the book decides whether they take effect.
+/// Void orders that are resubmitted with their age. The book decides whether they take effect.
 @Suite(.takesTurns) struct VoidOrderTests {
   /// Engine and oracle, which must agree on every event and hash. All entries are of origin 0.
   private struct Books: ~Copyable {

@@ -2,7 +2,7 @@ import Primitives
 import TestSupport
 import Testing
 
-/// What an address as text means, and how far it leads.
+/// Parsing IP addresses, and the scope within which an address is reachable.
 @Suite(.takesTurns) struct IPAddressTests {
   @Test(arguments: [
     ("10.0.0.1", "10.0.0.1"), ("127.1", "127.0.0.1"), ("0", "0.0.0.0"), ("0x7f.1", "127.0.0.1"),

@@ -7,7 +7,7 @@ import Testing
 @testable import Membership
 @testable import Replica
 
-/// What members tell each other to dial, and whom they dial.
+/// The addresses that members advertise to each other, and the addresses that they dial.
 @Suite(.takesTurns) struct AddressTests {
   private func record(_ cluster: VirtualCluster, _ address: String, boot: UInt64 = 9_000) -> AddressRecord {
     AddressRecord(

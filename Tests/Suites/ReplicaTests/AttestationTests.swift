@@ -6,7 +6,7 @@ import Testing
 
 @testable import Replica
 
-/// What members say, held against what was derived.
+/// Comparing members' attestations with the results that the node has derived itself.
 @Suite(.takesTurns) struct AttestationTests {
   private let sha = SHA256()
   private let cluster = Hash256(word0: 1, word1: 2, word2: 3, word3: 4)

@@ -7,7 +7,7 @@ import Testing
 
 @testable import Replica
 
-/// Stamps that somebody waits for while nothing is written.
+/// Timestamps that a reader waits for while the cluster is idle.
 @Suite(.takesTurns) struct AwaitedStampTests {
   private func now(_ cluster: VirtualCluster) -> Stamp {
     Stamp(milliseconds: cluster.now(cluster.nodes[0]).wallMilliseconds)

@@ -5,7 +5,7 @@ import Testing
 
 @testable import Replica
 
-/// Who submits in bulk hears of rejections, and of nothing else.
+/// A client that submits in bulk is notified of rejections, and of nothing else.
 @Suite(.takesTurns) struct BulkRejectionsTests {
   private func dot(_ sequence: UInt64, _ origin: UInt32 = 2) -> Dot {
     Dot(origin: OriginIndex(origin), sequence: sequence)

@@ -8,7 +8,7 @@ import Testing
 @testable import OrderBook
 @testable import Replica
 
-/// Checkpoints and what nodes write of their own accord, in whole clusters.
+/// Checkpoints, and the entries that nodes write on their own initiative, in complete clusters.
 @Suite(.takesTurns) struct CheckpointTests {
   /// The checkpoints of a log, by a replay of what is final: one engine, and at each boundary an entry that the book
   /// ignores.

@@ -8,7 +8,7 @@ import Testing
 @testable import Replica
 
 @Suite(.takesTurns) struct CommitGateTests {
-  /// `#expect` cannot change a value.
+  /// A class that wraps the value under test, because `#expect` cannot call mutating methods.
   private final class Gate {
     private var gate = CommitGate()
     var committed: CommitNumber { gate.committed }

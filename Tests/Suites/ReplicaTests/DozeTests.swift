@@ -7,7 +7,7 @@ import Testing
 
 @testable import Replica
 
-/// When a replica can do with few ticks.
+/// When an idle replica can reduce its tick rate.
 @Suite(.takesTurns) struct DozeTests {
   private func dozing(_ cluster: VirtualCluster) -> Int { cluster.nodes.count { $0.replica.mayDoze } }
 

@@ -8,7 +8,7 @@ import Testing
 
 @testable import Replica
 
-/// What a replica makes of two stories of one author: it acts on what the author has signed, and on nothing else.
+/// How a replica handles two versions of one author's log. It acts only on what the author has signed.
 @Suite(.takesTurns) struct EquivocationTests {
   private func cluster(_ seed: UInt64) throws -> VirtualCluster {
     let cluster = try VirtualCluster(nodes: 3, seed: seed)

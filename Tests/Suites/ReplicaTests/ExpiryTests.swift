@@ -7,7 +7,7 @@ import Testing
 @testable import OrderBook
 @testable import Replica
 
-/// Orders whose date passes while nothing else happens.
+/// Orders that reach their expiry time in an idle cluster.
 @Suite(.takesTurns) struct ExpiryTests {
   private func order(_ instrument: Dot, price: Int64 = 10, until milliseconds: UInt64 = 0) -> EngineCommand {
     var order = Order(

@@ -6,11 +6,11 @@ import Testing
 
 @testable import Replica
 
-/// An observer that does not match: orders, cancels and published fills alone give it the book.
+/// An observer that rebuilds the book from orders, cancels and published fills, without matching.
 ///
-/// It knows how orders come, end and expire, and nothing of priority. Self-trade prevention takes quantity without a
-/// trade, and whether a stop has been reached or a post-only order would trade depends on the book at that moment; none
-/// of these is here.
+/// It knows how orders are placed, close and expire, but knows nothing about priority. It does not support self-trade
+/// prevention, which removes quantity without a trade. Nor does it support stops and post-only orders, whose behaviour
+/// depends on the state of the book at that moment.
 private struct Observer {
   private struct Standing {
     var order: Order

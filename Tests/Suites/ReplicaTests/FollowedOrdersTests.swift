@@ -6,7 +6,7 @@ import Testing
 
 @testable import Replica
 
-/// What clients are told, and how it is corrected.
+/// The reports that clients receive about their orders, and the corrections after a rollback.
 @Suite(.takesTurns) struct FollowedOrdersTests {
   @Test func aLifeIsTold() throws {
     let cluster = try VirtualCluster(nodes: 1, seed: 1)

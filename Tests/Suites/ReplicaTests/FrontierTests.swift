@@ -6,7 +6,7 @@ import Testing
 
 @testable import Gossip
 
-/// What counts towards finality, and when.
+/// Which promises and acks count towards finality, and when.
 @Suite(.takesTurns) struct FrontierTests {
   private let view = View(number: 0, members: [OriginIndex(0), OriginIndex(1), OriginIndex(2)])
   private let a = SHA256().hash([1])

@@ -6,7 +6,8 @@ import Testing
 @testable import EventLog
 @testable import Replica
 
-/// A replica whose book is wrong finds it, serves nothing, and is back with a right one; one that lies stops nobody.
+/// A replica with a corrupted book detects the corruption, stops serving, and returns with a correct book. A replica
+/// that lies does not stop the other replicas.
 @Suite(.takesTurns) struct HealthTests {
   /// Nodes that have traded, with orders at rest.
   private static func trading(_ cluster: VirtualCluster, commands: Int, seed: UInt64) -> Dot {

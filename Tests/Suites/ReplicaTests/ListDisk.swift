@@ -5,7 +5,7 @@ import Replica
 import Runtime
 import Testing
 
-/// A disk of plain lists, which tests may change: what is read back is not checked.
+/// A fake disk that consists of plain arrays, which tests may change. It does not verify the data that it returns.
 final class ListDisk: Disk {
   /// In the order in which they were written.
   var log: [Batch] = []

@@ -7,7 +7,7 @@ import Testing
 
 @testable import Replica
 
-/// Which time a node goes by, given its own clock and those of others.
+/// The cluster time that a node computes from its own clock and its peers' clocks.
 @Suite(.takesTurns) struct MedianClockTests {
   private static let start: UInt64 = 1_700_000_000_000
 

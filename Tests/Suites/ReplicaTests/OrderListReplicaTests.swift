@@ -7,7 +7,7 @@ import Testing
 
 @testable import Replica
 
-/// Lists in a node's log, and what their clients are told.
+/// Order lists in a node's log, and the reports that their clients receive.
 @Suite(.takesTurns) struct OrderListReplicaTests {
   private let cluster: VirtualCluster
   private let instrument: Dot

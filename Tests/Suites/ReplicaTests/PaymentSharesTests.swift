@@ -5,7 +5,7 @@ import Testing
 
 @testable import Replica
 
-/// A node logs no payment beyond its account's share of the transfer ids.
+/// A node logs no payment that exceeds its account's quota of transfer ids.
 @Suite(.takesTurns) struct PaymentSharesTests {
   private let cluster: VirtualCluster
   private let payer = AccountID(7)

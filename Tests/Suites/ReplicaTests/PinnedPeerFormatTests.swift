@@ -6,9 +6,9 @@ import Testing
 
 @testable import Membership
 
-/// Every message between members, and every stored record of a view, keeps its bytes and its limits.
+/// The encoding and the limits of every message between members, and of every stored view record, never change.
 ///
-/// No two fields of a sample are equal, so a digest also changes if two of them trade places.
+/// No two fields of a sample are equal, so a digest also changes if two fields are swapped.
 @Suite(.takesTurns) struct PinnedPeerFormatTests {
   private static func hash(_ word: UInt64) -> Hash256 { Hash256(word0: word, word1: 2, word2: 3, word3: 4) }
   private static func key(_ byte: UInt8) -> PublicKey { PublicKey(bytes: Array(repeating: byte, count: 32))! }

@@ -7,7 +7,7 @@ import Testing
 
 @testable import Replica
 
-/// Money in whole replicas: ticks, the wait for the last upgrade, and ids that last.
+/// Money in complete replicas: ticks, waiting for the last member's upgrade, and the persistence of transfer ids.
 @Suite(.takesTurns) struct ReplicaFundsTests {
   private static let account = AccountID(7)
   private static let usd = Asset("USD")!

@@ -8,7 +8,7 @@ import Testing
 
 @testable import Replica
 
-/// What one replica does with stamps, promises, full tails, other books.
+/// How one replica handles timestamps, promises, a full tentative tail, and peers whose books differ.
 @Suite(.takesTurns) struct ReplicaTests {
   func limit(
     _ instrument: Dot, _ side: Side, price: Int64, quantity: Int64, account: UInt64 = 1, id: ClientOrderID = .none,

@@ -8,7 +8,7 @@ import Testing
 
 @testable import Replica
 
-/// The walk through void tails.
+/// The order in which a node resubmits the void entries at the ends of its logs.
 @Suite(.takesTurns) struct ResubmitterTests {
   private static func dot(_ origin: UInt32, _ sequence: UInt64) -> Dot {
     Dot(origin: OriginIndex(origin), sequence: sequence)

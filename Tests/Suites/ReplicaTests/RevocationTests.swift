@@ -6,7 +6,8 @@ import Testing
 
 @testable import Replica
 
-/// Accounts 1 and 2 each have an order at the third node, which was cut off and dropped.
+/// Void orders of revoked keys. Accounts 1 and 2 each have an order at the third node, which was partitioned and
+/// dropped.
 @Suite(.takesTurns) struct RevocationTests {
   private let cluster: VirtualCluster
 

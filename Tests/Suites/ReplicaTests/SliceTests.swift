@@ -7,7 +7,7 @@ import Testing
 
 @testable import Replica
 
-/// Work that is too much for one step.
+/// Work that is too large for one step, and is therefore done incrementally.
 @Suite(.takesTurns) struct SliceTests {
   private func deposits(_ ids: Range<UInt64>) -> [EngineCommand] {
     let (asset, amount) = (Asset("USD")!, Amount(lots: 1, of: .one)!)

@@ -8,7 +8,8 @@ import Testing
 @testable import EventLog
 @testable import Replica
 
-/// Snapshots in whole clusters: all make the same, one can start from them, and nobody believes a single word of them.
+/// Snapshots in complete clusters. All nodes create the same snapshot, a node can start from one, and a node verifies a
+/// snapshot before it trusts it.
 @Suite(.takesTurns) struct SnapshotTests {
   private func cluster(_ seed: UInt64, observers: Int = 0) throws -> VirtualCluster {
     let cluster = try VirtualCluster(nodes: 3, observers: observers, seed: seed, snapshotSeconds: 1)

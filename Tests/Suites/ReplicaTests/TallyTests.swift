@@ -8,7 +8,7 @@ import Testing
 @testable import Gossip
 @testable import Replica
 
-/// Eight writers, whose heartbeats travel in tallies.
+/// Eight writers, whose heartbeats are aggregated in tallies.
 @Suite(.takesTurns) struct TallyTests {
   private let cluster: VirtualCluster
   private let instrument: Dot

@@ -8,7 +8,7 @@ import Testing
 @testable import Membership
 @testable import Replica
 
-/// What leaves an author ahead of its disk, and what the others do meanwhile.
+/// The batches that an author sends before it has synced them, and what the other members do meanwhile.
 @Suite(.takesTurns) struct TermTests {
   private struct Sent: Equatable {
     var to: PeerIndex

@@ -6,7 +6,8 @@ import Testing
 
 @testable import Replica
 
-/// Expensive entries: how many a turn takes, who is charged, and the ticks for queued stops.
+/// Expensive entries: how many one event-loop iteration applies, which account is charged, and the ticks for queued
+/// stops.
 @Suite(.takesTurns) struct TurnBudgetTests {
   private let cluster: VirtualCluster
   private let instrument: Dot

@@ -11,9 +11,11 @@ import enum Simulator.Defect
 @testable import Replica
 @testable import Simulator
 
-/// Whole replicas in virtual time, in one thread: a seeded network that delays, and disks that sync when told.
+/// A cluster of complete replicas in virtual time, in one thread. A seeded network delays messages, and disks sync when
+/// the test tells them to.
 ///
-/// It carries out effects exactly as a node does: what waits for a commit leaves only when that commit is durable.
+/// It executes effects exactly as a node does: a message that depends on a commit is sent only when that commit is
+/// durable.
 final class VirtualCluster {
   final class Node: Host {
     let runtime: Runtime<Node>

@@ -4,7 +4,7 @@ import Primitives
 
 @testable import Replica
 
-/// Seeded commands of a few accounts: orders of every type that cross, cancels and amends of orders of any node.
+/// Seeded commands of a few accounts: crossing orders of every type, and cancels and amends of orders from any node.
 struct Workload {
   var generator: SeededGenerator
   var instrument: Dot

@@ -3,8 +3,8 @@ import Testing
 
 @testable import Simulator
 
-/// A simulator that finds nothing proves nothing: each fault that is built in on purpose is found, and the same run
-/// without it is clean as long.
+/// Mutation tests of the simulator. The checkers must detect each injected defect, and the same run without the defect
+/// must pass for just as long.
 @Suite(.takesTurns) struct DefectTests {
   struct Known: Sendable, CustomTestStringConvertible {
     let testDescription: String

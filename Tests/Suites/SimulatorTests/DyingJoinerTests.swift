@@ -5,11 +5,12 @@ import Testing
 
 @testable import Scenarios
 
-/// Who dies while somebody joins, and when, makes no difference: orders are taken all the time, finality resumes soon,
-/// and the next joiner comes in.
+/// A join tolerates the death of any node at any moment: orders are accepted throughout, finality resumes soon, and the
+/// next node can join.
 ///
-/// With 20 ms from node to node a join takes about a quarter of a second: lease asked for, lent, sponsor asked, wedge,
-/// promises, value, acceptance, decision, first beat. A death each 8 ms hits every one of them, and between them.
+/// With a latency of 20 ms between nodes, a join takes about a quarter of a second. Its steps are the lease request and
+/// grant, the request to the sponsor, the wedge, the promises, the value, its acceptance, the decision and the first
+/// heartbeat. The tests try a death every 8 ms, which covers each step and the gaps between the steps.
 @Suite(.takesTurns) struct DyingJoinerTests {
   static let moments: [UInt64] = Array(stride(from: 4, through: 260, by: 8))
 

@@ -5,7 +5,7 @@ import Testing
 
 @testable import Scenarios
 
-/// Runs that once failed, each with what was wrong then. Longer ones are in `.ci/run`.
+/// Regression tests: seeds that once failed, each with the bug that it found. Longer runs are in `.ci/run`.
 @Suite(.takesTurns) struct FailedSeedsTests {
   struct Run: Sendable, CustomTestStringConvertible {
     let seed: UInt64

@@ -5,7 +5,8 @@ import Testing
 @testable import Scenarios
 @testable import Simulator
 
-/// A customer floods the shared tables: they do fill, and the checkers notice if an honest account suffers.
+/// A customer floods the shared tables. The tables really fill up, and the checkers detect any harm to an honest
+/// account.
 @Suite(.takesTurns) struct HostileCustomerTests {
   private func run(
     _ seed: UInt64, _ name: SimulationProfile.Name, defect: Defect? = nil, only: (any Checker)? = nil

@@ -7,10 +7,10 @@ import Testing
 
 @testable import Scenarios
 
-/// Every file in Scenarios runs as its golden transcript says; its expectations hold, and no checker objects.
+/// Every file in Scenarios produces its golden transcript, meets its expectations, and violates no checker.
 ///
-/// With `RIALTO_RECORD=1` in the environment the transcripts are written instead. Explain every changed line in the
-/// commit.
+/// With `RIALTO_RECORD=1` in the environment, the tests write the transcripts instead. Explain every changed line in
+/// the commit message.
 @Suite(.takesTurns) struct ScenarioTests {
   static let folder = Repository.fixture("Scenarios")
 

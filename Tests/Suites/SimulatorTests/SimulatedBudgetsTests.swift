@@ -6,7 +6,8 @@ import Testing
 @testable import Scenarios
 @testable import Simulator
 
-/// Runs with a small budget of steps: they reach the queues, and the checker of queues alone sees each planted defect.
+/// Runs with a small budget of matching steps. They exercise the queues of triggered stops, and `QueuesChecker` alone
+/// detects each injected defect.
 @Suite(.takesTurns) struct SimulatedBudgetsTests {
   private func world(
     _ seed: UInt64, _ name: SimulationProfile.Name, defect: Defect? = nil, only: (any Checker)? = nil

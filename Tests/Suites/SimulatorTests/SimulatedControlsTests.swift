@@ -5,7 +5,7 @@ import Testing
 @testable import Scenarios
 @testable import Simulator
 
-/// Runs with an operator: every control stops something, and one checker alone sees each planted defect.
+/// Runs with an operator. Every control blocks some command, and a single checker detects each injected defect.
 @Suite(.takesTurns) struct SimulatedControlsTests {
   private func run(_ seed: UInt64, defect: Defect? = nil, only: (any Checker)? = nil) -> Simulation {
     let profile = SimulationRecipe(seed: seed, name: .controls, nodes: 3, seconds: 6).profile

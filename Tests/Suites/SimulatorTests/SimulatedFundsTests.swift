@@ -5,7 +5,8 @@ import Testing
 @testable import Scenarios
 @testable import Simulator
 
-/// Runs with money: they meet the cases that they are for, and their checkers see planted defects by themselves.
+/// Runs with money. They exercise the intended cases, and the checkers for money detect injected defects without the
+/// other checkers.
 @Suite(.takesTurns) struct SimulatedFundsTests {
   private func run(
     _ seed: UInt64, _ name: SimulationProfile.Name, seconds: UInt64, defect: Defect? = nil, only: (any Checker)? = nil

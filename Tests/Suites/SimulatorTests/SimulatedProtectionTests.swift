@@ -6,7 +6,8 @@ import Testing
 @testable import Scenarios
 @testable import Simulator
 
-/// Runs with protective orders: every fault meets an open list, and one checker alone sees each planted defect.
+/// Runs with protective orders. Every fault occurs while an order list is open, and a single checker detects each
+/// injected defect.
 @Suite(.takesTurns) struct SimulatedProtectionTests {
   private func run(_ seed: UInt64, seconds: UInt64, defect: Defect? = nil, only: (any Checker)? = nil) -> Simulation {
     var profile = SimulationRecipe(seed: seed, name: .protection, nodes: 3, seconds: seconds).profile

@@ -5,7 +5,7 @@ import Testing
 @testable import Scenarios
 @testable import Simulator
 
-/// A run is a function of its seed and its profile, and unbroken code gives no violation.
+/// A run is determined by its seed and its profile, and code without an injected defect causes no violation.
 @Suite(.takesTurns) struct SimulationTests {
   private func run(_ seed: UInt64, _ name: SimulationProfile.Name, nodes: Int? = nil, seconds: UInt64) -> Simulation {
     let simulation = Simulation(

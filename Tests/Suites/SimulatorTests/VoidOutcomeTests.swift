@@ -4,7 +4,7 @@ import Testing
 
 @testable import Scenarios
 
-/// A command takes effect at one node, and its client sends it again to a node that is cut off.
+/// A command takes effect at one node, and its client sends it again to a partitioned node.
 @Suite(.takesTurns) struct VoidOutcomeTests {
   private func script(_ command: String, settings: String = "") -> String {
     """

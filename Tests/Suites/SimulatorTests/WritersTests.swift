@@ -6,7 +6,8 @@ import Testing
 @testable import Scenarios
 @testable import Simulator
 
-/// Restarts cost no origin, slow links no writer, and the profiles reach what they are for.
+/// Orderly restarts use no new origin, slow links get no writer dropped, and the profiles exercise their intended
+/// cases.
 @Suite(.takesTurns) struct WritersTests {
   @Test(.needsOptimisedCode) func aThousandOrderlyRestartsUseNoOrigin() {
     let restarts: UInt64 = 1_000

@@ -6,7 +6,7 @@ import Testing
 
 @testable import Storage
 
-/// The table `checkpoints` is what a replica's list keeps, after each commit.
+/// After each commit, the table `checkpoints` holds the same checkpoints as a replica's list.
 @Suite(.takesTurns) struct CheckpointTests {
   private func next(_ list: CheckpointList, _ generator: inout SeededGenerator) -> Checkpoint {
     let newest = list.newest

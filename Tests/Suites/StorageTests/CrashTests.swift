@@ -6,7 +6,7 @@ import Testing
 
 @testable import Storage
 
-/// What a kill, a power cut or a failing disk leaves of the files.
+/// The state of the files after a kill, a power failure or a disk failure.
 @Suite(.takesTurns) struct CrashTests {
   /// A store that is still open, with `commits` commits and the size of its write-ahead log after each.
   private func live(

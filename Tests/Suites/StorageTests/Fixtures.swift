@@ -61,7 +61,7 @@ extension StoreIdentity {
   static let ours = StoreIdentity(cluster: SHA256().hash([1]), node: NodeID(SHA256().hash([2])))
 }
 
-/// Writes batches of several origins, chained as theirs would be.
+/// Writes batches of several origins, with valid hash chains.
 struct LogWriter {
   private var heads: [OriginIndex: Head] = [:]
   private var milliseconds: UInt64 = 1_700_000_000_000

@@ -5,7 +5,7 @@ import Testing
 
 @testable import Storage
 
-/// What an error of the operating system means for a node.
+/// How a node classifies the operating system's errors, such as a full disk.
 @Suite(.takesTurns) struct FullDiskTests {
   private static let writeFailed = SQLITE_IOERR | 3 << 8
   private static let truncationFailed = SQLITE_IOERR | 6 << 8

@@ -4,8 +4,9 @@ import Primitives
 
 @testable import Storage
 
-/// A random history of final entries, and beside it what the audit tables should say: worked out event by event, with
-/// a dictionary, where the store writes each order once a run.
+/// A random history of final entries, with the expected contents of the history tables.
+///
+/// It computes those contents event by event in a dictionary, whereas the store writes each order only once per run.
 struct History {
   private(set) var expected: [Dot: OrderState] = [:]
   private(set) var fills: [StoredFill] = []

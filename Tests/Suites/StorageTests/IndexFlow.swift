@@ -5,7 +5,8 @@ import Testing
 
 @testable import Storage
 
-/// Random orders of a few accounts in two instruments, as a book decides them. Client order ids come again and again.
+/// Random orders of a few accounts in two instruments, with their outcomes from a real engine. Client order ids are
+/// reused often.
 struct IndexFlow: ~Copyable {
   static let instruments = [1, 2].map { Dot(origin: OriginIndex(0), sequence: $0) }
 

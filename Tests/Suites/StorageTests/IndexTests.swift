@@ -7,7 +7,7 @@ import Testing
 
 @testable import Storage
 
-/// The index by account gives the answers of a scan, whatever happens to the tables.
+/// The index by account gives the same answers as a table scan, whatever happens to the history tables.
 @Suite(.takesTurns) struct IndexTests {
   private enum Event: CaseIterable {
     case kill, prune, skip, fetch, resume, changeRows, changeIndex, salvage, restore

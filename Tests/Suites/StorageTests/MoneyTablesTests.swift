@@ -6,7 +6,7 @@ import Testing
 @testable import OrderBook
 @testable import Storage
 
-/// A small market on a real engine, and what SQL says about it.
+/// A small market on a real engine, and the results of SQL queries about it.
 @Suite(.takesTurns) struct MoneyTablesTests {
   private struct Market: ~Copyable {
     var engine = MatchingEngine()

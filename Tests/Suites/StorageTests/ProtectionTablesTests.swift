@@ -6,7 +6,7 @@ import Testing
 @testable import OrderBook
 @testable import Storage
 
-/// A bracket, a refused OCO and a take-profit on a real engine, and what SQL says about them.
+/// A bracket, a refused OCO and a take-profit on a real engine, and the results of SQL queries about them.
 @Suite(.takesTurns) struct ProtectionTablesTests {
   private static let instrument = Dot("0-1")!
 

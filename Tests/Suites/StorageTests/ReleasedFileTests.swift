@@ -7,7 +7,7 @@ import Testing
 
 @testable import Storage
 
-/// A file of an earlier version gets the columns that came later; that version can still write it.
+/// A file of an earlier release is migrated to have the newer columns, and the earlier release can still write it.
 @Suite(.takesTurns) struct ReleasedFileTests {
   private static let released = Repository.fixture("Released").path
 

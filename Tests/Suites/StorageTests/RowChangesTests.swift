@@ -4,7 +4,7 @@ import Testing
 
 @testable import Storage
 
-/// Another program changes what follows from the log.
+/// Another program changes the tables that are derived from the log.
 @Suite(.takesTurns) struct RowChangesTests {
   private func stored() throws -> (TemporaryDirectory, Store) {
     let directory = try TemporaryDirectory()

@@ -7,7 +7,7 @@ import Testing
 
 @testable import Storage
 
-/// What the store leaves to its connection.
+/// The behaviour of `SQLiteConnection` on which the store relies.
 @Suite(.takesTurns) struct SQLiteConnectionTests {
   private let directory: TemporaryDirectory
 

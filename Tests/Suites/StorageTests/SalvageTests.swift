@@ -6,7 +6,7 @@ import Testing
 
 @testable import Storage
 
-/// Pages of a file are lost, of whatever kind: a new one takes its place that has all the rest.
+/// Whichever pages of a file are lost, a new file with all the remaining data replaces it.
 @Suite(.takesTurns) struct SalvageTests {
   private static let batches: [Batch] = {
     var log = LogWriter(seed: 8)

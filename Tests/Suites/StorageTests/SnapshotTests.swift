@@ -7,7 +7,7 @@ import Testing
 
 @testable import Storage
 
-/// Snapshots in the file, and a log that does not begin at its start.
+/// Snapshots in the SQLite file, and a log whose beginning has been compacted.
 @Suite(.takesTurns) struct SnapshotTests {
   /// Some bytes under a checkpoint's number, for these batches and those before them.
   private func snapshot(_ number: UInt64, after batches: [Batch], bytes count: Int = 300_000) -> Snapshot {

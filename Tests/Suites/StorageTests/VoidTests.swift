@@ -6,7 +6,7 @@ import Testing
 @testable import OrderBook
 @testable import Storage
 
-/// What was cut off with the end of a sealed log: read back to be sent again, and asked for.
+/// Void entries that were truncated from a sealed log. They can be read back for resubmission, and can be queried.
 @Suite(.takesTurns) struct VoidTests {
   @Test func anOldTailIsDroppedUnlessItIsStillNeeded() throws {
     let directory = try TemporaryDirectory()

@@ -4,7 +4,7 @@ import Testing
 
 @testable import Storage
 
-/// Another program writes to the file for a while: a person with `sqlite3`, a browser of databases, a backup.
+/// Another program holds the file's write lock for a while, such as `sqlite3`, a database browser or a backup tool.
 @Suite(.takesTurns) struct WriteLockTests {
   /// Holds the write lock while `body` runs.
   private func locked(_ directory: TemporaryDirectory, _ body: () throws -> Void) throws {

@@ -2,7 +2,7 @@ import Foundation
 import Testing
 import Wire
 
-/// A cluster as people use it: `rialto cluster` starts nodes in the background, and commands come and go.
+/// A cluster as people use it: `rialto cluster` starts nodes in the background, and separate commands control them.
 public struct BackgroundCluster: Sendable {
   private let folder: TemporaryDirectory
   /// Every command has to cope with the space.

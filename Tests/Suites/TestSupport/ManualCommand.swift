@@ -1,6 +1,7 @@
 import ArgumentParser
 
-/// A call of `rialto` on a page. A block of code has whole commands, whereas a sentence may name only a part of one.
+/// An invocation of `rialto` on a page of the manual. A code block has complete commands, whereas a sentence may quote
+/// only a part of a command.
 public struct ManualCommand {
   public let page: String
   public let words: [String]

@@ -1,7 +1,9 @@
 import Testing
 
-/// How long tests wait for what has to happen. No bound on time tells right from wrong: it only ends what hangs, since
-/// on a busy machine any thread may stand still for seconds, a node's too.
+/// The timeout with which tests wait for an expected event.
+///
+/// The timeout only ends a test that hangs, and is never a test of speed. On a busy machine, any thread may stall for
+/// seconds, including a node's threads.
 public enum Patience {
   public static let seconds = 120.0
   public static let milliseconds = Int64(seconds * 1_000)

@@ -2,7 +2,7 @@ import OrderBook
 import Primitives
 import RialtoClient
 
-/// Seeded random values of everything the native protocol carries, small and extreme ones alike.
+/// Seeded random values of everything that the native protocol carries, both small and extreme.
 struct RandomMessages {
   var random: SeededGenerator
 

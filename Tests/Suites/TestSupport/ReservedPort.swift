@@ -2,7 +2,8 @@ import Foundation
 import Testing
 import Wire
 
-/// A port of loopback that nobody else can take. It refuses connections, and is free again with the last reference.
+/// A loopback port that no other process can bind. It refuses connections, and is freed when the last reference is
+/// released.
 public final class ReservedPort: Sendable {
   public let address: Address
   private let descriptor: Int32

@@ -1,7 +1,7 @@
 import Foundation
 import Testing
 
-/// `rialto` in a process of its own, which is killed with the last reference to it.
+/// `rialto` in a child process, which is killed when the last reference to this object is released.
 public final class RialtoProcess: @unchecked Sendable {
   /// Lies beside the program of the tests.
   private static let executable = URL(fileURLWithPath: "/proc/self/exe").resolvingSymlinksInPath()

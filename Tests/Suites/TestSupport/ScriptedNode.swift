@@ -3,9 +3,9 @@ import NIOPosix
 import RialtoClient
 import Synchronization
 
-/// A node of a few lines: it shakes hands on loopback, and answers as a test's script says.
+/// A minimal fake node. It completes the handshake on loopback, and answers as a test's script says.
 public final class ScriptedNode: Sendable {
-  /// One connection, as a script sees it; only on its event loop.
+  /// One connection, as a script sees it. Use it only on its event loop.
   public final class Connection {
     private let channel: any Channel
     /// What a script wants to remember.

@@ -42,7 +42,7 @@ public struct SuiteTurn: SuiteTrait, TestScoping {
   }
 }
 
-/// A counting semaphore. It admits the first waiter that fits, so no core idles for a suite that needs all places.
+/// A counting semaphore. It admits the first waiter that fits, so no core idles while a suite waits for all slots.
 package actor SuiteQueue {
   /// Suites with nodes mostly wait, so two share a core. All share one disk, which more cores do not make faster.
   static let shared = SuiteQueue(capacity: min(2 * ProcessInfo.processInfo.activeProcessorCount, 8))

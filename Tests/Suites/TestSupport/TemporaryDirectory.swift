@@ -1,6 +1,6 @@
 import Foundation
 
-/// A directory for one test. It is removed with the last reference to it.
+/// A directory for one test. It is removed when the last reference to this object is released.
 public final class TemporaryDirectory: Sendable {
   /// Holds all of them and is removed when the process exits, since nothing releases those that are static.
   private static let parent: String = {

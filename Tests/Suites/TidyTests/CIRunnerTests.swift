@@ -2,7 +2,7 @@ import Foundation
 import TestSupport
 import Testing
 
-/// How `.ci/run` chooses and judges its parts, tried with fake ones.
+/// How `.ci/run` selects its parts and evaluates their results, tested with fake parts.
 @Suite("The CI runner", .takesTurns)
 struct CIRunnerTests {
   /// Runs bash in the root of the repository. Nothing gets idle priority: beside other tests it would hardly run.

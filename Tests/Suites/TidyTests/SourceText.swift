@@ -101,7 +101,7 @@ struct SourceText: Sendable {
   }
 }
 
-/// The files of the repository that rules speak of.
+/// The files of the repository that the rules in `TidyRules` check.
 struct SourceTree: Sendable {
   let root: String
   let files: [SourceText]
@@ -139,7 +139,7 @@ struct SourceTree: Sendable {
   func exists(_ path: String) -> Bool { FileManager.default.fileExists(atPath: "\(root)/\(path)") }
 }
 
-/// What `Package.swift` says of its targets, as far as text tells.
+/// The targets in `Package.swift`, as far as they can be parsed from its text.
 struct Manifest: Sendable {
   struct Target: Sendable, Equatable {
     var name: String

@@ -1,6 +1,7 @@
 import Foundation
 
-/// Rules of the tree. Each gives what breaks it, as lines for a person; nothing means that it holds.
+/// Lint rules for the source tree. Each rule returns its violations as readable lines, and returns no lines if it
+/// holds.
 struct TidyRules {
   /// Values in, effects out: no clock, thread, socket, file, randomness but from a seed, or unordered iteration.
   static let pureTargets = [

@@ -2,7 +2,7 @@ import Foundation
 import TestSupport
 import Testing
 
-/// The tree polices itself: what no compiler checks, and what a review would otherwise have to look for each time.
+/// Lints the source tree for rules that no compiler checks, and that every review would otherwise have to check.
 @Suite("Tidy", .takesTurns)
 struct TidyTests {
   static let rules: [(name: String, check: @Sendable (TidyRules) -> [String])] = [
@@ -36,7 +36,7 @@ struct TidyTests {
   }
 }
 
-/// A rule that cannot fail is none: each is shown something that breaks it, and something near it that does not.
+/// Shows that each lint rule can fail. Each rule gets an input that violates it, and a similar input that does not.
 @Suite("Tidy rules can fail", .takesTurns)
 struct TidyMutationTests {
   static let manifest = """

@@ -1,6 +1,6 @@
 import Foundation
 
-/// Finds options that a command accepts and never reads. A look in `validate` or `review` does not count.
+/// Finds options that a command accepts but never reads. A read in `validate` or `review` does not count.
 struct UnreadOptions {
   /// A struct with options.
   private struct Holder {

@@ -1,7 +1,7 @@
 import Formats
 import RialtoClient
 
-/// Final items of every kind, all of account 1.
+/// Final items of every kind, all of which belong to account 1.
 struct MatrixItems: Sendable {
   struct Item: Sendable {
     let name: String

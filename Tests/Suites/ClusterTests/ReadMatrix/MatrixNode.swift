@@ -4,7 +4,7 @@ import RialtoClient
 import Synchronization
 import Testing
 
-/// One column of the matrix: a node, and a gateway that knows no other node.
+/// One column of the matrix of reads and faults: a node, and a gateway that knows no other node.
 final class MatrixNode: Sendable {
   enum Fault: Hashable {
     case stalled(DiskStage)

@@ -1,7 +1,7 @@
 import Foundation
 import RialtoClient
 
-/// What a node has told a reader.
+/// A node's answer to a read.
 struct Told: Sendable {
   /// The answer, without the parts that differ between healthy nodes. A denial is an answer. Nil for a refusal.
   var answer: String?
@@ -37,11 +37,11 @@ struct Told: Sendable {
   }
 }
 
-/// One row of the matrix.
+/// One row of the matrix of reads and faults: one kind of read.
 struct MatrixRead: Sendable {
   enum Surface: CaseIterable { case query, command, route }
 
-  /// What the read needs in order to deny an item.
+  /// What the read requires before it may answer "not found".
   enum Denial {
     case needsMajority
     /// A command that reads the tentative state.

@@ -7,7 +7,8 @@ import Synchronization
 @testable import Replica
 @testable import Server
 
-/// The stages that an entry passes on its way to the tables. A stalled stage also holds up the later ones.
+/// The stages that an entry passes through before it reaches the history tables. A stalled stage also blocks the later
+/// stages.
 enum DiskStage: CaseIterable, Sendable { case journal, file, tables }
 
 /// Faults that last while `body` runs.

@@ -10,10 +10,11 @@ import Testing
 @testable import RialtoClient
 @testable import Server
 
-/// Every read against every fault: the answer equals a healthy node's, is refused, or says what it lacks.
+/// Tests every kind of read under every fault. The answer must equal a healthy node's answer, be refused, or say what
+/// it lacks.
 ///
-/// One cluster has a node for each fault. The member n1 gives the right answers. The nodes from n4 on are observers,
-/// so that entries become final while they are stalled.
+/// One cluster has a node for each fault. The member n1 gives the reference answers. The nodes from n4 on are
+/// observers, so that entries become final while those nodes are stalled.
 @Suite(.runsAlone, .endsIfItHangs) struct ReadMatrixTests {
   private static let faults: [(name: String, fault: MatrixNode.Fault?)] = [
     ("n1", nil), ("n2", nil), ("n3", .freshCut), ("n4", .stalled(.journal)), ("n5", .stalled(.file)),

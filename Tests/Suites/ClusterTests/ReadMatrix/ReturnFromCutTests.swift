@@ -6,7 +6,7 @@ import Testing
 @testable import OperatorCommands
 @testable import Server
 
-/// Answers of the member n3 while it returns from a cut.
+/// The answers of the member n3 while it catches up after a partition.
 @Suite(.takesTurns, .endsIfItHangs) struct ReturnFromCutTests {
   private func withMembers(_ body: (TestCluster, _ instrument: Dot) async throws -> Void) async throws {
     try await withCluster(3) { cluster in

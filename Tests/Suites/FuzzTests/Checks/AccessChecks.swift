@@ -4,7 +4,7 @@ import RialtoClient
 @testable import Provisioning
 @testable import Server
 
-/// What somebody shows who wants to be let in, and what a member gives out for that.
+/// Fuzz checks for the credentials that a peer or client presents, and that a member issues.
 enum AccessChecks {
   @Sendable static func any(_ input: [UInt8]) throws(Finding) -> Bool {
     guard let which = input.first else { return false }

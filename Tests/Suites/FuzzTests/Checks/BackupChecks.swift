@@ -6,7 +6,7 @@ import Storage
 @testable import RialtoClient
 @testable import Server
 
-/// A backup as a file or a node gives it.
+/// Fuzz checks for a backup, as it is read from a file or received from a node.
 enum BackupChecks {
   /// First byte: which part.
   @Sendable static func part(_ input: [UInt8]) throws(Finding) -> Bool {

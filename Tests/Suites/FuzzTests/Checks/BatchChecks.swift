@@ -2,7 +2,7 @@ import EventLog
 import OrderBook
 import Primitives
 
-/// Batches and what is in them: one encoding each.
+/// Fuzz checks for batches and their contents. Each value must have exactly one encoding.
 enum BatchChecks {
   /// No entry is longer (`BatchBuilder.entryBytesMax`), and the builder keeps some room for the header.
   private static let builderRoom = 512

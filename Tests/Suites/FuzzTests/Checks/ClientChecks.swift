@@ -4,7 +4,7 @@ import Wire
 
 @testable import RialtoClient
 
-/// The native protocol, both ways: one encoding each.
+/// Fuzz checks for the native client protocol, in both directions. Each message must have exactly one encoding.
 enum ClientChecks {
   @Sendable static func request(_ input: [UInt8]) throws(Finding) -> Bool {
     guard let type = input.first else { return false }
@@ -75,7 +75,7 @@ enum ClientChecks {
 // MARK: - A session
 
 extension ClientChecks {
-  /// How often each command was told its outcome. A session belongs to one thread.
+  /// How often the session has reported each command's outcome. A session belongs to one thread.
   private final class Told: @unchecked Sendable {
     var counts = Array(repeating: 0, count: 3)
   }

@@ -2,7 +2,7 @@ import Exporting
 import Primitives
 import Server
 
-/// The questions and answers of an export, and the cursors that people type.
+/// Fuzz checks for the queries and answers of an export, and for the cursors that people type.
 enum ExportChecks {
   /// First byte: which of them.
   @Sendable static func message(_ input: [UInt8]) throws(Finding) -> Bool {

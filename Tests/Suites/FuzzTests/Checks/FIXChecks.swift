@@ -1,6 +1,6 @@
 import FIX
 
-/// The FIX decoder, and a session behind it.
+/// Fuzz checks for the FIX decoder, and for a session that receives its output.
 enum FIXChecks {
   private static let header = "49=B|56=RIALTO|52=19700101-00:00:00|"
   private static let order = "11=a|55=A|54=1|60=19700101-00:00:00.000|40=2|38=1|44=0.5|"

@@ -1,16 +1,17 @@
 import Primitives
 
-/// What a check has found wrong with a decoder.
+/// A defect that a fuzz check has found in a decoder.
 struct Finding: Error, CustomStringConvertible, Sendable {
   let description: String
   init(_ description: String) { self.description = description }
 }
 
-/// One decoder of bytes that come from outside, and what must hold for any bytes at all.
+/// One decoder of untrusted bytes, and the properties that must hold for any input.
 ///
-/// A check does more than not crash: what decodes is encoded again, to the same bytes where there is one encoding, else
-/// to bytes that decode to the same; limits hold; errors are those that the decoder declares. The same checks run under
-/// libFuzzer (Scripts/fuzz) and over the kept inputs in the tests.
+/// A check requires more than the absence of crashes. A decoded value must encode back to the same bytes if its
+/// encoding is canonical, and otherwise to bytes that decode to the same value. Limits must hold, and the decoder may
+/// throw only the errors that it declares. The same checks run under libFuzzer (Scripts/fuzz), and over the stored
+/// corpus in the tests.
 struct FuzzTarget: Sendable {
   let name: String
   /// What the bytes of an input are.
@@ -105,8 +106,8 @@ func expect(_ condition: Bool, _ description: @autoclosure () -> String) throws(
   if !condition { throw Finding(description()) }
 }
 
-/// A frame of a conversation: type u8, length u8, body. Shorter than real ones, and a mutation seldom breaks what
-/// follows it.
+/// A simplified frame for fuzzing a conversation: type u8, length u8, body. It is shorter than a real frame, so a
+/// mutation seldom breaks the frames after it.
 struct ShortFrame {
   let type: UInt8
   let body: ArraySlice<UInt8>

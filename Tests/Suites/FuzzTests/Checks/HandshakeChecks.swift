@@ -3,7 +3,7 @@ import Wire
 
 /// A handshake against any peer at all: no connection without a proof, and nothing after the end.
 extension WireChecks {
-  /// Signatures of which exactly one is valid, so that it can be guessed: 64 times `validByte`.
+  /// A signature scheme that a fuzzer can guess: the only valid signature is `validByte`, repeated 64 times.
   struct GuessableSignatures: Signatures {
     static let validByte: UInt8 = 1
     let publicKey: PublicKey

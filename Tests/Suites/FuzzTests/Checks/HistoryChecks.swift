@@ -3,7 +3,7 @@ import Primitives
 @testable import Server
 @testable import Storage
 
-/// The messages with which members fetch older history, and the saved progress of a fetch.
+/// Fuzz checks for the messages with which members fetch older history, and for the saved progress of a fetch.
 enum HistoryChecks {
   /// First byte: which of them.
   @Sendable static func message(_ input: [UInt8]) throws(Finding) -> Bool {

@@ -2,7 +2,7 @@ import EventLog
 import Inspect
 import Primitives
 
-/// What two replicas are compared with: one encoding each.
+/// Fuzz checks for the messages that compare two replicas. Each message must have exactly one encoding.
 enum InspectionChecks {
   @Sendable static func question(_ input: [UInt8]) throws(Finding) -> Bool {
     guard let question = try? Question(bytes: input) else { return false }

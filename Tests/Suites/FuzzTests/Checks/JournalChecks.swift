@@ -2,7 +2,7 @@ import Primitives
 
 @testable import Journal
 
-/// A node's journal is read after a crash, whatever its disk has made of it.
+/// Fuzz checks for reading a node's journal after a crash, with arbitrary corruption.
 enum JournalChecks {
   @Sendable static func commit(_ input: [UInt8]) throws(Finding) -> Bool {
     let sha = SHA256()

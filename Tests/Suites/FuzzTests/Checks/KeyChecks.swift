@@ -3,7 +3,7 @@ import RialtoClient
 
 @testable import Server
 
-/// The messages with which members, administrators and gateways share account keys.
+/// Fuzz checks for the messages with which members, administrators and gateways share account keys.
 enum KeyChecks {
   @Sendable static func message(_ input: [UInt8]) throws(Finding) -> Bool {
     guard let which = input.first else { return false }

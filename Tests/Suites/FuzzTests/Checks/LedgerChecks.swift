@@ -1,7 +1,8 @@
 import OrderBook
 import Primitives
 
-/// Whatever commands a funded engine gets: nothing overflows, money is conserved, and all of it can be saved or undone.
+/// Fuzz checks for a funded engine. Under any commands, nothing overflows, money is conserved, and the state can be
+/// saved and rolled back.
 enum LedgerChecks {
   /// Entry 0-1 defines a funded instrument; accounts 0 and 7 get a quarter of the most that there can be.
   private static let opening: [EngineCommand] = {

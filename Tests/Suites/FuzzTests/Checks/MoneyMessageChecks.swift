@@ -2,7 +2,7 @@ import OrderBook
 import Primitives
 import RialtoClient
 
-/// What clients and nodes tell each other about money, inside other frames.
+/// Fuzz checks for the messages about money that clients and nodes send inside other frames.
 enum MoneyMessageChecks {
   /// First byte: which message.
   @Sendable static func message(_ input: [UInt8]) throws(Finding) -> Bool {

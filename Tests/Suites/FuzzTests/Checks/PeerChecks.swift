@@ -3,7 +3,7 @@ import Gossip
 import Membership
 import Primitives
 
-/// What members send each other: one encoding each.
+/// Fuzz checks for the messages between members. Each message must have exactly one encoding.
 enum PeerChecks {
   @Sendable static func message(_ input: [UInt8]) throws(Finding) -> Bool {
     guard let type = input.first else { return false }

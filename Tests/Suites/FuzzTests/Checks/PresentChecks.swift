@@ -3,7 +3,7 @@ import RialtoClient
 
 @testable import Present
 
-/// A node's present as another node or a gateway gets it.
+/// Fuzz checks for a node's read model, in the form in which it is sent to another node or a gateway.
 enum PresentChecks {
   /// First byte: which part.
   @Sendable static func part(_ input: [UInt8]) throws(Finding) -> Bool {

@@ -2,7 +2,8 @@ import EventLog
 import OrderBook
 import Primitives
 
-/// What snapshots are made of: one encoding each, and nothing in it contradicts anything else.
+/// Fuzz checks for the parts of a snapshot. Each part must have exactly one encoding, and must be internally
+/// consistent.
 enum SnapshotChecks {
   /// First byte: which part.
   @Sendable static func part(_ input: [UInt8]) throws(Finding) -> Bool {

@@ -11,7 +11,7 @@ import Wire
 @testable import Provisioning
 @testable import TraderCommands
 
-/// What people write: files, decimals, names.
+/// Fuzz checks for text that people write: files, decimals and names.
 enum TextChecks {
   static let recordings = [
     "1736640000000000,9,9,9,9,1,0\n1736726400.0,10.5,1.2e3,9.25,11,3000,0\n", "[[60,1,2,1,\"2\",null],[120,3,3,1,1,5]]",

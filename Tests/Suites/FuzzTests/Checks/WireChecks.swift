@@ -2,7 +2,7 @@ import NIOCore
 import Primitives
 import Wire
 
-/// Frames and the handshake.
+/// Fuzz checks for frames and the handshake.
 enum WireChecks {
   private static let limits = [1, 5, 64, 4_096, Limits.clientFrameBytesMax]
 

@@ -6,7 +6,7 @@ import Primitives
 @testable import Inspect
 @testable import Storage
 
-/// Seeded random questions and answers about a node's history, small and extreme ones alike.
+/// Seeded random queries and answers about a node's history, with both small and extreme values.
 struct RandomInspections {
   private var random: SeededGenerator
 

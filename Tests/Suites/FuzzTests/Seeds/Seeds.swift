@@ -9,7 +9,7 @@ import Wire
 @testable import RialtoClient
 @testable import TestSupport
 
-/// Inputs that lead the fuzzer into a decoder: what our own encoders write, and the bytes of the golden vectors.
+/// The fuzzer's seed inputs: the output of our own encoders, and the bytes of the golden vectors.
 struct Seeds {
   /// Canonical bytes of batches, those that no decoder accepts included.
   private let golden: [[UInt8]]

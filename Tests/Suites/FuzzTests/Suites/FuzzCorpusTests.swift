@@ -2,9 +2,9 @@ import Foundation
 import TestSupport
 import Testing
 
-/// The inputs that fuzzing has kept, without a fuzzer: each decoder over each of its inputs.
+/// Runs each decoder over its stored fuzzing corpus, without a fuzzer.
 ///
-/// The checks are those of Scripts/fuzz.
+/// The checks are the same as in Scripts/fuzz.
 @Suite("Fuzz corpus", .takesTurns)
 struct FuzzCorpusTests {
   private static let corpus = Repository.fixture("Corpus")

@@ -2,10 +2,12 @@ import EventLog
 import Membership
 import Primitives
 
-/// The members' watches in virtual time: a seeded network that delays, loses and cuts; processes that stall and die.
+/// Simulates the members' failure detectors in virtual time. A seeded network delays and loses messages and has
+/// partitions, and processes stall and die.
 ///
-/// Each process sends a heartbeat to every other each 200 ms, as idle nodes do. A process that does not run reads
-/// nothing and ticks not; when it runs again, it ticks before it reads what has come meanwhile: the worse order.
+/// Each process sends a heartbeat to every other process every 200 ms, as idle nodes do. A stalled process neither
+/// reads nor ticks. When it resumes, it ticks before it reads the messages that have arrived meanwhile, which is the
+/// worse of the two orders.
 struct DetectorWorld {
   struct Process {
     var watch: SilenceWatch

@@ -6,7 +6,7 @@ import enum Simulator.Defect
 @testable import Membership
 @testable import Simulator
 
-/// Signatures that cost nothing: anybody could make them.
+/// Cheap fake signatures that anybody could forge.
 struct PlainSignatures: Signatures {
   let publicKey: PublicKey
   init(node: Int) {
@@ -30,7 +30,7 @@ struct PlainSignatures: Signatures {
   }
 }
 
-/// What a run may do.
+/// The configuration of a run, including the faults that it may inject.
 struct WorldSettings {
   var seed: UInt64
   var members = 3
@@ -83,7 +83,7 @@ struct WorldSettings {
   }
 }
 
-/// One machine: disk, process, and what the caller of a view change keeps.
+/// One simulated machine: its disk, its process, and the state that the caller of a view change keeps.
 final class WorldNode {
   let index: Int
   let signatures: PlainSignatures
@@ -115,7 +115,7 @@ final class WorldNode {
   }
 }
 
-/// A cluster of view changes in virtual time; says what is wrong with a run.
+/// Simulates view changes in a cluster in virtual time, and reports any violation in a run.
 final class ViewWorld {
   enum Event {
     case frame(to: Int, type: UInt8, body: [UInt8])

@@ -3,7 +3,7 @@ import Primitives
 @testable import Oracle
 @testable import OrderBook
 
-/// What the engine and the oracle have in common.
+/// The interface that the engine and the oracle share.
 protocol BookUnderTest: ~Copyable {
   init()
   mutating func events(of command: EngineCommand?, at dot: Dot, stamp: Stamp) -> [EngineEvent]

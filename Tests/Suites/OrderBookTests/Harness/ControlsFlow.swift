@@ -1,9 +1,10 @@
 import OrderBook
 import Primitives
 
-/// An operator's commands for another flow: freezes, own fees, caps, steps, bands and post-only.
+/// Generates an operator's commands to mix into another flow: freezes, per-account fees, caps, steps, bands and
+/// post-only.
 ///
-/// Terms that stop most orders are lifted soon, so that the flow keeps trading.
+/// Terms that block most orders are lifted soon, so that the flow keeps trading.
 struct ControlsFlow {
   private var generator: SeededGenerator
   private var lifts: [EngineCommand] = []

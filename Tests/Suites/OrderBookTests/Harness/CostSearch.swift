@@ -2,7 +2,8 @@ import Primitives
 
 @testable import OrderBook
 
-/// Climbs towards the flow with the most expensive entry, by seeded changes to a plan of runs of similar orders.
+/// A hill-climbing search for the flow with the most expensive entry. It makes seeded changes to a plan, which consists
+/// of runs of similar orders.
 struct CostSearch {
   struct Run {
     var order: Order
@@ -13,7 +14,7 @@ struct CostSearch {
     var held: Order?
   }
 
-  /// The most that any one entry of a plan has cost.
+  /// The highest cost of any single entry of a plan.
   struct Cost {
     /// Fills, self-trade preventions and stops that entered, by the entry's events.
     var steps = 0

@@ -1,7 +1,7 @@
 import Glibc
 
-/// What a process says last when a test ends it: a precondition of the engine that does not hold is a trap, and without
-/// this nobody would know of which seed.
+/// A message that the process prints if a test crashes it. A failed precondition in the engine traps, and without this
+/// message the failing seed would be unknown.
 enum CrashNote {
   /// Where each thread keeps its note, a C string: a signal handler may neither lock nor allocate.
   private static let note: pthread_key_t = {

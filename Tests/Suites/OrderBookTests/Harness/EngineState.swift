@@ -2,7 +2,7 @@ import Primitives
 
 @testable import OrderBook
 
-/// Everything that an engine can be asked for, at one moment; its hash apart.
+/// All state that can be queried from an engine at one point in time, except its hash.
 struct EngineState: Equatable {
   struct Side: Equatable {
     var levels: [LevelSummary]

@@ -1,6 +1,7 @@
 import Testing
 
-/// What a random flow is made of. Weights of commands and of kinds of orders are out of 100, chances in 1000.
+/// The parameters of a random flow. Weights of commands and of order types are out of 100, and probabilities are out of
+/// 1,000.
 struct FlowProfile: Sendable, CustomTestStringConvertible {
   var name: String
   /// Width of the band of prices.

@@ -2,7 +2,7 @@ import Primitives
 
 @testable import OrderBook
 
-/// Two structures disagree, and how.
+/// Describes an inconsistency between two of the engine's data structures.
 struct BrokenInvariant: Error {
   let text: StaticString
 }
@@ -65,7 +65,7 @@ extension MatchingEngine {
     }
   }
 
-  /// What a walk over all books has met.
+  /// The totals that a traversal of all books has collected.
   private struct Seen {
     var resting = 0
     var waiting = 0

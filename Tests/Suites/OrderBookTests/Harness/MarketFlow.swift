@@ -1,12 +1,12 @@
 import OrderBook
 import Primitives
 
-/// A market's usual commands: limit orders, cancels and replaces, by dot or client order id, close upon each other, of
-/// three origins, near a price that wanders and now and then jumps far away.
+/// Generates a market's typical commands: limit orders, cancels and replacements, by order id or client order id. They
+/// come from three origins in quick succession, near a price that drifts and occasionally jumps far.
 ///
-/// Nearly all of it can go the short way of the engine (`MatchingEngine+Usual.swift`), which a `RandomFlow` hardly ever
-/// takes. Some thousand entries reach what is rare there: new leaves of the index of dots, and a window of prices that
-/// follows the market.
+/// Nearly all of them can take the engine's fast path (`MatchingEngine+Usual.swift`), which a `RandomFlow` hardly ever
+/// takes. A few thousand entries reach that path's rare cases: new leaves in the index of order ids, and moves of the
+/// price window that follows the market.
 struct MarketFlow {
   static let instrument = Dot(origin: OriginIndex(0), sequence: 1)
   /// Entries between two jumps: the window follows after a thousand orders outside it.

@@ -1,7 +1,7 @@
 import OrderBook
 import Primitives
 
-/// What a flow's money is made of. Chances are in 1000.
+/// The parameters of a flow's commands about money. Probabilities are out of 1,000.
 struct MoneyProfile: Sendable {
   var transfers: UInt64 = 120
   var changes: UInt64 = 25
@@ -17,12 +17,12 @@ struct MoneyProfile: Sendable {
   var accounts: UInt64 = 3
 }
 
-/// The commands about money that another flow mixes with its orders: funded instruments that are halted, delisted and
-/// defined again, transfers whose ids repeat, fees that change, cancel-afters and ticks.
+/// Generates commands about money to mix into another flow. They halt, delist and redefine funded instruments, repeat
+/// transfer ids, change fees, and include cancel-afters and ticks.
 ///
-/// Deposits pay for a few orders only, so many orders meet an empty account.
+/// Deposits pay for only a few orders, so many orders find their account empty.
 struct MoneyFlow {
-  /// What must follow soon, so that the flow has a market again.
+  /// A command that must follow soon, so that the flow has a market to trade in again.
   private enum Repair {
     case resume(Int)
     case define(Int)

@@ -1,10 +1,10 @@
 import OrderBook
 import Primitives
 
-/// Take-profits, trailing stops and lists for another flow, whose prices begin at 1,000.
+/// Generates take-profits, trailing stops and order lists to mix into another flow, whose prices begin at 1,000.
 ///
-/// Most lists are sound, and their entries follow each other. Some are malformed, cut short, mixed with the entries of
-/// other origins, sent again, void, or cancelled before they come.
+/// Most lists are valid, and their entries are consecutive. Some are malformed, incomplete, interleaved with the
+/// entries of other origins, sent again, void, or cancelled before they arrive.
 struct ProtectionFlow {
   private var generator: SeededGenerator
   private let profile: FlowProfile

@@ -12,10 +12,11 @@ extension Entry: CustomStringConvertible {
   var description: String { "\(dot) at \(stamp): \(command.map { "\($0)" } ?? "nothing")" }
 }
 
-/// Random entries that get in each other's way: few prices, few accounts, repeated ids, cancels before their orders,
-/// stops and expiries that are near.
+/// Generates random entries that conflict with each other often. It uses few prices and accounts, repeated ids, cancels
+/// that precede their orders, and stops and expiry times that are soon reached.
 ///
-/// One thing is never made: an iceberg of many lots that shows few. An order that meets it trades slice by slice.
+/// It never generates a large iceberg with a small display size, because an incoming order would trade against it slice
+/// by slice.
 struct RandomFlow {
   var generator: SeededGenerator
   var profile: FlowProfile

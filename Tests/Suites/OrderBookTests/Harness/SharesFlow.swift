@@ -1,7 +1,7 @@
 import OrderBook
 import Primitives
 
-/// Adopts rules 4 in another flow, and then gives accounts caps so low that they reach them.
+/// Makes another flow adopt protocol version 4, and then gives accounts caps so low that they reach them.
 struct SharesFlow {
   private var generator: SeededGenerator
   /// Entries until the adoption. Half of the seeds adopt at once, a quarter midway, and a quarter never.

@@ -3,9 +3,11 @@ import Primitives
 
 @testable import Oracle
 
-/// Puts the stops of another flow in danger: narrow and uneven bands, reduced entries, and tight balances.
+/// Generates commands that put the stops of another flow at risk: narrow and asymmetric bands, reduced working orders,
+/// and tight balances.
 ///
-/// Blind commands seldom meet a stop that rests or is stalled. So it follows the flow with an oracle, and aims.
+/// Random commands seldom affect a stop that rests or is stalled. So this generator tracks the flow with an oracle, and
+/// targets such stops.
 struct StopsFlow {
   private static let plentyLots: UInt128 = 100
 

@@ -2,7 +2,7 @@ import Primitives
 
 @testable import OrderBook
 
-/// An engine with a log of its own, for tests that build one state by hand. Its loops are optimised.
+/// An engine with its own log, for tests that build one state by hand. Its loops are optimised.
 struct Venue: ~Copyable {
   var engine = MatchingEngine()
   var stamp = Stamp(milliseconds: 1_000_000)

@@ -2,7 +2,7 @@ import Primitives
 
 @testable import OrderBook
 
-/// Commands that leave every kind of state in a book under rules 5. Each kind of order has an account of its own.
+/// Commands that create every kind of state in a book under protocol version 5. Each kind of order has its own account.
 struct FullState {
   enum Owner: UInt64, CaseIterable {
     case plain = 1

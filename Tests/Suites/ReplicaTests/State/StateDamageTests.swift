@@ -10,7 +10,7 @@ import Testing
 @testable import OrderBook
 @testable import Replica
 
-/// A flipped bit in any field of the state is found, named and repaired.
+/// A flipped bit in any field of the state is detected, identified and repaired.
 @Suite(.takesTurns) struct StateDamageTests {
   @Test func everyStoredFieldHasACase() throws {
     let unmatched = try StateCensus.stateFields().symmetricDifference(FieldDamage.all.map(\.field))
@@ -169,7 +169,7 @@ import Testing
     return differs(book.levels) || (book.ledger + book.state).contains { differs($0.items) }
   }
 
-  /// A running node with this book, which answers in bytes.
+  /// A fake running node with this book. It encodes its answers as a real node does.
   private struct Source: ReplicaSource {
     let label = "node"
     let isStored = false
