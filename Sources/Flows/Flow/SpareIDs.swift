@@ -3,8 +3,8 @@ import Primitives
 /// Generates ids for orders that have no id in their file, or whose id the file has already used for another order.
 ///
 /// The ids are consecutive, and the first id is derived from the file's content. So the same file gives the same trades
-/// anywhere, however it was saved, and the ids of two different files do not collide on one cluster. If even the same
-/// file may be sent twice, a fresh value is also mixed into the first id.
+/// anywhere, however it was saved, and the ids of two different files almost never collide on one cluster. If even the
+/// same file may be sent twice, a fresh value is also mixed into the first id.
 public struct SpareIDs: Sendable {
   /// No order of an exchange has such an id. A file may have it: it is below `FlowFile.integerMax`.
   public static let first: UInt64 = 1_000_000_000_000_000_000

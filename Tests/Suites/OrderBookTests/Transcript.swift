@@ -5,14 +5,14 @@ import Testing
 
 @testable import OrderBook
 
-/// Runs a transcript: lines that start at the margin are commands, indented ones what they did.
+/// Runs a transcript. Lines that start at the margin are commands, and indented lines are their results.
 ///
 /// ```
 /// define BTC-USD
 /// alice buy 5 @ 100            alice sell 5 market            limit and market orders
 /// alice buy 5 stop=105         alice buy 5 @ 107 stop=105     a stop, and a stop-limit
 ///   ioc fok post-only          show=3                         flags; an iceberg
-///   until=60s                                                 good till a minute after its own stamp
+///   until=60s                                                 expires a minute after its own timestamp
 ///   stp=cancel-newest          (-oldest, -both), stp=decrement
 ///   id=7 age=602               client order id, and how many seconds ago its client made the order
 ///   of=1-2 as=market till=date price=5                        contradictions: instrument, type, time-in-force, price
@@ -28,17 +28,17 @@ import Testing
 /// alice terms [frozen=yes] [maker=-0.001] [taker=0.002] [cap=5]                       so may the last three
 /// alice deposit 100 USD id=1   alice withdraw 5 USD id=2      alice pay 5 USD to=bob id=3
 /// alice buy 0 market value=500                                a quote value, in ticks × lots
-/// alice buy 5 @ 100 void=2-1 taken=3s                         comes again: its first dot, and how long ago
+/// alice buy 5 @ 100 void=2-1 taken=3s                         a resubmission: its first order id, and its age
 /// alice cancel-after 30s       tick                           adopt-rules
-/// budget 2 4                   adopts rules 5: icebergs are sliced for 2 steps, and an order has 4
+/// budget 2 4                   adopts protocol version 5: icebergs are sliced for 2 steps, and an order has 4
 /// nothing                      an entry that the book ignores
 /// wait 601s                    or in milliseconds: 500ms
-/// book                         levels with their orders, icebergs as visible+hidden; then what waits
+/// book                         levels with their orders, icebergs as visible+hidden; then the waiting orders
 /// balances                     free + locked; account 0 is called `fees`
 /// ```
 ///
-/// Every command but the last three is the next entry of origin 1, a millisecond after the one before, so that dots
-/// count 1-1, 1-2 … `known` gives the target's stamp: then the order must have been applied.
+/// Every command but the last three is the next entry of origin 1, a millisecond after the one before, so entry ids
+/// count 1-1, 1-2 … `known` adds the target's timestamp, which asserts that the target has already been applied.
 struct Transcript<Book: BookUnderTest & ~Copyable>: ~Copyable {
   private var book = Book()
   private var sequence: UInt64 = 0
