@@ -126,8 +126,7 @@ struct ReconnectTests {
     }
   }
 
-  /// The second node's state until the timestamp is final there: it lacks the final entry, or still holds the void
-  /// entry.
+  /// Until the timestamp is final at the second node, that node lacks the final entry, or still holds the void entry.
   @Test(arguments: [false, true]) func oneNodeDecidesWhetherAnEntryIsVoid(isVoid: Bool) async throws {
     final class Progress: Sendable { let isFinal = Atomic(false) }
     let (entry, progress) = (Acceptance(dot: Dot("1-3")!, stamp: Stamp(9)), Progress())

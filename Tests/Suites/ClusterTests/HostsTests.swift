@@ -2,7 +2,7 @@ import Foundation
 import TestSupport
 import Testing
 
-/// Nodes on two hosts, which are network namespaces here. Needs root, and a kernel that allows it.
+/// Nodes on two hosts, which are simulated with network namespaces. The tests need root, and a kernel that allows them.
 @Suite(
   .takesTurns, .endsIfItHangs,
   .enabled("needs the means to make network namespaces") { await TwoHosts.areAllowed.value })

@@ -6,8 +6,7 @@ import Testing
 
 @testable import Gateway
 
-/// A fake demo cluster that records its actions. It serves the tests of the web page, the metrics and `/rialto/v1` that
-/// need no node.
+/// The web page, the metrics and `/rialto/v1`, in the cases that need no node.
 @Suite(.takesTurns, .timeLimit(.minutes(30))) struct OwnPathTests {
   private final class Recorder: DemoCluster {
     let actions = Mutex<[DemoAction]>([])
