@@ -10,31 +10,33 @@ import Primitives
 package struct ConvergeCommand: AsyncParsableCommand {
   package static let configuration = CommandConfiguration(
     commandName: "converge",
-    abstract: "Measure how entries spread: the real gossip of up to 2,000 simulated nodes, or of 25 processes.",
+    abstract: "Measure how fast gossip propagates entries, among up to 2,000 simulated nodes or 25 processes.",
     discussion: """
-      Comma-separated lists are swept in every combination; a..b means a, twice that, and so on up to b. A point is \
-      N nodes, of which --members write and the others follow; each entry is a batch of a few orders. Every node \
-      runs the dissemination core, with its logs, announcements, requests and digests. There is no order book, and \
-      there are no heartbeats: only members exchange those, and bench scale measures them.
+      Comma-separated lists are swept in every combination; a..b means a, twice that, and so on up to b. Each \
+      combination is called a point. A point has N nodes, of which --members write and the others only follow. Each \
+      entry is a batch of a few orders. Every node runs the real gossip code, with its logs, announcements, requests \
+      and digests. There is no order book. There are no heartbeats either: only members exchange heartbeats, and bench \
+      scale measures them.
 
-      A round is one gossip interval (--round-milliseconds). An announced payload takes three one-way trips, about a \
-      round by default. Bytes are those of frames; the floor is one copy of each payload for every node but its \
-      author. First every member writes --warm-up batches, from which the trees grow and nodes estimate the loss. \
-      Network and time are virtual, so the same arguments give the same result on every machine. --svg draws \
-      curves, and maps of when each node had each entry.
+      A round is one gossip interval (--round-milliseconds). An announced payload takes three one-way trips, which is \
+      about one round by default. Bytes count whole frames, and are compared with the minimum: one copy of each \
+      payload for every node but its author. First every member writes --warm-up batches, so that the broadcast trees \
+      form and the nodes estimate the loss rate. The network and the clock are simulated, so the same arguments give \
+      the same result on every machine. --svg draws curves, and heat maps of when each node received each entry.
 
-      With --real, each node is a member process on loopback that syncs its disk; the system picks the ports. Orders \
-      go to random nodes. Afterwards the nodes' own records say when each had an entry and when it was final there. \
-      They share one clock, and times are rounded up to whole milliseconds. The result hash covers the orders and \
-      their holders, but no times.
+      With --real, each node is a member process on loopback that fsyncs its log. The operating system picks the \
+      ports. Orders go to random nodes. Afterwards, the nodes' own records show when each node received an entry, and \
+      when the entry became final there. The nodes share one clock, and times are rounded up to whole milliseconds. \
+      The result hash covers the orders and which nodes hold them, but no times.
 
-      Then the cluster is cut in two for four seconds, under orders at both sides, and healed. A plot shows the \
-      number of different book hashes over time, and every accepted order must be in every final book. At last as \
-      many Serf agents spread as many events. Serf comes from Scripts/peers or the PATH; if it is missing, the \
-      report says so.
+      The benchmark then partitions the cluster into two halves for four seconds, while both sides receive orders, and \
+      heals the partition. A plot shows the number of different book hashes over time. Every accepted order must be in \
+      every final book. Finally, the same number of Serf agents propagate the same number of events. Serf comes from \
+      Scripts/peers or the PATH; if it is missing, the report says so.
 
-      The nodes have default settings, except with --partition-length. That measures gossip across a partition of a \
-      second at most: the nodes run with --drop-after 1m, and the cut and Serf are left out.
+      The nodes have default settings, except with --partition-length. That option measures gossip across a partition \
+      of at most one second. The nodes then run with --drop-after 1m, and the four-second partition and Serf are \
+      skipped.
 
       Examples:
         rialto bench converge --real --nodes 5
@@ -47,8 +49,8 @@ package struct ConvergeCommand: AsyncParsableCommand {
         rialto bench converge --nodes 50 --partition-start 1s \\
           --partition-length 2s --json
 
-      Exit codes: 0 every entry got everywhere; 1 one did not, the cut lost an order or left different books, or \
-      --check found a goal missed; 2 could not.
+      Exit codes: 0 every entry reached every node; 1 an entry did not, the partition lost an order or left different \
+      books, or --check found a missed goal; 2 the benchmark could not run.
       """)
 
   static let pointsMax = 200
@@ -58,36 +60,36 @@ package struct ConvergeCommand: AsyncParsableCommand {
   @Option(help: "Nodes: a list, or a..b. (default: 25,100; with --real, 25)") var nodes: String?
   @Option(help: "A node gossips with twice this many random peers: a list.") var fanout = "3"
   @Option(help: "Frames lost, in percent: a list.") var loss = "0"
-  @Option(help: "Milliseconds of a one-way trip: a list.") var latency = "33"
-  @Option(help: "Batches a second, of all members together: a list. (default: 100; with --real, 10)")
+  @Option(help: "One-way network delay in milliseconds: a list.") var latency = "33"
+  @Option(help: "Batches per second, of all members together: a list. (default: 100; with --real, 10)")
   var rate: String?
   @Option(help: "Links: a list of full, ring, grid, random-K and tree-K.") var topology = "full"
   @Option(help: "Members among the nodes, at most; only they write.") var members = 25
   @Option(help: "Batches to measure.") var entries = 300
-  @Option(help: "Batches that each member writes before. (default: 8; with --real, 2)") var warmUp: Int?
-  @Option(help: "Bytes of a batch as it travels, about.") var batchBytes = 256
-  @Option(help: "Percent by which trips take longer or shorter.") var jitter: UInt64 = 0
+  @Option(help: "Batches that each member writes first. (default: 8; with --real, 2)") var warmUp: Int?
+  @Option(help: "Approximate size of a batch on the wire, in bytes.") var batchBytes = 256
+  @Option(help: "Percent by which the network delay varies.") var jitter: UInt64 = 0
   @Option(help: "Milliseconds between two digests with a random peer: the length of a round.")
   var roundMilliseconds: UInt64 = 100
-  @Option(help: "Milliseconds that payloads wait for others to the same peer.") var pushMilliseconds: UInt64 = 0
-  @Option(help: "Milliseconds that announcements wait for others to the same peer.")
+  @Option(help: "Milliseconds for which payloads to the same peer are buffered.") var pushMilliseconds: UInt64 = 0
+  @Option(help: "Milliseconds for which announcements to the same peer are buffered.")
   var announceMilliseconds: UInt64 = 50
   @Option(
-    help: "When the network falls into two halves, after the first measured batch; with --partition-length.",
+    help: "When the network partition starts, after the first measured batch; with --partition-length.",
     transform: TimeSpan.parse)
   var partitionStart: TimeSpan?
-  @Option(help: "How long the halves do not hear each other.", transform: TimeSpan.parse) var partitionLength: TimeSpan?
+  @Option(help: "How long the network partition lasts.", transform: TimeSpan.parse) var partitionLength: TimeSpan?
   @Option(help: "Seed of all random choices.") var seed: UInt64 = 1
   @Flag(
     help: ArgumentHelp(
-      "Measure anti-entropy as well: repairing 1, 1,000 and 1,000,000 entries, and a round between equals; "
+      "Measure anti-entropy as well: repairing 1, 1,000 and 1,000,000 entries, and a round without differences; "
         + "simulated, with links of unlimited bandwidth and no time for CPU or disk."))
   var repair = false
-  @Flag(help: "Compare with the goals where a point has one.") var check = false
+  @Flag(help: "Fail if a point misses one of its goals.") var check = false
   @Option(
     name: .customLong("skip"), help: ArgumentHelp("With --real: leave a part out; once for each.", valueName: "part"))
   var skipped: [Part] = []
-  @Option(help: ArgumentHelp("With --real: an earlier rialto, measured in turns with this one.", valueName: "path"))
+  @Option(help: ArgumentHelp("With --real: an earlier rialto, measured alternately with this one.", valueName: "path"))
   var before: String?
   @Option(help: "With --before: runs of each program. (default: \(roundsDefault))") var rounds: Int?
   @Option(help: .peers) var peers: String?

@@ -46,9 +46,9 @@ package struct ConvergeReport: BenchReport {
 
   // MARK: Goals
 
-  /// The goals that apply to a point of the JSON. `--check` and `bench all` both judge by them.
+  /// The goals that apply to a point of the JSON. `--check` judges by them.
   /// - Parameter points: those of the same run, among which a point with loss finds its like without loss.
-  package static func goals(of point: JSONTree, among points: [JSONTree]) -> [Goal.Verdict] {
+  static func goals(of point: JSONTree, among points: [JSONTree]) -> [Goal.Verdict] {
     guard let nodes = point["nodes"].unsigned, nodes >= 25, point["partition_entries"].unsigned == nil else {
       return []
     }
@@ -101,21 +101,22 @@ package struct ConvergeReport: BenchReport {
     fields.detail("processor") { $0.machine.processor }
     fields.detail("kernel") { $0.machine.kernel }
     fields.list("repairs", "Anti-entropy between two nodes, from the first digest on", of: \.repairs, describeRepair)
-    fields.add("result", "result", .hash) { $0.resultHash.description }
-    fields.list("points", "Until every node has an entry", of: \.outcomes, describePoint)
+    fields.add("result", "result hash", .hash) { $0.resultHash.description }
+    fields.list("points", "Propagation time, until every node has an entry", of: \.outcomes, describePoint)
     var partition = Table("A partition") { $0["points"].items.filter { $0["partition_entries"].number != nil } }
     partition.show("nodes", "nodes")
     partition.show("partition_entries", "entries written during it")
-    partition.show("healed_p50_us", "everywhere after its end, p50", .usAsMs)
+    partition.show("healed_p50_us", "on all nodes after healing, p50", .usAsMs)
     partition.show("healed_max_us", "max", .usAsMs)
     fields.parts += [busiest, partition, processes, frames]
     fields.list(
-      "turns", "In turns with an earlier program", of: { $0.comparisons.flatMap(\.turns) }, ProgramTurns.describeTurn)
+      "turns", "Alternating with an earlier binary", of: { $0.comparisons.flatMap(\.turns) }, ProgramTurns.describeTurn)
     fields.list(
-      "ratios", "This program's medians, divided by the earlier one's", of: \.comparisons, ProgramTurns.describeRatios)
-    fields.list("systems", "Beside Serf: until every node has an entry", of: \.systems, SystemSpread.describe)
+      "ratios", "This binary's medians, divided by those of the earlier binary", of: \.comparisons,
+      ProgramTurns.describeRatios)
+    fields.list("systems", "Propagation time, compared with Serf", of: \.systems, SystemSpread.describe)
     fields.detail("serf_error", isOptional: true) { $0.serfError }
-    fields.list("cuts", "A cut in two, under orders at both sides", of: \.cuts, CutOutcome.describe)
+    fields.list("cuts", "A network partition, while both sides receive orders", of: \.cuts, CutOutcome.describe)
   }
 
   package var ownLines: [String] {
@@ -128,12 +129,12 @@ package struct ConvergeReport: BenchReport {
     table.show("nodes", "nodes")
     table.show("fanout", "fanout")
     table.show("busiest_per_million", "its share of all batches", DisplayUnit(name: "%", divisor: 1e4, decimals: 1))
-    table.show("busiest_percent_of_mean", "times the mean", .hundredths)
+    table.show("busiest_percent_of_mean", "its batches ÷ the mean", .hundredths)
     return table
   }
 
   private static var frames: Table {
-    var table = Table("Frames for each entry, by kind") {
+    var table = Table("Frames per entry, by kind") {
       $0["points"].items.filter { $0["frames_by_kind"].json != nil }
     }
     table.show("nodes", "nodes")
@@ -147,7 +148,7 @@ package struct ConvergeReport: BenchReport {
   }
 
   private static var processes: Table {
-    var table = Table("Processes on loopback, with synced disks") {
+    var table = Table("Processes on loopback, with fsync") {
       $0["points"].items.filter { $0["real"].integer == 1 }
     }
     table.show("nodes", "nodes")
@@ -159,7 +160,7 @@ package struct ConvergeReport: BenchReport {
     table.derive("in kernel") { $0.ratio("cpu_system_ms", "measured_ms", times: 100) }
     table.show("writers_dropped", "writers dropped")
     table.derive("untimed") { $0["untimed"].integer == 0 ? nil : $0["untimed"].number }
-    table.show("load_hundredths", "load before", .hundredths)
+    table.show("load_hundredths", "load average", .hundredths)
     table.note = "Bytes, frames and CPU count everything that all nodes do, checkpoints and failure detection included."
     return table
   }
@@ -170,11 +171,11 @@ package struct ConvergeReport: BenchReport {
     fields.add("bytes", "all bytes") { $0.bytes }
     fields.add("payload_bytes", "payload") { $0.payloadBytes }
     fields.add("frames", "frames") { $0.frames }
-    fields.add("equal_round_bytes", "a round between equals: bytes") { $0.equalBytes }
-    fields.add("equal_round_frames", "frames") { $0.equalFrames }
+    fields.add("equal_round_bytes", "bytes of a round without differences") { $0.equalBytes }
+    fields.add("equal_round_frames", "its frames") { $0.equalFrames }
     fields.table.note =
-      "Simulated: a trip of \(RepairMeasurement.latencyMicroseconds / 1_000) ms, links of unlimited bandwidth, no time "
-      + "for CPU or disk"
+      "Simulated: a delay of \(RepairMeasurement.latencyMicroseconds / 1_000) ms, links of unlimited bandwidth, "
+      + "no time for CPU or disk"
     fields.table.charts = [
       Chart(
         picture: "repair", title: fields.table.note, kind: .logCurves, x: ["missing"], y: ["bytes", "payload_bytes"],
@@ -185,12 +186,12 @@ package struct ConvergeReport: BenchReport {
   private static func describePoint(_ fields: inout Fields<ConvergenceOutcome>) {
     fields.add("nodes", "nodes") { $0.plan.nodes }
     fields.detail("members") { $0.plan.members }
-    fields.add("topology", "links", .text) { "\($0.plan.topology)" }
+    fields.add("topology", "topology", .text) { "\($0.plan.topology)" }
     fields.add("fanout", "fanout") { $0.plan.gossip.fanout }
     fields.add("loss_per_million", "loss", DisplayUnit(name: "%", divisor: 1e4, decimals: 2)) { $0.plan.lossPerMillion }
-    fields.add("latency_us", "trip", DisplayUnit(name: "ms", divisor: 1e3)) { $0.plan.latencyMicroseconds }
+    fields.add("latency_us", "delay", DisplayUnit(name: "ms", divisor: 1e3)) { $0.plan.latencyMicroseconds }
     fields.detail("jitter_percent") { $0.plan.jitterPercent }
-    fields.add("rate", "rate") { $0.plan.rate }
+    fields.add("rate", "entries/s") { $0.plan.rate }
     fields.add("entries", "entries") { $0.plan.entries }
     fields.detail("round_us") { $0.plan.gossip.roundMicroseconds }
     fields.detail("push_us") { $0.plan.gossip.pushMicroseconds }
@@ -203,12 +204,12 @@ package struct ConvergeReport: BenchReport {
     let sweeps: [(String, String, Chart.Kind)] = [
       ("nodes", "Number of nodes", .logCurves), ("fanout", "Fanout", .curves),
       ("latency_us", "Latency of a link", .curves),
-      ("rate", "Entries a second", .logCurves), ("topology", "Topology", .bars),
+      ("rate", "Entries per second", .logCurves), ("topology", "Topology", .bars),
     ]
     fields.table.charts = sweeps.map { key, title, kind in
       Chart(
         picture: "sweeps", title: title, kind: kind, x: [key], y: ["p50_us", "p99_us", "max_us"],
-        quantity: "time until all have it", scale: kind == .bars ? .logarithmic : .linear, isSweep: true)
+        quantity: "propagation time", scale: kind == .bars ? .logarithmic : .linear, isSweep: true)
     }
     describeCosts(&fields)
   }
@@ -264,17 +265,19 @@ package struct ConvergeReport: BenchReport {
       return PeerMessage.Kind.allCases.reduce(into: JSONLine()) { $0.add($1.name, counts[$1.name, default: 0]) }
     }
     fields.table.note =
-      "rounds: gossip rounds until 99 % of entries are everywhere. copies: payloads that a node gets of one entry. "
-      + "bytes: as a multiple of the floor, which is one copy for each node; +digests: with those of the rounds. "
-      + "frames: for each entry; a simulation leaves out digests."
+      "rounds: gossip rounds until 99 % of the entries are on every node. copies: how often a node receives an "
+      + "entry's payload. bytes: network traffic, as a multiple of one copy per node. +digests: the same, including "
+      + "the digests of the gossip rounds. frames: messages per entry; a simulation does not count digests. missing: "
+      + "deliveries that never happened."
     fields.table.charts += [
       Chart(
         picture: "sweeps", title: "Copies and fanout", kind: .curves, x: ["fanout"], y: ["copies_percent"],
-        quantity: "copies of a payload a node", isSweep: true),
+        quantity: "copies of a payload per node", isSweep: true),
       Chart(
-        picture: "floor", title: "1 is the floor: each node but the author gets each payload once",
+        picture: "floor",
+        title: "Traffic relative to the minimum, in which each node but the author receives each payload once",
         x: ["nodes", "loss_per_million"], y: ["copies_percent", "bytes_percent", "all_bytes_percent"],
-        quantity: "times the floor"),
+        quantity: "multiple of the minimum"),
     ]
   }
 
@@ -282,13 +285,13 @@ package struct ConvergeReport: BenchReport {
     let isReal = outcomes.first?.plan.isReal == true
     let load = outcomes.compactMap { $0.real?.loadHundredths }.max() ?? 0
     var plot = ConvergencePlot(
-      title: "How entries spread (\(isReal ? "processes on loopback" : "simulated"), "
-        + "\(outcomes.first?.plan.entries.grouped ?? "0") entries a point)",
+      title: "Propagation of entries (\(isReal ? "processes on loopback" : "simulated"), "
+        + "\(outcomes.first?.plan.entries.grouped ?? "0") entries per run)",
       footer: [
         command, "seed \(seed)",
         "rialto \(Rialto.configuration.version), "
           + (isReal
-            ? "real time, load before it \(DisplayUnit.hundredths.format(load)); on " : "simulated time; computed on ")
+            ? "real time, load average \(DisplayUnit.hundredths.format(load)); on " : "simulated time; computed on ")
           + "\(machine.processor), \(machine.processors) processors, \(machine.kernel)",
         "result \(resultHash)",
       ], outcomes: outcomes.map { (Self.name(of: $0.plan), $0) })

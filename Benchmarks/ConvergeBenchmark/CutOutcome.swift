@@ -3,7 +3,8 @@ import Formats
 import Plots
 import Primitives
 
-/// The books of a cluster that was cut in two under orders, and healed. Times count from the first order.
+/// The result of partitioning a cluster while both sides receive orders, and of healing it. Times count from the first
+/// order.
 struct CutOutcome: Sendable {
   struct Sample: Sendable {
     let milliseconds: Int
@@ -68,8 +69,8 @@ struct CutOutcome: Sendable {
     fields.add("sent", "orders") { $0.sent }
     fields.add("accepted", "accepted") { $0.accepted }
     fields.add("lost", "lost") { $0.lost }
-    fields.add("doubled", "doubled") { $0.doubled }
-    fields.add("one_hash_ms", "from healing to one hash", DisplayUnit(name: "s", divisor: 1e3, decimals: 1)) {
+    fields.add("doubled", "duplicated") { $0.doubled }
+    fields.add("one_hash_ms", "convergence after healing", DisplayUnit(name: "s", divisor: 1e3, decimals: 1)) {
       $0.oneHashMilliseconds
     }
     fields.detail("samples") {
@@ -80,7 +81,7 @@ struct CutOutcome: Sendable {
   // MARK: Plots
 
   private var title: String {
-    "Different book hashes among \(nodes) nodes, cut into \(sides.map(String.init).joined(separator: " and "))"
+    "Different book hashes among \(nodes) nodes, partitioned into \(sides.map(String.init).joined(separator: " and "))"
   }
 
   /// The plot for a terminal, with a row for each count that occurs. A column shows the highest sample of its time.
@@ -98,8 +99,9 @@ struct CutOutcome: Sendable {
     let (cut, healed) = (cutMilliseconds / width, healedMilliseconds / width)
     let axis = heights.indices.map { $0 == cut || $0 == healed ? "┬" : "─" }.joined()
     func spaces(_ count: Int) -> String { String(repeating: " ", count: max(1, count)) }
+    let start = spaces(4 + cut) + "partition"
     return [title] + rows + [
-      "   └\(axis) \(DisplayUnit.tenths.format(end / 100)) s", "\(spaces(4 + cut))cut\(spaces(healed - cut - 3))healed",
+      "   └\(axis) \(DisplayUnit.tenths.format(end / 100)) s", start + spaces(4 + healed - start.count) + "healed",
     ]
   }
 
@@ -108,10 +110,10 @@ struct CutOutcome: Sendable {
     let (cut, healed) = (Double(cutMilliseconds) / 1e3, Double(healedMilliseconds) / 1e3)
     let top = (points.map(\.y).max() ?? 0) + 2
     return Panel(
-      title, x: "time under orders at both sides, s", y: "different book hashes",
+      title, x: "time while both sides receive orders, s", y: "different book hashes",
       [
         Panel.Series("tentative books", points: points),
-        Panel.Series("halves apart", points: [(cut, 0), (cut, top), (healed, top), (healed, 0)]),
+        Panel.Series("partition", points: [(cut, 0), (cut, top), (healed, top), (healed, 0)]),
       ])
   }
 }

@@ -5,7 +5,7 @@ import Measuring
 import PeerSystems
 import Primitives
 
-/// How fast one system spread the entries of a plan: a row of the comparison with Serf.
+/// The propagation times of one system for the entries of a plan: a row of the comparison with Serf.
 struct SystemSpread: Sendable {
   let name: String
   /// For Serf, its plan has Serf's interval and fanout.
@@ -20,7 +20,7 @@ struct SystemSpread: Sendable {
     return try await Experiment(seed: plan.seed).run(serf) {
       Output.note("starting \(plan.nodes.counted("Serf agent"))")
       try await serf.start(agents: plan.nodes)
-      Output.note("measuring Serf: \(plan.entries.counted("event")), \(plan.rate) a second")
+      Output.note("measuring Serf: \(plan.entries.counted("event")), \(plan.rate) per second")
       var generator = SeededGenerator(seed: plan.seed)
       var outcome = ConvergenceOutcome(plan: plan)
       outcome.plan.gossip.pushMicroseconds = SerfCluster.gossipMicroseconds
@@ -38,7 +38,7 @@ struct SystemSpread: Sendable {
   static func describe(_ fields: inout Fields<Self>) {
     fields.add("system", "system", .text) { $0.name }
     fields.add("nodes", "nodes") { $0.outcome.plan.nodes }
-    fields.add("rate", "rate") { $0.outcome.plan.rate }
+    fields.add("rate", "entries/s") { $0.outcome.plan.rate }
     fields.add("push_us", "gossip interval", DisplayUnit(name: "ms", divisor: 1e3)) {
       $0.outcome.plan.gossip.pushMicroseconds
     }
@@ -49,11 +49,11 @@ struct SystemSpread: Sendable {
     fields.add("missing", "missing") { $0.outcome.missing }
     fields.add("cpu_permille", "CPU, %", .tenths) { $0.outcome.real?.cpuPermille }
     fields.table.note =
-      "With an interval of 0, a node passes an entry on at once. Serf's events are not signed, stored or ordered."
+      "With an interval of 0, a node forwards an entry immediately. Serf's events are not signed, stored or ordered."
     fields.table.charts = [
       Chart(
         picture: "real", title: fields.table.title, x: ["system", "nodes"], y: ["p50_us", "p99_us", "max_us"],
-        quantity: "time until all have it", scale: .logarithmic)
+        quantity: "propagation time", scale: .logarithmic)
     ]
   }
 }

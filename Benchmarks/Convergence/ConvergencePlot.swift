@@ -1,7 +1,7 @@
 import Plots
 import Primitives
 
-/// A drawing of one or more points as one SVG file: how entries spread, and when each node had them.
+/// An SVG drawing of one or more gossip measurements: propagation times, and when each node received each entry.
 public struct ConvergencePlot {
   private let title: String
   /// Lines below the pictures: the machine, the command, the result.
@@ -85,7 +85,7 @@ public struct ConvergencePlot {
       y: "time until every node had it, ms",
       [
         Panel.Series("the last node to get it", points: points),
-        Panel.Series("halves apart", points: [(start, 0), (start, top), (end, top), (end, 0)]),
+        Panel.Series("partition", points: [(start, 0), (start, top), (end, top), (end, 0)]),
       ])
   }
 
@@ -133,7 +133,7 @@ public struct ConvergencePlot {
     _ partition: ConvergencePlan.Partition, _ outcome: ConvergenceOutcome, columns: Int, top: Int
   ) {
     let end = partition.startMicroseconds + partition.lengthMicroseconds
-    for (time, name) in [(partition.startMicroseconds, "halves apart"), (end, "healed")] {
+    for (time, name) in [(partition.startMicroseconds, "partition"), (end, "healed")] {
       guard let entry = outcome.written.firstIndex(where: { $0 >= time }) else { continue }
       let x = Self.left + Self.plotWidth * (entry * columns / outcome.entries) / columns
       drawing.line(x, top, x, top + Self.plotHeight, "black")

@@ -1,6 +1,6 @@
 import Commands
 
-/// The result of one command.
+/// The result of one benchmark command that `bench all` ran.
 package struct BenchStepResult: Sendable {
   package static let interrupted = "interrupted"
   /// Stands for the version in results that do not name one.
@@ -47,7 +47,22 @@ package struct BenchStepResult: Sendable {
   package var loadText: String { DisplayUnit.hundredths.format(loadHundredths) }
   /// The word after `rialto bench` or `rialto cluster`.
   package var benchmark: String { command.split(separator: " ").dropFirst(2).first.map(String.init) ?? "" }
-  package var workload: String? { JSONTree(output)?["workload"]["text"].text }
+  package var workload: String? { JSONTree(output)?["workload"]["text"].text.map(Self.readable) }
+
+  /// Rewords the `text` of a workload for a reader. The text in the JSON cannot change, because programs may match it.
+  package static func readable(workload text: String) -> String {
+    let phrases: KeyValuePairs = [
+      "tables did not keep up": "order history lagged", "tables kept up": "order history stayed up to date",
+      "tables not measured": "order history not measured", "nothing new for the tables": "no new order history",
+      "paced by the tables": "sent as fast as order history is written",
+      "no nodes, no HTTP, no tables": "in one process, without HTTP or order history",
+      "random flow": "random order flow", "flow '": "order flow '",
+      "half rest and half take": "half makers and half takers",
+      "all rest:": "all resting:", " a second": " per second", " that nobody matches": ", without matching",
+      "stops, beside limit orders": "stop orders and limit orders",
+    ]
+    return phrases.reduce(text) { $0.replacing($1.key, with: $1.value) }
+  }
 
   /// The start of the result's hash; nil if the result has only times.
   package var hash: String? {
@@ -65,7 +80,7 @@ extension [BenchStepResult] {
   package func footer(machine: Machine, seed: UInt64) -> [String] {
     var lines = ["\(programs) on \(machine.text); seed \(seed)"]
     for step in self {
-      lines.append("\(step.command)   (load before it \(step.loadText)\(step.hash.map { ", result \($0)" } ?? ""))")
+      lines.append("\(step.command)   (load average \(step.loadText)\(step.hash.map { ", result \($0)" } ?? ""))")
       if let line = step.workload.map({ "workload: " + $0 }), !lines.contains(line) { lines.append(line) }
     }
     return lines

@@ -1,4 +1,3 @@
-import Glibc
 import Primitives
 import Workloads
 
@@ -8,11 +7,11 @@ package enum Goal: CaseIterable, Sendable {
   case httpDelay, followers, fixRate, fixLatency
   case noticed, known, termGap, killGap, gap, longGaps, sickMedian, joined, acceptedDuringJoin, leaseDelay
   case deadJoinerPause
-  case roundsOf25, roundsOf100, roundsOfMore, copies, wireBytes, loss, realMedian, realSlowest, busiest
+  case roundsOf25, roundsOf100, roundsOfMore, copies, wireBytes, loss, realMedian, realSlowest
   case diffExchanges, diffBytes, diffTime
-  case money, stops, cascadeTurn, crowdTurn, crowdTablesLag
+  case money, stops, crowdTurn, crowdTablesLag
   case backupRate, backupLatency, backupTime, backupMemory, growthCost, growthBytes, firstAnswer, medianAnswer
-  case historyCost, levelling
+  case levelling
   case natsPeak, natsFunded, natsKept, natsPaired, pairedCPU, pairedReapplied, pairedBytes, pairedTail, doubleTail
   case httpRate, fixedMedian, fixedTail
 
@@ -66,7 +65,6 @@ package enum Goal: CaseIterable, Sendable {
     case .loss: ("µs for 99 % of entries with * % of frames lost (twice the time without loss)", .percent(200))
     case .realMedian: ("µs until 25 processes have the median entry", .fixed(10_000))
     case .realSlowest: ("µs until 25 processes have the slowest entry", .fixed(30_000))
-    case .busiest: ("batches that the busiest node sends, % of the mean", .fixed(200))
 
     // Finding a difference
     case .diffExchanges: ("exchanges", .fixed(40))
@@ -77,7 +75,6 @@ package enum Goal: CaseIterable, Sendable {
     case .money: ("percent slower with money, *", .fixed(30))
     // A hundred times the stops no longer fit the processor's caches.
     case .stops: ("*, hashed *: percent of the cost beside *", .fixed(200))
-    case .cascadeTurn: ("longest turn while all stops trigger, µs of CPU", .fixed(100_000))
     case .crowdTurn: ("longest turn, µs of CPU", .fixed(20_000))
     case .crowdTablesLag: ("tables behind, ms", .fixed(Workload.Tables.millisecondsMax))
 
@@ -90,7 +87,6 @@ package enum Goal: CaseIterable, Sendable {
     case .growthBytes: ("bytes an operation written to the tables", .fixed(399))
     case .firstAnswer: ("slowest first answer, µs", .fixed(50_000))
     case .medianAnswer: ("slowest median answer, µs", .fixed(50_000))
-    case .historyCost: ("highest cost of an order (after * entries), % of that after *", .fixed(110))
     case .levelling: ("*, % more at the end", .fixed(10))
 
     // Withdrawn
@@ -109,14 +105,6 @@ package enum Goal: CaseIterable, Sendable {
     }
   }
 
-  /// The first current goal that can have this name. Stored results may name one that no longer exists.
-  init?(name: String) {
-    guard let goal = Self.allCases.first(where: { !$0.isWithdrawn && fnmatch($0.row.name, name, 0) == 0 }) else {
-      return nil
-    }
-    self = goal
-  }
-
   /// - Parameter base: the figure that a relative limit refers to.
   package func limit(beside base: UInt64 = 0) -> UInt64 {
     switch row.limit {
@@ -132,7 +120,7 @@ package enum Goal: CaseIterable, Sendable {
     return value.map { [Verdict(kind: self, name: name, limit: limit(beside: base), value: $0)] } ?? []
   }
 
-  /// A figure beside its limit.
+  /// A measured figure together with the limit of its goal.
   package struct Verdict: Hashable, Sendable {
     package let kind: Goal
     package let name: String
@@ -140,17 +128,6 @@ package enum Goal: CaseIterable, Sendable {
     package let value: UInt64
 
     package var isMet: Bool { value <= limit }
-    package var share: Double { Double(value) / Double(max(1, limit)) }
     package var text: String { "\(name) \(value.grouped), goal \(limit.grouped): \(isMet ? "met" : "MISSED")" }
-  }
-}
-
-extension Goal.Verdict {
-  /// Reads an item of `goals` in a benchmark's JSON.
-  package init?(_ item: JSONTree) {
-    guard let name = item["name"].text, let kind = Goal(name: name), let value = item["value"].unsigned else {
-      return nil
-    }
-    self.init(kind: kind, name: name, limit: item["limit"].unsigned ?? 0, value: value)
   }
 }

@@ -8,33 +8,34 @@ extension BenchCommand {
   struct All: AsyncParsableCommand, ReviewsOptions {
     static let configuration = CommandConfiguration(
       commandName: "all",
-      abstract: "Run all benchmarks, one after the other, and write a report with pictures.",
+      abstract: "Run all benchmarks, one after the other, and write a report with charts.",
       discussion: """
-        Each benchmark is a command that you can also run alone. It is printed before it runs, and the report shows it \
-        with its workload, its result hash and the machine's load just before it. The report is README.md in the \
-        directory, with the goals and SVG pictures. figures.md has all tables, and results.json the output of every \
-        command. With --only, new results replace those of the existing report, and the rest of it stays.
+        Each benchmark is a command that you can also run alone. The command is printed before it runs. The report \
+        shows it with its workload, its result hash and the machine's load average just before it. The output \
+        directory gets a summary in README.md with SVG charts, all tables in figures.md, and the output of every \
+        command in results.json. With --only, new results replace those of the existing report, and the rest of the \
+        report stays.
 
-        If a benchmark fails or times out, the report shows its error and the others continue. results.json is \
-        saved after each one. Peers come from Scripts/peers; missing ones are left out.
+        If a benchmark fails or times out, the report shows its error and the other benchmarks continue. results.json \
+        is saved after each benchmark. Scripts/peers downloads the other systems (peers); missing peers are left out.
 
-        The report begins with a table of medians, from --rounds in which this program, the one of --before and the \
-        peers run in turns. Commands show the path of that program as BEFORE. Goals that name it are meant for version \
-        0.4.0. For --only, the table's parts are:
-          market   the random market at the full rate, plain and funded
-          job      `rialto cluster run`, at the full rate and with history kept
-          steady   the market at 200, 3,000 and 30,000 orders a second
+        The report begins with tables of throughput and latency. They show the medians of --rounds, in which this \
+        binary, the binary of --before and the peers run alternately. Commands show the path of the earlier binary as \
+        BEFORE. For --only, the parts of these tables are:
+          market   the random market at peak throughput, plain and funded
+          job      `rialto cluster run`, at peak and at sustained throughput
+          steady   the market at 200, 3,000 and 30,000 orders per second
           distance the market with 1 and 20 ms between nodes
           signed   signed orders over HTTP
-          tables   the highest rate at which the tables stay within a second
+          tables   the highest rate at which order history lags by at most 1 s
           kept     the same for five minutes; needs some ten GB of disk, and
                    runs only with --only
-          long     ten minutes at one rate: the tables' lag, and the memory;
+          long     ten minutes at one rate: order history's lag, and memory;
                    needs some ten GB of disk, and runs only with --long or --only
 
         A whole run takes most of an hour, and some ten GB of disk. --quick takes minutes, and gives rougher figures. \
-        Keep the machine otherwise idle. --from runs nothing and rewrites the report from the results.json of an \
-        earlier run; it copies the pictures that commands drew themselves from that directory.
+        Keep the machine otherwise idle. --from runs nothing, and rewrites the report from the results.json of an \
+        earlier run. It also copies the charts that individual commands drew (--svg) from that file's directory.
 
         Fields of --json:
           good, seed, quick, command, machine, report
@@ -50,8 +51,8 @@ extension BenchCommand {
           rialto bench all --only real --only join --out Report
           rialto bench all --from Report/results.json --out Report
 
-        Exit codes: 0 all that ran were good (with --from: all of the report); 1 one was not, or failed; 2 the report \
-        could not be written.
+        Exit codes: 0 every benchmark that ran passed (with --from: every benchmark of the report); 1 a benchmark \
+        failed; 2 the report could not be written.
         """)
 
     @Flag(help: "Measure less, and so less precisely.") var quick = false
@@ -59,10 +60,11 @@ extension BenchCommand {
     @Option(help: "Seed of all random choices.") var seed: UInt64 = 1
     @Option(name: .customLong("only"), help: ArgumentHelp("Only this benchmark; once for each.", valueName: "name"))
     var only: [String] = []
-    @Option(help: ArgumentHelp("An earlier rialto, to be measured in turns with this one.", valueName: "path"))
+    @Option(help: ArgumentHelp("An earlier rialto, measured alternately with this one.", valueName: "path"))
     var before: String?
-    @Option(help: "Rounds of the first table. (default: 3; with --quick 1)") var rounds: Int?
-    @Option(help: ArgumentHelp("End with ten minutes at so many orders a second.", valueName: "rate")) var long: Int?
+    @Option(help: "Rounds for the throughput and latency tables. (default: 3; with --quick 1)") var rounds: Int?
+    @Option(help: ArgumentHelp("End with ten minutes at this many orders per second.", valueName: "rate")) var long:
+      Int?
     @Option(help: .peers) var peers: String?
     @Option(help: ArgumentHelp("Write the report from these results; run nothing.", valueName: "file"))
     var from: String?
@@ -95,7 +97,8 @@ extension BenchCommand {
       guard !only.isEmpty else { return }
       options.ignores("long", if: !only.contains("long"), "unless --only names long")
       let compares = only.contains(where: ComparisonPlan.groups.contains)
-      options.ignores("before", "rounds", if: !compares, "unless --only names a part of the first table")
+      options.ignores(
+        "before", "rounds", if: !compares, "unless --only names a part of the throughput and latency tables")
     }
 
     func run() async throws {
@@ -116,7 +119,7 @@ extension BenchCommand {
         let old = try existing(fitFor: new)
         func merged(_ measured: AllReport) -> AllReport {
           guard var report = old else { return measured }
-          report.take(measured)
+          report.merge(measured)
           return report
         }
         // If this fails, so does the writing at the end, which reports it.

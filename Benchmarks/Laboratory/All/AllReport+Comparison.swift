@@ -2,27 +2,69 @@ import Experiments
 import Measuring
 import Primitives
 
-/// The report's first table: medians of the steps of a `ComparisonPlan`, held against their goals.
+/// The report's section "Throughput and latency": the medians of the steps of a `ComparisonPlan`.
 extension AllReport {
-  struct Comparison {
-    var work: String
-    var before = ""
-    var own: String
-    var peers = ""
-    var goal = ""
-    /// Nil if there is no goal, or what it needs was not measured.
-    var isMet: Bool?
+  /// A measured system, which gets a column of its own. A peer's raw value is its name in the JSON.
+  enum System: String, CaseIterable {
+    case rialto, earlier, etcd
+    case natsSynced = "nats-synced"
+    case nats, nginx
 
-    /// With a goal for a rate, if the earlier program was measured.
-    func aiming(_ rate: Int?, atPercent percent: Int, of before: Int?) -> Comparison {
-      guard let rate, let before else { return self }
-      var row = self
-      (row.goal, row.isMet) = ("at least \(percent) % of before", rate * 100 >= before * percent)
-      return row
+    static let stores: [System] = [.etcd, .natsSynced, .nats]
+
+    var isPeer: Bool { self != .rialto && self != .earlier }
+
+    var title: String {
+      switch self {
+      case .rialto: "Rialto"
+      case .earlier: "Rialto, earlier binary"
+      case .natsSynced: "JetStream with fsync"
+      case .nats: "JetStream"
+      case .etcd, .nginx: rawValue
+      }
     }
   }
 
-  /// One system's figures in each round that gave any.
+  /// A table of one quantity, with a row for each workload and a column for each system that was measured.
+  struct Comparison {
+    /// A figure, or the reason why a run gave none.
+    enum Cell: Equatable {
+      case figure(Int)
+      case failure(String)
+    }
+
+    typealias Row = (workload: String, cells: [System: Cell?])
+
+    var title: String
+    var unit = DisplayUnit.count
+    var isHigherBetter = false
+    var rows: [Row]
+
+    /// Nothing if Rialto was not measured.
+    var markdown: [String] {
+      let rows = rows.map { ($0.workload, $0.cells.compactMapValues(\.self)) }.filter { $1[.rialto] != nil }
+      guard !rows.isEmpty else { return [] }
+      let systems = System.allCases.filter { system in rows.contains { $1[system] != nil } }
+      let lines = rows.map { workload, cells in [workload] + systems.map { text(of: $0, in: cells) } }
+      return [
+        "### \(title)", Grid(["workload"] + systems.map(\.title), numbers: Set(1...systems.count), lines).markdown,
+      ]
+    }
+
+    /// A peer's figure is bold if it is better than Rialto's.
+    private func text(of system: System, in cells: [System: Cell]) -> String {
+      switch cells[system] {
+      case nil: return ""
+      case .failure(let reason): return reason
+      case .figure(let value):
+        var isAhead = system.isPeer
+        if isAhead, case .figure(let own) = cells[.rialto] { isAhead = isHigherBetter ? value > own : value < own }
+        return isAhead ? "**\(unit.format(value))**" : unit.format(value)
+      }
+    }
+  }
+
+  /// One system's results, from each round that gave any.
   struct Rounds {
     var all: [JSONTree]
 
@@ -31,210 +73,165 @@ extension AllReport {
     /// The lower median.
     subscript(key: String) -> Int? { values(key).percentile(permille: 500) }
 
-    func text(_ key: String, _ unit: DisplayUnit = .count) -> String {
-      self[key].map { unit.format($0) + (unit.name.isEmpty ? "" : " " + unit.name) } ?? ""
-    }
+    func cell(_ key: String) -> Comparison.Cell? { self[key].map { .figure($0) } }
 
     /// In most rounds.
     var reachesRate: Bool { self["reached"] == 1 }
+
+    func steadyCell(_ key: String) -> Comparison.Cell? {
+      all.isEmpty || reachesRate ? cell(key) : .failure("rate not reached")
+    }
   }
 
-  private static let peerTitles = [("etcd", "etcd"), ("nats-synced", "JetStream, synced"), ("nats", "JetStream")]
   private static let latencyUnit = DisplayUnit(name: "ms", divisor: 1e3, decimals: 2)
-  /// The series at a fixed rate, and how their rows name them.
-  private static let steadyLoads: [(series: String, title: String)] =
-    ComparisonPlan.steadyRates.map { ("steady-\($0)", "at \($0.grouped) a second") }
+  /// The series at a fixed rate, and their descriptions.
+  static let steadyLoads: [(series: String, title: String)] =
+    ComparisonPlan.steadyRates.map { ("steady-\($0)", "\($0.grouped) operations per second") }
     + ComparisonPlan.delaysMilliseconds.map {
-      ("distance-\($0)", "at \(ComparisonPlan.distanceRate) a second, nodes \($0) ms apart")
+      ("distance-\($0)", "\(ComparisonPlan.distanceRate) operations per second, nodes \($0) ms apart")
     }
 
-  private func rounds(_ series: String, _ part: (JSONTree) -> JSONTree? = { $0 }) -> Rounds {
+  func rounds(_ series: String, _ part: (JSONTree) -> JSONTree? = { $0 }) -> Rounds {
     Rounds(all: steps.filter { $0.series == series }.compactMap { JSONTree($0.output).flatMap(part) })
   }
 
-  private func runs(_ series: String) -> Rounds { rounds(series) { $0["runs"].items.first } }
+  func runs(_ series: String) -> Rounds { rounds(series) { $0["runs"].items.first } }
 
-  private func peer(_ name: String, in series: String) -> Rounds {
-    rounds(series) { $0["peers"].items.first { $0["system"].text == name } }
+  func peer(_ system: System, in series: String) -> Rounds {
+    rounds(series) { $0["peers"].items.first { $0["system"].text == system.rawValue } }
   }
 
-  /// The rows of which this program was measured.
-  var comparisons: [Comparison] {
-    let rates = [
-      fullRate("market", "a market: client order ids, cancels, 1,000 accounts, gateways; a second", percent: 97),
-      fullRate("funded", "the same with money", percent: 95),
-      Comparison(work: "the market with ascending ids", own: runs("ascending-market").text("orders_per_second")),
+  func signedThroughput(_ series: String, of part: String) -> Int? { rounds(series) { $0[part] }["orders_per_second"] }
+
+  /// A row with the cells of this binary and of the earlier one, which `own` reads from a series.
+  private func row(
+    _ workload: String, _ series: String, peers: [System: Comparison.Cell?] = [:], own: (String) -> Comparison.Cell?
+  ) -> Comparison.Row {
+    (workload, peers.merging([.rialto: own(series), .earlier: own(ComparisonPlan.before(series))]) { $1 })
+  }
+
+  private var throughput: Comparison {
+    func nats(_ series: String) -> [System: Comparison.Cell?] {
+      [.nats: peer(.nats, in: series).cell("writes_per_second")]
+    }
+    func peak(_ workload: String, _ series: String) -> Comparison.Row {
+      row(workload + ", peak", series, peers: nats(series)) { runs($0).cell("orders_per_second") }
+    }
+    func sustained(_ workload: String, _ series: String) -> Comparison.Row {
+      let seconds = runs(series)["seconds"].map { " for \($0) s" } ?? ""
+      return row(workload + ", sustained" + seconds, series, peers: nats(series)) { series in
+        rounds(series)["highest_with_tables"].map { $0 > 0 ? .figure($0) : .failure("order history lagged") }
+      }
+    }
+    let ascending = "market with ascending client order ids"
+    let nginx = signedThroughput("signed", of: "nginx").map(Comparison.Cell.figure)
+    let rows = [
+      sustained("market", "tables"), sustained("market", "kept"), sustained(ascending, "ascending-tables"),
+      peak("market", "market"), peak(ascending, "ascending-market"), peak("market with balances", "funded"),
+      row("single account, sustained", "paced") { rounds($0).cell("entries_per_second") },
+      row("single account, peak", "job") { rounds($0).cell("entries_per_second") },
+      row("signed orders over HTTP", "signed", peers: [.nginx: nginx]) {
+        signedThroughput($0, of: "rate").map(Comparison.Cell.figure)
+      },
     ]
-    let histories = [
-      kept("tables"), Comparison(work: "the same with ascending ids", own: keptText("ascending-tables")), kept("kept"),
-    ]
-    return (rates + jobs + histories + long + Self.steadyLoads.flatMap(steadyRows) + [signed]).filter {
-      !$0.own.isEmpty
+    return Comparison(title: "Throughput, in operations per second", isHigherBetter: true, rows: rows)
+  }
+
+  private func steadyRows(_ key: String) -> [Comparison.Row] {
+    Self.steadyLoads.map { series, title in
+      let peers = Dictionary(uniqueKeysWithValues: System.stores.map { ($0, peer($0, in: series).steadyCell(key)) })
+      return row("market at " + title, series, peers: peers) { runs($0).steadyCell(key) }
     }
   }
 
-  /// A rate, and how many times another one it is.
-  private func times(_ rate: Int?, _ other: Int?) -> String {
-    guard let rate else { return "" }
-    guard let other, other > 0 else { return rate.grouped }
-    return "\(rate.grouped) (\(DisplayUnit.hundredths.format(rate * 100 / other)) times)"
-  }
-
-  private func fullRate(_ series: String, _ work: String, percent: Int) -> Comparison {
-    let (key, nats) = ("orders_per_second", peer("nats", in: "market")["writes_per_second"])
-    let (own, before) = (runs(series)[key], runs(ComparisonPlan.before(series))[key])
-    let peers = nats.map { "JetStream \($0.grouped)" } ?? ""
-    return Comparison(work: work, before: times(before, nats), own: times(own, nats), peers: peers)
-      .aiming(own, atPercent: percent, of: before)
-  }
-
-  /// The rows of `cluster run`.
-  private var jobs: [Comparison] {
-    let (rate, latency) = ("entries_per_second", "final_us_p50")
-    func row(_ work: String, _ series: String, _ key: String, _ unit: DisplayUnit = .count) -> Comparison {
-      let before = rounds(ComparisonPlan.before(series))
-      return Comparison(work: work, before: before.text(key, unit), own: rounds(series).text(key, unit))
-    }
-    let (paced, pacedBefore) = (rounds("paced"), rounds(ComparisonPlan.before("paced")))
-    var final = row("final (p50) in that run", "paced", latency, Self.latencyUnit)
-    if let own = paced[latency], let before = pacedBefore[latency] {
-      (final.goal, final.isMet) = ("no later than before", own <= before)
-    }
-    let large = [13, 25].map { nodes in
-      let product = rounds("nodes-\(nodes)")[rate].map { $0 * nodes }
-      let before = rounds(ComparisonPlan.before("job"))[rate].map { $0 * 3 }
-      return Comparison(
-        work: "its full rate times nodes, on \(nodes); before: on three", before: before?.grouped ?? "",
-        own: product?.grouped ?? ""
-      ).aiming(product, atPercent: 60, of: before)
-    }
-    let kept = row("the same with history kept, as in `Scripts/cluster`", "paced", rate)
-    return [
-      row("cluster run: one account, through the client library; accepted a second", "job", rate),
-      kept.aiming(paced[rate], atPercent: 150, of: pacedBefore[rate]), final,
-    ] + large
-  }
-
-  private func keptText(_ series: String) -> String {
-    rounds(series)["highest_with_tables"].map { $0 > 0 ? $0.grouped : "tables fell behind" } ?? ""
-  }
-
-  private func kept(_ series: String) -> Comparison {
-    let nats = peer("nats", in: series)["writes_per_second"]
+  private func latency(_ percentile: String) -> Comparison {
+    let key = "final_us_" + percentile
+    let sustained = row("single account, sustained", "paced") { rounds($0).cell(key) }
     return Comparison(
-      work: "the market with the tables within a second, for \(runs(series).text("seconds")) s",
-      before: keptText(ComparisonPlan.before(series)), own: keptText(series),
-      peers: nats.map { "JetStream \($0.grouped)" } ?? "")
+      title: "Latency until final, \(percentile), in ms", unit: Self.latencyUnit, rows: steadyRows(key) + [sustained])
   }
 
-  private var long: [Comparison] {
+  private var longRun: [String] {
     let run = runs("long")
     guard let rate = run["rate"], let seconds = run["seconds"], let lag = run["audit_lag_ms_max"] else { return [] }
-    let isEnough = run.reachesRate && rate >= ComparisonPlan.tablesRate && seconds >= ComparisonPlan.longSeconds
-    var rows = [
-      Comparison(
-        work: "tables behind at worst, in \(seconds) s at \(rate.grouped) a second",
-        own: "\(lag.grouped) ms" + (run.reachesRate ? "" : "; rate not reached"),
-        goal: "1,000 ms, in \(ComparisonPlan.longSeconds) s at \(ComparisonPlan.tablesRate.grouped)",
-        isMet: isEnough && lag <= Goal.tablesLag.limit())
-    ]
+    var text =
+      "The market ran for \(seconds) s at \(rate.grouped) operations per second"
+      + (run.reachesRate ? "" : ", but did not reach that rate")
+      + ". Order history lagged by at most \(lag.grouped) ms."
     if let first = run["rss_first_minute"], let last = run["rss_last_minute"] {
-      let percent = Int(Goal.levelling.limit())
-      rows.append(
-        Comparison(
-          work: "memory of a node in that run: first minute, last minute",
-          own: ["rss_first_minute", "rss_last_minute"].map { run.text($0, .bytesAsMiB) }.joined(separator: ", "),
-          goal: "at most \(percent) % more", isMet: last * 100 <= first * (100 + percent)))
+      let unit = DisplayUnit.bytesAsMiB
+      text += " A node used \(unit.format(first)) MiB in the first minute, and \(unit.format(last)) MiB in the last."
     }
-    return rows
+    return ["### A long run", text]
   }
 
-  private func steadyText(_ rounds: Rounds, _ key: String, _ unit: DisplayUnit) -> String {
-    rounds.all.isEmpty || rounds.reachesRate ? rounds.text(key, unit) : "rate not reached"
-  }
-
-  private func steadyRow(_ series: String, _ work: String, _ key: String, _ unit: DisplayUnit) -> Comparison {
-    let peers = Self.peerTitles.map { ($1, steadyText(peer($0, in: series), key, unit)) }.filter { !$1.isEmpty }
-    return Comparison(
-      work: work, before: steadyText(runs(ComparisonPlan.before(series)), key, unit),
-      own: steadyText(runs(series), key, unit), peers: peers.map { "\($0) \($1)" }.joined(separator: "; "))
-  }
-
-  private func steadyRows(_ series: String, _ title: String) -> [Comparison] {
-    let (own, peers) = (runs(series), ReplicateReport.syncedPeers.map { peer($0, in: series) })
-    func latency(_ name: String, _ goal: Goal, _ text: String) -> Comparison {
-      let key = "final_us_" + name
-      var row = steadyRow(series, "final (\(name)) \(title)", key, Self.latencyUnit)
-      let limits = peers.filter(\.reachesRate).compactMap { $0[key] }
-      let isMet =
-        own.reachesRate && limits.allSatisfy { (own[key] ?? Int.max) <= goal.limit(beside: UInt64(clamping: $0)) }
-      row.goal = text
-      // A peer that was not measured may be faster.
-      row.isMet = isMet && peers.contains { $0.all.isEmpty } ? nil : isMet
-      return row
-    }
-    return [
-      latency("p50", .steadyMedian, "ahead of etcd and synced JetStream"),
-      latency("p99", .steadyTail, "at most 1.5 times the better of them"),
-      steadyRow(series, "cores of all nodes \(title)", "cpu_percent", .hundredths),
-    ]
-  }
-
-  private var signed: Comparison {
-    func rate(_ series: String, _ part: String) -> Int? { rounds(series) { $0[part] }["orders_per_second"] }
-    let (own, nginx) = (rate("signed", "rate"), rate("signed", "nginx"))
-    let before = rate(ComparisonPlan.before("signed"), "rate")
-    return Comparison(
-      work: "signed orders over HTTP, a second", before: times(before, nginx), own: times(own, nginx),
-      peers: nginx.map { "nginx \($0.grouped)" } ?? ""
-    ).aiming(own, atPercent: 150, of: before)
-  }
-
-  /// The medians behind the first table, for each system under each load of `bench replicate`.
-  var medians: Grid {
-    let columns: [(key: String, label: String, unit: DisplayUnit)] = [
+  /// What the summary's tables leave out: each round's throughput, and further medians of `bench replicate`.
+  var roundDetails: Grid {
+    let summarised: [(key: String, label: String, unit: DisplayUnit)] = [
       ("final_us_p50", "p50, ms", Self.latencyUnit), ("final_us_p99", "p99, ms", Self.latencyUnit),
-      ("cpu_percent", "cores", .hundredths), ("load_cpu_percent", "cores of the load", .hundredths),
-      ("audit_lag_ms_max", "tables behind, ms", .count), ("sent", "sent", .count), ("fills", "fills", .count),
-      ("too_late", "cancels too late", .count), ("rejected", "rejected", .count),
-      ("writers_dropped", "writers dropped", .count),
+      ("cpu_percent", "cores, all nodes", .hundredths),
     ]
-    let loads: [String] = ["market", "funded"] + Self.steadyLoads.map(\.series) + ["tables", "kept", "long"]
-    let rows = loads.flatMap { series in
-      let own = [("Rialto", runs(series)), ("Rialto before", runs(ComparisonPlan.before(series)))]
-      return (own + Self.peerTitles.map { ($1, peer($0, in: series)) }).filter { !$1.all.isEmpty }.map {
-        title, rounds in
+    let columns =
+      summarised + [
+        ("load_cpu_percent", "cores, load generator", .hundredths),
+        ("audit_lag_ms_max", "order history lag, ms", .count),
+        ("sent", "operations sent", .count), ("fills", "fills", .count), ("too_late", "cancels too late", .count),
+        ("rejected", "rejected", .count), ("writers_dropped", "writers dropped", .count),
+      ]
+    let steady = Self.steadyLoads.map(\.series)
+    let rows = (["market", "funded"] + steady + ["tables", "kept", "long"]).flatMap { series in
+      let own: [(System, Rounds)] = [(.rialto, runs(series)), (.earlier, runs(ComparisonPlan.before(series)))]
+      return (own + System.stores.map { ($0, peer($0, in: series)) }).filter { !$1.all.isEmpty }.map { system, rounds in
         let rates = rounds.values("orders_per_second") + rounds.values("writes_per_second")
-        return [series, title, rates.map(\.grouped).joined(separator: "; ")]
-          + columns.map { column in rounds[column.key].map { column.unit.format($0) } ?? "" }
+        let omitted = steady.contains(series) && rounds.reachesRate ? summarised.map(\.key) : []
+        return [series, system.title, rates.map(\.grouped).joined(separator: "; ")]
+          + columns.map { key, _, unit in omitted.contains(key) ? "" : rounds[key].map { unit.format($0) } ?? "" }
       }
     }
     return Grid(
-      ["load", "system", "a second, each round"] + columns.map(\.label), numbers: Set(2..<3 + columns.count), rows)
+      ["run", "system", "operations per second, each round"] + columns.map(\.label),
+      numbers: Set(2..<3 + columns.count), rows)
   }
 
   var comparisonParagraphs: [String] {
-    let comparisons = comparisons
-    guard !comparisons.isEmpty else { return [] }
-    let rows = comparisons.map {
-      [$0.work, $0.before, $0.own, $0.peers, $0.goal, $0.isMet.map { $0 ? "met" : "**missed**" } ?? ""]
-    }
-    let workloads = ["market", "funded", "job", "signed"].compactMap { series in
-      steps.first { $0.series == series }?.workload.map { "- \(series): \(Grid.escaped($0))." }
-    }
-    let sections = [
-      "## The work that users bring",
-      "Three nodes, unless a row names more. Each figure is the median of its rounds, in which all programs ran "
-        + "in turns; the tables and the larger clusters were measured once. "
-        + "[Rounds and commands](figures.md) are listed apart.",
-      Grid(["work", "before", "this program", "peers", "goal", ""], numbers: [1, 2], rows).markdown,
-      "Rialto's rates count operations that are final on every node. At a steady rate, all systems get the same "
-        + "schedule, and a latency lasts from when an operation is due until its client learns that it is final, or "
-        + "stored. A system reaches a rate if it is at most 2 % below it. The peers store values of 100 bytes and "
-        + "match nothing; JetStream without *synced* answers before its disks have the value. Where nodes are apart, "
-        + "every system has clients at all of them; otherwise a peer has one, at its leader.",
-      workloads.joined(separator: "\n"),
+    let cpu = Comparison(title: "CPU use of all nodes, in cores", unit: .hundredths, rows: steadyRows("cpu_percent"))
+    let tables = [throughput, latency("p50"), latency("p99"), cpu].flatMap(\.markdown) + longRun
+    guard !tables.isEmpty else { return [] }
+    let names = [
+      ("market", "Market"), ("funded", "Market with balances"), ("job", "Single account"),
+      ("signed", "Signed orders over HTTP"),
     ]
-    return sections.filter { !$0.isEmpty }
+    let workloads = names.compactMap { series, name in
+      steps.first { $0.series == series }?.workload.map {
+        "- **\(name)** (as measured at peak, in the run `\(series)`): \(Grid.escaped($0))."
+      }
+    }
+    return ["## Throughput and latency", Self.comparisonIntroduction] + tables
+      + ["### Workloads", workloads.joined(separator: "\n"), Self.comparisonMethod].filter { !$0.isEmpty }
   }
+
+  private static let comparisonIntroduction = """
+    Each system runs on three nodes, except nginx. The *market* is a random order flow of many accounts; see \
+    [Workloads](#workloads). *Sustained* throughput keeps order history up to date. At *peak* throughput, order \
+    history lags and catches up later. A peer's figure is **bold** where it is better than Rialto's.
+
+    The peers do less work than Rialto. etcd and NATS JetStream store values of 100 bytes and match no orders, and \
+    nginx returns a constant response. Rialto, etcd and *JetStream with fsync* acknowledge a write once it is on disk. \
+    Plain *JetStream* acknowledges it earlier.
+    """
+
+  private static let comparisonMethod = """
+    Each figure is the median of several rounds, in which the systems ran alternately. The sustained throughput of the \
+    market and the rows with ascending ids were measured once. The other page lists \
+    [each round](figures.md#rounds-of-throughput-and-latency) and [its command](figures.md#runs).
+
+    Rialto's throughput counts operations that are final on every node. The *single account* rows are the exception: \
+    they count operations that one node has accepted. These rows come from `rialto cluster run`, which sends through \
+    the client library. `Scripts/cluster` runs the sustained variant.
+
+    At a fixed rate, all systems get the same schedule. A latency lasts from the time at which an operation is due \
+    until its client learns that it is final, or stored. A system reaches a rate if its throughput is at most 2 % \
+    below that rate. Where the nodes are apart, every system has clients at all its nodes. Otherwise a peer has one \
+    client, at its leader.
+    """
 }

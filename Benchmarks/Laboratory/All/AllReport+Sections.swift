@@ -19,41 +19,44 @@ extension AllReport {
   static var sections: [Section] {
     [
       Section(
-        title: "A random market on three nodes", steps: ["cluster", "cluster-no-http"],
+        title: "Random order flow on three nodes", steps: ["cluster", "cluster-no-http"],
         note: "Each node has a gateway, except with `--no-http`."),
       Section(
-        title: "The simplest orders, beside other systems",
+        title: "Plain limit orders, compared with other systems",
         steps: ["replicate", "reads", "five", "ten", "audit", "secure"],
         pictures: ["throughput": ["replicate"], "latency-and-rate": ["replicate"]],
-        note: "This is Rialto's best case: one account, no client order ids, no cancels and no gateways. "
-          + "The other systems store values of 100 "
-          + "bytes and match nothing: NATS in batches, etcd in transactions of 128, Redis in pipelines. "
-          + "`Scripts/peers` fetches them; those that were not installed are missing here."),
+        note: "This is Rialto's best case: one account, no client order ids, no cancels and no gateways. The other "
+          + "systems store values of 100 bytes and match no orders. NATS receives them in batches, etcd in "
+          + "transactions of 128, and Redis in pipelines. `Scripts/peers` downloads these systems. The report omits "
+          + "any that was not installed."),
       Section(
-        title: "How long an order takes", steps: ["latency", "latency-secure"], pictures: ["one-by-one": ["latency"]]),
+        title: "Latency of a single order", steps: ["latency", "latency-secure"],
+        pictures: ["one-by-one": ["latency"]]),
       Section(title: "Orders over HTTP and FIX", steps: ["http", "http-ten"], pictures: ["http": ["http"]]),
       Section(
-        title: "Where the time goes", steps: ["stages"], pictures: ["stages": ["stages"], "history": ["stages"]]),
+        title: "CPU time by processing stage", steps: ["stages"],
+        pictures: ["stages": ["stages"], "history": ["stages"]]),
       Section(title: "The matching engine", steps: ["engine"], pictures: ["engine": ["engine"]]),
       Section(
-        title: "How entries spread: 25, 100 and 1,000 nodes", steps: ["spread"],
-        note: "The gossip code is the real one; network and time are simulated."),
-      Section(title: "Lost frames", steps: ["loss", "loss-by-size"], pictures: ["floor": ["spread", "loss"]]),
-      Section(title: "A partition, and its healing", steps: ["partition"]),
+        title: "Gossip among 25, 100 and 1,000 simulated nodes", steps: ["spread"],
+        note: "The gossip code is real. The network and the clock are simulated."),
       Section(
-        title: "25 processes on loopback", steps: ["real"],
-        note:
-          "After the spread, the cluster is cut in two under orders, and healed. Serf is measured if it is installed."),
-      Section(title: "Sweeps of the simulated network", steps: sweeps, pictures: ["sweeps": sweeps]),
+        title: "Gossip with message loss", steps: ["loss", "loss-by-size"], pictures: ["floor": ["spread", "loss"]]),
+      Section(title: "Gossip during and after a network partition", steps: ["partition"]),
+      Section(
+        title: "Gossip among 25 processes on loopback", steps: ["real"],
+        note: "After measuring propagation, the benchmark partitions the cluster while both sides receive orders, and "
+          + "then heals the partition. It also measures Serf, if Serf is installed."),
+      Section(title: "Parameter sweeps of simulated gossip", steps: sweeps, pictures: ["sweeps": sweeps]),
       Section(title: "Anti-entropy", steps: ["repair"], pictures: ["repair": ["repair"]]),
-      Section(title: "One sick node of three, beside etcd", steps: ["sick"], pictures: ["sick": ["sick"]]),
+      Section(title: "One faulty node of three, compared with etcd", steps: ["sick"], pictures: ["sick": ["sick"]]),
       Section(
-        title: "Members that fail, and that join", steps: ["detect", "join", "join-short"],
+        title: "Failure detection and joins", steps: ["detect", "join", "join-short"],
         pictures: ["members": ["detect", "join"]]),
-      Section(title: "Finding a difference", steps: ["diff"], pictures: ["diff": ["diff"]]),
-      Section(title: "Many nodes, real and simulated", steps: ["nodes-5", "nodes-13", "nodes-25", "scale"]),
-      Section(title: "Money and stops", steps: ["funds", "stops"]),
-      Section(title: "Backups, and a growing history", steps: ["backup", "growth"]),
+      Section(title: "Locating a difference between replicas", steps: ["diff"], pictures: ["diff": ["diff"]]),
+      Section(title: "Larger clusters, real and simulated", steps: ["nodes-5", "nodes-13", "nodes-25", "scale"]),
+      Section(title: "Balances and stop orders", steps: ["funds", "stops"]),
+      Section(title: "Backups and a growing history", steps: ["backup", "growth"]),
     ]
   }
 
@@ -89,12 +92,13 @@ extension AllReport {
     table.show("latency_us_p99", "accepted p99", .usAsMs)
     table.show("final_us_p50", "final p50", .usAsMs)
     table.show("final_us_p99", "final p99", .usAsMs)
-    table.show("convergence_ms", "books equal after the last order", .ms)
+    table.show("convergence_ms", "convergence after the last order", .ms)
     table.show("writers_dropped", "writers dropped")
-    table.derive("tables behind, entries") { $0["workload"]["tables_behind"].number }
+    table.derive("order history lag, entries") { $0["workload"]["tables_behind"].number }
     table.note =
-      "This is what `Scripts/cluster` runs. An operation is accepted when one node has it on disk. The client library "
-      + "sends the flow, with up to 1,000 operations unanswered at each node."
+      "`Scripts/cluster` runs this command. An operation is accepted once one node has it on disk. The client "
+      + "library sends the order flow, with up to 1,000 operations in flight at each node. Convergence is the time "
+      + "until all books are equal."
     return table
   }
 
@@ -111,15 +115,26 @@ extension AllReport {
     }
   }
 
-  /// Before 0.6.0, the benchmarks that run the engine alone did not adopt the rules of a new cluster.
+  /// The part of a workload that the results do not record: before 0.6.0, a standalone engine ran protocol version 1.
   static func caveats(of steps: [BenchStepResult]) -> [String] {
-    let hasOldRules = steps.contains {
-      $0.version == BenchStepResult.unrecordedVersion && ["engine", "funds", "stops", "stages"].contains($0.benchmark)
+    let versions = [BenchStepResult.unrecordedVersion, "0.5.0"]
+    let isAffected = steps.contains {
+      versions.contains($0.version) && ["engine", "funds", "stops", "stages"].contains($0.benchmark)
     }
     let caveat =
-      "Where this run measured the engine without a cluster, it followed older rules, and kept no index of orders by "
-      + "account. The engine of a new cluster is slower, and needs more memory."
-    return hasOldRules ? [caveat] : []
+      "The measurements without nodes use an engine that keeps no index of orders by account, and that hashes balances "
+      + "and trailing stops as checksums. A cluster's engine keeps that index and uses SHA-256, so it is slower and "
+      + "needs more memory."
+    return isAffected ? [caveat] : []
+  }
+
+  /// Links to the sections of the summary that have the commands of these steps.
+  static func sources(of steps: [BenchStepResult]) -> String {
+    let links = sections.filter { section in steps.contains { section.steps.contains($0.name) } }.map { section in
+      let anchor = section.title.lowercased().filter { $0 != "," }.replacing(" ", with: "-")
+      return "[\(section.title)](README.md#\(anchor))"
+    }
+    return "Commands and workloads: \(links.joined(separator: "; "))."
   }
 
   /// The paragraphs of a section: its commands with their workloads, then pictures and links to the tables.
@@ -127,8 +142,9 @@ extension AllReport {
     let steps = section.steps.compactMap(step)
     guard !steps.isEmpty else { return [] }
     let commands = zip(steps, [nil] + steps.map(\.workload)).map { step, previous -> String in
-      let workload = step.workload.map { $0 == previous ? "" : "<br>Workload: \(Grid.escaped($0))." } ?? ""
-      return "- \(step.name): `\(step.command)`\(step.isGood ? "" : ": **not good**")\(workload)"
+      let workload =
+        step.workload.map { $0 == previous ? "<br>Same workload." : "<br>Workload: \(Grid.escaped($0))." } ?? ""
+      return "- \(step.name): `\(step.command)`\(step.isGood ? "" : ": **failed**")\(workload)"
     }
     var paragraphs = ["## \(section.title)", commands.joined(separator: "\n")] + Self.caveats(of: steps)
     let measured = steps.filter { JSONTree($0.output) != nil }

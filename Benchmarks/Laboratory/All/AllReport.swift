@@ -80,7 +80,7 @@ extension AllReport {
   }
 
   /// Replaces steps with those of a later run, and keeps the order of a whole run. No median mixes two runs.
-  mutating func take(_ later: AllReport) {
+  mutating func merge(_ later: AllReport) {
     let new = later.steps.filter { !$0.isInterrupted }
     guard !new.isEmpty else { return }
     let order = BenchStep.plan(isQuick: false, seed: seed, peers: [], comparison: .whole).map(\.name)
@@ -89,7 +89,7 @@ extension AllReport {
     if !laterCommands.contains(later.command) { laterCommands.append(later.command) }
   }
 
-  // MARK: Asking
+  // MARK: Lookup
 
   func step(_ name: String) -> BenchStepResult? { steps.first { $0.name == name } }
 
@@ -114,12 +114,8 @@ extension AllReport {
 
   var readme: String {
     var page = [
-      "# Rialto: what the benchmarks say",
+      "# Rialto benchmark report",
       "Written by `\(command)`" + (isQuick ? ", a quick run: its figures are rough." : "."),
-      "Each section begins with its commands and their workloads. A workload holds until the next one is named. "
-        + "Figures of different workloads cannot be compared. "
-        + "The tables of orders and fills *kept up* if they lacked at most one second of the load. The load runs on "
-        + "the same cores as the nodes.",
     ]
     if !laterCommands.isEmpty {
       let later = laterCommands.map { "`\($0)`" }.joined(separator: ", ")
@@ -127,40 +123,50 @@ extension AllReport {
         "This report combines several runs. Parts were measured again by \(later). The last table of the "
           + "[figures](figures.md#runs) says when each command began.")
     }
-    let build = "\(steps.programs), \(machine.isOptimised ? "release" : "debug: figures say nothing")"
+    let build = "\(steps.programs), \(machine.isOptimised ? "release" : "debug, so the figures are not meaningful")"
     let setting = [["machine", "\(machine.text), \(machine.architecture)"], ["build", build], ["seed", "\(seed)"]]
     page.append(Grid(["", ""], setting).markdown)
     let bad = steps.filter { !$0.isGood }.map { "\n- `\($0.command)`: \(Grid.escaped($0.error ?? ""))" }
     page.append(
       bad.isEmpty
-        ? "All \(steps.count) commands were good: they passed their checks. Missed goals are in the first table and "
-          + "[below](#goals)."
-        : "\(bad.count) of \(steps.count) commands were not good:\n" + bad.joined())
-    page += comparisonParagraphs + goalParagraphs + Self.sections.flatMap(paragraphs) + [Self.methods]
+        ? "All \(steps.count) commands passed their correctness checks."
+        : "\(bad.count) of \(steps.count) commands failed:\n" + bad.joined())
+    page += [Self.terms] + comparisonParagraphs + limitParagraphs + Self.sections.flatMap(paragraphs) + [Self.methods]
     return page.joined(separator: "\n\n") + "\n"
   }
 
   /// Each table once, with the rows of all steps of its benchmark.
   var figuresText: String {
-    var page = ["# All figures", "The [summary](README.md) has the machine, the goals and the workloads."]
-    if !comparisons.isEmpty { page += ["## Medians of the first table", medians.markdown] }
+    var page = [
+      "# All figures",
+      "The [summary](README.md) names the machine and the build, and explains the terms. Each section below has "
+        + "the tables of one benchmark, and links to its commands and workloads.",
+    ]
+    if !comparisonParagraphs.isEmpty {
+      page += [
+        "## Rounds of throughput and latency",
+        "These are the rounds behind the [summary's tables](README.md#throughput-and-latency). The other columns are "
+          + "medians. Latency and CPU use at a fixed rate are in the summary.", roundDetails.markdown,
+      ]
+    }
     let shown = Self.sections.flatMap(\.steps).compactMap(step)
     for (benchmark, steps) in Dictionary(grouping: shown, by: \.benchmark).sorted(by: { $0.key < $1.key }) {
       let results = steps.compactMap { step in JSONTree(step.output).map { (step.name, $0) } }
-      page += ["## \(benchmark)"] + Self.caveats(of: steps)
+      page += ["## \(benchmark)", Self.sources(of: steps)] + Self.caveats(of: steps)
       page += Self.tables(of: benchmark).flatMap { $0.markdown(results) }
     }
     var named = Set(shown.map(\.command))
     let rows = steps.map { step -> [String] in
       let command = named.insert(step.command).inserted ? step.command : ""
-      return [step.name, command, step.hash ?? "", step.loadText, "\(step.seconds)", step.began ?? "not noted"]
+      return [step.name, command, step.hash ?? "", step.loadText, "\(step.seconds)", step.began ?? "not recorded"]
     }
     page += [
       "## Runs",
-      "They ran one at a time. A command is left out if the summary or an earlier round has it. The result hash covers "
-        + "results, not times: it is the same everywhere for simulations and the engine, and differs in each run of "
-        + "processes. The load is the mean of the minute before a command, so it includes the previous command.",
-      Grid(["name", "command", "result", "load before", "seconds", "began, UTC"], numbers: [3, 4], rows).markdown,
+      "The commands ran one at a time. A command is omitted here if the summary or an earlier round shows it. The "
+        + "result hash covers results, not times. It is the same on every machine for simulations and the engine, and "
+        + "differs in each run of real processes. The load average covers the minute before a command, so it includes "
+        + "the previous command.",
+      Grid(["name", "command", "result hash", "load average", "seconds", "began, UTC"], numbers: [3, 4], rows).markdown,
     ]
     return page.joined(separator: "\n\n") + "\n"
   }

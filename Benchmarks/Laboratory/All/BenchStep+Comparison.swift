@@ -1,4 +1,5 @@
-/// The steps of the report's first table. They measure this program, an earlier one and the peers in turns.
+/// The steps behind the report's throughput and latency tables. They measure this binary, an earlier binary and the
+/// peers alternately.
 struct ComparisonPlan: Hashable, Sendable {
   static let roundsMax = 99
   static let steadyRates = [200, 3_000, 30_000]
@@ -8,7 +9,7 @@ struct ComparisonPlan: Hashable, Sendable {
   static let keptSeconds = 300
   /// The parts of the table, for `--only`.
   static let groups = ["market", "job", "steady", "distance", "signed", "tables", "kept", "long"]
-  /// The goal for the long run: so many orders a second, for so long.
+  /// The default rate of the long run, in orders per second.
   static let tablesRate = 100_000
   static let longSeconds = 600
   /// Every step that a report can have.

@@ -14,14 +14,15 @@ extension BenchCommand {
       commandName: "backup",
       abstract: "Measure what a backup costs a trading cluster, and how backups grow with history.",
       discussion: """
-        Starts three node processes and sends --rate orders a second through all of them. After --seconds, times \
-        without a backup and backups of one node take turns. A backup counts from its first byte to its last.
+        Starts three node processes and sends --rate orders per second through all of them. After --seconds, periods \
+        without a backup alternate with backups of one node. A backup's period lasts from its first byte to its last.
 
-        Then stored histories of a tenth of --entries and of all of them are backed up, verified and restored, each \
-        by the command itself. Memory is the most that the command had resident.
+        The benchmark then backs up, verifies and restores two stored histories, of a tenth of --entries and of all \
+        --entries. Each step runs the real command. Memory is that command's peak resident memory.
 
-        Goals: a backup lowers the rate and raises the median latency by a fifth at most; ten times the history takes \
-        at most twelve times as long, and a fifth more memory. A missed goal is a failure only with --strict.
+        Goals: a backup lowers the throughput and raises the median latency by at most 20 %. Ten times the history \
+        takes at most twelve times as long, and at most 20 % more memory. A missed goal is a failure only with \
+        --strict.
 
         \(BackupBenchReport.fields.help)
 
@@ -29,10 +30,11 @@ extension BenchCommand {
           rialto bench backup
           rialto bench backup --rate 2000 --entries 200000 --json
 
-        Exit codes: 0 done; 1 an order got no final answer, or the nodes disagree at the end; 2 could not.
+        Exit codes: 0 done; 1 an order got no final response, or the nodes disagree at the end; 2 the benchmark could \
+        not run.
         """)
 
-    @Option(help: "Orders a second.") var rate = 10_000
+    @Option(help: "Orders per second.") var rate = 10_000
     @Option(help: "How long orders flow before the first backup.") var seconds = 20
     @Option(help: "Backups under load.") var rounds = 3
     @Option(help: "Entries of the larger history.") var entries = 5_000_000

@@ -4,7 +4,7 @@ import Measuring
 import Workloads
 
 struct BackupBenchReport: BenchReport, Sendable {
-  /// The orders of some periods.
+  /// The throughput and latency of the orders within some periods of the run.
   struct Flow: Sendable {
     let name: String
     let microseconds: UInt64
@@ -62,14 +62,14 @@ struct BackupBenchReport: BenchReport, Sendable {
   }
 
   static func describe(_ fields: inout Fields<Self>) {
-    fields.list("flows", "Orders until final", of: { [$0.without, $0.during] }) { fields in
+    fields.list("flows", "Throughput and latency until final", of: { [$0.without, $0.during] }) { fields in
       fields.add("period", "period", .text) { $0.name }
       fields.add("duration_us", "length", .usAsMs) { $0.microseconds }
-      fields.add("final_per_second", "a second") { $0.finalPerSecond }
+      fields.add("final_per_second", "orders per second") { $0.finalPerSecond }
       fields.add("median_us", "median", .us) { $0.medianMicroseconds }
       fields.add("p99_us", "p99", .us) { $0.p99Microseconds }
     }
-    fields.list("sizes", "Stored histories", of: \.sizes) { fields in
+    fields.list("sizes", "Backup, verification and restore, by length of history", of: \.sizes) { fields in
       fields.table.isTransposed = true
       fields.add("entries", "entries") { $0.entries }
       fields.add("directory_bytes", "the node's directory", .bytesAsMiB) { $0.directoryBytes }

@@ -14,19 +14,19 @@ extension BenchCommand {
       abstract: "Check that a cluster with many accounts stays healthy under a long load and an operator's commands.",
       discussion: """
         Starts three nodes, deposits two assets for each of --accounts, and sends the funded market of `bench \
-        replicate` at --rate. A thousand accounts trade at a time; each then cancels its orders and makes room for \
-        another. About 3,000 accounts can take their turn in a second, so a short run does not reach all of them.
+        replicate` at --rate. A thousand accounts trade at a time. Each then cancels its orders and is replaced by \
+        another account. About 3,000 accounts rotate in per second, so a short run does not reach all accounts.
 
-        Meanwhile a client asks the nodes in turn. It runs `status`, `hash`, `funds audit` and `order show`, and asks \
-        over HTTP for the oldest orders and trades: up to four questions a second. Beside these, it exports the new \
-        fills and takes a backup, with a tenth of the run before each. It discards the backup's bytes. The time of a \
-        command includes the start of its process.
+        Meanwhile a client queries the nodes round robin, with up to four queries per second. It runs `status`, \
+        `hash`, `funds audit` and `order show`, and requests the oldest orders and trades over HTTP. It also exports \
+        the new fills and takes a backup, and waits a tenth of the run before each. It discards the backup's bytes. \
+        The time of a command includes the start of its process.
 
-        The nodes' long turns, warnings and changes of view are shown as they happen; among a node's long turns \
-        of one second, only the one with the most processor time. A node's longest turn counts \
-        from its start, and so includes the deposits.
+        Long event-loop iterations (turns), warnings and view changes are shown as they happen. Of a node's long turns \
+        within one second, only the turn with the most CPU time is shown. A node's longest turn is tracked from the \
+        node's start, so it includes the deposits.
 
-        Goals: no turn takes over 20 ms of processor time, and the tables stay within a second. A missed goal is a \
+        Goals: no turn takes over 20 ms of CPU time, and order history lags by at most one second. A missed goal is a \
         failure only with --strict. The default run needs some ten GB of disk.
 
         \(CrowdReport.fields.help)
@@ -35,11 +35,11 @@ extension BenchCommand {
           rialto bench crowd
           rialto bench crowd --rate 20000 --seconds 60 --accounts 100000 --json
 
-        Exit codes: 0 done; 1 a writer was dropped, operations were refused or lost, over 10 % less than the rate \
-        became final, a question failed, or the nodes disagree at the end; 2 could not.
+        Exit codes: 0 done; 1 a writer was dropped, operations were refused or lost, throughput was over 10 % below \
+        the rate, a query failed, or the nodes disagree at the end; 2 the benchmark could not run.
         """)
 
-    @Option(help: "Operations a second to all nodes together.") var rate = 30_000
+    @Option(help: "Operations per second to all nodes together.") var rate = 30_000
     @Option(help: "How long the load lasts.") var seconds = ComparisonPlan.longSeconds
     @Option(help: "Funded accounts.") var accounts = 1_000_000
     @Option(help: .program) var program: String?

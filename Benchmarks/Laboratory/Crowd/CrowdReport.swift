@@ -42,11 +42,11 @@ struct CrowdReport: BenchReport, Sendable {
 
   static func describe(_ fields: inout Fields<Self>) {
     fields.list("nodes", "Nodes", of: { report in report.nodes.map { ($0, report.began) } }, describeNode)
-    fields.list("questions", "Questions", of: \.questions) { fields in QuestionTimes.describe(&fields) { $0 } }
+    fields.list("questions", "Queries", of: \.questions) { fields in QuestionTimes.describe(&fields) { $0 } }
     fields.list("minutes", "The most of any node, by minute", of: \.minutes) { fields in
       fields.add("minute", "minute") { $0.number }
       fields.add("rss", "memory", .bytesAsMiB) { $0.bytes }
-      fields.add("audit_lag_max", "tables behind, entries") { $0.behind }
+      fields.add("audit_lag_max", "order history lag, entries") { $0.behind }
       fields.table.charts = [
         Chart(picture: "crowd", title: "The memory of a node", x: ["minute"], y: ["rss"], quantity: "memory")
       ]
@@ -55,7 +55,7 @@ struct CrowdReport: BenchReport, Sendable {
     fields.add("accounts_traded", "accounts that sent orders") { $0.run.load.accounts }
     fields.add("seconds", "seconds") { $0.run.microseconds / 1_000_000 }
     fields.add("rate", "rate requested") { $0.run.rate }
-    fields.add("orders_per_second", "operations a second, final everywhere") { $0.run.ordersPerSecond }
+    fields.add("orders_per_second", "operations per second, final on all nodes") { $0.run.ordersPerSecond }
     fields.add("reached", "rate reached", .yesOrNo, help: "at most 2 % less became final") { $0.run.reachesRate }
     for (name, permille) in [("p50", 500), ("p99", 990), ("max", 1_000)] {
       fields.add("final_us_\(name)", "final \(name)", .usAsMs) { $0.run.load.finality.value(permille: permille) }
@@ -63,12 +63,12 @@ struct CrowdReport: BenchReport, Sendable {
     fields.add("cpu_percent", "cores, all nodes", .hundredths, help: "of one core, all nodes") {
       $0.run.cores($0.run.cpuMicroseconds)
     }
-    fields.add("audit_lag_ms_max", "tables behind at most", .ms) { $0.run.samples.tablesBehindMillisecondsMax }
+    fields.add("audit_lag_ms_max", "order history lag, max", .ms) { $0.run.samples.tablesBehindMillisecondsMax }
     fields.add("longest_turn_cpu_us", "longest turn of all nodes, CPU", .usAsMs) { $0.longestTurnMicroseconds }
     fields.add("writers_dropped", "writers dropped") { $0.run.writersDropped }
     fields.add("sent", "operations sent") { $0.run.load.sent }
     fields.add("fills", "fills") { $0.run.counts?.fills }
-    fields.add("too_late", "cancels and amends whose order had ended") { $0.run.load.tooLate }
+    fields.add("too_late", "cancels and amends of already closed orders") { $0.run.load.tooLate }
     fields.add("rejected", "rejected for another reason") { $0.run.load.rejected }
     fields.add("refused", "refused") { $0.run.load.refused }
     fields.add("lost", "lost") { $0.run.load.lost }

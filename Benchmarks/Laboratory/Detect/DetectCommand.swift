@@ -18,15 +18,17 @@ extension BenchCommand {
       commandName: "detect",
       abstract: "Measure how soon a cluster detects a failed member, and that it drops no healthy one.",
       discussion: """
-        Starts node processes on this machine and waits until all are members. Each round kills (kill -9) or stops \
-        (SIGSTOP) one of them, drawn from the seed, while nobody trades. Once the others have dropped it, it returns \
-        and writes again. Times come from the nodes' own records, which share one clock, so polling does not blur them.
+        Starts node processes on this machine and waits until all are members. Each round kills (kill -9) or pauses \
+        (SIGSTOP) one node, chosen by the seed, while nobody trades. Once the other nodes have dropped it as a writer, \
+        the node returns and writes again. Times come from the nodes' own records, which share one clock, so the \
+        polling interval does not affect them.
 
-        --overload then runs two busy threads for each processor, for that many seconds. No living member may be \
+        --overload then runs two busy threads for each processor, for that many seconds. No healthy member may be \
         dropped or sealed, during the overload or in a round. `rialto bench sick` measures faults under load.
 
-        Goals, for the median round: the first node notices within 1.5 s, and all know within 2 s. A missed goal is \
-        shown, but is a failure only with --strict, since another machine may be slower.
+        Goals, for the median round: the first node suspects the failure within 1.5 s, and all nodes have dropped the \
+        member within 2 s. A missed goal is shown, but is a failure only with --strict, since another machine may be \
+        slower.
 
         \(DetectReport.fields.help)
 
@@ -35,8 +37,8 @@ extension BenchCommand {
           rialto bench detect --nodes 5 --rounds 3 --fault pause
           rialto bench detect --nodes 25 --overload 600
 
-        Exit codes: 0 done, and no living member was dropped or sealed; 1 one was, a round did not end, or the run \
-        was interrupted; 2 could not.
+        Exit codes: 0 done, and no healthy member was dropped or sealed; 1 one was, a round did not end, or the run \
+        was interrupted; 2 the benchmark could not run.
         """)
 
     @Option(help: "Nodes to run.") var nodes = 25

@@ -55,8 +55,9 @@ struct DetectReport: BenchReport, Sendable {
 
     var text: String {
       func time(_ value: UInt64?) -> String { value.map { "\($0 / 1_000) ms" } ?? "never" }
-      return "\(victim) was noticed after \(time(noticedMicroseconds)), given up after \(time(givenUpMicroseconds)), "
-        + "all knew after \(time(knownMicroseconds))"
+      return
+        "\(victim) was suspected after \(time(noticedMicroseconds)), unreachable after \(time(givenUpMicroseconds)), "
+        + "dropped by all after \(time(knownMicroseconds))"
     }
   }
 
@@ -103,34 +104,38 @@ struct DetectReport: BenchReport, Sendable {
     fields.list("rounds", "Time since the fault", of: \.rounds) { fields in
       fields.table.show("#", "round")
       fields.add("victim", "victim", .text) { $0.victim }
-      fields.add("noticed_ms", "noticed", .ms, help: "the first node suspects it, gives it up or drops it") {
+      fields.add(
+        "noticed_ms", "suspected", .ms, help: "the first node suspects the victim, declares it unreachable or drops it"
+      ) {
         $0.noticedMicroseconds.map { $0 / 1_000 }
       }
-      fields.add("given_up_ms", "given up", .ms, help: "the first node gives it up or drops it") {
+      fields.add("given_up_ms", "unreachable", .ms, help: "the first node declares the victim unreachable or drops it")
+      {
         $0.givenUpMicroseconds.map { $0 / 1_000 }
       }
-      fields.add("known_ms", "known to all", .ms, help: "the last node enters a view in which it is no writer") {
+      fields.add("known_ms", "dropped by all", .ms, help: "the last node enters a view in which it is no writer") {
         $0.knownMicroseconds.map { $0 / 1_000 }
       }
       fields.detail("view") { $0.view }
       fields.table.charts = [
         Chart(
-          picture: "members", title: "A member fails: until it is noticed, given up, and dropped everywhere",
+          picture: "members",
+          title: "Time until a failed member is suspected, declared unreachable, and dropped by all nodes",
           x: ["#", "victim"], y: ["noticed_ms", "given_up_ms", "known_ms"], quantity: "time")
       ]
     }
     func summary(_ key: String, _ label: String, value: @escaping (Self) -> UInt64) {
       fields.add(key, label, .ms, isOptional: true) { $0.rounds.isEmpty ? nil : value($0) }
     }
-    summary("noticed_ms_median", "noticed, median") { $0.noticed.median }
-    summary("noticed_ms_max", "noticed, max") { $0.noticed.max() ?? 0 }
-    summary("given_up_ms_median", "given up, median") { $0.givenUp.median }
-    summary("known_ms_median", "known to all, median") { $0.known.median }
-    summary("known_ms_max", "known to all, max") { $0.known.max() ?? 0 }
-    fields.add("rounds_sealed", "living members dropped or sealed in the rounds") { $0.roundsSealed }
+    summary("noticed_ms_median", "suspected, median") { $0.noticed.median }
+    summary("noticed_ms_max", "suspected, max") { $0.noticed.max() ?? 0 }
+    summary("given_up_ms_median", "unreachable, median") { $0.givenUp.median }
+    summary("known_ms_median", "dropped by all, median") { $0.known.median }
+    summary("known_ms_max", "dropped by all, max") { $0.known.max() ?? 0 }
+    fields.add("rounds_sealed", "healthy members dropped or sealed in the rounds") { $0.roundsSealed }
     fields.add("overload_seconds", "seconds of overload") { $0.plan.overload }
     fields.add("overload_threads", "busy threads") { $0.overloadThreads }
-    fields.add("overload_sealed", "living members dropped or sealed under overload") { $0.overloadSealed }
+    fields.add("overload_sealed", "healthy members dropped or sealed under overload") { $0.overloadSealed }
     fields.add("overload_suspicions", "suspicions under overload (harmless)") { $0.overloadSuspicions }
     fields.addVerdict()
   }

@@ -11,25 +11,26 @@ extension BenchCommand {
   struct Diff: AsyncParsableCommand, ReviewsOptions {
     static let configuration = CommandConfiguration(
       commandName: "diff",
-      abstract: "Measure whether `diff` names an injected fault correctly, and at what cost.",
+      abstract: "Measure whether `diff` diagnoses an injected fault correctly, and at what cost.",
       discussion: """
-        Builds the directory of a node with a long history: three members, every order type, published fills and \
-        attestations, checkpoints, snapshots, tables. For each kind of fault and each run, it damages a copy at a \
-        random place and compares it with the original. The first difference and its cause must match the fault.
+        Builds a node's data directory with a long history: three members, every order type, published fills and \
+        attestations, checkpoints, snapshots and history tables. For each kind of fault and each run, the benchmark \
+        corrupts a copy at a random position and compares the copy with the original. The first difference and its \
+        cause must match the fault.
 
-        A comparison of directories computes every hash from the stored bytes, so its time grows with the history. Its \
-        questions and their bytes grow only with the logarithm. --scale shows both.
+        A comparison of directories computes every hash from the stored bytes, so its time grows with the history. The \
+        number and the size of its requests grow only logarithmically. --scale shows both.
 
-        With --running, two nodes that do not know each other run on such histories, over loopback: on the same one, \
-        on one with an altered entry, and on one that lacks a fill and its consequences. They answer from stored \
-        hashes, so the time does not grow with the history. A missed goal is then a failure.
+        With --running, two unconnected nodes run on such histories, and are compared over loopback. There are three \
+        cases: equal histories, an altered entry, and a missing fill with its consequences. The nodes answer from \
+        stored hashes, so the time does not grow with the history. A missed goal is then a failure.
 
         With --live, a cluster of --nodes processes trades for each kind of `rialto cluster corrupt`, and each run \
-        damages one node. While the damage is there, `diff` must name it and its cause (two versions of a log heal too \
-        soon for that). Then the nodes must find it, heal it and prove that they are equal; they must find a flipped \
-        bit of the book within the scrubber's interval of 10 s. The finding must name the damage and its place, and \
-        all other nodes must keep accepting orders. Damage is repeated only if the node says that the damaged order \
-        has left the book.
+        corrupts one node. While the corruption exists, `diff` must identify it and its cause. (Two versions of one \
+        log are repaired too soon for that.) The nodes must then detect the corruption, repair it and prove that they \
+        are equal. They must detect a flipped bit in the book within the scrubber's interval of 10 s. The node's \
+        finding must name the corruption and its position, and all other nodes must keep accepting orders. An \
+        injection is repeated only if the node reports that the corrupted order has left the book.
 
         \(DiffBenchReport.fields.help)
 
@@ -41,17 +42,18 @@ extension BenchCommand {
           rialto bench diff --running --runs 5 --scale 10000,100000
           rialto bench diff --live --runs 5
 
-        Exit codes: 0 every diagnosis was right; 1 one was not, or the run was interrupted; 2 could not.
+        Exit codes: 0 every diagnosis was right; 1 a diagnosis was wrong, or the run was interrupted; 2 the benchmark \
+        could not run.
         """)
 
-    @Option(help: "About so many entries in the history.") var entries = 1_000_000
+    @Option(help: "Approximate number of entries in the history.") var entries = 1_000_000
     @Option(help: "Copies to damage for each kind; 100, with --live or --running 5.") var runs: Int?
     @Flag(help: "Compare nodes that run on such histories, instead of directories.") var running = false
-    @Flag(help: "Damage nodes that run, instead of copies of a history.") var live = false
+    @Flag(help: "Corrupt running nodes, instead of copies of a history.") var live = false
     @Option(help: "With --live: nodes of a cluster.") var nodes = 3
-    @Option(help: ArgumentHelp("Also measure with histories of so many entries.", valueName: "n,n…"))
+    @Option(help: ArgumentHelp("Also measure with histories of this many entries.", valueName: "n,n…"))
     var scale: String?
-    @Option(help: "Seed of the places.") var seed: UInt64 = 1
+    @Option(help: "Seed of the positions to corrupt.") var seed: UInt64 = 1
     @OptionGroup var output: BenchOutput
 
     private var scales: [Int] { (scale ?? "").split(separator: ",").compactMap { Int($0) } }
@@ -96,7 +98,7 @@ extension BenchCommand {
   }
 }
 
-/// Damages copies of histories and looks for the damage.
+/// Corrupts copies of stored histories, and checks that `diff` locates the corruption.
 struct DiffMeasurement {
   let scratch: String
   let seed: UInt64

@@ -76,7 +76,7 @@ struct DiffBenchReport: BenchReport {
       report.wrong.map { JSONLine(["kind": $0.kind, "seed": $0.seed, "done": $0.done, "found": $0.found]) }
     }
     fields.addGoals()
-    fields.add("result", "result", .hash, help: "a hash of all but times; not with --running", isOptional: true) {
+    fields.add("result", "result hash", .hash, help: "a hash of all but times; not with --running", isOptional: true) {
       $0.isRunning ? nil : $0.result.description
     }
     fields.addGood()
@@ -84,17 +84,18 @@ struct DiffBenchReport: BenchReport {
 
   private static func describeRow(_ fields: inout Fields<Row>, _ kind: Chart.Kind, by key: String) {
     fields.add("runs", "runs") { $0.runs }
-    fields.add("right", "named correctly") { $0.right }
-    fields.add("exchanges_max", "questions, max") { $0.exchangesMax }
+    fields.add("right", "diagnosed correctly") { $0.right }
+    fields.add("exchanges_max", "requests, max") { $0.exchangesMax }
     fields.add("bytes_max", "bytes, max") { $0.bytesMax }
     fields.add("ms_median", "median", .ms) { $0.milliseconds.upperMedian }
     fields.add("ms_max", "slowest", .ms) { $0.slowest }
     fields.table.charts = [
       Chart(
-        picture: "diff", title: "Questions asked", kind: kind, x: [key], y: ["exchanges_max"], quantity: "questions"),
+        picture: "diff", title: "Requests sent", kind: kind, x: [key], y: ["exchanges_max"], quantity: "requests"),
       Chart(picture: "diff", title: "Bytes exchanged", kind: kind, x: [key], y: ["bytes_max"], quantity: "bytes"),
       Chart(
-        picture: "diff", title: "Time to find it", kind: kind, x: [key], y: ["ms_median", "ms_max"], quantity: "time"),
+        picture: "diff", title: "Time to locate the difference", kind: kind, x: [key], y: ["ms_median", "ms_max"],
+        quantity: "time"),
     ]
   }
 }

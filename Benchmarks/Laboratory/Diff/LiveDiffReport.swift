@@ -76,7 +76,7 @@ struct LiveDiffReport: BenchReport {
     fields.add("nodes", "nodes") { $0.plan.nodes }
     fields.add("runs", "runs of each kind") { $0.plan.runs }
     fields.add("seed", "seed", .text) { $0.plan.seed }
-    fields.add("rate", "orders a second") { _ in LiveDiffRun.rate }
+    fields.add("rate", "orders per second") { _ in LiveDiffRun.rate }
     fields.list("kinds", "Times since the node began to check itself", of: \.rows) { fields in
       fields.add("kind", "kind", .text) { $0.kind.name }
       fields.add("runs", "runs") { $0.runs.count }

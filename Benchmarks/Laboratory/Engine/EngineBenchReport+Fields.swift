@@ -16,7 +16,7 @@ extension EngineBenchReport: BenchReport {
     fields.add("seed", "seed", .text) { $0.plan.seed }
     fields.add("repetitions", "repetitions") { $0.plan.repetitions }
     fields.add("quick", "quick", .yesOrNo) { $0.plan.isQuick }
-    fields.add("clock_reading_ns", "clock reading in each batch", .ns) { $0.clockNanoseconds }
+    fields.add("clock_reading_ns", "cost of reading the clock, per batch", .ns) { $0.clockNanoseconds }
     fields.list("flows", "Throughput, in CPU time", of: \.flows, describeFlow)
     fields.group(
       "latency", "Latency in the flow 'normal', in wall time", isOptional: true, of: \.latency, describeLatency)
@@ -46,7 +46,7 @@ extension EngineBenchReport: BenchReport {
     fields.detail("cancels") { $0.mix.cancels }
     fields.detail("amends") { $0.mix.amends }
     fields.add("operations_per_second", "Rialto", millions) { $0.engineRate }
-    fields.add("operation_ps", "each", .psAsNs) { picoseconds($0.engineNanoseconds, $0.steps) }
+    fields.add("operation_ps", "per operation", .psAsNs) { picoseconds($0.engineNanoseconds, $0.steps) }
     fields.add("operation_levels_ps", "levels", .psAsNs) { picoseconds($0.levelsNanoseconds, $0.steps) }
     fields.add("reference_operations_per_second", "C++", millions, isOptional: true) { $0.referenceRate }
     fields.add("ratio_percent", "ratio", .hundredths, isOptional: true) { $0.ratioHundredths }
@@ -70,13 +70,13 @@ extension EngineBenchReport: BenchReport {
     fields.add("equals_reference", "= C++", .yesOrNo, isOptional: true) { $0.referenceOutcome == nil ? nil : $0.agrees }
     fields.table.note =
       "The engine keeps its undo log and tracks changed levels. The times include releasing the log every 1,024 "
-      + "operations and taking the levels every 262,144 ('levels'). The C++ book (std::map, std::list) has no undo "
+      + "operations and collecting the levels every 262,144 ('levels'). The C++ book (std::map, std::list) has no undo "
       + "log, hash or accounts; '= C++' compares each fill, refusals and resting orders with it. Generated flows begin "
       + "with a filled book, files with an empty one. 'swing' and 'deep' have other prices and lifetimes; 'mixed' has "
       + "all order types and 50 accounts."
     fields.table.charts = [
       Chart(
-        picture: "engine", title: "The engine alone, beside a plain C++ book in the same run", x: ["flow"],
+        picture: "engine", title: "The standalone engine, compared with a plain C++ book in the same run", x: ["flow"],
         y: ["operations_per_second", "reference_operations_per_second"], quantity: "operations")
     ]
   }
@@ -104,8 +104,10 @@ extension EngineBenchReport: BenchReport {
     for (key, label) in [("p50_ns", "p50"), ("p99_ns", "p99"), ("p999_ns", "p99.9"), ("max_ns", "max")] {
       fields.table.show(key, label, .ns)
     }
-    fields.table.show("clock", "includes a clock reading of", .ns)
-    fields.table.note = "Medians of the runs, and the largest maximum. Maxima mostly show the system's other work."
+    fields.table.show("clock", "included cost of reading the clock", .ns)
+    fields.table.note =
+      "The percentiles are medians of the runs, and max is the largest of all runs. Maxima mostly reflect other "
+      + "work on the machine."
     fields.table.charts = [
       Chart(
         picture: "engine", title: "Single operations of the flow 'normal'", x: ["name"],
@@ -118,19 +120,20 @@ extension EngineBenchReport: BenchReport {
     fields.add("levels", "levels") { _ in ScaleMeasurement.levels }
     fields.add("accounts", "accounts") { _ in ScaleMeasurement.accounts }
     fields.detail("resident_bytes", isOptional: true) { $0.book.residentBytes }
-    fields.add("bytes_per_1000_orders", "bytes each", DisplayUnit(divisor: 1e3, decimals: 1), isOptional: true) { row in
+    fields.add("bytes_per_1000_orders", "bytes per order", DisplayUnit(divisor: 1e3, decimals: 1), isOptional: true) {
+      row in
       row.book.residentBytes.map { $0 * 1_000 / row.book.orders }
     }
     fields.detail("peak_bytes", isOptional: true) { $0.book.peakBytes }
     fields.table.derive("at the peak", .tenths) { $0.ratio("peak_bytes", "orders", times: 10) }
     fields.detail("operations") { $0.book.operations }
-    fields.add("operation_ps", "an operation", .psAsNs) { $0.book.picosecondsPerOperation }
-    fields.add("cost_percent", "÷ smallest", .hundredths) { $0.cost }
+    fields.add("operation_ps", "CPU per operation", .psAsNs) { $0.book.picosecondsPerOperation }
+    fields.add("cost_percent", "÷ smallest book", .hundredths) { $0.cost }
     fields.detail("resting_orders") { $0.book.restingOrders }
     fields.add("book_hash", "book hash", .hash) { $0.book.bookHash.description }
     fields.table.note =
-      "New orders, cancels and small trades; every order is equally likely to be cancelled. A small book's bytes "
-      + "include tables that are sized for larger ones."
+      "The workload has new orders, cancels and small trades. Every order is equally likely to be cancelled. A "
+      + "small book's memory use includes internal tables that are sized for larger books."
     fields.table.charts = [
       Chart(
         picture: "engine", title: "An operation in books of several sizes", kind: .logCurves, x: ["orders"],
@@ -142,7 +145,7 @@ extension EngineBenchReport: BenchReport {
     fields.add("shape", "book", .text) { $0.shape.name }
     fields.add("orders", "orders") { $0.shape.orders }
     fields.add("levels", "levels") { $0.shape.levels }
-    fields.add("changed_within_levels", "changed within") { $0.shape.nearest ?? $0.shape.levels }
+    fields.add("changed_within_levels", "levels that can change") { $0.shape.nearest ?? $0.shape.levels }
     fields.detail("changes") { _ in HashReport.changes }
     fields.add("hashes", "runs") { $0.nanoseconds.count }
     fields.add("median_ns", "median", .nsAsMs) { $0.nanoseconds.upperMedian }
@@ -157,13 +160,17 @@ extension EngineBenchReport: BenchReport {
     fields.add("flow", "flow", .text) { $0.flow }
     fields.add("operations", "operations") { $0.operations }
     fields.detail("instructions") { $0.profile.applying.instructions }
-    fields.table.derive("instructions each", .tenths) { $0.ratio("instructions", "operations", times: 10) }
+    fields.table.derive("instructions per operation", .tenths) { $0.ratio("instructions", "operations", times: 10) }
     fields.add("allocations", "allocations in all") { $0.profile.applying.allocations }
     fields.detail("levels_instructions") { $0.profile.takingLevels.instructions }
-    fields.table.derive("levels: instructions", .tenths) { $0.ratio("levels_instructions", "operations", times: 10) }
-    fields.add("levels_allocations", "allocations") { $0.profile.takingLevels.allocations }
+    fields.table.derive("levels: instructions per operation", .tenths) {
+      $0.ratio("levels_instructions", "operations", times: 10)
+    }
+    fields.add("levels_allocations", "levels: allocations") { $0.profile.takingLevels.allocations }
     fields.detail("allocators") { run in run.profile.allocators.map { "\($0.calls) \($0.function)" } }
     fields.add("book_hash", "book hash", .hash) { $0.bookHash.description }
-    fields.table.note = "'levels' is taking the changed levels, which returns one array at the end."
+    fields.table.note =
+      "The columns 'levels' count the call that collects the changed price levels, which returns one array at the "
+      + "end."
   }
 }

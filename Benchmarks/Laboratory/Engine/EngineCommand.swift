@@ -20,7 +20,7 @@ extension BenchCommand {
       abstract: "Measure the matching engine against a plain C++ book in the same run.",
       discussion: """
         Parts, each of which --skip leaves out:
-          flows         operations a second: four flows made from the seed
+          flows         operations per second in four seeded order flows
           latency       time of single operations
           scale         memory of a resting order; cost of an operation among
                         10,000 to 10,000,000 of them
@@ -28,20 +28,20 @@ extension BenchCommand {
           instructions  instructions and memory allocations of an operation,
                         counted by valgrind if it is there
 
-        The engine follows the rules of a new cluster, keeps its undo log and tracks changed levels. Times are CPU \
-        time of one thread unless stated otherwise; engine and reference take turns, and medians are given. A whole \
-        run takes one or two minutes and up to 2 GB of memory; --quick takes less of both, times smaller books and \
-        gives rougher figures.
+        The engine uses the protocol version of a new cluster, keeps its undo log and tracks changed levels. Times are \
+        CPU time of one thread unless stated otherwise. The engine and the C++ reference run alternately, and the \
+        figures are medians. A whole run takes one or two minutes and up to 2 GB of memory. --quick takes less of \
+        both, uses smaller books and gives rougher figures.
 
-        A workload file is one of flash1-dev/matching-engine-benchmark.
+        A workload file has the format of flash1-dev/matching-engine-benchmark.
 
         Examples:
           rialto bench engine
           rialto bench engine --quick --skip scale --skip hash
           rialto bench engine --workload orders_normal_s23_n1000000.bin --json
 
-        Exit codes: 0 all results are correct (the same each time, equal to the reference's and to the \
-        recomputed hash, no allocation); 1 one is not; 2 could not.
+        Exit codes: 0 all results are correct (repeatable, equal to the reference's and to the recomputed hash, and \
+        without allocations); 1 a result is not; 2 the benchmark could not run.
         """)
 
     @OptionGroup var output: BenchOutput
@@ -89,7 +89,7 @@ extension BenchCommand {
       exit(withError: nil)
     }
 
-    /// Fills a book; then a round for each line on stdin, until it is closed.
+    /// Fills a book, and then runs one round for each line on stdin, until stdin is closed.
     struct Scale: ParsableCommand {
       @Option var orders: Int
       @Option var operations: Int

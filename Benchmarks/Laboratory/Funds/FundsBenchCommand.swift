@@ -9,11 +9,12 @@ extension BenchCommand {
   struct Funds: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
       commandName: "funds",
-      abstract: "Measure what money costs the matching engine.",
+      abstract: "Measure what balances and fees cost the matching engine.",
       discussion: """
-        Three flows of bench engine run in an instrument without money and in a funded one with fees, in turns. \
-        Then ledgers of a tenth of --accounts and of all of them are filled, hashed, audited, written to a snapshot \
-        and restored. Times are CPU time of one thread.
+        Three order flows of bench engine run alternately in an instrument without balances, and in a funded \
+        instrument with fees. The benchmark then fills two ledgers, with a tenth of --accounts and with all \
+        --accounts. Each ledger is hashed, audited, written to a snapshot and restored. Times are CPU time of one \
+        thread.
 
         \(FundsBenchReport.fields.help)
 
@@ -21,12 +22,12 @@ extension BenchCommand {
           rialto bench funds
           rialto bench funds --accounts 100000 --operations 200000 --json
 
-        Exit codes: 0 done; 1 a result is wrong; 2 could not.
+        Exit codes: 0 done; 1 a result is wrong; 2 the benchmark could not run.
         """)
 
     @Option(help: "Accounts of the larger ledger.") var accounts = 1_000_000
     @Option(help: "Measured operations of each flow. As many again fill the book first.") var operations = 1_000_000
-    @Option(help: "Turns of each flow.") var repetitions = 5
+    @Option(help: "Repetitions of each flow.") var repetitions = 5
     @Option(help: "Seed of the flows.") var seed: UInt64 = 1
     @OptionGroup var output: BenchOutput
 
@@ -70,25 +71,25 @@ struct FundsBenchReport: BenchReport {
   }
 
   static func describe(_ fields: inout Fields<Self>) {
-    fields.list("flows", "Operations a second", of: \.flows) { fields in
+    fields.list("flows", "Operations per second", of: \.flows) { fields in
       fields.add("flow", "flow", .text) { $0.name }
-      fields.add("unfunded_rate", "without money") { $0.unfundedRate }
-      fields.add("funded_rate", "funded") { $0.fundedRate }
+      fields.add("unfunded_rate", "without balances") { $0.unfundedRate }
+      fields.add("funded_rate", "with balances") { $0.fundedRate }
       fields.add("percent", "%", help: "funded ÷ unfunded, the median of the turns") { $0.percent }
       fields.add("fills", "fills") { $0.fills }
       fields.add("book_hash", "book hash", .hash) { $0.bookHash.description }
     }
-    fields.list("ledgers", "Two deposits for each account", of: \.ledgers) { fields in
+    fields.list("ledgers", "A ledger with two deposits for each account", of: \.ledgers) { fields in
       fields.table.isTransposed = true
       fields.add("accounts", "accounts") { $0.accounts }
-      fields.add("bytes_per_account", "bytes of memory for each") { $0.bytesPerAccount }
+      fields.add("bytes_per_account", "bytes of memory per account") { $0.bytesPerAccount }
       fields.add("deposit_ns", "a deposit", .ns) { $0.depositNanoseconds }
-      fields.add("first_hash_ns", "hash of everything", .nsAsMs) { $0.firstHashNanoseconds }
+      fields.add("first_hash_ns", "first hash of the whole ledger", .nsAsMs) { $0.firstHashNanoseconds }
       fields.add("next_hash_ns", "hash after 1,000 payments", .nsAsMs) { $0.nextHashNanoseconds }
       fields.add("audit_ns", "audit", .nsAsMs) { $0.auditNanoseconds }
       fields.add("snapshot_ns", "writing a snapshot", .nsAsMs) { $0.writeNanoseconds }
-      fields.add("restore_ns", "reading it", .nsAsMs) { $0.readNanoseconds }
-      fields.add("snapshot_bytes", "its size", .bytesAsMiB) { $0.snapshotBytes }
+      fields.add("restore_ns", "reading the snapshot", .nsAsMs) { $0.readNanoseconds }
+      fields.add("snapshot_bytes", "size of the snapshot", .bytesAsMiB) { $0.snapshotBytes }
       fields.add("book_hash", "book hash", .hash) { $0.bookHash.description }
     }
     fields.addVerdict()

@@ -9,25 +9,25 @@ extension BenchCommand {
   struct Growth: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
       commandName: "growth",
-      abstract: "Measure whether operations and questions cost more as the history grows.",
+      abstract: "Measure whether operations and queries cost more as the history grows.",
       discussion: """
-        Sends the market of `bench replicate`, paced by the tables, until the nodes hold each number of --orders. \
-        Only new orders count towards a size; operations also include cancels and amends.
+        Sends the market of `bench replicate` as fast as the nodes write order history, until they hold each number of \
+        --orders. Only new orders count towards a size; operations also include cancels and amends.
 
-        Costs are those of one node, over the last orders before each size: always half as many as the first size \
-        has. The tables are complete before and after. Written bytes are all that the tables' thread hands to the \
-        kernel: SQLite's write-ahead log and its main file, with rows, indexes, the stored log and snapshots. The \
-        journal is not included.
+        Costs are those of one node. They are measured over the last orders before each size, always half as many \
+        orders as the first size has. Order history is up to date before and after. Written bytes are all that the \
+        order history thread passes to the kernel: SQLite's write-ahead log and its main file, with rows, indexes, the \
+        stored log and snapshots. The journal is not included.
 
-        At each size the load pauses, and a client asks over HTTP for allOrders, myTrades, the oldest client order id \
-        and one that never existed. It asks for a busy account and for one that traded only at the start, and for the \
-        lists of an unknown one. Each size has its own accounts, so neither gateway nor node has seen the first \
-        question before. The system's cache of the file is not emptied. Every answer is checked. A gateway \
-        asks a majority before it calls an id unknown. So the node's own lookup \
-        is also timed, over the native protocol.
+        At each size the load pauses, and a client sends queries over HTTP: allOrders, myTrades, the oldest client \
+        order id, and an id that never existed. It queries a busy account and an account that traded only at the \
+        start, and requests both lists for an unknown account. Each size has its own accounts, so neither the gateway \
+        nor the node has cached the first query. The kernel's page cache is not emptied. Every response is checked. A \
+        gateway asks a quorum before it reports an id as unknown, so the node's own lookup is also timed, over the \
+        native protocol.
 
-        Goals: an operation costs at most a fifth more than at the first size, and writes under 400 bytes; first and \
-        median answers take at most 50 ms. A missed goal is a failure only with --strict.
+        Goals: an operation costs at most 20 % more than at the first size, and writes under 400 bytes. The first and \
+        the median response take at most 50 ms. A missed goal is a failure only with --strict.
 
         \(GrowthReport.fields.help)
 
@@ -35,13 +35,13 @@ extension BenchCommand {
           rialto bench growth
           rialto bench growth --nodes 3 --orders 500000 --orders 5000000 --json
 
-        Exit codes: 0 done; 1 operations were refused or lost, an answer was wrong, or the nodes disagree at the end; \
-        2 could not.
+        Exit codes: 0 done; 1 operations were refused or lost, a response was wrong, or the nodes disagree at the end; \
+        2 the benchmark could not run.
         """)
 
     @Option(help: "Nodes.") var nodes = 1
     @Option(help: "A size of the history; once for each.") var orders = [2_000_000, 20_000_000]
-    @Option(help: "How often each question is asked.") var repetitions = 11
+    @Option(help: "How often each query is sent.") var repetitions = 11
     @Option(help: .program) var program: String?
     @Option(help: "Seed of the orders.") var seed: UInt64 = 1
     @Option(help: .directory) var dir: String?

@@ -79,19 +79,22 @@ struct GrowthReport: BenchReport, Sendable {
       fields.add("orders", "orders in the history") { $0.orders }
       fields.add("file_bytes", "files", .bytesAsMiB) { $0.fileBytes }
       fields.add("operations", "operations measured") { $0.load.accepted }
-      fields.add("operations_per_second", "operations a second") { $0.perSecond }
-      fields.add("cpu_ns", "CPU an operation", .ns) { $0.perOperation(\.cpuNanoseconds) }
-      fields.add("tables_cpu_ns", "CPU an operation, the tables' thread", .ns) { $0.perOperation(\.tablesNanoseconds) }
-      fields.add("tables_bytes", "bytes an operation written to the tables") { $0.perOperation(\.tablesBytes) }
+      fields.add("operations_per_second", "operations per second") { $0.perSecond }
+      fields.add("cpu_ns", "CPU per operation", .ns) { $0.perOperation(\.cpuNanoseconds) }
+      fields.add("tables_cpu_ns", "CPU per operation, order history thread", .ns) {
+        $0.perOperation(\.tablesNanoseconds)
+      }
+      fields.add("tables_bytes", "bytes written to SQLite per operation") { $0.perOperation(\.tablesBytes) }
       fields.table.note =
-        "Bytes count SQLite's write-ahead log and its main file, with the stored log and snapshots, but no journal."
+        "The bytes include SQLite's write-ahead log and its main file, which also holds the stored log and "
+        + "snapshots. They exclude Rialto's journal."
       fields.table.charts = [
         Chart(
           picture: "growth", title: "The cost of an operation as the history grows", x: ["orders"],
-          y: ["cpu_ns", "tables_cpu_ns"], quantity: "CPU an operation")
+          y: ["cpu_ns", "tables_cpu_ns"], quantity: "CPU per operation")
       ]
     }
-    fields.list("questions", "Questions", of: \.questions) { fields in
+    fields.list("questions", "Latency of order history queries", of: \.questions) { fields in
       fields.add("orders", "orders") { $0.orders }
       QuestionTimes.describe(&fields) { $0.times }
     }

@@ -17,29 +17,28 @@ extension BenchCommand {
   struct HTTP: AsyncParsableCommand, ReviewsOptions {
     static let configuration = CommandConfiguration(
       commandName: "http",
-      abstract: "Measure the gateway: orders a second over HTTP and FIX, added latency, and the cost of followers.",
+      abstract: "Measure the gateway: throughput over HTTP and FIX, added latency, and the cost of WebSockets.",
       discussion: """
         Starts three nodes; the first one has a gateway. Each order over HTTP comes from a random one of --accounts, \
         with that account's key and a random client order id of 32 characters. Parts, each of which --skip leaves out:
           latency    one order at a time until it is final: over HTTP and over
-                     the native protocol, in turns
-          rate       signed orders, one under way on each of --connections; an
+                     the native protocol, alternately
+          rate       signed orders, one in flight on each of --connections; an
                      order counts when it is answered as final
           fix        latency and rate over FIX too: the same orders, as many
-                     under way, and a session for each account; an order counts
-                     when it rests or has ended, and all reports are read
-          followers  the peak of the paired flow of `bench replicate`, in turns
-                     without and with --sockets WebSockets that follow the book
-                     every 100 ms, a tenth of which never read
+                     in flight, and a session for each account; an order counts
+                     when it rests or is closed, and all reports are read
+          followers  peak throughput of `bench replicate --workload paired`,
+                     alternately without and with --sockets WebSockets that
+                     follow the book every 100 ms; a tenth of them never read
           nginx      the requests of latency and rate, to one nginx process
                      that answers each with the same text
 
         nginx comes from Scripts/peers, or is on the PATH.
 
-        Goals: 0.3 ms more than the native protocol (p50); \
-        followers cost at most a tenth; FIX is at least as fast as HTTP. \
-        A missed goal is shown, but is a failure only with --strict. \
-        A skipped part is null in the JSON.
+        Goals: HTTP adds at most 0.3 ms to the native protocol's latency (p50). Followers lower the throughput by at \
+        most 10 %. FIX is at least as fast as HTTP. A missed goal is shown, but is a failure only with --strict. A \
+        skipped part is null in the JSON.
 
         \(HTTPReport.fields.help)
 
@@ -48,7 +47,7 @@ extension BenchCommand {
           rialto bench http --skip followers --skip nginx --json
 
         Exit codes: 0 done; 1 an order was refused or not final, a follower received nothing, the nodes do not hold \
-        the same book at the end, or the run was interrupted; 2 could not.
+        the same book at the end, or the run was interrupted; 2 the benchmark could not run.
         """)
 
     @Option(help: "How long each rate is measured.") var seconds = 10
@@ -57,7 +56,7 @@ extension BenchCommand {
     @Option(help: "Accounts that trade over HTTP and FIX.") var accounts = 1_000
     @Option(help: "Single orders over each protocol.") var orders = 2_000
     @Option(help: "WebSockets that follow the book.") var sockets = 1_000
-    @Option(help: "Turns of the native flow without and with followers.") var rounds = 3
+    @Option(help: "Rounds of native orders without and with followers.") var rounds = 3
     @Option(
       name: .customLong("skip"),
       help: ArgumentHelp("Leave a part out: latency, rate, fix, followers or nginx; once for each.", valueName: "part"))

@@ -6,7 +6,7 @@ import Workloads
 
 /// The result of `bench http`.
 struct HTTPReport: BenchReport, Sendable {
-  /// Nanoseconds of single orders.
+  /// The latencies of single orders, in nanoseconds.
   struct Times {
     var native: [UInt64] = []
     var http: [UInt64] = []
@@ -85,39 +85,45 @@ struct HTTPReport: BenchReport, Sendable {
       fields.add("fix_percent_of_http", "FIX's p50, % of HTTP's") { $0.fixLatencyPercent }
     }
     let signed: (Self) -> (Self, ServerRate)? = { all in all.rate.map { (all, $0) } }
-    fields.group("rate", "Signed orders, each answered when it is final", of: signed) { fields in
+    fields.group("rate", "Signed orders over HTTP, each answered when it is final", of: signed) { fields in
       describeRate(&fields)
       fields.table.charts = [
         Chart(
-          picture: "http", title: "Signed orders at the full rate", x: ["orders_per_second"], y: ["p50_us", "p99_us"],
+          picture: "http", title: "Signed orders over HTTP at peak throughput", x: ["orders_per_second"],
+          y: ["p50_us", "p99_us"],
           quantity: "time until final")
       ]
     }
     fields.group("fix", "The same orders over FIX", of: { all in all.fixRate.map { (all, $0) } }) { fields in
-      fields.add("in_flight", "orders under way") { $0.0.fixInFlight }
+      fields.add("in_flight", "orders in flight") { $0.0.fixInFlight }
       describeRate(&fields) { $0.accounts }
-      fields.add("percent_of_http", "answers a second, % of HTTP's") { all, fix in
+      fields.add("percent_of_http", "throughput, % of HTTP's") { all, fix in
         all.rate.map { fix.perSecond * 100 / max(1, $0.perSecond) }
       }
     }
-    fields.group("nginx", "nginx, with a constant answer", of: { all in all.nginx.map { (all, $0.rate) } }) { fields in
+    fields.group("nginx", "nginx, with a constant response", of: { all in all.nginx.map { (all, $0.rate) } }) {
+      fields in
       describeRate(&fields)
       fields.add("single_p50_us", "one request at a time, p50", .us) { $0.0.nginx?.singleMicroseconds }
     }
     let followed: (Self) -> Self? = { $0.rounds.isEmpty ? nil : $0 }
-    fields.group("followers", "The native flow while WebSockets follow the book", of: followed) { fields in
+    fields.group("followers", "Orders over the native protocol, while WebSockets stream the book", of: followed) {
+      fields in
       fields.add("sockets", "WebSockets") { $0.sockets }
-      fields.add("stalled", "those that never read") { $0.stalled }
-      fields.add("orders_per_second_without", "orders a second without them, median") {
+      fields.add("stalled", "WebSockets that never read") { $0.stalled }
+      fields.add("orders_per_second_without", "orders per second without WebSockets, median") {
         $0.rounds.map(\.without).median
       }
-      fields.add("orders_per_second_with", "orders a second with them, median") { $0.rounds.map(\.with).median }
-      fields.add("cost_per_mille", "cost in the median round, per mille") { $0.costPerMille }
+      fields.add("orders_per_second_with", "orders per second with WebSockets, median") { $0.rounds.map(\.with).median }
+      fields.add("cost_per_mille", "throughput lost in the median round, per mille") { $0.costPerMille }
       fields.add("bytes_per_socket_min", "fewest bytes that a reader received") { $0.bytesPerSocketMin }
       fields.detail("workload") { Workload.paired(gateways: 1, tables: $0.followedTables).json }
     }
-    var workload = Table("") { [$0["followers"]["workload"]] }
-    workload.show("text", "workload of the native flow", .text)
+    var workload = Table("") { result in
+      let workload = result["followers"]["workload"]
+      return [workload.adding(["text": BenchStepResult.readable(workload: workload["text"].literal)])]
+    }
+    workload.show("text", "workload over the native protocol", .text)
     fields.parts.append(workload)
     fields.addGoals()
     fields.add("book_hash", "book hash of all nodes", .hash) { $0.bookHash }
@@ -129,10 +135,10 @@ struct HTTPReport: BenchReport, Sendable {
     _ fields: inout Fields<(Self, ServerRate)>, connections: @escaping (Self) -> Int = { $0.connections }
   ) {
     fields.add("connections", "connections") { connections($0.0) }
-    fields.add("orders_per_second", "answers a second") { $0.1.perSecond }
+    fields.add("orders_per_second", "responses per second") { $0.1.perSecond }
     fields.add("p50_us", "p50", .usAsMs) { $0.1.latency.percentile(permille: 500).microseconds }
     fields.add("p99_us", "p99", .usAsMs) { $0.1.latency.percentile(permille: 990).microseconds }
-    fields.add("cpu_ns_per_order", "CPU of the server's process for each", .ns) { $0.1.cpuNanoseconds }
-    fields.add("load_cpu_ns_per_order", "CPU of the load for each", .ns) { $0.1.loadCPUNanoseconds }
+    fields.add("cpu_ns_per_order", "CPU per request, server process", .ns) { $0.1.cpuNanoseconds }
+    fields.add("load_cpu_ns_per_order", "CPU per request, load generator", .ns) { $0.1.loadCPUNanoseconds }
   }
 }

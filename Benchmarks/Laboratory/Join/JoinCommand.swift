@@ -23,8 +23,8 @@ extension BenchCommand {
       commandName: "join",
       abstract: "Measure how soon a new node becomes a member, and the cost to the others.",
       discussion: """
-        Starts node processes on this machine, fills their log, and keeps up a steady flow of orders. Then it runs \
-        these parts in order; --skip leaves out any but the first:
+        Starts node processes on this machine, fills their log, and sends a steady order flow. Then it runs these \
+        parts in order; --skip leaves out any but the first:
           joins     a new node starts, becomes a member and leaves, --rounds times
           lease     a joiner kills itself as soon as it holds the join mutex; then
                     another one joins
@@ -37,12 +37,12 @@ extension BenchCommand {
                     views record them. The lease of a joiner that died with the
                     mutex made no member.
 
-        Join times and pauses come from the nodes' own records. In a pause, entries waited at a member and none became \
-        final; pauses under 20 ms count as 0. Latencies are those of the flow.
+        Join times and pauses come from the nodes' own records. A pause is a time in which entries waited at a member \
+        and none became final; pauses under 20 ms count as 0. Latencies are those of the order flow.
 
-        Goals: a node joins within 1 s (median); every order is accepted within 100 ms meanwhile; a joiner that dies \
-        with the mutex delays the next by at most 2 s; one that dies as a member pauses finality for at most 1 s. A \
-        missed goal is shown, but is a failure only with --strict.
+        Goals: a node joins within 1 s (median), and meanwhile every order is accepted within 100 ms. A joiner that \
+        crashes while it holds the join mutex delays the next joiner by at most 2 s. A joiner that crashes as a member \
+        pauses finality for at most 1 s. A missed goal is shown, but is a failure only with --strict.
 
         \(JoinReport.fields.help)
 
@@ -50,8 +50,8 @@ extension BenchCommand {
           rialto bench join --entries 100000 --nodes 5 --json
           rialto bench join --entries 1000 --rounds 1 --skip storm
 
-        Exit codes: 0 done; 1 something did not happen in a minute, leases were counted wrongly, the nodes do not hold \
-        the same book at the end, or the run was interrupted; 2 could not.
+        Exit codes: 0 done; 1 a step timed out after a minute, leases were counted wrongly, the nodes do not hold the \
+        same book at the end, or the run was interrupted; 2 the benchmark could not run.
         """)
 
     @Option(help: "Nodes to start with.") var nodes = 5
@@ -126,7 +126,7 @@ extension BenchCommand {
   }
 }
 
-/// Joins on a cluster that runs.
+/// Runs the joins of `bench join` on a running cluster.
 struct JoinRun: Sendable {
   /// After somebody has joined or died, so that a pause that follows is seen.
   static let aftermathMilliseconds = 1_000

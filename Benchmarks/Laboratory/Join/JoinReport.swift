@@ -114,7 +114,7 @@ struct JoinReport: BenchReport, Sendable {
   static func describe(_ fields: inout Fields<Self>) {
     fields.add("nodes", "nodes") { $0.plan.nodes }
     fields.detail("entries", help: "as requested") { $0.plan.entries }
-    fields.add("rate", "orders a second") { $0.plan.rate }
+    fields.add("rate", "orders per second") { $0.plan.rate }
     fields.add("seed", "seed", .text) { $0.plan.seed }
     fields.add("entries_held", "entries before the first round") { $0.entriesHeld }
     fields.list("rounds", "A node joins", of: \.rounds) { fields in
@@ -133,14 +133,18 @@ struct JoinReport: BenchReport, Sendable {
     fields.add("joined_ms_max", "joined, max", .ms) { $0.joined.max() ?? 0 }
     fields.add("pause_ms_max", "longest pause", .ms) { $0.pause }
     fields.add("accepted_ms_max", "slowest acceptance", .ms) { $0.accepted }
-    fields.group("lease", "A joiner dies with the mutex", isOptional: true, of: { $0.delay == nil ? nil : $0 }) {
+    fields.group(
+      "lease", "A joining node crashes while it holds the join mutex", isOptional: true,
+      of: { $0.delay == nil ? nil : $0 }
+    ) {
       fields in
       fields.add("held", "a member had granted it the lease", .yesOrNo) { $0.leaseWasHeld }
       fields.add("next_joined_ms", "the next node joined after", .ms) { $0.nextJoinedMicroseconds.map { $0 / 1_000 } }
-      fields.add("delay_ms", "later than the median round by", .ms) { $0.delay }
+      fields.add("delay_ms", "delay compared with the median join", .ms) { $0.delay }
     }
     let decided: (Self) -> Self? = { $0.sealedMicroseconds == nil ? nil : $0 }
-    fields.group("decided", "A joiner dies as a member", isOptional: true, of: decided) { fields in
+    fields.group("decided", "A joining node crashes just after it became a member", isOptional: true, of: decided) {
+      fields in
       fields.add("pause_ms", "finality paused", .ms) { $0.decidedPauseMicroseconds.map { $0 / 1_000 } }
       fields.add("sealed_ms", "until all had removed it", .ms) { $0.sealedMicroseconds.map { $0 / 1_000 } }
     }
@@ -152,8 +156,8 @@ struct JoinReport: BenchReport, Sendable {
       fields.add("joins", "joins, as undisturbed members saw them") { $0.joined.count }
       fields.add("grants_total", "leases that made a member, by the views") { $0.grants.max() ?? 0 }
       fields.add("leases_taken", "leases, as joiners counted them") { $0.leases.taken }
-      fields.add("leases_used", "those that made a member") { $0.leases.used }
-      fields.add("leases_lost", "those whose holder died") { $0.leases.lost }
+      fields.add("leases_used", "leases that made a member") { $0.leases.used }
+      fields.add("leases_lost", "leases whose holder died") { $0.leases.lost }
       fields.add("accepted_ms_max", "slowest acceptance", .ms) { $0.acceptedMicrosecondsMax / 1_000 }
       fields.add("pause_ms_max", "longest pause", .ms) { $0.pauseMicrosecondsMax / 1_000 }
     }

@@ -15,20 +15,21 @@ extension BenchCommand {
   struct Latency: AsyncParsableCommand, ReviewsOptions {
     static let configuration = CommandConfiguration(
       commandName: "latency",
-      abstract: "Measure how long one order takes on an unloaded cluster, beside NATS JetStream and etcd.",
+      abstract: "Measure the latency of one order on an idle cluster, compared with NATS JetStream and etcd.",
       discussion: """
-        Sends one order at a time to three idle nodes, and times it until its node has it on disk (accepted) and until \
-        it can never change (final). In turns, a block each, in the same directory, it also writes a value of 100 \
-        bytes to NATS JetStream (three replicas, sync_interval: always) and to etcd (three members), and appends 100 \
-        bytes to a file with fdatasync. A final order and a peer's write are on a majority's disks; an accepted order \
-        is on one disk, and is tentative. All systems run the whole time.
+        Sends one order at a time to three idle nodes. Each order is timed until its node has it on disk (accepted), \
+        and until its outcome can never change (final). The benchmark also writes values of 100 bytes to NATS \
+        JetStream (three replicas, sync_interval: always) and to etcd (three members), and appends 100 bytes to a file \
+        with fdatasync. The systems alternate after each --block of operations, and use the same directory. All \
+        systems run the whole time. A final order and a peer's write are on the disks of a quorum. An accepted order \
+        is on one disk, and is tentative.
 
-        Each system is asked in its own protocol over one blocking socket. The ping, which the other side answers by \
-        itself, shows the cost of that client. Peers are asked at their leader; Rialto has none, and is asked at the \
-        first node. The programs come from Scripts/peers, or from the PATH.
+        The client uses each system's own protocol over one blocking socket. A ping, which the server answers without \
+        its peers, shows the cost of that client. Requests go to the leader of NATS and etcd. Rialto has no leader, so \
+        its requests go to the first node. The peers' binaries come from Scripts/peers, or from the PATH.
 
-        Goals: final sooner than both peers; a commit within 1.2 times the sync in place. A missed goal is shown, \
-        but is a failure only with --strict, since disks differ.
+        Goals: an order is final sooner than a write to either peer, and a commit takes at most 1.2 times as long as \
+        an overwrite with fdatasync. A missed goal is shown, but is a failure only with --strict, since disks differ.
 
         \(OrderLatencyReport.fields.help)
 
@@ -37,12 +38,12 @@ extension BenchCommand {
           rialto bench latency --orders 500 --skip etcd
 
         Exit codes: 0 done; 1 an order was refused or never became final, the nodes do not hold the same book at the \
-        end, or the run was interrupted; 2 could not.
+        end, or the run was interrupted; 2 the benchmark could not run.
         """)
 
     @Option(help: "Orders that are measured, and values for each peer.") var orders = 2_000
     @Option(help: "Orders before those, which do not count.") var warmUp = 300
-    @Option(help: "Orders in a row, before another system has its turn.") var block = 100
+    @Option(help: "Operations in a row, before switching to the next system.") var block = 100
     @Option(
       name: .customLong("skip"), help: ArgumentHelp("Leave a peer out: nats or etcd; once for each.", valueName: "peer")
     )

@@ -44,12 +44,12 @@ struct OrderLatencyReport: BenchReport, Sendable {
   static func describe(_ fields: inout Fields<Self>) {
     fields.add("orders", "operations of each system") { $0.plan.orders }
     fields.detail("warm_up") { $0.plan.warmUp }
-    fields.add("block", "operations in a turn") { $0.plan.block }
+    fields.add("block", "operations before switching to the next system") { $0.plan.block }
     fields.add("seed", "seed", .text) { $0.plan.seed }
     fields.group("sync", "The disk", of: { $0 }) { fields in
       fields.detail("p50_us", help: "100 bytes appended, and fdatasync") { p50($0.sync) }
       fields.detail("p99_us") { p99($0.sync) }
-      fields.add("in_place_p50_us", "200 bytes in place and fdatasync, p50", .us) { p50($0.syncInPlace) }
+      fields.add("in_place_p50_us", "overwriting 200 bytes and fdatasync, p50", .us) { p50($0.syncInPlace) }
     }
     fields.group("rialto", "Rialto", of: { $0 }) { fields in
       fields.detail("title") { _ in "Rialto, three nodes" }
@@ -60,7 +60,7 @@ struct OrderLatencyReport: BenchReport, Sendable {
       fields.detail("final_p99_us") { p99($0.final) }
       fields.detail("ping_p50_us") { p50($0.pings) }
       fields.detail("final_per_sync", help: "p50 ÷ p50, in hundredths") { ratio(p50($0.final), p50($0.sync)) }
-      fields.add("author_commit_p50_us", "write and sync at the author, p50", .us) { $0.commits.first ?? 0 }
+      fields.add("author_commit_p50_us", "write and fsync at the accepting node, p50", .us) { $0.commits.first ?? 0 }
       fields.add("first_other_commit_p50_us", "the same at the fastest other node", .us) {
         $0.commits.dropFirst().min() ?? 0
       }
@@ -80,25 +80,27 @@ struct OrderLatencyReport: BenchReport, Sendable {
     fields.add("p50_us", "p50", .us) { p50($0.peer.writes) }
     fields.add("p99_us", "p99", .us) { p99($0.peer.writes) }
     fields.add("ping_p50_us", "ping", .us) { p50($0.peer.pings) }
-    fields.add("per_sync", "÷ sync", .hundredths, help: "p50 ÷ that of the sync, in hundredths") {
+    fields.add("per_sync", "p50 ÷ fsync", .hundredths, help: "p50 ÷ that of the sync, in hundredths") {
       ratio(p50($0.peer.writes), p50($0.all.sync))
     }
-    fields.add("per_rialto_p50", "÷ final p50", .hundredths, help: "p50 ÷ that of a final order, in hundredths") {
+    fields.add("per_rialto_p50", "p50 ÷ Rialto's", .hundredths, help: "p50 ÷ that of a final order, in hundredths") {
       ratio(p50($0.peer.writes), p50($0.all.final))
     }
-    fields.add("per_rialto_p99", "÷ final p99", .hundredths) { ratio(p99($0.peer.writes), p99($0.all.final)) }
+    fields.add("per_rialto_p99", "p99 ÷ Rialto's", .hundredths) { ratio(p99($0.peer.writes), p99($0.all.final)) }
     fields.table.rows = { result in
       let own = ["accepted", "final"].map { kind in
         let copies = ["p50_us": "\(kind)_p50_us", "p99_us": "\(kind)_p99_us", "per_sync": "\(kind)_per_sync"]
         return result["rialto"].adding(["system": "Rialto, \(kind)"], copies: copies)
       }
-      return [result["sync"].adding(["system": "sync of 100 bytes"])] + own + result["peers"].items
+      return [result["sync"].adding(["system": "fsync of 100 bytes"])] + own + result["peers"].items
     }
     fields.table.note =
-      "An accepted order is on one disk; a final order and a peer's write are on a majority's."
+      "An accepted order is on one disk. A final order and a peer's write are on the disks of a quorum. The last "
+      + "two columns divide by the latency of a final order."
     fields.table.charts = [
       Chart(
-        picture: "one-by-one", title: "Until it is on a majority's disks; accepted: on one", x: ["system"],
+        picture: "one-by-one", title: "Latency until a write is on a quorum's disks (accepted: on one disk)",
+        x: ["system"],
         y: ["p50_us", "p99_us"], quantity: "time", scale: .logarithmic)
     ]
   }

@@ -11,10 +11,11 @@ struct MaelstromCommand: ParsableCommand {
     commandName: "maelstrom",
     abstract: "Run the gossip core as a node of a Maelstrom test.",
     discussion: """
-      Reads messages as JSON lines on stdin and writes them on stdout until stdin ends. Answers init, topology, \
-      broadcast (integers), read and echo. Every value is an entry of its node's log; nodes pass them on with the same \
-      gossip, told apart by the same settings, as `rialto node` does. Nothing is kept on disk, and batches carry no \
-      valid signature. The topology that Maelstrom suggests is not needed: all nodes are linked.
+      Reads messages as JSON lines on stdin and writes messages to stdout, until stdin ends. Handles init, topology, \
+      broadcast (integers), read and echo. Each broadcast value becomes an entry in its node's log. The nodes \
+      propagate the entries with the same gossip code and the same settings as `rialto node`. Nothing is stored on \
+      disk, and batches carry no valid signature. The topology that Maelstrom suggests is ignored: all nodes are \
+      connected.
 
       Examples:
         maelstrom test -w broadcast --bin rialto-maelstrom --node-count 25 \\
@@ -24,12 +25,12 @@ struct MaelstromCommand: ParsableCommand {
         rialto maelstrom --fanout 4 --push-milliseconds 115 \\
           --announce-milliseconds 700 --round-milliseconds 4000
 
-      Exit codes: 0 stdin has ended; 2 could not.
+      Exit codes: 0 stdin has ended; 2 the node could not run.
       """)
 
   @OptionGroup var gossip: GossipOptions
 
-  @Option(help: "Seed of the random choices; a node adds its place to it.") var seed: UInt64 = 1
+  @Option(help: "Seed of the random choices; a node adds its index to it.") var seed: UInt64 = 1
 
   func run() throws {
     signal(SIGPIPE, SIG_IGN)

@@ -16,51 +16,55 @@ extension BenchCommand {
   struct Replicate: AsyncParsableCommand, ReviewsOptions {
     static let configuration = CommandConfiguration(
       commandName: "replicate",
-      abstract: "Measure how many orders a second a cluster makes final, and the cost of each.",
+      abstract: "Measure a cluster's throughput and latency until orders are final, and the cost of each order.",
       discussion: """
-        Starts node processes on this machine, with a sync before every acknowledgement. One more process sends orders \
-        to all of them over the native protocol. An order counts once every node has reported it final: matched in its \
-        place in the total order, on the disks of a majority, never to change. Cancels and amends count as orders.
+        Starts node processes on this machine, which fsync before every acknowledgement. One more process sends orders \
+        to all nodes over the native protocol. An order counts once every node has reported it final: it is matched at \
+        its position in the total order, is on the disks of a quorum, and will never change. Cancels and amends count \
+        as orders.
 
         Workloads:
           market   the random market of `rialto cluster run`: client order ids,
                    44 % cancels, a gateway in each node; but 1,000 accounts,
                    each with a connection of its own
-          funded   the same with money: every account has deposits
+          funded   the same with balances: every account has deposits
           terms    funded, with price bands; every account has a rebate, a taker
                    fee and a cap on open orders of its own
           paired   the simplest orders: one account, no ids, no cancels, no
-                   gateway; half of them rest, and half trade with those
+                   gateway; half are makers, and half are takers
 
-        Without --rate there are two runs. The first keeps --window orders outstanding at each node, and gives the \
-        peak. The second runs at half that rate, and gives the latencies that a client sees; --no-latency leaves it \
-        out. With --rate there is one run. --search looks for the highest rate at which 99 % of orders are final \
-        within --limit-ms. The first run is an overload, since more orders wait than the cluster can take. Every run \
-        reports the writers that were dropped although no node was sick. --search-tables replaces these runs with \
-        one that the tables pace: it sends at the highest rate that the tables of all nodes can follow. That rate \
-        counts if no final entry waited more than a second for them.
+        Without --rate there are two runs. The first keeps --window orders in flight at each node, and gives the peak \
+        throughput. It is an overload, since more orders wait than the cluster can process. The second runs at half \
+        the peak, and gives the latencies that a client sees; --no-latency skips it. With --rate there is one run. \
+        Every run reports the writers that were dropped although no node was faulty.
 
-        At a fixed rate, orders are due at even intervals. Up to 6,000 a second each is sent alone; above that, 6,000 \
-        frames a second carry them. At the peak a frame has 64 orders of one account, or 512 paired ones.
+        --search looks for the highest rate at which 99 % of orders are final within --limit-ms. --search-tables \
+        replaces these runs with one run at the highest rate at which all nodes keep their order history up to date. \
+        That rate counts if no final entry waited more than one second to be written to the history tables.
+
+        At a fixed rate, orders are due at even intervals. Up to 6,000 orders per second, each order is sent alone. \
+        Above that, 6,000 frames per second carry the orders. At peak throughput, a frame has 64 orders of one \
+        account, or 512 orders of the paired workload.
 
         Throughput counts the orders that become final during the measurement. Latency covers all orders that are due \
-        in that time, even if they become final later. At a fixed rate, an order's time starts when it is due, \
-        whatever delays it. At the peak, it starts when the window has room and the order is sent. An order that is \
-        not final 60 seconds after the end is lost, and counts as 60 seconds. In a market at a fixed rate, accounts \
-        get reports on their orders, and an order's time ends with its final report. Above 3,000 orders a second only \
-        some accounts do, and the latency is that of their orders. Otherwise it ends when all nodes have said so.
+        in that time, even if they become final later. At a fixed rate, an order's latency starts when the order is \
+        due, whatever delays it. At peak throughput, it starts when the window has room and the order is sent. An \
+        order that is not final 60 seconds after the end is lost, and counts as 60 seconds.
 
-        The audit tables are written in the background: the report says how far behind they fall, and what catching \
-        up costs.
+        In a market at a fixed rate, accounts receive reports on their orders, and an order's latency ends with its \
+        final report. Above 3,000 orders per second only some accounts receive reports, and the latency is that of \
+        their orders. In all other runs, the latency ends when all nodes have reported the order final.
 
-        With --peer, another system of three members then takes values of 100 bytes on the same machine, from one \
-        client with the window that suits it best; a write counts when it is acknowledged. After that it takes values \
-        as long as an order on the wire between Rialto's nodes. With --rate, NATS and etcd get that rate instead, on \
-        the same schedule; it is no failure if they do not reach it. The programs come from Scripts/peers, or from the \
-        PATH.
+        Order history is written in the background. The report says how far it lags, and what catching up costs.
 
-        With --delay-ms, a relay holds all bytes between members for that time in each direction, for every system. \
-        Clients have no delay, and NATS and etcd then have one at each member, as Rialto always has.
+        With --peer, the benchmark then writes values of 100 bytes to another system of three members on the same \
+        machine. It uses one client, with the number of writes in flight that suits that system best. A write counts \
+        when it is acknowledged. A second measurement uses values as large as an order on the wire between Rialto's \
+        nodes. With --rate, NATS and etcd get that rate instead, on the same schedule; the run does not fail if they \
+        cannot reach it. The peers' binaries come from Scripts/peers, or from the PATH.
+
+        With --delay-ms, a relay delays all bytes between members by that time in each direction, for every system. \
+        Clients have no delay. NATS and etcd then have a client at each member, as Rialto always has.
 
         \(ReplicateReport.fields.help)
 
@@ -72,9 +76,9 @@ extension BenchCommand {
           rialto bench replicate --search-tables --seconds 300 --peer nats
           rialto bench replicate --workload funded --program old/rialto
 
-        Exit codes: 0 done; 1 nothing became final, or over 10 % less than the rate that was to be; orders or reads \
-        were refused or lost; the book rejected orders; a member was sealed; the nodes do not hold the same book and \
-        fills at the end; a peer failed; or the run was interrupted; 2 could not.
+        Exit codes: 0 done; 1 nothing became final, or throughput was over 10 % below the requested rate; orders or \
+        reads were refused or lost; the book rejected orders; a member was sealed; the nodes do not hold the same book \
+        and fills at the end; a peer failed; or the run was interrupted; 2 the benchmark could not run.
         """)
 
     @Option(help: "Nodes.") var nodes = 3
@@ -85,21 +89,21 @@ extension BenchCommand {
     @Option(help: .program) var program: String?
     @Option(help: "How long each run is measured.") var seconds = 30
     @Option(help: "Seconds of load before that, which do not count.") var warmUp = 3
-    @Option(help: "Orders a second to all nodes together.") var rate: Int?
+    @Option(help: "Orders per second to all nodes together.") var rate: Int?
     @Option(
       help:
-        "Orders a node that are not final everywhere, at most, without a rate. (default: \(underWay) among all nodes)")
+        "Without a rate: the most orders in flight at each node. (default: \(underWay) among all nodes)")
     var window: Int?
-    @Option(help: "Final books a second that are asked for meanwhile, of all nodes in turn.") var reads = 0
+    @Option(help: "Reads of the final book per second during the load, round robin over all nodes.") var reads = 0
     @Flag(help: "Look for the highest rate within the limit.") var search = false
-    @Flag(help: "Look for the highest rate at which the tables stay within a second.") var searchTables = false
+    @Flag(help: "Look for the highest rate at which order history lags by at most one second.") var searchTables = false
     @Option(help: "With --search: 99 % of orders must be final within this time.") var limitMs = 20
-    @Flag(name: .customLong("no-drain"), help: "Do not wait for the tables for audit.") var noDrain = false
+    @Flag(name: .customLong("no-drain"), help: "Do not wait for order history to catch up.") var noDrain = false
     @Flag(name: .customLong("no-latency"), help: "Leave out the run at half the peak.") var noLatency = false
     @Option(
       name: .customLong("peer"),
       help: ArgumentHelp(
-        "Another system beside it: nats, nats-synced, redis or etcd; once for each.", valueName: "system"))
+        "A system to compare with: nats, nats-synced, redis or etcd; once for each.", valueName: "system"))
     var beside: [PeerKind] = []
     @Option(help: .peers) var peers: String?
     @Flag(help: .secure) var secure = false

@@ -16,7 +16,7 @@ struct ReplicateReport: BenchReport, Sendable {
     var wireBytes: UInt64 = 0
   }
 
-  /// One load.
+  /// The measurements of one run at one rate.
   struct Run: Sendable {
     /// How much less than its rate may become final, in per cent.
     static let missedPercentMax = 10
@@ -182,7 +182,7 @@ extension ReplicateReport {
     fields.add("delay_ms", "delay between members, each way", .ms, isOptional: true) { $0.plan.delayMs }
     fields.list("runs", "Runs", of: \.runs, describeRun)
     fields.add("highest_within_limit", "highest rate within --limit-ms", isOptional: true) { $0.highestWithinLimit }
-    fields.add("highest_with_tables", "highest rate with the tables within a second", isOptional: true) {
+    fields.add("highest_with_tables", "highest throughput with order history up to date", isOptional: true) {
       $0.highestWithTables
     }
     fields.list(
@@ -196,9 +196,9 @@ extension ReplicateReport {
 
   private static func describeRun(_ fields: inout Fields<Run>) {
     fields.table.isTransposed = true
-    fields.add("rate", "rate requested (0: the peak)") { $0.rate }
+    fields.add("rate", "requested operations per second (0: peak)") { $0.rate }
     fields.detail("seconds") { Duration.microseconds(Int64($0.microseconds)) }
-    fields.add("orders_per_second", "orders a second, final everywhere") { $0.ordersPerSecond }
+    fields.add("orders_per_second", "operations per second, final on all nodes") { $0.ordersPerSecond }
     fields.add("reached", "rate reached", .yesOrNo, help: "at most 2 % less became final; null at the peak") {
       $0.rate == 0 ? nil : $0.reachesRate
     }
@@ -214,16 +214,18 @@ extension ReplicateReport {
     fields.add("cpu_percent", "cores, all nodes", .hundredths, help: "of one core, all nodes") {
       $0.cores($0.cpuMicroseconds)
     }
-    fields.add("load_cpu_percent", "cores, the load", .hundredths, help: "of one core, the load") {
+    fields.add("load_cpu_percent", "cores, load generator", .hundredths, help: "of one core, the load generator") {
       $0.cores($0.loadCPUMicroseconds)
     }
-    fields.add("cpu_ns_per_order", "CPU an order, all nodes", .ns) { $0.cpuNanosecondsPerOrder }
-    fields.add("load_cpu_ns_per_order", "CPU an order, the load", .ns) { $0.perOrder($0.loadCPUMicroseconds * 1_000) }
-    fields.add("wire_bytes_per_order", "bytes an order on the wire, all nodes") { $0.wireBytesPerOrder }
-    fields.add("disk_bytes_per_order", "bytes an order to disk, all nodes") { $0.perOrder($0.diskBytes) }
-    fields.add("journal_bytes_per_order", "bytes an order in one journal") { $0.journalBytesPerOrder }
+    fields.add("cpu_ns_per_order", "CPU per order, all nodes", .ns) { $0.cpuNanosecondsPerOrder }
+    fields.add("load_cpu_ns_per_order", "CPU per order, load generator", .ns) {
+      $0.perOrder($0.loadCPUMicroseconds * 1_000)
+    }
+    fields.add("wire_bytes_per_order", "network bytes per order, all nodes") { $0.wireBytesPerOrder }
+    fields.add("disk_bytes_per_order", "disk bytes per order, all nodes") { $0.perOrder($0.diskBytes) }
+    fields.add("journal_bytes_per_order", "journal bytes per order, one node") { $0.journalBytesPerOrder }
     fields.add("file_bytes", "files of one node", .bytesAsMiB) { $0.fileBytes }
-    fields.add("reapplications_per_1000", "entries applied again after a rollback, of 1,000") {
+    fields.add("reapplications_per_1000", "entries reapplied after a rollback, per 1,000") {
       $0.reapplicationsPerThousand
     }
     fields.add("commit_us_p99", "commit p99", .usAsMs, help: "the last 1,000 commits, at the slowest node") {
@@ -231,7 +233,7 @@ extension ReplicateReport {
     }
     fields.add("sent", "orders sent, with cancels and amends") { $0.load.sent }
     fields.add("cancels", "cancels among them") { $0.load.cancels }
-    fields.add("too_late", "cancels and amends whose order had ended") { $0.load.tooLate }
+    fields.add("too_late", "cancels and amends of already closed orders") { $0.load.tooLate }
     fields.add("rejected", "rejected for another reason") { $0.load.rejected }
     fields.add("fills", "fills") { $0.counts?.fills }
     fields.add("entries", "entries: orders and published fills") { $0.counts?.entries }
@@ -244,25 +246,28 @@ extension ReplicateReport {
     fields.add("peak_rss", "peak memory of a node", .bytesAsMiB, help: "bytes, each node") {
       $0.peakResidentBytes.map { "\($0)" }
     }
-    fields.add("audit_lag", "tables behind at the end, entries", help: "entries when sending ends, each node") {
+    fields.add("audit_lag", "order history lag at the end, entries", help: "entries when sending ends, each node") {
       $0.auditLag.map { "\($0)" }
     }
-    fields.add("audit_lag_max", "tables behind at most, entries") { $0.tables.behindEntries }
-    fields.add("audit_lag_ms_max", "tables behind at most", .ms, help: "the same in time") {
+    fields.add("audit_lag_max", "order history lag, max, entries") { $0.tables.behindEntries }
+    fields.add("audit_lag_ms_max", "order history lag, max", .ms, help: "the same in time") {
       $0.tablesBehindMilliseconds
     }
-    fields.add("drain_us", "catching up", .usAsMs) { $0.drainMicroseconds }
-    fields.add("drain_cpu_ns_per_entry", "catching up: CPU an entry, all nodes", .ns) { $0.drainNanosecondsPerEntry }
+    fields.add("drain_us", "time for order history to catch up", .usAsMs) { $0.drainMicroseconds }
+    fields.add("drain_cpu_ns_per_entry", "CPU per entry while catching up, all nodes", .ns) {
+      $0.drainNanosecondsPerEntry
+    }
     fields.add("reads", "reads of the final book") { $0.load.reads.count }
     fields.add("read_us_p50", "read p50", .usAsMs) { $0.load.reads.value(permille: 500) }
     fields.add("read_us_p99", "read p99", .usAsMs) { $0.load.reads.value(permille: 990) }
-    fields.add("tables_kept_up", "tables kept up", .yesOrNo) { $0.tables.keptUp }
+    fields.add("tables_kept_up", "order history stayed up to date", .yesOrNo) { $0.tables.keptUp }
     fields.table.note =
-      "An order's time starts when it is due; at the peak, when the window has room and it is sent. In a market at a "
-      + "fixed or paced rate it ends when its node reports it final; otherwise, when all nodes have said so."
+      "An order's latency starts when the order is due. At peak throughput, it starts when the order is sent, as "
+      + "soon as the window of orders in flight has room. In a market at a fixed or paced rate, the latency ends "
+      + "when the order's node reports it final. Otherwise it ends when all nodes have reported that."
     fields.table.charts = [
       Chart(
-        picture: "latency-and-rate", title: "Until one disk has an order (accepted), and until it is final",
+        picture: "latency-and-rate", title: "Latency until an order is accepted (on one disk), and until it is final",
         x: ["orders_per_second"],
         y: ["accepted_us_p50", "accepted_us_p99", "final_us_p50", "final_us_p99", "final_us_p999", "final_us_max"],
         quantity: "time", scale: .logarithmic)
@@ -271,7 +276,7 @@ extension ReplicateReport {
 
   /// How the nodes grow.
   private static func describeState(_ fields: inout Fields<Run>) {
-    fields.add("resting_by_minute", "resting orders at most", help: "the most resting orders in each minute") {
+    fields.add("resting_by_minute", "resting orders, max", help: "the most resting orders in each minute") {
       $0.samples.byMinute(\.restingOrders)
     }
     fields.detail("rss_by_minute", help: "the most memory of a node in each minute, bytes") {
@@ -289,9 +294,9 @@ extension ReplicateReport {
     fields.add("system", "system", .text) { $0.peer.name }
     fields.detail("title") { $0.peer.title }
     fields.add("writes_per_second", "operations/s") { $0.peer.writesPerSecond }
-    fields.add("cpu_ns_per_write", "server CPU each", .ns) { $0.peer.cpuNanosecondsPerWrite }
-    fields.add("encoded_bytes", "short value, bytes") { $0.peer.steady == nil ? $0.peer.encodedBytes : nil }
-    fields.add("encoded_writes_per_second", "short values/s") {
+    fields.add("cpu_ns_per_write", "server CPU per operation", .ns) { $0.peer.cpuNanosecondsPerWrite }
+    fields.add("encoded_bytes", "small value, bytes") { $0.peer.steady == nil ? $0.peer.encodedBytes : nil }
+    fields.add("encoded_writes_per_second", "small values/s") {
       $0.peer.steady == nil ? $0.peer.encodedWritesPerSecond : nil
     }
     fields.add("reached", "rate reached", .yesOrNo, help: "with --rate, as are the next five") {
@@ -307,27 +312,38 @@ extension ReplicateReport {
     fields.detail("failed", help: "values that were refused, or not stored 2 s after the end") {
       $0.peer.steady?.failed
     }
-    fields.add("per_rialto", "Rialto ÷ this", .hundredths, help: "Rialto's peak ÷ its rate, in hundredths") {
+    fields.add("per_rialto", "Rialto ÷ this system", .hundredths, help: "Rialto's peak ÷ its rate, in hundredths") {
       $0.peer.writesPerSecond == 0 ? 0 : $0.peak * 100 / $0.peer.writesPerSecond
     }
     fields.table.show("title", "settings", .text)
+    fields.table.note =
+      "At peak throughput, each peer is measured twice: with values of 100 bytes, and with small values, which are as "
+      + "large as an order on Rialto's network."
     fields.table.rows = { result in
       var copies = ["writes_per_second": "orders_per_second", "cpu_ns_per_write": "cpu_ns_per_order"]
       // At the peak the other systems have none of these.
       if result["runs"].items.first?["rate"].integer == 0 {
         for key in ["final_us_p50", "final_us_p99", "cpu_percent"] { copies[key] = "" }
       }
-      let own = result["runs"].items.first?.adding(["system": "Rialto", "title": "every log synced"], copies: copies)
-      return [own ?? .null] + result["peers"].items
+      let own = result["runs"].items.first?.adding(
+        ["system": "Rialto", "title": "fsync on every node"], copies: copies)
+      let peers = result["peers"].items.map {
+        $0.adding([
+          "title": $0["title"].literal.replacing(" unanswered", with: " in flight").replacing(
+            "as it comes", with: "at its default")
+        ])
+      }
+      return [own ?? .null] + peers
     }
     fields.table.charts = [
       Chart(
         picture: "throughput",
         title: "Rialto: matched, on disk and final on all nodes; others: written to three members",
-        x: ["system"], y: ["writes_per_second"], quantity: "operations a second"),
+        x: ["system"], y: ["writes_per_second"], quantity: "operations per second"),
       Chart(
-        picture: "throughput", title: "CPU of all servers, without the load", x: ["system"], y: ["cpu_ns_per_write"],
-        quantity: "CPU an operation", scale: .logarithmic),
+        picture: "throughput", title: "CPU time of all servers, without the load generator", x: ["system"],
+        y: ["cpu_ns_per_write"],
+        quantity: "CPU per operation", scale: .logarithmic),
     ]
   }
 }

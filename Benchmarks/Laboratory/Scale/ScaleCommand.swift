@@ -15,12 +15,12 @@ extension BenchCommand {
       commandName: "scale",
       abstract: "Simulate up to \(Limits.membersMax) members, and measure their traffic and time to finality.",
       discussion: """
-        Whole replicas with default settings found a cluster in the simulator. They start one after the other, within \
-        1.5 s. An eighth of the members, four at most, join afterwards. Single orders then arrive at random \
-        nodes. After a second of warm-up, the benchmark counts every frame that a node sends to another, and times \
-        each order until its node reports it final. Times are virtual: links and syncs take time, computing takes \
-        none. A seed gives the same figures on every machine. The default takes a few minutes, most of them \
-        for the largest cluster; a lower --rate is quicker.
+        Complete replicas with default settings form a new cluster in the simulator. They start one after the other, \
+        within 1.5 s. An eighth of the members, at most four, join afterwards. Single orders then arrive at random \
+        nodes. After one second of warm-up, the benchmark counts every frame that a node sends to another node, and \
+        times each order until its node reports it final. Times are virtual: network links and fsyncs take time, but \
+        computation takes none. A seed gives the same figures on every machine. The default run takes a few minutes, \
+        mostly for the largest cluster; a lower --rate is quicker.
 
         \(ScaleReport.fields.help)
 
@@ -29,18 +29,18 @@ extension BenchCommand {
           rialto bench scale --members 8,32 --rules 2
           rialto bench scale --members 128 --rate 100 --fault pause
 
-        Exit codes: 0 done; 1 books differ, a cluster stood still, a healthy writer was dropped, or a node's frames \
-        grew faster than the logarithm of the members; 2 could not.
+        Exit codes: 0 done; 1 books differ, a cluster stalled, a healthy writer was dropped, or a node's frame rate \
+        grew faster than the logarithm of the number of members; 2 the benchmark could not run.
         """)
 
     /// Every simulated disk keeps every order in memory.
     private static let storedOrdersMax = 3_000_000
 
     @Option(help: "Members: a list, or a..b, which doubles.") var members = "4..\(Limits.membersMax)"
-    @Option(help: "Orders a second, at all nodes together.") var rate = 1_000
+    @Option(help: "Orders per second, at all nodes together.") var rate = 1_000
     @Option(help: "Virtual seconds to measure.") var seconds = 1
-    @Option(help: "Microseconds of a one-way trip; a frame takes up to a fifth more or less.") var delayUs: UInt64 = 500
-    @Option(help: "The rules of the cluster. Under rules 2, every member sends its heartbeats to every other.")
+    @Option(help: "One-way network delay in microseconds; it varies by up to 20 %.") var delayUs: UInt64 = 500
+    @Option(help: "The protocol version. In version 2, every member sends its heartbeats to every other.")
     var rules = Rules.newest.rawValue
     @Option(help: "After the measurement, one member has this fault until the others finalise without it.")
     var fault: ScalePlan.Outage?

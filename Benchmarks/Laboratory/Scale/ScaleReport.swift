@@ -40,14 +40,18 @@ struct ScaleReport: BenchReport {
   }
 
   static func describe(_ fields: inout Fields<Self>) {
-    fields.add("rate", "orders a second") { $0.plan.ordersPerSecond }
+    fields.add("rate", "orders per second") { $0.plan.ordersPerSecond }
     fields.add("seconds", "virtual seconds measured") { $0.plan.measuredMicroseconds / 1_000_000 }
-    fields.add("delay_us", "one-way trip", .us) { $0.plan.delayMicroseconds }
-    fields.add("rules", "rules") { $0.plan.rules.rawValue }
+    fields.add("delay_us", "one-way delay", .us) { $0.plan.delayMicroseconds }
+    fields.add("rules", "protocol version") { $0.plan.rules.rawValue }
     fields.add("seed", "seed", .text) { $0.plan.seed }
     fields.list("sizes", "Clusters", of: \.outcomes, describeSize)
-    fields.list("frames", "Frames that a node sends in a second", of: \.outcomes) { describeKinds(&$0, \.frames) }
-    fields.list("bytes", "Bytes that a node sends in a second", of: \.outcomes) { describeKinds(&$0, \.bytes) }
+    fields.list("frames", "Frames that a node sends per second, by kind", of: \.outcomes) {
+      describeKinds(&$0, \.frames)
+    }
+    fields.list("bytes", "Bytes that a node sends per second, by kind of frame", of: \.outcomes) {
+      describeKinds(&$0, \.bytes)
+    }
     fields.list("faults", "One member fails", of: { $0.outcomes.filter { $0.outage != nil } }, describeFault)
     fields.addVerdict()
   }
@@ -55,14 +59,18 @@ struct ScaleReport: BenchReport {
   private static func describeSize(_ fields: inout Fields<ScaleOutcome>) {
     fields.table.isTransposed = true
     fields.add("members", "members") { $0.plan.members }
-    fields.add("frames", "frames a second, mean node") { $0.mean(\.total.frames) }
-    fields.add("frames_max", "frames a second, busiest node") { $0.busiest(\.frames) }
-    fields.add("bytes", "bytes a second, mean node") { $0.mean(\.total.bytes) }
-    fields.add("bytes_max", "bytes a second, busiest node") { $0.busiest(\.bytes) }
-    fields.add("final_p50_us", "to finality, p50", .usAsMs) { $0.steady?.finalMicroseconds.percentile(permille: 500) }
-    fields.add("final_p99_us", "to finality, p99", .usAsMs) { $0.steady?.finalMicroseconds.percentile(permille: 990) }
-    fields.add("start_us", "until all founders take orders", .usAsMs) { $0.start?.span.count }
-    fields.add("start_bytes", "bytes of a node until then") { outcome in
+    fields.add("frames", "frames sent per second, mean node") { $0.mean(\.total.frames) }
+    fields.add("frames_max", "frames sent per second, busiest node") { $0.busiest(\.frames) }
+    fields.add("bytes", "bytes sent per second, mean node") { $0.mean(\.total.bytes) }
+    fields.add("bytes_max", "bytes sent per second, busiest node") { $0.busiest(\.bytes) }
+    fields.add("final_p50_us", "latency until final, p50", .usAsMs) {
+      $0.steady?.finalMicroseconds.percentile(permille: 500)
+    }
+    fields.add("final_p99_us", "latency until final, p99", .usAsMs) {
+      $0.steady?.finalMicroseconds.percentile(permille: 990)
+    }
+    fields.add("start_us", "startup, until all members accept orders", .usAsMs) { $0.start?.span.count }
+    fields.add("start_bytes", "bytes that a node sends during startup") { outcome in
       outcome.start.map { $0.sent.total.bytes / outcome.plan.members }
     }
     fields.add("writers_dropped", "healthy writers dropped") { $0.healthyDropped.count }
@@ -71,7 +79,7 @@ struct ScaleReport: BenchReport {
     fields.table.charts = [
       Chart(
         picture: "scale", title: "Frames that a node sends", kind: .logCurves, x: ["members"],
-        y: ["frames", "frames_max"], quantity: "frames a second"),
+        y: ["frames", "frames_max"], quantity: "frames per second"),
       Chart(
         picture: "scale", title: "Time to finality", kind: .logCurves, x: ["members"],
         y: ["final_p50_us", "final_p99_us"], quantity: "virtual time"),

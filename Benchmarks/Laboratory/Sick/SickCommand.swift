@@ -11,27 +11,28 @@ extension BenchCommand {
   struct Sick: AsyncParsableCommand, ReviewsOptions {
     static let configuration = CommandConfiguration(
       commandName: "sick",
-      abstract: "Measure what one sick node of three costs the other two, beside etcd.",
+      abstract: "Measure how one faulty node of three affects the other two, compared with etcd.",
       discussion: """
-        Starts three node processes and sends \(rate) orders a second through two of them, without waiting for \
-        answers. After two healthy seconds the third node gets a fault:
+        Starts three node processes and sends \(rate) orders per second through two of them, without waiting for \
+        responses. After two healthy seconds, a fault is injected into the third node:
           term        SIGTERM
           kill        kill -9
           stop        SIGSTOP
           cut-in      messages to it are lost
           cut-out     messages from it are lost
           stutter     it is stopped for \(Sickness.stutterMilliseconds) ms of every second
-          slow-disk   each sync of its journal takes \(Sickness.syncMilliseconds) ms more
+          slow-disk   each fsync of its journal takes \(Sickness.syncMilliseconds) ms more
 
-        A gap is the time from one final answer to the next; it is 5 ms in a healthy cluster. After the fault the node \
-        returns, and every order that was final is looked up on all three. Each run has a new cluster.
+        A gap is the time from one final response to the next; it is 5 ms in a healthy cluster. After the fault the \
+        node returns, and every order that was final is looked up on all three nodes. Each run has a new cluster.
 
-        Three etcd members then take puts of 100 bytes in the same way, with the fault at a follower and at the \
-        leader. etcd comes from Scripts/peers, or from the PATH. It gets only the faults that are signals.
+        Three etcd members then receive puts of 100 bytes in the same way, once with the fault at a follower and once \
+        at the leader. etcd comes from Scripts/peers, or from the PATH. It is tested only with the faults that are \
+        signals.
 
-        Goals, for the median round: no gap above 40 ms (term), 60 ms (kill) or 120 ms; one long gap at most with \
-        slow-disk; a median latency within 1.5 times the healthy one. A missed goal is shown, but is a failure only \
-        with --strict. The default run takes about two minutes.
+        Goals, for the median round: no gap exceeds 40 ms (term), 60 ms (kill) or 120 ms (other faults). slow-disk \
+        causes at most one long gap. The median latency is at most 1.5 times that of the healthy cluster. A missed \
+        goal is shown, but is a failure only with --strict. The default run takes about two minutes.
 
         \(SickReport.fields.help)
 
@@ -39,8 +40,8 @@ extension BenchCommand {
           rialto bench sick --json
           rialto bench sick --fault kill --fault stop --rounds 5 --skip etcd
 
-        Exit codes: 0 done; 1 a final order was lost, an order got no final answer, the node did not return, the nodes \
-        do not hold the same book at the end, or the run was interrupted; 2 could not.
+        Exit codes: 0 done; 1 a final order was lost, an order got no final response, the node did not return, the \
+        nodes do not hold the same book at the end, or the run was interrupted; 2 the benchmark could not run.
         """)
 
     @Option(

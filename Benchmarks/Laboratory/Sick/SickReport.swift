@@ -115,12 +115,12 @@ struct SickReport: BenchReport, Sendable {
   }
 
   static func describe(_ fields: inout Fields<Self>) {
-    fields.add("rate", "requests a second") { _ in BenchCommand.Sick.rate }
+    fields.add("rate", "requests per second") { _ in BenchCommand.Sick.rate }
     fields.add("seconds", "seconds of each fault") { $0.plan.seconds }
     fields.add("rounds", "rounds") { $0.plan.rounds }
     fields.add("seed", "seed", .text) { $0.plan.seed }
     fields.list("runs", "Runs", of: \.measured, describeRun)
-    fields.list("faults", "The longest gap in final answers, median of the rounds", of: \.rows, describeRow)
+    fields.list("faults", "The longest gap between final responses, median of the rounds", of: \.rows, describeRow)
     fields.list("not_run", "Not run", of: \.notRun) { fields in
       fields.add("fault", "fault", .text) { $0.fault.rawValue }
       fields.add("system", "system", .text) { $0.system }
@@ -133,26 +133,32 @@ struct SickReport: BenchReport, Sendable {
   private static func describeRow(_ fields: inout Fields<Row>) {
     fields.add("fault", "fault", .text) { $0.fault.rawValue }
     fields.add("gap_ms", "Rialto", .ms) { $0.gapMilliseconds(.rialto) }
-    fields.add("goal_ms", "goal", .ms) { $0.fault.gapGoal.limit() }
+    fields.detail("goal_ms", help: "goal") { $0.fault.gapGoal.limit() }
     fields.add("etcd_follower_gap_ms", "etcd follower", .ms) { $0.gapMilliseconds(.etcdFollower) }
     fields.add("etcd_leader_gap_ms", "etcd leader", .ms) { $0.gapMilliseconds(.etcdLeader) }
     fields.add("long_gaps", "long gaps", help: "Rialto's gaps above 50 ms") { $0.median(\.longGaps) }
-    fields.add("writers_dropped", "dropped", help: "writers dropped") { $0.median(\.writersDropped) }
+    fields.add("writers_dropped", "writers dropped") { $0.median(\.writersDropped) }
     fields.add("p50_percent", "p50 ÷ healthy", .hundredths, help: "Rialto's p50, in per cent of the healthy one") {
       $0.median(\.medianPercent)
     }
     fields.table.note =
-      "The last three columns are Rialto's: gaps above 50 ms, writers dropped, and the median latency during the "
-      + "fault divided by that before it."
+      "The last three columns describe Rialto: the number of gaps above 50 ms, the writers dropped, and the median "
+      + "latency during the fault divided by that before the fault."
     fields.table.charts = [
       Chart(
-        picture: "sick", title: "The longest gap in final answers while one of three is sick", x: ["fault"],
+        picture: "sick", title: "The longest gap between final responses while one node of three is faulty",
+        x: ["fault"],
         y: ["gap_ms", "etcd_follower_gap_ms", "etcd_leader_gap_ms"], quantity: "time", scale: .logarithmic)
     ]
   }
 
   private static func describeRun(_ fields: inout Fields<Run>) {
     fields.add("fault", "fault", .text) { $0.fault.rawValue }
+    fields.table.note =
+      "A gap is the time from one final response to the next. The table gives the longest gap, and counts those "
+      + "above 50 ms as long. Recovery lasts from the end of the fault until all three nodes write again. Faults: "
+      + "'term', 'kill' and 'stop' send SIGTERM, SIGKILL and SIGSTOP. 'cut-in' and 'cut-out' lose the messages to "
+      + "and from the node. 'stutter' pauses the node for part of every second. 'slow-disk' delays each fsync."
     fields.add("system", "system", .text, help: "rialto, etcd-follower or etcd-leader") { $0.victim.rawValue }
     fields.detail("round") { $0.round }
     fields.add("gap_ms", "gap", .ms, help: "the longest during the fault") { $0.gap / 1_000 }
@@ -164,10 +170,10 @@ struct SickReport: BenchReport, Sendable {
     fields.add("unanswered", "unanswered", help: "requests without a final answer") { $0.unanswered }
     fields.detail("writers_dropped", help: "during the fault; null for etcd, as are the next") { $0.writersDropped }
     fields.detail("healthy_writers_dropped", help: "before the fault: false alarms") { $0.healthyWritersDropped }
-    fields.add("return_ms", "return", .ms, help: "from the end of the fault until all three write again") {
+    fields.add("return_ms", "recovery", .ms, help: "from the end of the fault until all three write again") {
       $0.returnMicroseconds.map { $0 / 1_000 }
     }
-    fields.add("return_gap_ms", "its gap", .ms, help: "the longest gap in that time") {
+    fields.add("return_gap_ms", "gap in recovery", .ms, help: "the longest gap in that time") {
       $0.returnGapMicroseconds.map { $0 / 1_000 }
     }
     fields.detail("lost", help: "final orders that some node lacks at the end") { $0.lost }

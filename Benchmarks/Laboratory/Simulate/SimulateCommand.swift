@@ -9,23 +9,23 @@ import Simulator
 
 extension SimulationProfile.Name: ExpressibleByArgument {}
 
-/// `rialto simulate`: whole nodes in virtual time, with everything that may go wrong.
+/// `rialto simulate`: runs complete nodes in virtual time, with injected faults.
 struct SimulateCommand: ParsableCommand, ReviewsOptions {
   static let configuration = CommandConfiguration(
     commandName: "simulate",
     abstract: "Run a cluster in virtual time with random faults, and check its invariants.",
     discussion: """
-      The simulator runs the real node code on a simulated disk, network and clock. A seed decides everything: the \
-      same seed gives the same run, bit for bit, in every process. Clients trade and faults happen for --seconds; \
-      then all faults end, and the nodes must agree within a bounded time.
+      This is deterministic simulation testing: the real node code runs on a simulated disk, network and clock. The \
+      seed determines everything, so the same seed gives the same run, bit for bit, in every process. For --seconds, \
+      clients trade and faults are injected. Then all faults end, and the nodes must converge within a bounded time.
 
       The profile limits the faults that a seed may draw:
         calm     none
-        network  one-way and full partitions, cut links, resets, pauses, loss
-        links    only single links are cut, some for a long time
+        network  one-way and full partitions, broken links, resets, pauses, loss
+        links    only single links fail, some for a long time
         clocks   skew, drift, jumps
         shared-clock  one clock for all, set back while nodes come and go
-        disks    slow, full, unreadable, failed syncs, flipped bits, wiped
+        disks    slow, full, unreadable, failed fsyncs, flipped bits, wiped
         crashes  kills, power loss, pauses
         membership  leaves, joins, kills, wiped disks, pauses, partitions
         waves    nodes are stopped one after another and started in another
@@ -34,9 +34,9 @@ struct SimulateCommand: ParsableCommand, ReviewsOptions {
         swarm    a random subset of the above, except waves and shared-clock
         majority all stop, and three of five start again; 7,200 seeds in a
                  row have every order of both
-        upgrade  nodes begin under rules 1, and are upgraded one by one
+        upgrade  nodes start on protocol version 1, and are upgraded in turn
         damage   bits flip in books, fills are skipped, stored rows are lost
-        liars    a member signs two logs
+        liars    a member signs two versions of its log
         attestations  a member attests books that it does not have
         controls an operator freezes accounts and sets fees, caps, steps and
                  bands, among kills and partitions; always with funds
@@ -44,8 +44,8 @@ struct SimulateCommand: ParsableCommand, ReviewsOptions {
                  lists, while nodes join from snapshots and are restored
         renames  the same, and amends give orders new client order ids
 
-      With --funds, clients also deposit, withdraw, pay, set cancel-afters and trade two funded instruments with too \
-      little money, through several nodes at once. A seed has the same faults with and without it.
+      With --funds, clients also deposit, withdraw, pay, set cancel-afters and trade two funded instruments with \
+      insufficient balances, through several nodes at once. A seed has the same faults with and without --funds.
 
       A violation is reported with the last steps of all nodes and with a command that replays it. --shrink looks \
       for a smaller run that fails in the same way. --without, --commands and --set change what the seed draws; \

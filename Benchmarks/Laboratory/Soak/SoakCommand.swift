@@ -10,20 +10,21 @@ extension BenchCommand {
       commandName: "soak",
       abstract: "Run customers, an operator and faults together on a secure cluster, and check every answer.",
       discussion: """
-        Starts secure nodes and a separate gateway. Customers use every order type over the native protocol, HTTP \
-        and FIX, and one account is hostile. An operator deposits, withdraws, freezes, changes terms, rotates keys, \
-        backs up and exports. The nodes keep \(SoakServers.keepSeconds) s of history. Meanwhile they are killed, \
-        paused, cut off in one or both directions, and replaced. Their disks fill up, stall, and lose unsynced \
-        writes. Customers keep asking the faulty node.
+        Starts secure nodes and a separate gateway. Customers use every order type over the native protocol, HTTP and \
+        FIX, and one account is hostile. An operator deposits, withdraws, freezes accounts, changes trading terms, \
+        rotates keys, backs up and exports. The nodes keep \(SoakServers.keepSeconds) s of history. Meanwhile the \
+        nodes are killed, paused, partitioned in one or both directions, and replaced. Their disks fill up, stall, and \
+        lose writes that were not fsynced. Customers keep querying the faulty node.
 
-        The checker knows only what the clients were told. Nothing final may be lost, changed, doubled or denied. \
-        Each account's own sums must equal its balances and its statements, and all exports must be equal.
+        The checker sees only the responses that the clients received. Nothing final may be lost, changed, duplicated \
+        or reported as not found. Each account's own bookkeeping must equal its balances and its statements, and all \
+        exports must be equal.
 
-        The seed chooses requests and faults, but real processes never repeat their timing. So a failed run keeps \
-        its files, and names them.
+        The seed chooses requests and faults, but real processes never repeat their timing. So a failed run keeps its \
+        files, and prints their location.
 
-        Goals, from \(SoakReport.levelSecondsMin) seconds on: memory, open files and disk level off. A missed goal \
-        is a failure only with --strict.
+        Goals, for runs of at least \(SoakReport.levelSecondsMin) seconds: memory, open files and disk use level off. \
+        A missed goal is a failure only with --strict.
 
         \(SoakReport.fields.help)
 
@@ -33,12 +34,13 @@ extension BenchCommand {
           rialto bench soak --seconds 600 --nodes 5 --upgrade-from old/rialto
           rialto bench soak --seconds 10 --plant rollback
 
-        Exit codes: 0 all held; 1 a violation, or a server ended by itself or did not recover; 2 could not.
+        Exit codes: 0 all checks passed; 1 a violation, or a server exited by itself or did not recover; 2 the \
+        benchmark could not run.
         """)
 
     @Option(help: "How long the customers trade.") var seconds = 60
     @Option(help: "Nodes, from 3 to 9.") var nodes = 3
-    @Option(help: "Most requests a second of all customers together, from 10 to 1,000.") var rate = 60
+    @Option(help: "Maximum requests per second of all customers together, from 10 to 1,000.") var rate = 60
     @Option(help: "Seed of the requests and the faults.") var seed: UInt64 = 1
     @Option(
       help: ArgumentHelp(

@@ -103,7 +103,7 @@ struct SoakReport: BenchReport, Sendable {
       "questions", "Answers of faulty servers that were judged",
       of: { report in FaultAnswer.Topic.Kind.allCases.map { ($0, report.counts) } }
     ) { fields in
-      fields.add("kind", "question", .text) { $0.0.rawValue }
+      fields.add("kind", "query", .text) { $0.0.rawValue }
       for kind in SoakRun.protocols {
         fields.add(kind.name.lowercased(), kind.name) { $0.1["\(kind.name) \($0.0)_judged"] ?? 0 }
       }

@@ -7,17 +7,18 @@ extension BenchCommand {
   struct Stages: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
       commandName: "stages",
-      abstract: "Measure the CPU cost of each stage that an order passes, beside its floor.",
+      abstract: "Measure the CPU time of each stage that an order passes through, and its lower bound.",
       discussion: """
-        One seeded flow passes each stage alone, in batches of 1,000: decoding a client's request, encoding, hashing, \
-        signing, verifying, decoding, ordering, matching, releasing the undo log, storing, sending. Right after each \
-        stage its floor is measured: the least that the machine needs for the same bytes. Times are CPU time of one \
-        thread (store: of the process), and medians of the repetitions. ps is picoseconds for one operation.
+        One seeded order flow passes through each stage in isolation, in batches of 1,000. The stages are: decoding a \
+        client's request, encoding, hashing, signing, verifying, decoding, ordering, matching, releasing the undo log, \
+        storing and sending. Right after each stage, the benchmark measures its lower bound (floor): the least time \
+        that the machine needs for the same bytes. Times are CPU time of one thread (for storing: of the process), and \
+        are medians of the repetitions. In the JSON, ps means picoseconds per operation.
 
         The sum counts each stage as often as three nodes run it for one order. It leaves out the event loop, system \
-        calls for reading, the client protocol and the audit tables.
+        calls for reading, the client protocol and order history.
 
-        --history adds the cost of an order on one node, in the core and in the log, at these lengths of history.
+        --history adds the cost of an order on one node, in the replica and in the log, at these lengths of history.
 
         \(CostReport.fields.help)
 
@@ -25,7 +26,7 @@ extension BenchCommand {
           rialto bench stages
           rialto bench stages --operations 200000 --history 100000,1000000 --json
 
-        Exit codes: 0 done; 1 two ways to one result disagree; 2 could not.
+        Exit codes: 0 done; 1 two computations of the same result disagree; 2 the benchmark could not run.
         """)
 
     @Option(help: "Operations of the flow.") var operations = 1_000_000

@@ -15,10 +15,10 @@ extension BenchCommand {
       commandName: "stops",
       abstract: "Measure what many stops cost while they wait, and when they trigger.",
       discussion: """
-        The part 'engine' times trades under a rising price beside no trailing stops, a hundredth of --stops, and all \
-        of them. Half are sells and half are buys. Each has its own extreme and a random distance, and none is \
-        triggered. The price first rises through the extremes of the sells, and then beyond them. Times are CPU time \
-        of one thread.
+        The part 'engine' times trades while the price rises, in three books: without trailing stops, with a hundredth \
+        of --stops, and with all --stops. Half of the stops are sells and half are buys. Each stop has its own extreme \
+        (the best price that it has seen) and a random distance, and none is triggered. The price first rises through \
+        the extremes of the sells, and then beyond them. Times are CPU time of one thread.
 
         The part 'nodes' starts three node processes, and places --stops sell stops of --accounts accounts in a \
         funded instrument. One order then triggers them all, and they trade. Meanwhile another client sends \
@@ -30,8 +30,8 @@ extension BenchCommand {
           rialto bench stops
           rialto bench stops --skip engine --stops 20000 --trailing 100 --json
 
-        Exit codes: 0 done; 1 a writer was dropped, the view changed, a result is wrong, or the run was interrupted; \
-        2 could not.
+        Exit codes: 0 done; 1 a writer was dropped, the view changed, a result is wrong, or the run was interrupted; 2 \
+        the benchmark could not run.
         """)
 
     @Option(help: "Stops that wait.") var stops = 100_000

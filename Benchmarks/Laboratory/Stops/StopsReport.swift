@@ -3,7 +3,7 @@ import Experiments
 import RialtoClient
 import Workloads
 
-/// What a `CascadeRun` has seen. Times are in microseconds.
+/// The result of a `CascadeRun`. Times are in microseconds.
 struct CascadeReport: Sendable {
   let run: CascadeRun
   /// The nodes just before the order, and when their tables had caught up with it.
@@ -78,12 +78,12 @@ struct StopsReport: BenchReport {
   }
 
   static func describe(_ fields: inout Fields<Self>) {
-    fields.list("books", "A trade that triggers nothing", of: \.books, describeBook)
+    fields.list("books", "CPU time of a trade that triggers no stop", of: \.books, describeBook)
     fields.group("cascade", "One order triggers all stops", of: \.cascade, describeCascade)
     let nodes = { (report: Self) in
       (report.cascade?.after ?? []).map { node in (report.cascade?.before.first { $0.name == node.name }, node) }
     }
-    fields.list("nodes", "The longest turn of each node", of: nodes, describeNode)
+    fields.list("nodes", "The longest event-loop iteration of each node", of: nodes, describeNode)
     fields.addVerdict()
   }
 
@@ -91,18 +91,18 @@ struct StopsReport: BenchReport {
     fields.table.isTransposed = true
     fields.add("stops", "trailing stops") { $0.stops }
     for (name, costs) in stretches {
-      let label = "\(name) the extremes"
+      let label = name == "passing" ? "price passes the stops' extremes" : "price beyond all extremes"
       fields.add("\(name)_ns", "\(label): no hash", .ns) { costs($0).withoutHash }
       fields.add(
         "\(name)_interval_ns", "\(label): hash every \(TrailingMeasurement.tradesPerHash.grouped) trades", .ns
       ) { costs($0).hashedAtIntervals }
       fields.add("\(name)_hashed_ns", "\(label): hash after each trade", .ns) { costs($0).hashedEachTime }
     }
-    fields.add("jump_ns", "one trade passes all extremes, with its hash", .ns) { $0.jumpNanoseconds }
+    fields.add("jump_ns", "one trade that moves all trailing stops, with its book hash", .ns) { $0.jumpNanoseconds }
     fields.add("book_hash", "book hash", .hash) { $0.bookHash.description }
     fields.table.charts = [
       Chart(
-        picture: "stops", title: "A trade beside trailing stops", x: ["stops"],
+        picture: "stops", title: "A trade in a book with trailing stops", x: ["stops"],
         y: ["passing_interval_ns", "beyond_interval_ns"], quantity: "CPU time")
     ]
   }
@@ -113,21 +113,23 @@ struct StopsReport: BenchReport {
     fields.add("accounts", "accounts") { $0.run.accounts }
     fields.add("final_us", "the order is final at its node", .usAsMs) { $0.finalMicroseconds.first ?? nil }
     fields.add("final_everywhere_us", "it is final at all nodes", .usAsMs) { $0.finalEverywhereMicroseconds }
-    fields.add("longest_turn_cpu_us", "longest turn of all nodes, CPU", .usAsMs) { cascade in
+    fields.add("longest_turn_cpu_us", "longest event-loop iteration of any node, CPU", .usAsMs) { cascade in
       cascade.after.compactMap { $0.longestTurn?.processorMicroseconds }.max()
     }
-    fields.add("other_p50_us", "other client: median until final, before", .usAsMs) { $0.healthyMedianMicroseconds }
-    fields.add("other_max_us", "other client: longest until final, after", .usAsMs) { $0.slowestMicroseconds }
+    fields.add("other_p50_us", "another client's median latency before the order", .usAsMs) {
+      $0.healthyMedianMicroseconds
+    }
+    fields.add("other_max_us", "that client's highest latency after the order", .usAsMs) { $0.slowestMicroseconds }
     fields.add("writers_dropped", "writers dropped") { $0.writersDropped }
-    fields.add("view_changes", "changes of view") { $0.viewChanges }
-    fields.add("result", "result", .hash, help: "a hash of the accounts' balances") { $0.result.description }
+    fields.add("view_changes", "view changes") { $0.viewChanges }
+    fields.add("result", "result hash", .hash, help: "a hash of the accounts' balances") { $0.result.description }
   }
 
   private static func describeNode(_ fields: inout Fields<(NodeStatus?, NodeStatus)>) {
     fields.add("name", "node", .text) { $1.name }
     fields.add("before_cpu_us", "CPU before the order", .usAsMs) { $0.0?.longestTurn?.processorMicroseconds }
     fields.add("longest_cpu_us", "CPU", .usAsMs) { $1.longestTurn?.processorMicroseconds }
-    fields.add("longest_wall_us", "time", .usAsMs) { $1.longestTurn?.wallMicroseconds }
+    fields.add("longest_wall_us", "wall time", .usAsMs) { $1.longestTurn?.wallMicroseconds }
     fields.add("longest_work", "main work", .text) { $1.longestTurn?.work }
   }
 }

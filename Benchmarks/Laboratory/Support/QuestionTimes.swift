@@ -3,7 +3,7 @@ import Experiments
 import Measuring
 import Primitives
 
-/// The outcomes of one question that is asked again and again.
+/// The latencies and failures of one query that is sent repeatedly.
 struct QuestionTimes: Sendable {
   let name: String
   /// The times of the right answers, in their order.
@@ -31,7 +31,7 @@ struct QuestionTimes: Sendable {
   }
 
   static func describe<Row>(_ fields: inout Fields<Row>, _ times: @escaping (Row) -> Self) {
-    fields.add("question", "question", .text) { times($0).name }
+    fields.add("question", "query", .text) { times($0).name }
     fields.add("answered", "answered") { times($0).microseconds.count }
     fields.add("failed", "failed") { times($0).failed }
     fields.add("first_us", "first", .usAsMs) { times($0).microseconds.first }

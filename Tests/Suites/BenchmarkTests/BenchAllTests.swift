@@ -124,7 +124,7 @@ struct BenchAllTests {
       drawn.map(\.name).sorted() == ["diff.svg", "history.svg", "latency-and-rate.svg", "stages.svg", "throughput.svg"])
     let page = try #require(files.first { $0.name == "README.md" }?.text)
     for file in drawn {
-      for text in ["rialto bench ", "--seed 5", "Some &lt;CPU&gt;", "6.1-test", "seed 5", "load before it 1.42"] {
+      for text in ["rialto bench ", "--seed 5", "Some &lt;CPU&gt;", "6.1-test", "seed 5", "load average 1.42"] {
         #expect(file.text.contains(text), "\(file.name): \(text)")
       }
       #expect(page.contains("](\(file.name))"), "\(file.name)")
@@ -136,7 +136,7 @@ struct BenchAllTests {
     #expect(page.contains("](figures.md#stages)") && tables.contains("\n## stages\n"))
     #expect(tables.contains("| nats | 112,000 | 12,400 | 8.03 | NATS \\| R3 |"))
     #expect(
-      tables.contains("| hash | 3 | 62.50 | 60.00 | 1.0 | 187.50 |") && tables.contains("| hash | SHA-256 of it |"))
+      tables.contains("| hash | 3 | 62.50 | 60.00 | 1.0 | 187.50 |") && tables.contains("by a batch | SHA-256 of it |"))
     #expect(tables.contains("| 1,000,000 | 610.00 | 51.00 | 20 |"))
     #expect(tables.contains("aabbccddeeff0011…") && page.contains("Some &lt;CPU&gt;") && tables.contains("1.42"))
     #expect(page.contains("Nothing was measured"), "most commands printed nothing here")
@@ -149,19 +149,21 @@ struct BenchAllTests {
     let report = Self.report(adding: ["cluster": cluster, "replicate": replicate])
     #expect(
       report.readme.contains(
-        "`rialto cluster run --nodes 3 --seconds 3 --pace tables --seed 5 --json`<br>Workload: random flow: a."))
+        "`rialto cluster run --nodes 3 --seconds 3 --pace tables --seed 5 --json`<br>Workload: random order flow: a."))
     #expect(report.figuresText.contains("| 170,000 | 94,000 |"))
-    #expect(report.readme.contains("<br>Workload: b.") && report.figuresText.contains("| tables kept up | no |"))
+    #expect(
+      report.readme.contains("<br>Workload: b.")
+        && report.figuresText.contains("| order history stayed up to date | no |"))
     #expect(report.files().contains { $0.name == "throughput.svg" && $0.text.contains("workload: b") })
   }
 
   @Test("a command that fails is a line with its error; what it measured is shown all the same")
   func failures() throws {
     let good = Self.report()
-    #expect(good.readme.contains("commands were good") && !good.readme.contains("not good"))
+    #expect(good.readme.contains("commands passed") && !good.readme.contains("failed"))
     let report = Self.report(failing: ["diff": "exit code 1: a <b> | c", "engine": "ended after 150 s"])
     let page = report.readme
-    #expect(page.contains("2 of \(report.steps.count) commands were not good"))
+    #expect(page.contains("2 of \(report.steps.count) commands failed"))
     #expect(page.contains("--json`: exit code 1: a &lt;b&gt; \\| c") && page.contains("--json`: ended after 150 s"))
     #expect(page.contains("](diff.svg)"))
     let object = try #require(
@@ -181,14 +183,14 @@ struct BenchAllTests {
     }
   }
 
-  @Test("older results keep their own version, and say that their engine followed older rules")
+  @Test("older results keep their own version, and say that their engine kept no index")
   func olderResults() throws {
     let new = Self.report()
     let old = try AllReport(results: new.resultsText.replacing(/,"version":"[0-9.]+"/, with: ""))
     #expect(old.readme.contains("rialto 0.5.0 or earlier, release"))
     #expect(old.files().contains { $0.name == "stages.svg" && $0.text.contains("rialto 0.5.0 or earlier on") })
     for page in [\AllReport.readme, \.figuresText] {
-      #expect(old[keyPath: page].contains("older rules") && !new[keyPath: page].contains("older rules"))
+      #expect(old[keyPath: page].contains("keeps no index") && !new[keyPath: page].contains("keeps no index"))
     }
   }
 
@@ -231,12 +233,12 @@ struct BenchAllTests {
           loadHundredths: 7, error: $0 == "real" ? "interrupted" : nil, output: "{}")
       })
     #expect(old.isComparable(with: later))
-    old.take(later)
+    old.merge(later)
     #expect(old.steps.map(\.name) == names)
     let again = try AllReport(results: old.json(path: nil).text)
     let page = again.readme
     #expect(page.contains("several runs") && page.contains("`rialto bench all --only diff`"))
-    #expect(page.contains("All \(names.count) commands were good"))
+    #expect(page.contains("All \(names.count) commands passed"))
     #expect(page.contains("rialto bench diff --again") && page.contains("rialto bench detect --again"))
     #expect(!page.contains("rialto bench real --again"), "it was interrupted")
     #expect(again.figuresText.matches(of: /\| 2030-01-02T03:04:05Z \|/).count == names.count - 2)
@@ -245,58 +247,30 @@ struct BenchAllTests {
     #expect(!old.isComparable(with: later), "another seed")
   }
 
-  @Test("goals are held against the worst point, and loss against what was measured without it")
-  func aims() throws {
-    let stages = """
-      {"stages":[],"history":[{"entries":100000,"core_ps":900,"store_ps":100},\
-      {"entries":3000000,"core_ps":1300,"store_ps":150},{"entries":10000000,"core_ps":840,"store_ps":100}]}
-      """
-    let report = Self.report(adding: [
-      "stages": stages, "spread": Self.points([(10, 0, 1), (25, 0, 130_000), (100, 0, 250_000)]),
-      "loss": Self.points([(100, 0, 250_000), (100, 10_000, 260_000), (100, 200_000, 530_000)]),
-    ])
-    func aim(_ words: String) throws -> Goal.Verdict {
-      try #require(report.aims.first { $0.goal.name.contains(words) }).goal
+  @Test("a limit takes its figures from the results, and is left out if they do not show it")
+  func limits() {
+    func page(fixPercent: Int) -> String {
+      let http = #"{"fix":{"percent_of_http":\#(fixPercent)},"workload":{"accounts":1000}}"#
+      let stops = #"{"cascade":{"stops":5000,"longest_turn_cpu_us":77900}}"#
+      return Self.report(adding: ["http": http, "stops": stops], isQuick: false).readme
     }
-    let history = try aim("cost of an order")
-    #expect(history.value == 145 && !history.isMet && history.name.contains("3,000,000"))
-    let copies = try aim("copies of a payload")
-    #expect(copies.limit == 120 && copies.value == 110 && copies.isMet)
-    let bytes = try aim("bytes on the wire")
-    #expect(bytes.limit == 130 && bytes.value == 131 && !bytes.isMet)
-    let loss = try aim("frames lost")
-    #expect(loss.limit == 500_000 && loss.value == 530_000 && !loss.isMet)
+    #expect(page(fixPercent: 90).contains("**FIX is no faster than HTTP** with 1,000 accounts. It reaches 90 %"))
+    #expect(!page(fixPercent: 101).contains("FIX is no faster"))
+    #expect(page(fixPercent: 90).contains("triggers 5,000 stops blocks a node's event loop for 77 ms"))
+    #expect(!Self.report().readme.contains("## Limits"))
   }
 
-  @Test("loss is judged where it makes most of a difference, and other goals come from their commands")
-  func aimsOfSeveralRuns() throws {
-    let goal = #""goals":[{"name":"joined_ms_median","limit":1000,"value":1300,"good":false}]"#
-    let report = Self.report(
-      adding: [
-        "loss": Self.points([(100, 0, 250_000), (100, 200_000, 530_000)]),
-        "loss-by-size": Self.points([
-          (25, 0, 130_000), (1_000, 0, 330_000), (25, 200_000, 450_000), (1_000, 200_000, 999_000),
-        ]),
-        "join": "{\"entries\":100000,\"joined_ms_median\":1300,\(goal)}",
-        "stages": """
-        {"stages":[],"history":[{"entries":100000,"core_ps":900,"store_ps":100},\
-        {"entries":300000,"core_ps":1050,"store_ps":100},{"entries":10000000,"core_ps":1100,"store_ps":100}]}
-        """,
-      ], isQuick: false)
-    let loss = try #require(report.aims.first { $0.goal.name.contains("frames lost") })
-    #expect(loss.step == "converge, 25 nodes" && loss.goal.limit == 260_000 && loss.goal.value == 450_000)
-    let join = try #require(report.aims.first { $0.goal.name == "joined_ms_median" })
-    let history = try #require(report.aims.first { $0.goal.name.contains("cost of an order") })
-    #expect(history.goal.value == 120 && !history.goal.isMet)
-    #expect(join.step == "join" && join.goal.value == 1_300 && !join.goal.isMet)
-  }
-
-  @Test("a goal stands once, at its worst case; a stored goal that no longer exists is left out")
-  func storedAims() {
-    let goals = [("stop, gap_ms", 56), ("cut-in, gap_ms", 160), ("kill, gap_ms", 12), ("final_p50_us", 900)]
-      .map { #"{"name":"\#($0)","limit":120,"value":\#($1)}"# }.joined(separator: ",")
-    let aims = Self.report(adding: ["sick": #"{"goals":[\#(goals)]}"#], isQuick: false).aims
-    #expect(aims.filter { $0.step == "sick" }.map(\.goal.name) == ["kill, gap_ms", "cut-in, gap_ms"])
+  @Test("the committed report is what its results give, and names no goal and no earlier binary")
+  func committed() throws {
+    var report = try AllReport(file: Repository.url("Benchmarks/Report/results.json").path)
+    report.pictures = Set(report.steps.compactMap(\.picture))
+    for file in report.files() {
+      let isCurrent = try Repository.text(of: "Benchmarks/Report/" + file.name) == file.text
+      #expect(
+        isCurrent, "\(file.name): run rialto bench all --from Benchmarks/Report/results.json --out Benchmarks/Report")
+      guard file.name != "results.json" else { continue }
+      for word in ["goal", "missed", "BEFORE", "earlier binary"] { #expect(!file.text.contains(word), "\(file.name)") }
+    }
   }
 
   @Test("what a command said itself is why it failed")

@@ -122,7 +122,7 @@ struct BenchFilesTests {
     #expect(Table(files.csv).values("noticed_ms", of: "rounds") == ["159"])
     // The caption has the arguments of this process, so it may wrap at any word.
     let unwrapped = files.svg.replacing(#/\s*</text>\s*<text[^>]*>\s*/#, with: " ")
-    for text in ["A member fails", "1, n2", "time, ms", "seed 77", "rialto ", "Linux", "load before it"] {
+    for text in ["a failed member", "1, n2", "time, ms", "seed 77", "rialto ", "Linux", "load average"] {
       #expect(unwrapped.contains(text), "\(text)")
     }
     #expect(!files.svg.contains("A node joins"), "that was not measured")

@@ -195,7 +195,7 @@ struct ClusterBenchCommandTests {
     ]
     report.commits = [120, 340, 230]
     report.syncInPlace = [100_000]
-    #expect(report.lines.contains { $0.contains("at the author") && $0.hasSuffix(" 120") })
+    #expect(report.lines.contains { $0.contains("at the accepting node") && $0.hasSuffix(" 120") })
     #expect(report.lines.contains { $0.contains("fastest other node") && $0.hasSuffix(" 230") })
     #expect(report.currentGoals.map(\.isMet) == [true, false, true])
     let object = try Self.object(report.json)

@@ -4,7 +4,7 @@ import Testing
 @testable import Experiments
 @testable import Laboratory
 
-@Suite("The first table of rialto bench all", .takesTurns)
+@Suite("Throughput and latency in the report of rialto bench all", .takesTurns)
 struct ComparisonTests {
   private static func report(_ outputs: KeyValuePairs<String, String>) -> AllReport {
     AllReport(
@@ -47,80 +47,69 @@ struct ComparisonTests {
       "market-before/1": "", "market-before/2": Self.peak(250), "funded/1": Self.peak(499),
       "signed/1": #"{"rate":{"orders_per_second":24},"nginx":{"orders_per_second":100}}"#,
     ])
-    #expect(report.comparisons.map(\.own) == ["600 (3.00 times)", "499 (2.49 times)", "24 (0.24 times)"])
-    #expect(
-      report.readme.contains("| 250 (1.25 times) | 600 (3.00 times) | JetStream 200 | at least 97 % of before | met |"))
+    let page = report.readme
+    #expect(page.contains("| workload | Rialto | Rialto, earlier binary | JetStream | nginx |"))
+    #expect(page.contains("| market, peak | 600 | 250 | 200 |  |"))
+    #expect(page.contains("| market with balances, peak | 499 |  |  |  |"))
+    #expect(page.contains("| signed orders over HTTP | 24 |  |  | **100** |") && page.contains("serves 24 % of"))
     #expect(report.figuresText.contains("| market | Rialto | 900; 600; 100 |"))
-    #expect(Self.report(["market/1": Self.peak(5)]).comparisons.map(\.isMet) == [nil])
+    #expect(Self.report(["market/1": Self.peak(5)]).readme.contains("| workload | Rialto |\n"))
     #expect(Self.report(["diff": "{}"]).comparisonParagraphs.isEmpty)
   }
 
-  @Test("with history kept, a cluster must be half as fast again as the earlier program, and no later")
-  func paced() {
-    func verdicts(rate: Int, microseconds: Int) -> [Bool?] {
-      let own = #"{"entries_per_second":\#(rate),"final_us_p50":\#(microseconds)}"#
-      let before = #"{"entries_per_second":100,"final_us_p50":9}"#
-      return Self.report(["paced/1": own, "paced-before/1": before]).comparisons.map(\.isMet)
-    }
-    #expect(verdicts(rate: 150, microseconds: 9) == [true, true])
-    #expect(verdicts(rate: 149, microseconds: 10) == [false, false])
+  @Test("the earlier binary has a column in throughput and in latency")
+  func earlier() {
+    let page = Self.report([
+      "paced/1": #"{"entries_per_second":150,"final_us_p50":2000}"#,
+      "paced-before/1": #"{"entries_per_second":100,"final_us_p50":1000}"#,
+    ]).readme
+    #expect(page.contains("| single account, sustained | 150 | 100 |"))
+    #expect(page.contains("| single account, sustained | 2.00 | 1.00 |"))
   }
 
-  @Test("many nodes must do 60 % of the work of three earlier ones", arguments: [(72, true), (71, false)])
-  func manyNodes(rate: Int, isMet: Bool) {
-    let report = Self.report([
-      "nodes-25": #"{"entries_per_second":\#(rate)}"#, "job-before/1": #"{"entries_per_second":1000}"#,
-    ])
-    #expect(report.comparisons.map(\.isMet) == [isMet])
+  @Test("the throughput of larger clusters is a limit, relative to three nodes")
+  func manyNodes() {
+    let report = Self.report(["nodes-25": #"{"entries_per_second":72}"#, "job/1": #"{"entries_per_second":1000}"#])
+    #expect(report.readme.contains("peak throughput is 7 % with 25 nodes"))
   }
 
-  @Test("Rialto must reach a steady rate, and be ahead of the synced peers that reach it")
+  @Test("a peer that is ahead at a steady rate is bold, and the worst loss is a limit")
   func steadyRates() {
-    func verdict(_ output: String) -> Bool? { Self.report(["steady-200/1": output]).comparisons.first?.isMet }
-    #expect(verdict(Self.steady(5, [("etcd", 6, true), ("nats-synced", 7, true), ("nats", 1, true)])) == true)
-    #expect(verdict(Self.steady(5, [("etcd", 6, true), ("nats-synced", 4, true)])) == false)
-    #expect(verdict(Self.steady(5, [("etcd", 6, true), ("nats-synced", 4, false)])) == true)
-    #expect(verdict(Self.steady(5, reached: false, [("etcd", 6, true), ("nats-synced", 7, true)])) == false)
-    #expect(verdict(Self.steady(5, [("etcd", 6, true)])) == nil)
-    let page = Self.report(["steady-3000/1": Self.steady(1_230, [("etcd", 9, false)])]).readme
-    #expect(page.contains("| 1.23 ms | etcd rate not reached |") && page.contains("| 0.51 |"))
-    #expect(Self.report(["steady-3000/1": Self.steady(1, [])]).comparisons.last?.goal == "", "cores have no goal")
+    let page = Self.report([
+      "steady-200/1": Self.steady(3_000, [("etcd", 2_000, true), ("nats-synced", 3_000, true)]),
+      "steady-3000/1": Self.steady(4_000, [("etcd", 1_000, true), ("nats-synced", 9, false)]),
+      "steady-30000/1": Self.steady(5, reached: false, [("etcd", 9_000, true)]),
+    ]).readme
+    #expect(page.contains("| market at 200 operations per second | 3.00 | **2.00** | 3.00 |"))
+    #expect(page.contains("| 4.00 | **1.00** | rate not reached |") && page.contains("| 0.51 |"))
+    #expect(page.contains("| rate not reached | **9.00** |  |"))
+    #expect(page.contains("latency is at worst 4.00 times that of etcd (at 3,000 operations per second)."))
   }
 
-  @Test("p99 may be 1.5 times the better peer's", arguments: ["steady-30000/1", "distance-20/1"])
-  func tails(step: String) {
-    for (own, isMet) in [(9, true), (10, false)] {
-      let output = Self.steady(own, [("etcd", 9, true), ("nats-synced", 6, true)]).replacing("p50", with: "p99")
-      #expect(Self.report([step: output]).comparisons.first?.isMet == isMet)
-    }
-  }
-
-  @Test("the rate that the tables follow stands beside JetStream's peak")
+  @Test("sustained throughput stands beside JetStream's peak")
   func kept() throws {
-    for (own, text) in [(100, "100"), (99, "99"), (0, "tables fell behind")] {
+    for (own, cells) in [(100, "100 | 100"), (99, "99 | **100**"), (0, "order history lagged | **100**")] {
       let output = #"{"highest_with_tables":\#(own),"peers":[{"system":"nats","writes_per_second":100}]}"#
-      #expect(Self.report(["kept": output]).comparisons.map { [$0.own, $0.peers] } == [[text, "JetStream 100"]])
+      #expect(Self.report(["kept": output]).readme.contains("| market, sustained | \(cells) |"))
     }
     let step = try BenchCommand.All.parse(["--only", "kept"]).plan(peers: ["nats"]).last
     #expect(step?.command.contains("--seconds 300 --peer nats") == true)
   }
 
-  @Test("the long run meets its goal only at the goal's rate and length")
+  @Test("the long run gives its lag and its memory")
   func long() {
-    func verdicts(rate: Int = 100_000, seconds: Int = 600, lag: Int = 1_000, memory: Int = 110) -> [Bool?] {
-      let run =
-        #""rate":\#(rate),"seconds":\#(seconds),"reached":true,"audit_lag_ms_max":\#(lag),"#
-        + #""rss_first_minute":100,"rss_last_minute":\#(memory)"#
-      return Self.report(["long": #"{"runs":[{\#(run)}]}"#]).comparisons.map(\.isMet)
-    }
-    #expect(verdicts() == [true, true] && verdicts(lag: 1_001, memory: 111) == [false, false])
-    #expect(verdicts(rate: 99_000) == [false, true] && verdicts(seconds: 100) == [false, true])
+    let run =
+      #""rate":100000,"seconds":600,"reached":true,"audit_lag_ms_max":1001,"#
+      + #""rss_first_minute":1048576,"rss_last_minute":2097152"#
+    let page = Self.report(["long": #"{"runs":[{\#(run)}]}"#]).readme
+    #expect(page.contains("for 600 s at 100,000 operations per second. Order history lagged by at most 1,001 ms."))
+    #expect(page.contains("1 MiB in the first minute, and 2 MiB in the last"))
   }
 
   @Test("rounds that are measured again replace all earlier rounds")
   func again() {
     var report = Self.report(["market/1": Self.peak(1), "market/2": Self.peak(1), "diff": "{}"])
-    report.take(Self.report(["market/1": Self.peak(2)]))
+    report.merge(Self.report(["market/1": Self.peak(2)]))
     #expect(report.steps.map(\.name) == ["market/1", "diff"])
   }
 }

@@ -218,7 +218,7 @@ struct ConvergenceTests {
     #expect(cells["all_bytes_percent"] == "\(percent)")
     #expect(cells["final_max_us"] == "30000" && cells["load_hundredths"] == "123")
     let svg = try #require(good.ownPicture)
-    #expect(svg.contains("processes on loopback") && svg.contains("load before it 1.23"))
+    #expect(svg.contains("processes on loopback") && svg.contains("load average 1.23"))
   }
 
   @Test("the report names what is not as it should be, and explains itself")

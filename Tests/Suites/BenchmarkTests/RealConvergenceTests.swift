@@ -41,12 +41,12 @@ struct RealConvergenceTests {
     var report = Self.report()
     report.cuts = [Self.cut([1, 1, 2, 2, 2, 2, 2, 4, 1, 1])]
     let plot = """
-      Different book hashes among 5 nodes, cut into 2 and 3
+      Different book hashes among 5 nodes, partitioned into 2 and 3
        4 │        █
        2 │   ██████
        1 │███████████
          └──┬────┬─── 2.0 s
-            cut  healed
+            partition healed
       """
     #expect(report.lines.joined(separator: "\n").contains(plot))
     #expect(report.ownPicture?.contains("Different book hashes") == true)
