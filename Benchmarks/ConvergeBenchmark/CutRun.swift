@@ -6,11 +6,12 @@ import OrderBook
 import Primitives
 import RialtoClient
 
-/// Cuts a cluster in two under orders at both sides, heals it, and counts the different book hashes all the while.
+/// Partitions a cluster while both sides receive orders, heals the partition, and counts the different book hashes
+/// throughout.
 ///
-/// It samples the tentative books, which clients see. Final books would hide the cut between even halves, where neither
-/// side makes anything final. Orders and samples alternate, so an order on its way counts only if it is late, or if a
-/// dropped node has held it.
+/// It samples the tentative books, which clients see. Final books would hide a partition into equal halves, where
+/// neither side has a quorum. Orders and samples alternate, so an order in flight affects a sample only if it is late,
+/// or if a dropped node has held it.
 struct CutRun {
   /// Orders flow so long before the cut, and after the books are equal again.
   private static let marginMilliseconds = 2_000

@@ -2,7 +2,7 @@ import Convergence
 import Experiments
 import Measuring
 
-/// The runs of one plan, in which an earlier program and this one took turns.
+/// The runs of one plan, in which an earlier binary and this binary ran alternately.
 struct ProgramTurns {
   struct Turn {
     let plan: ConvergencePlan

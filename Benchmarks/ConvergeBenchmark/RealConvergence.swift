@@ -11,10 +11,11 @@ import RialtoClient
 import Server
 import Workloads
 
-/// Runs one plan on nodes that are processes of this machine.
+/// Runs one plan on real node processes on this machine.
 ///
-/// Orders go to nodes at times drawn from the seed, without waiting for answers. Each node's record of arrivals is read
-/// afterwards, so polling does not blur the times. All processes share one clock; times are rounded up to milliseconds.
+/// Orders go to the nodes at times drawn from the seed, without waiting for responses. Each node's record of arrival
+/// times is read afterwards, so the polling interval does not affect the times. All processes share one clock; times
+/// are rounded up to milliseconds.
 struct RealConvergence {
   private typealias Real = ConvergenceOutcome.Real
 

@@ -1,7 +1,7 @@
 import Gossip
 import Primitives
 
-/// One simulated point: a network, how the nodes gossip, and what is written.
+/// The parameters of one gossip measurement (a point): the network, the gossip settings and the write load.
 public struct ConvergencePlan: Hashable, Sendable {
   public var seed: UInt64 = 1
   public var nodes = 25
@@ -63,7 +63,7 @@ public struct ConvergencePlan: Hashable, Sendable {
   static let drainRounds: UInt64 = 200
 }
 
-/// The result of one point. Times are simulated, unless the plan is real.
+/// The result of one `ConvergencePlan`. Times are simulated, unless the plan runs real processes.
 public struct ConvergenceOutcome: Sendable {
   public var plan: ConvergencePlan
   public var neighboursMean = 0
@@ -86,7 +86,7 @@ public struct ConvergenceOutcome: Sendable {
 
   public init(plan: ConvergencePlan) { self.plan = plan }
 
-  /// Frames and bytes that were sent between the first measured batch and the end of the last one's spreading.
+  /// The frames and bytes that were sent from the first measured batch until the last batch had propagated.
   public struct Traffic: Hashable, Sendable {
     public var batches: UInt64 = 0
     public var batchBytes: UInt64 = 0
@@ -143,7 +143,7 @@ public struct ConvergenceOutcome: Sendable {
     }
   }
 
-  /// The entries that were written during a partition, and how long after its end they were everywhere.
+  /// The entries that were written during a partition, and the time from its healing until all nodes had them.
   public struct Healing: Hashable, Sendable {
     public var entries: Int
     /// Those that were everywhere before the end.

@@ -1,7 +1,7 @@
 import Glibc
 import Measuring
 
-/// Stdin, stdout and the clock around a node.
+/// The I/O loop that connects a `MaelstromNode` to stdin, stdout and the clock.
 public struct MaelstromLoop {
   public static let tickMicroseconds: UInt64 = 10_000
   public static let lineBytesMax = 16 * 1_024 * 1_024

@@ -4,11 +4,12 @@ import Gossip
 import Membership
 import Primitives
 
-/// One node behind the Maelstrom protocol: `init`, `topology`, `broadcast`, `read` and `echo` from clients, `gossip`
-/// among nodes. Lines in, lines out; a value that is broadcast is one entry of its node's log.
+/// A gossip node that speaks the Maelstrom protocol. It handles `init`, `topology`, `broadcast`, `read` and `echo` from
+/// clients, and `gossip` from other nodes. Input and output are lines of JSON. Each broadcast value becomes one entry
+/// in its node's log.
 ///
-/// All gossip for a peer within one turn is sent as one message.
-/// Source: https://github.com/jepsen-io/maelstrom, doc/protocol.md.
+/// All gossip for a peer within one loop iteration is sent as one message. Source:
+/// https://github.com/jepsen-io/maelstrom, doc/protocol.md.
 public struct MaelstromNode {
   /// Maelstrom's error codes.
   private enum Failure {

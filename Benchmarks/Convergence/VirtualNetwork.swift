@@ -3,7 +3,7 @@ import HeapModule
 import Measuring
 import Primitives
 
-/// Links with latency, loss and cuts, in virtual time. A link keeps the order of its frames.
+/// A simulated network with latency, loss and partitions, in virtual time. A link delivers its frames in order.
 struct VirtualNetwork {
   struct Delivery {
     var node: Int

@@ -3,17 +3,18 @@ import CMemory
 import OrderBook
 import Primitives
 
-/// The engine behind the interface of flash1-dev/matching-engine-benchmark, under the rules of a new cluster.
+/// An adapter from the matching engine to the interface of flash1-dev/matching-engine-benchmark. The engine uses the
+/// protocol version of a new cluster.
 ///
-/// Every message is an entry of one origin's log; the undo log and both kinds of marks are on. The undo log is
-/// settled every 256 messages; a replica keeps what is not final, which is more. Like a gateway, this maps client ids
-/// to orders. A cancel or a modify with an unknown id is refused here and makes no entry.
+/// Every message becomes an entry in one origin's log. The undo log and both kinds of change tracking are on. The undo
+/// log is released every 256 messages; a replica keeps more, namely everything that is not final. Like a gateway, the
+/// adapter maps client ids to orders. It refuses a cancel or a modify with an unknown id, and creates no entry for it.
 ///
-/// The benchmark allows nobody to look at a message before the one ahead of it is matched and reported. So nothing here
-/// looks ahead, unlike a replica, which has its entries in batches and asks for the memory that the later ones need.
+/// The benchmark forbids looking at a message before the previous message is matched and reported. So the adapter does
+/// not look ahead. A replica does: it has its entries in batches, and prefetches the memory that later entries need.
 ///
-/// A client may use an id again as soon as its order has left the book, and not before: the interface has no word for
-/// refusing an order.
+/// A client may reuse an id as soon as its order has left the book, but not before, because the interface cannot refuse
+/// an order.
 struct EngineABI: ~Copyable {
   private static let origin = OriginIndex(0)
   private static let instrument = Dot(origin: origin, sequence: 2)

@@ -1,9 +1,10 @@
 import Measuring
 
-/// Callgrind's counts within the two functions of `ProfiledRun`, read from its output.
+/// Callgrind's counts within the two functions of `ProfiledRun`, parsed from its output.
 ///
-/// Names must hold their callers (`--separate-callers`): `function'caller'caller…`. So each count belongs to the one of
-/// the two functions that it happened within, even in shared code; what has neither name in it counts as applying.
+/// Function names must include their callers (`--separate-callers`): `function'caller'caller…`. So each count, even in
+/// shared code, can be attributed to one of the two functions. A count with neither name is attributed to applying
+/// entries.
 ///
 /// - Source: "Callgrind Format Specification", Valgrind manual.
 public struct CallgrindProfile: Hashable, Sendable {

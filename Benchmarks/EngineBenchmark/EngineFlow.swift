@@ -1,7 +1,7 @@
 import OrderBook
 import Primitives
 
-/// A sequence of steps to measure with, and where measuring begins.
+/// An order flow for the engine benchmarks: a sequence of steps, and the position at which measuring begins.
 public struct EngineFlow: Sendable {
   public let name: String
   public let steps: ContiguousArray<FlowStep>
@@ -52,7 +52,7 @@ public struct EngineFlow: Sendable {
   }
 }
 
-/// Steps of a flow, counted.
+/// The number of steps of each kind in an order flow.
 public struct FlowMix: Hashable, Sendable {
   public internal(set) var orders = 0
   public internal(set) var cancels = 0

@@ -1,11 +1,11 @@
 import OrderBook
 import Primitives
 
-/// An engine, and the batch that it is about to apply.
+/// A matching engine under measurement, with the batch that it is about to apply.
 ///
-/// The undo log is on (it always is) and so is the tracking of changed levels. The undo log is released after each
-/// batch, which is sooner than in a replica, where it holds what is not final. Entries lie ready in memory, as they do
-/// once a batch is decoded; making them is not measured.
+/// The undo log is on, as always, and so is the tracking of changed levels. The undo log is released after each batch.
+/// That is sooner than in a replica, which keeps undo records until their entries are final. Entries are prepared in
+/// memory, as after decoding a batch, and preparing them is not measured.
 struct EngineLane: ~Copyable {
   var engine = MatchingEngine.ofNewCluster()
   /// The newest batch's events; cleared when the next batch is applied.

@@ -22,9 +22,9 @@ public enum FlowShape: String, Sendable, CaseIterable {
 ///   are immediate-or-cancel, up to 4 ticks before or beyond the mid: about every third of them trades.
 /// - **Lifetimes** are short and heavy-tailed, longer for orders further away, of which some stay for the day. Every
 ///   order that rests gets one cancel at the end of its life, even if it has been filled by then, as happens to real
-///   cancels that are under way: the engine must answer those too.
+///   cancels that are in flight: the engine must answer those too.
 /// - **Amends**: about one resting order in five is amended once in its life: one lot more, and mostly one tick nearer
-///   to the mid. It loses its place, as a replace does.
+///   to the mid. It loses its time priority, as a replace does.
 ///
 /// That gives about 50 % new orders, 41 % cancels and 9 % amends. It is nobody's real market: there are no auctions, no
 /// bursts, and no orders that react to fills.

@@ -2,7 +2,8 @@ import OrderBook
 import Primitives
 import ReferenceBook
 
-/// The outcome of a flow, as far as a plain book can tell: the engine and the reference must agree on all of it.
+/// The outcome of an order flow, limited to what a plain order book can report. The engine and the reference book must
+/// agree on all of it.
 public struct FlowOutcome: Hashable, Sendable {
   public internal(set) var fills = 0
   public internal(set) var tradedLots: UInt64 = 0
@@ -16,7 +17,7 @@ public struct FlowOutcome: Hashable, Sendable {
   public internal(set) var fillsHash = Hash256.zero
 }
 
-/// Hashes things of equal size, some thousand bytes at a time.
+/// An incremental hash of fixed-size items, which buffers a few thousand bytes at a time.
 struct RunningHash {
   private let sha = SHA256()
   private var words: ContiguousArray<UInt64> = []
@@ -48,7 +49,7 @@ struct RunningHash {
   }
 }
 
-/// Reads tapes and fills outside of what is measured.
+/// Builds a `FlowOutcome` from event tapes and fills, outside the measured time.
 struct OutcomeReader {
   private(set) var outcome = FlowOutcome()
   private var fills = RunningHash()

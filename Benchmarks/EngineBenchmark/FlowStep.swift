@@ -2,7 +2,7 @@ import OrderBook
 import Primitives
 import ReferenceBook
 
-/// One operation of a measured flow, in a form that neither the engine nor the reference uses.
+/// One operation of a measured order flow, in a neutral form that favours neither the engine nor the reference book.
 ///
 /// Steps are numbered from 0; step n is entry n + 2 of one origin, whose first entry defines the instrument.
 public struct FlowStep: Hashable, Sendable {
@@ -47,7 +47,7 @@ public struct FlowStep: Hashable, Sendable {
   }
 }
 
-/// Where steps lie in the one origin's log.
+/// Maps the steps of an order flow to positions in the log of its single origin.
 enum FlowLog {
   static let origin = OriginIndex(0)
   static let instrument = Dot(origin: origin, sequence: 1)

@@ -2,7 +2,7 @@ import Measuring
 import OrderBook
 import Primitives
 
-/// One flow, matched in an instrument without money and in a funded one, in turns.
+/// The result of matching one order flow alternately in an instrument without balances and in a funded instrument.
 public struct FundedFlowReport: Sendable {
   public let name: String
   public let steps: Int
@@ -40,7 +40,7 @@ public struct LedgerSizeReport: Sendable {
   public internal(set) var bookHash = Hash256.zero
 }
 
-/// Measures what money costs the matching engine.
+/// Measures what balances and fees cost the matching engine.
 public enum FundsMeasurement {
   public static let payments = 1_000
   /// No modelled flow has more.
@@ -123,7 +123,8 @@ public enum FundsMeasurement {
   }
 }
 
-/// Writes transfers in a log of its own, after the flows' definition and before their steps.
+/// Writes the transfers of a benchmark to a separate log. They sort after the flow's instrument definition and before
+/// its steps.
 private struct Bank: ~Copyable {
   static let base = Asset("BTC")!
   static let quote = Asset("USD")!

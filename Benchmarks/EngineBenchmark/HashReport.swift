@@ -2,7 +2,7 @@ import Measuring
 import OrderBook
 import Primitives
 
-/// Where the orders of a large book lie, and where it changes.
+/// The layout of a large book for the hash benchmark: how its orders are spread over levels, and which levels change.
 public struct HashShape: Hashable, Sendable {
   public var name: String
   public var orders: Int

@@ -2,11 +2,11 @@ import Measuring
 import OrderBook
 import Primitives
 
-/// An engine with a given number of resting orders, and commands that keep it so.
+/// An engine with a given number of resting orders, and a source of commands that keep this number constant.
 ///
-/// Orders are spread evenly over a band of neighbouring prices, half of them bids, and over 4,096 accounts. Whatever
-/// leaves the book is placed again at the same price, so that the shape of the book does not change however many
-/// operations follow. Bookkeeping happens between batches and is not measured.
+/// Orders are spread evenly over a band of neighbouring prices, half of them bids, and over 4,096 accounts. Every order
+/// that leaves the book is placed again at the same price, so the shape of the book never changes. Bookkeeping happens
+/// between batches and is not measured.
 struct Population: ~Copyable {
   static let accounts: UInt64 = 4_096
   /// Lowest ask.

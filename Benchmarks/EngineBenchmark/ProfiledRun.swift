@@ -2,7 +2,7 @@ import CBenchmark
 import OrderBook
 import Primitives
 
-/// A flow, run once for a profiler that counts within two functions of known names only.
+/// Runs an order flow once under a profiler, which counts only within two functions of known names.
 public enum ProfiledRun {
   /// Applies a batch and settles it.
   public static let applyFunction = "rialto_bench_engine_apply"

@@ -2,9 +2,9 @@ import Measuring
 import OrderBook
 import Primitives
 
-/// An engine with many resting orders, in a process of its own: what they take, and what an operation costs among them.
+/// Measures the memory of many resting orders, and the cost of an operation among them, in a process of its own.
 ///
-/// The process that starts this one asks for one round after the other, so that rounds of several sizes alternate.
+/// The parent process requests one round at a time, so that it can alternate between books of several sizes.
 public struct ScaleMeasurement: ~Copyable {
   /// Levels that the orders are spread over.
   public static let levels = 20_000

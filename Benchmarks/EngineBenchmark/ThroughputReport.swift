@@ -3,7 +3,7 @@ import OrderBook
 import Primitives
 import ReferenceBook
 
-/// How long one flow takes the engine, and the reference in turn with it.
+/// The time that the engine and the reference book take for one order flow, measured alternately.
 public struct ThroughputReport: Sendable {
   public let name: String
   public let preludeSteps: Int

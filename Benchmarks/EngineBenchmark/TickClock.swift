@@ -1,7 +1,7 @@
 import CBenchmark
 import Measuring
 
-/// The cheapest clock that never goes back, for single operations.
+/// The cheapest monotonic clock, for timing single operations.
 struct TickClock {
   /// Ticks in 1,024 nanoseconds.
   private let ticksPer1024Nanoseconds: UInt64

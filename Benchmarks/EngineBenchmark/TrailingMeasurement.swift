@@ -2,7 +2,7 @@ import Measuring
 import OrderBook
 import Primitives
 
-/// The cost of a trade under a rising price, beside trailing stops that it does not trigger.
+/// The cost of a trade while the price rises, in a book with trailing stops that the trade does not trigger.
 public struct TrailingReport: Sendable {
   /// CPU time of one trade in nanoseconds, the median of the repetitions. A trade is a resting order and its taker.
   public struct Costs: Sendable {

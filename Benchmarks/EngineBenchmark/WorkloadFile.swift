@@ -52,7 +52,7 @@ public enum WorkloadFile {
     return count
   }
 
-  /// The step that placed the order of an id, and its side.
+  /// Maps an order id to the step that placed the order, and to the order's side.
   private typealias Placed = [UInt64: (step: UInt32, side: Side)]
 
   private static func step(_ bytes: [UInt8], _ number: Int, _ placed: inout Placed) throws -> FlowStep {

@@ -7,9 +7,9 @@ import Primitives
 import Replica
 import Storage
 
-/// A node's directory with a history in it, as a node would have written it: logs of three members with real
-/// signatures, fill entries and attestations among them; checkpoints, snapshots and derived tables from a real
-/// replica that has read those logs.
+/// A generated data directory with a history, as a node would have written it. It has the logs of three members, with
+/// real signatures, fill entries and attestations. A real replica has read those logs, and produced the checkpoints,
+/// snapshots and history tables.
 public struct BuiltHistory: Sendable {
   public struct Shape: Sendable {
     /// About so many entries in all, fills and attestations included.
@@ -187,7 +187,7 @@ public struct BuiltHistory: Sendable {
   }
 }
 
-/// Writes logs second by second: commands, and what follows from those of the second before.
+/// Writes the logs one second at a time: new commands, and the entries that result from the previous second's commands.
 private struct HistoryWriter: HistoryObserver {
   private let shape: BuiltHistory.Shape
   private let genesis: Genesis

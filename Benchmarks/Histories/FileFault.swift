@@ -1,6 +1,6 @@
 import Primitives
 
-/// A fault that was put into a node's directory: exactly what was done.
+/// An exact description of a fault that was injected into a node's directory.
 public struct FileFault: Hashable, Sendable {
   public enum Kind: String, Hashable, Sendable, CaseIterable {
     /// A bit of a resting order in the newest snapshot's book.

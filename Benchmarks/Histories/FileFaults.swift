@@ -6,7 +6,7 @@ import Primitives
 import Replica
 import Storage
 
-/// Puts faults into the directory of a node that does not run, at a place that a seed chooses: for tests of diagnosis.
+/// Injects faults into the directory of a stopped node, at a position that a seed chooses. Tests of diagnosis use it.
 public struct FileFaults {
   private let store: Store
   private let file: NodeFile

@@ -1,7 +1,8 @@
 import OrderBook
 import Primitives
 
-/// The commands of money in a built history. Accounts have little, so that some orders and transfers are refused.
+/// Generates the transfers and other ledger commands of a `BuiltHistory`. Balances are small, so that some orders and
+/// transfers are refused.
 struct RandomMoney {
   static let funding = Funding(
     base: Asset("BTC")!, quote: Asset("USD")!, makerFee: FeeRate(billionths: 1_000_000)!,

@@ -1,7 +1,7 @@
 import ArgumentParser
 import ConvergeBenchmark
 
-/// `rialto bench`: figures of this machine, each with the result that it came from.
+/// `rialto bench`: the parent command of all benchmarks, which measure Rialto on this machine.
 struct BenchCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "bench",

@@ -1,7 +1,8 @@
 import ArgumentParser
 import Commands
 
-/// `rialto-lab`: simulator, faults, load and benchmarks. `rialto` runs it for its commands of these names.
+/// `rialto-lab`: the program with the simulator, fault injection, load generators and benchmarks. `rialto` delegates
+/// these commands to it.
 package struct RialtoLab: AsyncParsableCommand {
   package static let configuration = CommandConfiguration(
     // The one that was typed: `rialto` lends its own.

@@ -10,7 +10,7 @@ package protocol OrderChannel: AnyObject {
   func readAnswers(_ answered: (_ sent: UInt64, _ now: UInt64) throws -> Void) throws
 }
 
-/// Drives a server as fast as it answers: each answer releases the next order.
+/// A closed-loop load generator: each response releases the next order, so the load is as high as the server allows.
 package enum ClosedLoop {
   /// Places one order at a time.
   /// - Returns: the nanoseconds until each one's answer.

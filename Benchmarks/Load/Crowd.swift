@@ -1,7 +1,8 @@
 import OrderBook
 import Primitives
 
-/// More accounts than a load has connections. They take turns, each for one round of the tape.
+/// A set of more accounts than a load has connections. The accounts rotate, and each trades for one pass of the
+/// `LoadTape`.
 package struct Crowd {
   /// A prime above every count. Its multiples reach each account once, and are scattered over the nodes' tables.
   private static let stride = 2_654_435_761

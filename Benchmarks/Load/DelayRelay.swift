@@ -3,10 +3,11 @@ import Foundation
 import Measuring
 import Synchronization
 
-/// Puts distance between the members of a cluster on this machine, without privileges or a kernel module.
+/// A TCP relay that adds network delay between the members of a cluster on this machine, without privileges or a kernel
+/// module.
 ///
-/// Each member gets a second port on loopback, which its peers dial. One thread passes the bytes on, and holds them
-/// for the same time in each direction. Clients dial the member's own port.
+/// Each member gets a second port on loopback, to which its peers connect. One thread forwards the bytes, and delays
+/// them by the same time in each direction. Clients connect to the member's own port.
 package final class DelayRelay: Sendable {
   private let delayMicroseconds: UInt64
   private let listeners: [(descriptor: Int32, port: UInt16)]

@@ -1,7 +1,8 @@
 import Foundation
 import Measuring
 
-/// Finds connections that bypass a `DelayRelay`. Members tell each other addresses, so their settings prove nothing.
+/// Finds connections that bypass a `DelayRelay`. Members exchange addresses, so their settings do not prove that they
+/// use the relay.
 package enum DirectLinks {
   /// - Throws: `BenchError` if a TCP connection leads from one of these processes straight to another.
   package static func requireNone(among pids: [Int32]) throws {

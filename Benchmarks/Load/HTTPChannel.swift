@@ -2,7 +2,7 @@ import Measuring
 import Primitives
 import RialtoClient
 
-/// HTTP connections, each with at most one order under way.
+/// HTTP connections, each with at most one order in flight.
 package final class HTTPChannel: OrderChannel {
   private static let patienceMilliseconds: UInt64 = 15_000
 

@@ -2,8 +2,8 @@ import Glibc
 import Measuring
 import RialtoClient
 
-/// Many connections to one HTTP server, served by one thread that does as little as it can: it shares the processors
-/// with what it measures.
+/// Many connections to one HTTP server, served by one thread. The thread does as little as possible, because it shares
+/// the processors with the server that it measures.
 package final class HTTPSockets: @unchecked Sendable {
   private let poller: Poller
   private var descriptors: [Int32] = []

@@ -29,12 +29,13 @@ package enum LoadFlow: String, CaseIterable, Sendable {
   var perFrameMax: Int { self == .paired ? 512 : 64 }
 }
 
-/// Frames of operations that are encoded before the load begins, and are sent round and round.
+/// A loop of pre-encoded frames of operations, which a load sends repeatedly.
 ///
-/// A frame encodes each time and integer id as the difference from the one before. So only its operations up to the
-/// first order are encoded when it is sent, with the time of day and the ids of that round. Random ids are written into
-/// blanks in the rest. A market's round ends with a cancel-all for each account. Frames overtake each other, so some
-/// orders stay that the flow believes filled, and they would add up.
+/// A frame encodes each time and each integer id as the difference from the previous one. So at send time, only the
+/// operations up to the frame's first order need encoding, with the current time and the ids of that pass. Random ids
+/// are written into blanks in the rest of the frame. In a market, each pass ends with a cancel-all for each account.
+/// Otherwise orders would accumulate: frames overtake each other, so some orders stay open that the flow believes to be
+/// filled.
 struct LoadTape {
   struct Frame {
     /// The index into `accounts`.

@@ -3,7 +3,8 @@ import PeerSystems
 import Synchronization
 import Workloads
 
-/// Drives another system by a schedule: a value leaves when it is due, whether or not earlier ones were answered.
+/// An open-loop load generator for another system: it sends each value when it is due, whether or not earlier values
+/// were acknowledged.
 package struct OpenLoop: Sendable {
   /// No more values are sent while so many are unanswered. They stay due. Beyond it, JetStream and etcd drop writes.
   static let backlogMax = 8_192

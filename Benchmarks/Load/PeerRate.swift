@@ -1,7 +1,7 @@
 import Measuring
 import PeerSystems
 
-/// How many values a second another system takes, and what each costs its processes.
+/// Another system's write throughput, and the CPU time that each write costs its processes.
 package struct PeerRate: Sendable {
   /// No smaller value is written: a node has an order with some bytes around it, too.
   static let encodedBytesMin = 8

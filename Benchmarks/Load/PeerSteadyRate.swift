@@ -2,8 +2,8 @@ import Measuring
 import PeerSystems
 import Workloads
 
-/// Another system under a steady load, measured as `ReplicateLoad` measures Rialto: the same schedule, as many values
-/// at a time, and latencies from when each value was due.
+/// The result of another system under a steady load, measured as `ReplicateLoad` measures Rialto. It has the same
+/// schedule and sends the same number of values at a time. Latencies count from when each value was due.
 package struct PeerSteadyRate: Sendable {
   /// How much less than the rate a system may store, in per cent.
   private static let missedPercentMax = 2

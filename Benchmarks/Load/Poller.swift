@@ -1,7 +1,7 @@
 import Glibc
 import Measuring
 
-/// Tells which of many sockets have input, at a cost that does not grow with their number.
+/// Reports which of many sockets have input, at a cost that does not grow with their number.
 final class Poller {
   // Swift's Glibc has no epoll, so its functions are looked up by name.
   private typealias Create = @convention(c) (Int32) -> Int32

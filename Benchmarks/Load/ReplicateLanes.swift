@@ -5,10 +5,10 @@ import Primitives
 import RialtoClient
 import Wire
 
-/// The connections of a `ReplicateLoad`, which do not block. The ledger tracks their outstanding requests.
+/// The non-blocking connections of a `ReplicateLoad`. A `ReplicateLedger` tracks their requests in flight.
 ///
 /// Connection `n` leads to node `n % nodes`. All connections to a node share one sequence of request numbers, and the
-/// first of them carries the questions.
+/// first of them carries the queries.
 struct ReplicateLanes {
   /// A node drops a client that has been silent for a minute.
   private static let pingMicroseconds: UInt64 = 25_000_000

@@ -59,13 +59,13 @@ struct ReplicateFrame: Hashable {
   }
 }
 
-/// Follows a load's orders through the nodes' answers. It uses no socket and no clock.
+/// Tracks a load's orders through the nodes' responses. It uses no socket and no clock.
 ///
 /// Throughput counts the orders that become final at all nodes within the window. Latency covers the orders that are
-/// due within it, whenever they become final; otherwise it would miss the slow ones.
+/// due within the window, whenever they become final; otherwise it would miss the slow orders.
 ///
-/// If nodes report on orders, the latency until final is that of the reported orders, until their report. A question
-/// about finality can only follow an acceptance, so its answer comes later than a report would.
+/// If the nodes send order reports, the latency covers only the reported orders, and ends with the report. A finality
+/// query can only be sent after the acceptance, so its response would arrive later than a report.
 package struct ReplicateLedger {
   /// A node may wait for so many answers about finality.
   static let questionsMax = 64
@@ -301,7 +301,7 @@ extension ReplicateLedger.Lane {
   }
 }
 
-/// Accepted orders of one node, ascending by stamp.
+/// The accepted orders of one node, in ascending order of timestamp.
 struct StampedOrders {
   private var runs: Deque<(stamps: ArraySlice<Stamp>, orders: ReplicateFrame)> = []
 

@@ -5,11 +5,12 @@ import RialtoClient
 import Wire
 import Workloads
 
-/// Operations for several nodes from one thread, each followed until it is final at all of them.
+/// A load generator that sends operations to several nodes from one thread, and tracks each until it is final at all
+/// nodes.
 ///
-/// It shares the processors with the nodes, so it does as little as it can: frames are encoded beforehand, and what
-/// comes back is runs. With a rate an operation is due when the rate says, whatever holds it up; without one, when
-/// there is room for it among those under way, and a pacer allows it.
+/// It shares the processors with the nodes, so it does as little as possible: frames are encoded beforehand, and one
+/// response covers a run of operations. With a fixed rate, an operation is due on schedule, whatever delays it.
+/// Otherwise it is due when the window of operations in flight has room, and a pacer allows it.
 package struct ReplicateLoad: ~Copyable {
   /// How often a node is asked how far everything is final, at most: if the answers give the latencies, and if they
   /// only give the rate.

@@ -1,6 +1,6 @@
 import Workloads
 
-/// The rate and latency of a server at full load.
+/// The throughput and latency of a server at full load.
 package struct ServerRate: Sendable {
   package var perSecond = 0
   package var latency = LatencyHistogram()

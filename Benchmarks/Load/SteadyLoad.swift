@@ -7,9 +7,10 @@ import Synchronization
 import Wire
 import Workloads
 
-/// A steady flow of orders, each followed until it is final.
+/// A load generator that sends orders at a steady rate, and tracks each until it is final.
 ///
-/// A node that is no writer for now refuses orders. Each is then sent to the next node, and its time keeps running.
+/// A node that is temporarily not a writer refuses orders. A refused order is retried at the next node, and its latency
+/// keeps counting.
 package final class SteadyLoad: Sendable {
   private static let stepMilliseconds = 5
   private static let answersMillisecondsMax = 10_000
@@ -48,7 +49,7 @@ package final class SteadyLoad: Sendable {
     }
   }
 
-  /// An order's place in the flow, and the index of the node that gets it.
+  /// An order's index in the flow, and the index of the node that receives it.
   private typealias Attempt = (place: Int, node: Int)
 
   private struct State {

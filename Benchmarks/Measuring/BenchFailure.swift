@@ -1,6 +1,6 @@
 import Glibc
 
-/// The system under test did not do what it must. That is a result, and the benchmark exits with 1.
+/// The system under test misbehaved. That counts as a result, and the benchmark exits with 1.
 package struct BenchFailure: Error, Hashable, CustomStringConvertible {
   package let description: String
   package init(_ description: String) { self.description = description }

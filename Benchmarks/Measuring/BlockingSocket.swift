@@ -1,6 +1,6 @@
 import Foundation
 
-/// A TCP connection on loopback that blocks: the client of a measurement of one thing at a time needs no more.
+/// A blocking TCP connection on loopback, for clients that measure one request at a time.
 package final class BlockingSocket {
   private static let chunkBytes = 1 << 16
 

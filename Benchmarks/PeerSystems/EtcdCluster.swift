@@ -140,7 +140,7 @@ extension GRPCConnection {
   }
 }
 
-/// As much of Protocol Buffers as the calls here need.
+/// The subset of Protocol Buffers that the calls to etcd need.
 struct Protobuf {
   var bytes: [UInt8] = []
 

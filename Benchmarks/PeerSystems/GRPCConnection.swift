@@ -1,9 +1,9 @@
 import Measuring
 
-/// Unary gRPC calls over HTTP/2 without TLS, on one blocking socket: no more of either than that takes.
+/// A minimal client for unary gRPC calls over HTTP/2 without TLS, on one blocking socket.
 ///
-/// Header blocks that come are not decoded: an answer with a message has succeeded, one without has failed. So nothing
-/// has to be known of the other side's compression, and the own headers use none.
+/// It does not decode incoming header blocks: a response with a message is a success, and a response without one is a
+/// failure. So it need not track the server's header compression, and its own headers use none.
 final class GRPCConnection {
   private enum FrameType {
     static let data: UInt8 = 0

@@ -1,7 +1,8 @@
 import Foundation
 import Measuring
 
-/// nginx with one process, which answers every request with the same text: the least that HTTP costs on a machine.
+/// nginx with one process, which answers every request with the same text. It shows the minimum cost of HTTP on a
+/// machine.
 public final class NginxServer: PeerServers, @unchecked Sendable {
   public init(programs: PeerPrograms, directory: String) throws {
     try super.init("nginx", programs, directory: directory)

@@ -1,7 +1,7 @@
 import Foundation
 import Measuring
 
-/// Where the programs of other systems are: `Scripts/peers` puts them there.
+/// Locates the binaries of other systems, which `Scripts/peers` downloads.
 public struct PeerPrograms: Sendable {
   public let directory: String
 
@@ -34,7 +34,7 @@ public struct PeerPrograms: Sendable {
   }
 }
 
-/// A member of another system, in a process that ends with this one, however this one ends.
+/// The process of one member of another system. It exits when this process exits, for whatever reason.
 final class PeerProcess: @unchecked Sendable {
   /// Starts the program in the background, says its pid, and kills it once stdin is closed, as a crash does, too. It
   /// does not wait for it: a process that is started from here may have SIGCHLD blocked, and would wait for ever.

@@ -1,6 +1,6 @@
 /// A replicated system that Rialto is compared with: three members on this machine, and a connection to one of them.
 ///
-/// Not bound to a thread, and used from one at a time. A call that waits for the system blocks its thread.
+/// Any thread may use it, but only one at a time. A call that waits for the system blocks its thread.
 public protocol PeerSystem: AnyObject, Sendable {
   /// With its version and what matters of its settings.
   var title: String { get }
@@ -29,7 +29,8 @@ public protocol PeerSystem: AnyObject, Sendable {
   func stop()
 }
 
-/// A system that takes a steady load: it answers every write, and the client sends more without waiting for that.
+/// A `PeerSystem` that supports an open-loop load: it acknowledges every write, and the client sends more without
+/// waiting.
 public protocol SteadyPeer: PeerSystem {
   /// Starts as `start()` does, but the members dial each other at other ports.
   /// - Parameter route: gets the ports on which the members listen for each other, and returns those to dial.

@@ -2,7 +2,8 @@ import Measuring
 
 /// A Redis server with two replicas; a write counts when both replicas have it (`WAIT 2`).
 ///
-/// Replicas acknowledge what is in their memory, and the append-only file is synced once a second, as it comes.
+/// Replicas acknowledge what is in their memory, and the append-only file is fsynced once per second, which is the
+/// default.
 public final class RedisCluster: PeerServers, PeerSystem, @unchecked Sendable {
   private static let waitMilliseconds = 10_000
   /// A connection that waits for the replicas takes no further write.

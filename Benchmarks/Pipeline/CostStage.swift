@@ -59,7 +59,7 @@ public enum CostStage: String, Sendable, CaseIterable {
   }
 }
 
-/// Figures of all stages. Everything but the times follows from operations and seed.
+/// The measurements of all stages. Everything but the times is determined by the number of operations and the seed.
 public struct CostReport: Sendable {
   public struct Figure: Sendable {
     public var stage: CostStage

@@ -7,8 +7,8 @@ import Replica
 import Runtime
 import Simulator
 
-/// A cluster of one member without clients, whose disk takes everything at once: the core, and what carries out its
-/// effects.
+/// A cluster of one member without clients, whose disk completes every write immediately. It consists of the replica
+/// core, and of a host that carries out the core's effects.
 final class LoneNode: Host {
   private static let startTicksMax = 100
 

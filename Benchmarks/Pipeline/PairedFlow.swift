@@ -1,8 +1,9 @@
 import OrderBook
 import Primitives
 
-/// An endless, seeded flow of which half rests beside the middle and half is immediate and takes what rests, so that
-/// the book stays as it is. The least that an order can be: no client order ids, one account, one middle.
+/// An endless, seeded order flow that keeps the book's size steady. Half of the orders rest near the mid price, and
+/// half are immediate orders that trade with them. The orders are as simple as possible: no client order ids, one
+/// account and one mid price.
 public struct PairedFlow: Sendable {
   public static let account = AccountID(1)
   /// The middle of the book, and how far from it orders rest.

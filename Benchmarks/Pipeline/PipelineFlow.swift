@@ -3,7 +3,7 @@ import Flow
 import OrderBook
 import Primitives
 
-/// Which operations go through the stages.
+/// The order flow that passes through the stages.
 public enum PipelineFlow: String, Sendable, CaseIterable {
   /// `PairedFlow`: half rests, half takes, no client order ids.
   case paired

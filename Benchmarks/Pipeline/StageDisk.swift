@@ -6,7 +6,8 @@ import Measuring
 import Primitives
 import Storage
 
-/// The log on a disk: Rialto's own, and a bare table. CPU of the whole process; waiting for the disk is none.
+/// Measures writing the log to disk, with Rialto's store and with a bare SQLite table. It counts the CPU time of the
+/// whole process, which excludes waiting for the disk.
 struct StageDisk {
   let batches: [Batch]
   let directory: String

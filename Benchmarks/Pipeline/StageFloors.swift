@@ -5,7 +5,8 @@ import Glibc
 import Measuring
 import Primitives
 
-/// The least that stages could cost: what the machine needs for the same bytes when nothing is made of them.
+/// Measures a lower bound for each stage: the time that the machine needs to handle the same bytes without interpreting
+/// them.
 struct StageFloors {
   let work: StageWork
 

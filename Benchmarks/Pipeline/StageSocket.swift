@@ -5,9 +5,10 @@ import Measuring
 import NIOCore
 import Wire
 
-/// A TCP connection over loopback whose other end this thread reads, off the clock.
+/// A TCP connection over loopback. The same thread reads the other end, outside the measured time.
 ///
-/// The kernel carries what is written to the other end in the writer's time, so that is in it. The event loop is not.
+/// The kernel delivers the bytes during the write call, so the measured time includes the delivery. It does not include
+/// an event loop.
 struct StageSocket {
   private let out: Int32
   private let other: Int32

@@ -47,8 +47,8 @@ extension StageWork {
   }
 }
 
-/// The book that the final entries lead to. The replica's own entries stand between those of the flow, so orders have
-/// other dots than in the earlier stages, and the book has another hash.
+/// The book that results from the final entries. The replica's own entries are interleaved with those of the flow, so
+/// orders have other ids than in the earlier stages, and the book has another hash.
 private struct FinalBook: ~Copyable {
   var engine = MatchingEngine()
   private(set) var commands = 0

@@ -7,7 +7,8 @@ import Primitives
 import RialtoClient
 import Wire
 
-/// The flow in every form that a stage takes, and the stages themselves. Times are nanoseconds of this thread's CPU.
+/// The stages of `bench stages`, with the order flow in the input form of each stage. Times are nanoseconds of this
+/// thread's CPU time.
 struct StageWork {
   /// Batches between two releases of the undo log: one second of stamp time.
   private static let settledBatches = 100

@@ -1,6 +1,7 @@
-/// Lines, areas and words of one SVG file.
+/// A builder for the lines, areas and labels of one SVG file.
 ///
-/// A picture explains itself: `finish` puts machine, seed and command line under whatever was drawn.
+/// `finish` writes the machine, the seed and the command line below the drawing, so that the file can be understood
+/// alone.
 public struct Drawing {
   public static let width = 1_120
   public static let left = 80

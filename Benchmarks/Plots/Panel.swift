@@ -1,6 +1,6 @@
 import Foundation
 
-/// One pair of axes with what is drawn between them.
+/// One chart: a pair of axes and the series that are drawn between them.
 public struct Panel: Sendable {
   public enum Scale: Hashable, Sendable {
     case linear
@@ -8,7 +8,7 @@ public struct Panel: Sendable {
     case logarithmic
   }
 
-  /// The values of one colour.
+  /// One data series of a chart, drawn in one colour.
   public struct Series: Sendable {
     public var name: String
     /// One value for each category of bars (nil if it has none), or for each point of a curve.
@@ -150,7 +150,7 @@ public struct Panel: Sendable {
   }
 }
 
-/// Where values are on an axis that begins at 0, or at a power of ten.
+/// Maps values to positions on an axis that begins at 0, or at a power of ten.
 struct Axis {
   private let low: Double
   private let high: Double

@@ -1,6 +1,6 @@
 import Plots
 
-/// One panel of a picture, drawn from columns of a `Table`.
+/// The definition of one chart, which is drawn from columns of a `Table`.
 package struct Chart {
   package enum Kind {
     /// A group of bars for each row.

@@ -2,7 +2,7 @@ import CommandSupport
 import Plots
 import Primitives
 
-/// How people see a value of the JSON.
+/// The unit and the format in which a value of the JSON is displayed.
 package struct DisplayUnit: Sendable {
   package enum Style: Sendable { case number, text, hash, yesOrNo }
 
@@ -118,7 +118,7 @@ package struct Table {
   }
 }
 
-/// Cells that are ready to print.
+/// A table of formatted cells, which prints as plain text or as Markdown.
 package struct Grid {
   private let head: [String]
   private let numbers: Set<Int>

@@ -4,7 +4,8 @@ import Foundation
 import Storage
 import Synchronization
 
-/// The logs of the clusters that this process has run. A benchmark's verdict comes only after their files are removed.
+/// Keeps the node logs of the clusters that this process has run. The logs need keeping because a benchmark's verdict
+/// is known only after the clusters' files are removed.
 package enum NodeLogs {
   private static let copies = ScratchPlace.path("logs")
   private static let state = Mutex((clusters: 0, hasDrop: false))

@@ -5,9 +5,9 @@ import Measuring
 import RialtoClient
 import Synchronization
 
-/// An operator and a customer who keep asking a cluster, by the real commands and over HTTP.
+/// A client that keeps querying a cluster as an operator and a customer would, with the real commands and over HTTP.
 struct CrowdClient: Sendable {
-  /// It gets the name of a node, and returns its microseconds.
+  /// A named query. Its closure takes the name of a node, and returns the query's duration in microseconds.
   private typealias Question = (name: String, ask: @Sendable (String) async throws -> UInt64)
 
   private static let commandSecondsMax = 600

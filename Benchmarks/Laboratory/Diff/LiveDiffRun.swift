@@ -16,7 +16,7 @@ struct LiveDiffPlan: Hashable, Sendable {
   var seed: UInt64
 }
 
-/// Damages trading nodes, again and again in the same way, and checks that they find and heal it.
+/// Repeatedly injects one kind of corruption into trading nodes, and checks that they detect and repair it.
 struct LiveDiffRun {
   /// Orders a second to all nodes together, all the while.
   static let rate = 300
@@ -285,7 +285,8 @@ struct LiveDiffRun {
   }
 }
 
-/// The damage that `bench diff --live` injects: kinds of `rialto cluster corrupt`, and runs of neighbours.
+/// A kind of corruption that `bench diff --live` injects: one of `rialto cluster corrupt`, at one position or at
+/// several adjacent ones.
 struct LiveDamage: Hashable, Sendable, CaseIterable {
   let kind: CorruptionKind
   var run: Int?

@@ -5,7 +5,7 @@ import OrderBook
 import Primitives
 import RialtoClient
 
-/// The injected damage, as far as the node's answer and its log describe it.
+/// The ground truth about an injected corruption, as far as the node's response and its log describe it.
 struct LiveDiffTruth {
   private let kind: Corruption
   private let isPlaceKnown: Bool

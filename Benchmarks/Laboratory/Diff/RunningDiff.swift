@@ -9,9 +9,9 @@ import OperatorCommands
 import OrderBook
 import Primitives
 
-/// Compares two nodes that run on long histories, over loopback.
+/// Compares two running nodes with long histories, over loopback.
 ///
-/// Neither knows the other, so nobody heals what differs: each has its history and stays there.
+/// The nodes are not connected to each other, so they do not repair their differences.
 struct RunningDiff {
   let scratch: String
   let seed: UInt64

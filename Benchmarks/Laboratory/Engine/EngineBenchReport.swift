@@ -5,7 +5,7 @@ import Primitives
 
 /// The result of `bench engine`.
 struct EngineBenchReport {
-  /// A book of some size in a process of its own.
+  /// The measurements of a book of one size, which ran in a process of its own.
   struct Scale: Codable {
     var orders: Int
     /// Above the empty engine; nil if the system does not tell.

@@ -45,7 +45,7 @@ struct EngineBenchPlan {
   }
 }
 
-/// Measures one part after the other.
+/// Runs the parts of `bench engine` one after the other.
 struct EngineBenchRun {
   let plan: EngineBenchPlan
   /// Is told what is done next.

@@ -7,7 +7,7 @@ import RialtoClient
 
 /// Members are killed or stopped, are dropped and come back, while others join, or die joining.
 extension JoinRun {
-  /// The joiners of a step.
+  /// The kinds of joining nodes in one step of the join storm.
   private enum Arrival: UInt64 {
     case one
     case two

@@ -9,7 +9,7 @@ import RialtoClient
 import TraderCommands
 import Workloads
 
-/// Loads on a cluster, and what they cost its processes.
+/// Runs loads against a cluster, and measures what they cost its processes.
 struct ReplicateRun: Sendable {
   static let searchSeconds = 5
   static let searchSteps = 6

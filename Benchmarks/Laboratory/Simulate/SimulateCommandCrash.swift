@@ -5,7 +5,7 @@ import Synchronization
 
 /// Prints the seed, and the command that replays it, when a run crashes the process.
 ///
-/// A precondition of the core that does not hold is a trap; without this, nobody would know whose.
+/// A failed precondition in the core traps. Without this note, nobody would know which seed caused the trap.
 enum CrashNote {
   private struct Slot {
     var thread: pthread_t?

@@ -166,7 +166,7 @@ struct SimulateSummary: Sendable {
   }
 }
 
-/// Says on stderr how far it is: a line that changes on a terminal, else a line now and then.
+/// Reports progress on stderr. On a terminal it updates one line; otherwise it prints a line periodically.
 final class SimulateProgress {
   private static let terminalInterval = Duration.milliseconds(100)
   private static let interval = Duration.seconds(10)

@@ -7,7 +7,7 @@ import Scenarios
 import Simulator
 import Synchronization
 
-/// The runs that `rialto simulate` is asked for.
+/// The runs that the arguments of `rialto simulate` request.
 struct SimulatePlan: Sendable {
   var first: SimulationRecipe
   var seeds = 1
@@ -51,7 +51,7 @@ struct SeedOutcome: Sendable {
   var report: [String] = []
 }
 
-/// Runs seeds in several threads, and tells of them in the order of the seeds.
+/// Runs seeds in several threads, and reports the results in the order of the seeds.
 ///
 /// A simulation is single-threaded and shares nothing with another one, so the number of threads changes no result.
 struct SimulateRun: Sendable {
@@ -139,7 +139,7 @@ struct SimulateRun: Sendable {
   }
 }
 
-/// Seeds that wait for a thread, and results that wait for their turn.
+/// A queue of the seeds that wait for a thread, and of the results that wait to be reported in order.
 private final class SeedQueue: Sendable {
   static let stackBytes = 16 << 20
 

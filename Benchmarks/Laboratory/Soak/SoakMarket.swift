@@ -43,7 +43,7 @@ struct SoakMarket: Sendable {
   }
 }
 
-/// An answer that lacks what the manual promises. No fault of a node excuses it.
+/// A response that lacks something that the manual promises. No fault of a node excuses it.
 struct MalformedAnswer: Error, CustomStringConvertible {
   let description: String
 }

@@ -3,7 +3,7 @@ import Glibc
 import Measuring
 import RialtoClient
 
-/// The course of a soak: it opens the venue, runs all tasks at once, closes the market, and checks.
+/// Runs a soak: it starts the venue, runs all tasks concurrently, closes the market, and checks the history.
 struct SoakRun: Sendable {
   static var protocols: [any SoakConnection.Type] {
     [NativeConnection.self, SpotConnection.self, InitiatorConnection.self]

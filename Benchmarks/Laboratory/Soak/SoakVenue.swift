@@ -2,7 +2,7 @@ import Measuring
 import RialtoClient
 import Synchronization
 
-/// What all tasks of a soak share: the servers, the instruments, the accounts' keys and the recorder.
+/// The state that all tasks of a soak share: the servers, the instruments, the accounts' keys and the recorder.
 final class SoakVenue: Sendable {
   /// Three for each protocol.
   static let traders = (1...9).map { AccountID($0) }

@@ -6,7 +6,7 @@ import Measuring
 import RialtoClient
 import TraderCommands
 
-/// One order triggers all stops of a funded instrument, on a running cluster.
+/// Measures one order that triggers all stops of a funded instrument, on a running cluster.
 ///
 /// Everything but the other client's orders goes through the first node, one step after the other. So the same seed
 /// gives the same balances.

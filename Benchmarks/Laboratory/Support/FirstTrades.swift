@@ -4,7 +4,7 @@ import Measuring
 import RialtoClient
 import TraderCommands
 
-/// Trades of two accounts before a load begins, so that questions about old history have known answers.
+/// Trades of two accounts before a load begins, so that queries about old history have known answers.
 struct FirstTrades: Sendable {
   /// A signed request, and a test of its answer.
   struct Question: Sendable {

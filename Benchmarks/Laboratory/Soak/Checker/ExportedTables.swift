@@ -1,7 +1,7 @@
 import Foundation
 import RialtoClient
 
-/// The followed exports of a soak, in the terms in which customers are told.
+/// The rows that a soak exported continuously, converted to the form of the responses that customers receive.
 struct ExportedTables {
   /// The orders that the book took.
   private(set) var orders: [(order: SoakHistory.ToldOrder, account: UInt64, base: String, side: Side)] = []
@@ -55,7 +55,7 @@ struct ExportedTables {
     if row["terms"].hasPrefix("frozen=yes") { freezes[account]?.append((time, .max)) }
   }
 
-  /// No value of a soak has a comma.
+  /// A row of an exported table. Splitting at commas is safe, because no value in a soak contains one.
   private struct Row {
     let columns: [String: Int]
     let cells: [String]

@@ -3,7 +3,8 @@ import RialtoClient
 
 /// The answer of a server that had a fault, or was recovering from one.
 struct FaultAnswer: Sendable, CustomStringConvertible {
-  /// Orders go by their first client order ids, and a list by those of its orders.
+  /// The subject of a response. An order is identified by its first client order id, and an order list by the ids of
+  /// its orders.
   enum Topic: Sendable {
     case order(String)
     case openOrders(String)

@@ -1,7 +1,8 @@
 import Foundation
 import RialtoClient
 
-/// Judges the answers of faulty servers by the export, and by what customers had been told before they asked.
+/// Checks the responses of faulty servers against the export, and against the responses that customers had received
+/// before the query.
 struct FaultAnswerChecker {
   /// A read may lack what has become final within this time.
   private static let ageMillisecondsMax: UInt64 = 2_000

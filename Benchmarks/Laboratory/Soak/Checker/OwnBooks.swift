@@ -1,8 +1,8 @@
 import RialtoClient
 
-/// Each account's own bookkeeping, from the fills and transfers of which it was told.
+/// Each account's own bookkeeping, computed from the fills and transfers that were reported to it.
 ///
-/// The export adds only their times, and decides the transfers that never got an answer.
+/// The export supplies only their times, and the outcome of transfers that never got a response.
 struct OwnBooks {
   private static let feeAccount: UInt64 = 0
 

@@ -1,6 +1,7 @@
 import RialtoClient
 
-/// Holds the answers of a soak against each other, once all orders have ended. It computes balances by itself.
+/// Checks the responses of a soak against each other, once all orders are closed. It computes the balances
+/// independently.
 struct SoakChecker {
   /// An order kind that was sent so often, and never taken, has not been tested.
   private static let attemptsEnough = 20

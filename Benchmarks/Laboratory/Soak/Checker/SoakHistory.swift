@@ -1,11 +1,12 @@
 import RialtoClient
 
-/// What the clients of a soak have sent, and what they were told. The checker sees nothing else.
+/// The requests that the clients of a soak have sent, and the responses that they received. The checker sees nothing
+/// else.
 struct SoakHistory: Sendable {
   /// The protocol and the server that first gave an answer.
   typealias Source = String
 
-  /// What became of a request, as far as its sender knows.
+  /// The outcome of a request, as far as its sender knows.
   enum Fate: Sendable {
     case done
     /// It was told that nothing has happened.
@@ -65,7 +66,7 @@ struct SoakHistory: Sendable {
     }
   }
 
-  /// The fills that one unbroken stream has brought.
+  /// The fills that one uninterrupted stream has delivered.
   struct Stream: Sendable {
     var account: UInt64
     var source: Source
@@ -90,7 +91,7 @@ struct SoakHistory: Sendable {
     var movements: [String: Sums]
   }
 
-  /// The free money of an account, after all orders have ended.
+  /// The free balances of an account, after all orders are closed.
   struct Balances: Sendable {
     var account: UInt64
     var source: Source
@@ -129,7 +130,7 @@ extension SoakHistory.Sums {
   }
 }
 
-/// A promise that did not hold.
+/// A guarantee that a soak found violated.
 struct SoakViolation: Hashable, Sendable, CustomStringConvertible {
   enum Rule: String, CaseIterable, Sendable {
     case lost, changed, doubled, unasked, withheld, balance, statement, export, frozen, access, service, denied, stale

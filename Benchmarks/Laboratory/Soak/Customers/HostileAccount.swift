@@ -1,7 +1,7 @@
 import Measuring
 import RialtoClient
 
-/// An account that reaches for the orders and money of another, floods the book, and sends garbage.
+/// A hostile account, which tries to access another account's orders and funds, floods the book, and sends garbage.
 struct HostileAccount: Sendable {
   enum Attack: String, CaseIterable {
     case native = "another's orders and money, native"

@@ -2,7 +2,7 @@ import FIX
 import Measuring
 import RialtoClient
 
-/// A customer with a FIX session. One task uses it at a time.
+/// A customer's FIX session. One task uses it at a time.
 final class InitiatorConnection: SoakConnection, @unchecked Sendable {
   static let name = "FIX"
   static let lacking: [RequestKind] = [.takeProfit, .trailing, .oco, .oto, .bracket, .replace, .payment, .cancelAfter]

@@ -1,7 +1,8 @@
 import Measuring
 import RialtoClient
 
-/// A customer who uses the library. Accounts with an even number let it move between nodes by itself.
+/// A customer's connection through the client library. Accounts with an even number let the library fail over between
+/// nodes by itself.
 final class NativeConnection: SoakConnection {
   static let name = "native"
   static let lacking = [RequestKind.replace]

@@ -3,7 +3,7 @@ import Formats
 import Measuring
 import RialtoClient
 
-/// Signed requests over one HTTPS connection. They block.
+/// A blocking client that sends signed requests over one HTTPS connection.
 struct SignedHTTP: Sendable {
   typealias Parameters = [String: String]
 

@@ -29,7 +29,7 @@ enum SoakAnswer: Equatable, Sendable {
   case unavailable(String)
 }
 
-/// Takes what one connection is told.
+/// Receives the responses and reports that arrive on one connection.
 final class SoakInbox: Sendable {
   let account: AccountID
   let source: SoakHistory.Source
@@ -72,7 +72,7 @@ final class SoakInbox: Sendable {
   }
 }
 
-/// The newest orders that a customer takes to be open.
+/// The newest orders that a customer believes to be open.
 final class OpenOrders: Sendable {
   private static let countMax = 32
   private let orders = Mutex<[(name: String, order: Order, id: Dot?)]>([])

@@ -2,8 +2,8 @@ import CommandSupport
 import Measuring
 import RialtoClient
 
-/// One account that trades as the manual advises: it resends what has no answer, and asks for the fills that it may
-/// have missed.
+/// One account that trades as the manual advises: it retries requests that got no response, and queries for fills that
+/// it may have missed.
 actor SoakCustomer {
   private static let attemptsMax = 6
   private static let fetchMilliseconds: UInt64 = 3_000

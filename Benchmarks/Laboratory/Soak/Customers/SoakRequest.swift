@@ -1,7 +1,7 @@
 import Measuring
 import RialtoClient
 
-/// What a customer asks for, in any protocol.
+/// A customer's request, independent of the protocol.
 enum SoakRequest: Sendable {
   case place(Order)
   case placeList(OrderList)

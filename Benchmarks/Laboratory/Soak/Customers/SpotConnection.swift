@@ -2,7 +2,8 @@ import Experiments
 import Measuring
 import RialtoClient
 
-/// A customer who sends signed requests, and follows its account on a WebSocket. One task uses it at a time.
+/// A customer's connection that sends signed HTTP requests, and follows the account on a WebSocket. One task uses it at
+/// a time.
 final class SpotConnection: SoakConnection, @unchecked Sendable {
   static let name = "HTTP"
   static let lacking = [RequestKind.move]

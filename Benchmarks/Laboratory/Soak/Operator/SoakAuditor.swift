@@ -1,7 +1,8 @@
 import Measuring
 import RialtoClient
 
-/// Asks for statements during a soak, and at its end for all that each server must then agree on.
+/// Requests statements during a soak. At the end, it requests from each server all the state on which the servers must
+/// agree.
 struct SoakAuditor: Sendable {
   private static let accounts = SoakVenue.customers + [SoakVenue.house]
 

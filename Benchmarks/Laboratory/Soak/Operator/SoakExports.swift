@@ -4,7 +4,8 @@ import Foundation
 import Measuring
 import RialtoClient
 
-/// The exports of a soak: one for each table follows the whole run, and each node is asked for the same rows.
+/// The exports of a soak. One export for each table follows the whole run, and the same rows are requested from each
+/// node.
 actor SoakExports {
   private static let pause = Duration.seconds(8)
   /// A node that takes longer is left out of a round.

@@ -3,7 +3,7 @@ import Foundation
 import Measuring
 import RialtoClient
 
-/// The operator of a soak. It does one task after the other, each at any node that will do it.
+/// The operator of a soak. It performs one task after the other, each at any node that accepts it.
 struct SoakOperator: Sendable {
   enum Chore: String, CaseIterable {
     case deposit, withdrawal, freeze, backup

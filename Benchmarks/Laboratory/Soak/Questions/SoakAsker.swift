@@ -2,7 +2,8 @@ import Experiments
 import Measuring
 import RialtoClient
 
-/// A trader's further connection, which stays with a faulty server and asks it about what other servers have told.
+/// An extra connection of a trader. It stays connected to a faulty server, and queries that server about items that
+/// other servers have reported.
 actor SoakAsker {
   private let account: AccountID
   private let kind: any SoakConnection.Type

@@ -1,6 +1,6 @@
 import RialtoClient
 
-/// What a customer asks a faulty server, in any protocol. It names only items that were told as final.
+/// A customer's query to a faulty server, independent of the protocol. It names only items that were reported as final.
 enum SoakQuestion: Sendable {
   case order(Order, OrderReference)
   /// The lookup that takes a level.

@@ -2,7 +2,7 @@ import Measuring
 import RialtoClient
 import Synchronization
 
-/// Each account's newest orders, lists and transfers. Questions are drawn from those that were told as final.
+/// Each account's newest orders, lists and transfers. Queries are drawn from the items that were reported as final.
 final class ToldItems: Sendable {
   private static let countMax = 64
   private static let fillsMilliseconds: UInt64 = 8_000

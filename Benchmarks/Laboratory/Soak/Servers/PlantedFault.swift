@@ -5,7 +5,7 @@ import Foundation
 import Measuring
 import RialtoClient
 
-/// Damage that no cluster can hide from its clients. It shows that a soak can fail.
+/// A deliberate defect that no cluster can hide from its clients. It proves that a soak can fail.
 enum PlantedFault: String, CaseIterable, ExpressibleByArgument, Sendable {
   /// All disks return to an earlier state, as if they had only pretended to sync.
   case rollback

@@ -1,4 +1,4 @@
-/// What a soak does to its servers.
+/// A fault that a soak injects into its servers.
 enum SoakFault: String, CaseIterable, Sendable {
   case kill = "killed"
   case pause = "paused"

@@ -7,7 +7,7 @@ import RialtoClient
 import Server
 import Synchronization
 
-/// Harms the nodes of a soak, heals them, and upgrades them.
+/// Injects faults into the nodes of a soak, ends the faults, and upgrades the nodes.
 struct SoakFaults: Sendable {
   /// The kinds of `cluster corrupt` from which a flip is drawn. If the book has no such item, a balance is hit.
   private static let flips: [CorruptionKind] =

@@ -4,7 +4,7 @@ import Foundation
 import Measuring
 import RialtoClient
 
-/// The disk and the network of one node, as a preloaded library shapes them. The node knows nothing of it.
+/// Controls the disk and network faults of one node through a preloaded library. The node is unaware of it.
 final class SoakMachine: Sendable {
   struct Stall: OptionSet {
     let rawValue: UInt32
@@ -14,7 +14,7 @@ final class SoakMachine: Sendable {
     static let syncs = Stall(rawValue: 4)
   }
 
-  /// The words of the file that the library maps.
+  /// The fields of the control file that the preloaded library maps into memory.
   private enum Word: Int, CaseIterable { case syncMilliseconds, stalled, cutNodes, isLoaded }
 
   private let number: Int

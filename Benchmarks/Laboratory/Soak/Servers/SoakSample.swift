@@ -1,6 +1,6 @@
 import Measuring
 
-/// What the servers of a soak use at one moment.
+/// The resource use of a soak's servers at one moment.
 struct SoakSample: Sendable {
   struct Measure: Sendable {
     let key: String

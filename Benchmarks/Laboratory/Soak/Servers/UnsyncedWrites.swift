@@ -3,7 +3,7 @@ import RialtoClient
 
 /// The writes to one file since its last sync, from the undo log that the preloaded library keeps.
 struct UnsyncedWrites {
-  /// Only sectors that a write has changed count.
+  /// The data that a simulated power failure loses. Only sectors that a write has changed are counted.
   struct Loss: Equatable {
     var bytes = 0
     /// Writes of which some sectors are lost, and some are not.
