@@ -4,9 +4,10 @@ import Measuring
 import Membership
 import Primitives
 
-/// Decodes what many nodes of one process receive, once: the same bytes after the same chain are the same batch.
+/// A decoding cache for batches, shared by the simulated nodes of one process. The same bytes after the same chain hash
+/// are the same batch, so each batch is decoded once.
 ///
-/// A reader that keeps nothing (`remembers: false`) is what a process with one node needs.
+/// A process with only one node needs no cache, and passes `remembers: false`.
 public final class BatchReader {
   private let sha = SHA256()
   private let remembers: Bool
@@ -29,7 +30,7 @@ public final class BatchReader {
   func hash(_ vector: VersionVector) -> Hash256 { vector.hash(sha) }
 }
 
-/// One origin's log as a node of the dissemination core keeps it: in memory, all of it.
+/// A `GossipNode`'s copy of one origin's log. The whole log stays in memory.
 struct NodeLog {
   private(set) var held: Head
   private(set) var heldStamp = Stamp.zero
@@ -74,11 +75,11 @@ struct NodeLog {
   }
 }
 
-/// The dissemination core by itself: the gossip of a node, with real logs and batches, but without order book, disk,
-/// signatures, beats and views.
+/// A node that runs only the gossip protocol. It has real logs and batches, but no order book, disk, signatures,
+/// heartbeats or views.
 ///
-/// It follows the rules of `Replica` for batches, announcements, requests, digests and vectors; what it holds counts as
-/// on disk. Time is an argument; what is to be sent is returned.
+/// It handles batches, announcements, requests, digests and vectors as `Replica` does, and treats everything that it
+/// holds as durable. The caller passes the time in, and sends the messages that are returned.
 public struct GossipNode {
   public private(set) var gossip: Gossip
   public let me: OriginIndex?
@@ -108,7 +109,7 @@ public struct GossipNode {
 
   public mutating func linkUp(_ peer: PeerIndex, isMember: Bool) {
     gossip.linkUp(peer, isMember: isMember)
-    gossip.hear(peer, knows: .newest)
+    gossip.recordVersion(of: peer, supports: .newest)
   }
 
   /// The batches accepted since the last call.

@@ -1,11 +1,13 @@
 import EventLog
 import Primitives
 
-/// A version vector without the logs that the sender has retired: those are sealed, and it holds them to their ends.
+/// A version vector that omits the logs that the sender has retired. A retired log is sealed, and the sender holds all
+/// of it.
 public struct ActiveLogs: Equatable, Sendable, ByteRecord {
-  /// How many origins the sender knows.
+  /// The number of origins that the sender knows, including those with retired logs.
   public var originCount: Int
-  /// The highest contiguous sequence held of each log that is not retired, even if that is 0; ascending by origin.
+  /// For each log that is not retired, the highest contiguous sequence number that the sender holds, even if that is 0.
+  /// Sorted by origin.
   public var ends: [Dot]
 
   public init(originCount: Int, ends: [Dot]) {
@@ -19,7 +21,7 @@ public struct ActiveLogs: Equatable, Sendable, ByteRecord {
     try field.require(zip(ends, ends.dropFirst()).allSatisfy { $0.origin < $1.origin }, "active logs")
   }
 
-  /// How much of a log the sender holds; nil if it has retired that log.
+  /// The last sequence number that the sender holds of an origin's log. Nil if the sender has retired that log.
   public subscript(origin: OriginIndex) -> UInt64? {
     let position = ends.leadingCount { $0.origin < origin }
     if position < ends.count, ends[position].origin == origin { return ends[position].sequence }
@@ -28,7 +30,7 @@ public struct ActiveLogs: Equatable, Sendable, ByteRecord {
 }
 
 extension Gossip {
-  /// Forgets how much peers hold of logs that are complete here and will never be pushed again.
+  /// Discards the per-peer progress of retired logs. This node holds those logs entirely, and never pushes them again.
   public mutating func forgetLogs(where isRetired: (OriginIndex) -> Bool) {
     for index in peers.indices {
       peers[index].acked.removeAll(where: isRetired)

@@ -1,38 +1,40 @@
-/// Which of the last few dozen announcements over one link came, by their numbers.
+/// Counts the received and the lost frames on one link, from gaps in the numbers of its last few dozen announcements.
 struct FrameLoss: Sendable {
-  private(set) var came = 0
+  private(set) var received = 0
   private(set) var lost = 0
   private var highest: UInt64?
-  /// Bit i is set if number `highest` − i has arrived or is not counted.
+  /// Bit i is set if the announcement numbered `highest` − i has arrived, or is excluded from the count.
   private var seen = UInt64.max
-  private static let remembered = 64
-  /// A number counts as lost once one so much later has come: frames may overtake each other. With more it takes too
-  /// long until a node knows that it loses some.
-  private static let overtakenMax = 2
-  /// More than that at once are no lost frames but a link that was cut, or a peer that counts as it likes.
+  private static let windowSize = 64
+  /// Frames may be reordered, so a missing number counts as lost only once a number this much higher has arrived. A
+  /// larger value would make the node too slow to detect loss.
+  private static let reorderingMax = 2
+  /// A larger jump in the numbers does not count as frame loss. It indicates an interrupted link, or a peer that
+  /// numbers its announcements incorrectly.
   private static let gapMax: UInt64 = 8
 
-  /// - Returns: whether that makes any number lost.
+  /// Records the arrival of an announcement.
+  /// - Returns: whether an earlier announcement now counts as lost.
   mutating func receive(number: UInt64) -> Bool {
     let before = lost
     if let highest, number <= highest {
       let behind = highest - number
-      guard behind < UInt64(Self.remembered), seen & 1 << behind == 0 else { return false }
+      guard behind < UInt64(Self.windowSize), seen & 1 << behind == 0 else { return false }
       seen |= 1 << behind
-      if behind >= UInt64(Self.overtakenMax) { lost = max(0, lost - 1) }
+      if behind >= UInt64(Self.reorderingMax) { lost = max(0, lost - 1) }
     } else {
-      note(number)
+      advance(number)
     }
-    came += 1
+    received += 1
     let hasLost = lost > before
-    if came + lost >= Self.remembered {
-      came /= 2
+    if received + lost >= Self.windowSize {
+      received /= 2
       lost /= 2
     }
     return hasLost
   }
 
-  private mutating func note(_ number: UInt64) {
+  private mutating func advance(_ number: UInt64) {
     let step = highest.map { number - $0 } ?? .max
     highest = number
     guard step <= Self.gapMax else {
@@ -40,48 +42,52 @@ struct FrameLoss: Sendable {
       return
     }
     for _ in 0..<step {
-      if seen & 1 << (Self.overtakenMax - 1) == 0 { lost += 1 }
+      if seen & 1 << (Self.reorderingMax - 1) == 0 { lost += 1 }
       seen <<= 1
     }
     seen |= 1
   }
 
-  mutating func forget() {
-    came = 0
+  mutating func reset() {
+    received = 0
     lost = 0
   }
 }
 
-/// Estimates how badly this node's links lose frames.
-struct LossWatch: Sendable {
-  /// So many are lost that payloads are wanted over all links of the mesh. Otherwise a node requests its gaps.
+/// Classifies the frame loss on this node's links as negligible, noticeable (`isLossy`) or heavy (`isHeavy`).
+struct LossEstimator: Sendable {
+  /// Loss is so high that this node asks its peers to push batches over every link of the mesh. With less loss, the
+  /// node only requests the batches that it misses.
   private(set) var isHeavy = false
-  /// Enough that requests get lost as well: two peers are asked at once, with little grace, and rounds are shorter.
-  private(set) var isThere = false
-  /// Something was lost since the last look at the time.
-  private var isFresh = false
-  private var seenMicroseconds: UInt64 = 0
+  /// Loss is high enough to affect repair requests too. The node then sends each request to two peers, waits less
+  /// before requesting, and exchanges digests more often.
+  private(set) var isLossy = false
+  /// Whether a frame was lost since the last call of `hasExpired`.
+  private var hasNewLoss = false
+  private var lastLossMicroseconds: UInt64 = 0
 
-  /// Shares of all frames. A state ends when the loss falls to half of its threshold.
+  /// The thresholds for `isHeavy` and `isLossy`, in lost frames per thousand. Each state ends when the loss falls below
+  /// half of its threshold.
   private static let heavyPerMille = 100
-  private static let perMille = 30
-  /// Fewer say little.
+  private static let lossyPerMille = 30
+  /// Fewer lost frames than this are too small a sample to enter either state.
   private static let lostMin = 3
-  /// If nothing is lost for so long, nothing was.
-  static let lossMicroseconds: UInt64 = 3_000_000
+  /// The estimate expires when no frame has been lost for this long.
+  static let expiryMicroseconds: UInt64 = 3_000_000
 
-  mutating func look(came: Int, lost: Int, isNew: Bool) {
-    isFresh = isFresh || isNew
-    let share = lost * 1_000 / max(1, came + lost)
+  mutating func update(received: Int, lost: Int, isNew: Bool) {
+    hasNewLoss = hasNewLoss || isNew
+    let lostPerMille = lost * 1_000 / max(1, received + lost)
     let isEnough = lost >= Self.lostMin
-    isHeavy = isHeavy ? 2 * share >= Self.heavyPerMille : isEnough && share >= Self.heavyPerMille
-    isThere = isHeavy || (isThere ? 2 * share >= Self.perMille : isEnough && share >= Self.perMille)
+    isHeavy = isHeavy ? 2 * lostPerMille >= Self.heavyPerMille : isEnough && lostPerMille >= Self.heavyPerMille
+    isLossy =
+      isHeavy || (isLossy ? 2 * lostPerMille >= Self.lossyPerMille : isEnough && lostPerMille >= Self.lossyPerMille)
   }
 
-  /// - Returns: whether what is known of it is out of date.
-  mutating func hasEnded(nowMicroseconds now: UInt64) -> Bool {
-    if isFresh { seenMicroseconds = now }
-    isFresh = false
-    return isThere && now >= seenMicroseconds + Self.lossMicroseconds
+  /// - Returns: whether the estimate still says lossy, although no frame has been lost for `expiryMicroseconds`.
+  mutating func hasExpired(nowMicroseconds now: UInt64) -> Bool {
+    if hasNewLoss { lastLossMicroseconds = now }
+    hasNewLoss = false
+    return isLossy && now >= lastLossMicroseconds + Self.expiryMicroseconds
   }
 }

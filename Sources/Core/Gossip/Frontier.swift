@@ -2,53 +2,58 @@ import EventLog
 import Membership
 import Primitives
 
-/// Computes how far the log is final, from the beats of a view's writers and the acks of its members.
+/// Computes the timestamp up to which entries are final, from the promises of a view's writers and its members' acks.
+///
+/// A `Beat` is a writer's promise that its entries after a given log prefix will all be later than a given timestamp.
+/// An `Ack` states that a member has a log prefix on disk.
 ///
 /// ```
 /// FINAL(t)  when for every writer o: a beat of o with promise ≥ t is known, the prefix that it covers is held here,
 ///           and a majority of the members has acked that prefix
 /// ```
-/// Beats and acks count only in the view in which they were said: each view has a frontier of its own.
+/// Beats and acks count only in the view in which they were sent, so each view has its own frontier.
+///
 /// Source: `docs/internals/protocol.md`.
 public struct Frontier: Sendable {
   private let view: View
-  /// By place in `view.members`.
+  /// Whether each member is a writer. This array and those below are indexed by position in `view.members`.
   private let isWriter: [Bool]
   private let seam: Seam
-  /// Beats of each member (by its place in `view.members`) that are not usable yet, oldest first, bounded; and the
-  /// newest one that was.
+  /// `waiting` holds each member's beats that are not usable yet, oldest first and bounded in number. `usable` holds
+  /// each member's newest usable beat. A beat is usable once its log prefix is held here and a majority has acked it.
   private var waiting: [[WriterBeat]]
   private var usable: [WriterBeat]
   private var newestPromise: [Stamp]
-  /// The acks of each member's log, and the version in which they last changed.
+  /// The acks for each member's log. `changed` holds the `version` at which those acks last changed.
   private var logs: [LogAcks]
   private var changed: [UInt64]
-  /// Counts the beats and acks that were news.
+  /// Increases with every beat or ack that adds new information.
   private(set) var version: UInt64 = 0
   private var hasEarlyAcks = false
-  /// Something was received, or more is held, since the last update.
+  /// Whether a new beat, a new majority ack or a new cap requires the frontiers to be recomputed.
   private var isDirty = true
   private var heldBefore: UInt64 = 0
   public private(set) var final: Stamp
-  /// The values of `final` and `complete` after the next `update`, before the cap applies.
+  /// The values that `final` and `complete` will have after the next `update`, before `cap` is applied.
   private var reached: (final: Stamp, complete: Stamp)
 
-  /// Beats kept a member; beyond it the middle ones give way to the newest, which only delays finality.
+  /// The maximum number of waiting beats per member. At the limit, a new beat evicts one from the middle of the list.
+  /// That can only delay finality.
   package static let waitingBeatsMax = 64
 
-  /// Early acks kept of one member and one origin; beyond it the middle ones give way to the newest, which only delays
-  /// finality.
+  /// The maximum number of early acks (acks of entries that are not held here yet) per member and log. At the limit, a
+  /// new ack evicts one from the middle of the list. That can only delay finality.
   static let earlyAcksMax = 8
 
   var earlyAcks: Int { logs.reduce(0) { $0 + $1.early.count } }
 
-  /// Nothing later becomes final in this view: the log of one of its members forks there.
+  /// No later timestamp becomes final in this view, because a member's log forks at this timestamp.
   public private(set) var cap = Stamp(UInt64.max)
 
-  /// The largest number of beats that wait of one member.
+  /// The largest number of waiting beats that any one member has.
   package var waitingBeats: Int { waiting.reduce(0) { max($0, $1.count) } }
 
-  /// - Parameter final: how far it was final before this view.
+  /// - Parameter final: the timestamp up to which entries were final before this view.
   init(view: View, final: Stamp = .zero, seam: Seam = Seam()) {
     self.view = view
     isWriter = view.members.map(view.isWriter)
@@ -64,114 +69,120 @@ public struct Frontier: Sendable {
     changed = Array(repeating: 0, count: count)
   }
 
-  func place(_ member: OriginIndex) -> Int? {
+  func memberPosition(_ member: OriginIndex) -> Int? {
     if member.int < view.members.count, view.members[member.int] == member { return member.int }
-    let place = view.members.leadingCount { $0 < member }
-    return place < view.members.count && view.members[place] == member ? place : nil
+    let position = view.members.leadingCount { $0 < member }
+    return position < view.members.count && view.members[position] == member ? position : nil
   }
 
-  func writerPlace(_ member: OriginIndex) -> Int? { place(member).flatMap { isWriter[$0] ? $0 : nil } }
+  func writerPosition(_ member: OriginIndex) -> Int? { memberPosition(member).flatMap { isWriter[$0] ? $0 : nil } }
 
   public func promise(of member: OriginIndex) -> Stamp {
-    guard let place = place(member) else { return .zero }
-    return newestPromise[place]
+    guard let position = memberPosition(member) else { return .zero }
+    return newestPromise[position]
   }
 
-  /// How much of a member's log another member has on its disk.
+  /// The sequence number up to which `member` has acked the log of `origin`.
   public func acked(_ origin: OriginIndex, by member: OriginIndex) -> UInt64 {
-    guard let log = place(origin), let place = place(member) else { return 0 }
-    return logs[log].sequence(of: place)
+    guard let log = memberPosition(origin), let position = memberPosition(member) else { return 0 }
+    return logs[log].sequence(of: position)
   }
 
-  /// The beats for a tally.
+  /// The beats to put into a tally: each writer's newest usable beat, and its newest waiting beat.
   var beats: [WriterBeat] {
     var beats: [WriterBeat] = []
     beats.reserveCapacity(2 * usable.count)
-    for place in usable.indices {
-      if usable[place].promise > .zero { beats.append(usable[place]) }
-      if let newest = waiting[place].last { beats.append(newest) }
+    for position in usable.indices {
+      if usable[position].promise > .zero { beats.append(usable[position]) }
+      if let newest = waiting[position].last { beats.append(newest) }
     }
     return beats
   }
 
-  /// The acks for a tally: those of the logs that have got any since a version.
+  /// The acks to put into a tally: those of every log whose acks have changed since `version`.
   func acks(after version: UInt64) -> [SharedAck] {
     var acks: [SharedAck] = []
-    for place in logs.indices where changed[place] > version {
-      acks += logs[place].counted
-      if let highest = logs[place].early.max(by: { $0.ack.head.sequence < $1.ack.head.sequence }) {
+    for position in logs.indices where changed[position] > version {
+      acks += logs[position].counted
+      if let highest = logs[position].early.max(by: { $0.ack.head.sequence < $1.ack.head.sequence }) {
         acks.append(highest)
       }
     }
     return acks
   }
 
-  /// Smallest promise among writers whose covered prefix is held here: nothing at or below it can arrive any more.
+  /// The complete frontier: no entry with a timestamp at or below it can still arrive. It is the minimum, over all
+  /// writers, of the newest promise whose log prefix is held here.
   public private(set) var complete: Stamp
 
-  /// Whether a writer has promised this stamp, and what that promise covers is held here.
-  /// - Parameter held: contiguous sequence held here of its log.
+  /// Whether a writer has promised at least `stamp`, and this node holds the log prefix that the promise covers.
+  /// - Parameter held: the highest contiguous sequence number that this node holds of the writer's log.
   public func hasPromised(_ stamp: Stamp, _ writer: OriginIndex, held: UInt64) -> Bool {
-    guard let place = place(writer) else { return false }
-    return usable[place].promise >= stamp || waiting[place].contains { $0.promise >= stamp && $0.sequence <= held }
+    guard let position = memberPosition(writer) else { return false }
+    return usable[position].promise >= stamp
+      || waiting[position].contains { $0.promise >= stamp && $0.sequence <= held }
   }
 
   public mutating func receive(_ beat: Beat, from member: OriginIndex) {
     _ = receive(WriterBeat(writer: member, promise: beat.promise, sequence: beat.head.sequence))
   }
 
-  /// - Returns: whether it was news.
+  /// - Returns: whether the beat is a writer's, and promises more than that writer's earlier beats.
   mutating func receive(_ beat: WriterBeat) -> Bool {
-    guard let place = writerPlace(beat.writer), beat.promise > newestPromise[place] else { return false }
+    guard let position = writerPosition(beat.writer), beat.promise > newestPromise[position] else { return false }
     version += 1
-    newestPromise[place] = beat.promise
+    newestPromise[position] = beat.promise
     isDirty = true
-    if waiting[place].count >= Self.waitingBeatsMax { waiting[place].remove(at: Self.waitingBeatsMax / 2) }
-    waiting[place].append(beat)
+    if waiting[position].count >= Self.waitingBeatsMax { waiting[position].remove(at: Self.waitingBeatsMax / 2) }
+    waiting[position].append(beat)
     return true
   }
 
-  /// Nothing later than this may become final, if it is not yet.
+  /// Prevents timestamps later than `stamp` from becoming final in this view. Entries that are already final stay
+  /// final.
   public mutating func capFinal(at stamp: Stamp) {
     cap = min(cap, stamp)
     isDirty = true
   }
 
+  /// Counts a member's ack. An ack of entries that this node does not hold yet is buffered until they arrive.
   /// - Parameters:
-  ///   - ack: of the log that is held here, as far as it is.
-  ///   - held: contiguous sequence held here of its origin.
+  ///   - ack: if this node holds the acked entries, the caller must have checked that the hash matches them.
+  ///   - held: the highest contiguous sequence number that this node holds of the acked log.
   public mutating func receive(_ ack: Ack, from member: OriginIndex, held: UInt64 = .max) {
-    if let place = place(member) { receive(SharedAck(ack, by: MemberSet(place: place)), held: held) }
+    if let position = memberPosition(member) { receive(SharedAck(ack, by: MemberSet(place: position)), held: held) }
   }
 
   mutating func receive(_ shared: SharedAck, held: UInt64 = .max) {
-    guard let place = place(shared.ack.origin) else { return }
-    let before = logs[place].majority
+    guard let position = memberPosition(shared.ack.origin) else { return }
+    let before = logs[position].majority
     let isHeld = seam(.ackHeld, shared.ack.head.sequence <= held)
-    guard isHeld ? logs[place].count(shared, quorum: view.majority) : logs[place].keepEarly(shared) else { return }
+    guard isHeld ? logs[position].count(shared, quorum: view.majority) : logs[position].bufferEarly(shared) else {
+      return
+    }
     version += 1
-    changed[place] = version
+    changed[position] = version
     if !isHeld { hasEarlyAcks = true }
-    if logs[place].majority != before { isDirty = true }
+    if logs[position].majority != before { isDirty = true }
   }
 
   private mutating func countEarlyAcks(held: (OriginIndex) -> UInt64, isOwn: (Ack) -> Bool) {
     hasEarlyAcks = false
-    for place in logs.indices where !logs[place].early.isEmpty {
-      for due in logs[place].takeEarly(through: held(view.members[place])) where isOwn(due.ack) { receive(due) }
-      if !logs[place].early.isEmpty { hasEarlyAcks = true }
+    for position in logs.indices where !logs[position].early.isEmpty {
+      for due in logs[position].removeEarly(through: held(view.members[position])) where isOwn(due.ack) { receive(due) }
+      if !logs[position].early.isEmpty { hasEarlyAcks = true }
     }
   }
 
-  /// Sequence of `origin` that more than half of the members have on disk.
-  public func majorityAcked(_ origin: OriginIndex) -> UInt64 { place(origin).map { logs[$0].majority } ?? 0 }
+  /// The sequence number up to which a majority (a quorum) of the members has the log of `origin` on disk.
+  public func majorityAcked(_ origin: OriginIndex) -> UInt64 { memberPosition(origin).map { logs[$0].majority } ?? 0 }
 
-  /// Moves the frontiers.
+  /// Advances `final` and `complete`.
   /// - Parameters:
-  ///   - held: contiguous sequence held here of an origin.
-  ///   - isOwn: whether an ack of what is held here speaks of this log, and not of another of its author.
-  /// - Returns: true if `final` moved.
-  /// - Complexity: O(members + beats and acks that wait).
+  ///   - held: returns the highest contiguous sequence number that this node holds of an origin's log.
+  ///   - isOwn: whether an ack's hash matches the local copy of the log, rather than a fork by the same author.
+  /// - Returns: true if `final` advanced.
+  /// - Complexity: O(members + waiting beats and acks).
   public mutating func update(held: (OriginIndex) -> UInt64, isOwn: (Ack) -> Bool = { _ in true }) -> Bool {
     let moves = look(held: held, isOwn: isOwn)
     complete = reached.complete
@@ -179,7 +190,8 @@ public struct Frontier: Sendable {
     return moves
   }
 
-  /// Whether `update` would move `final`. It stays: what is final is made so in the same step.
+  /// Whether `update` would advance `final`. This method leaves `final` unchanged, because the caller must finalise the
+  /// entries in the same step in which `final` advances.
   public mutating func look(held: (OriginIndex) -> UInt64, isOwn: (Ack) -> Bool = { _ in true }) -> Bool {
     if hasEarlyAcks { countEarlyAcks(held: held, isOwn: isOwn) }
     let heldNow = view.writers.reduce(0) { $0 &+ held($1) }
@@ -188,20 +200,20 @@ public struct Frontier: Sendable {
     heldBefore = heldNow
     var lowestFinal = Stamp(UInt64.max)
     var lowestComplete = Stamp(UInt64.max)
-    for (place, member) in view.members.enumerated() where isWriter[place] {
+    for (position, member) in view.members.enumerated() where isWriter[position] {
       let heldSequence = held(member)
-      let ackedSequence = logs[place].majority
-      var complete = usable[place].promise
+      let ackedSequence = logs[position].majority
+      var complete = usable[position].promise
       var used = 0
-      for beat in waiting[place] {
+      for beat in waiting[position] {
         guard seam(.beatHeld, beat.sequence <= heldSequence) else { break }
         complete = max(complete, beat.promise)
         guard seam(.beatAcked, beat.sequence <= ackedSequence) else { continue }
-        if beat.promise > usable[place].promise { usable[place] = beat }
+        if beat.promise > usable[position].promise { usable[position] = beat }
         used += 1
       }
-      if used > 0 { waiting[place].removeFirst(used) }
-      lowestFinal = min(lowestFinal, usable[place].promise)
+      if used > 0 { waiting[position].removeFirst(used) }
+      lowestFinal = min(lowestFinal, usable[position].promise)
       lowestComplete = min(lowestComplete, complete)
     }
     reached = (max(reached.final, lowestFinal), max(reached.complete, lowestComplete))

@@ -2,19 +2,19 @@ import EventLog
 import Membership
 import Primitives
 
-/// What a node has to say in its heartbeats.
+/// The local state from which a node builds its heartbeats.
 package struct OwnProgress: Sendable {
   package var beat: Beat?
-  /// What is on disk here of each log that may still grow, ascending.
+  /// The head that is on this node's disk for each log that may still grow, sorted by origin.
   package var durable: [(origin: OriginIndex, head: Head)] = []
-  /// Entries here have stamps up to this one, or something else waits for a promise of it.
-  package var needed = Stamp.zero
-  /// Readers here wait for promises up to this stamp; zero if there are none.
+  /// The timestamp that this node's promise must reach: entries up to it, or other work, wait for that promise.
+  package var promiseNeeded = Stamp.zero
+  /// The timestamp that readers on this node need the writers to promise. Zero if no reader is waiting.
   package var awaited = Stamp.zero
-  /// Nothing waits to become final.
+  /// Whether no entry is waiting to become final.
   package var isIdle = true
   var clock: ClockReading
-  /// This node has heard enough clocks to know the cluster's time.
+  /// Whether this node has received enough clock readings from its peers to know the cluster time.
   package var knowsTime = true
 
   package init(clock: ClockReading) { self.clock = clock }
@@ -22,8 +22,10 @@ package struct OwnProgress: Sendable {
 
 /// Decides which peers get a heartbeat, and when.
 extension Gossip {
-  /// Sends the beat, and the acks that a peer has not been told.
-  /// - Parameter force: peers that get direct heartbeats get one now, however recent their last one is.
+  /// Sends a heartbeat to each peer for which one is due. It carries this node's promise, and the acks that the peer
+  /// has not been sent yet.
+  /// - Parameter force: sends a heartbeat now to every peer that gets direct heartbeats, however recent the last one
+  ///   was.
   package mutating func heartbeats(
     _ own: OwnProgress, force: Bool, nowMicroseconds now: UInt64, _ actions: inout [GossipAction]
   ) {
@@ -32,113 +34,118 @@ extension Gossip {
     let (wanted, collector, hasFallenBack) = (wantedHeartbeats, collector, hasFallenBack)
     hasDirectPeer = false
     for index in peers.indices where peers[index].isConnected {
-      let isTallied = collector != nil && peers[index].writerPlace != nil
+      let isTallied = collector != nil && peers[index].writerPosition != nil
       let isCollector = isTallied && peers[index].speaker == collector
-      var wishes = wishes(for: index, wanted: wanted, awaited: own.awaited)
+      var requests = heartbeatRequests(for: index, wanted: wanted, awaited: own.awaited)
       let wantsDirect = isTallied && (hasFallenBack || peers[index].speaker.map(isRelayed) == true)
-      wishes.wantsDirect = wantsDirect && peers[index].heardView ?? 0 >= view.number
-      let isDirect = !isTallied || wantsDirect || peers[index].wants.wantsDirect || wishes.concernsRelay
+      requests.wantsDirect = wantsDirect && peers[index].heardView ?? 0 >= view.number
+      let isDirect = !isTallied || wantsDirect || peers[index].requestsReceived.wantsDirect || requests.concernsRelay
       if isDirect { hasDirectPeer = true }
-      if !isDirect, !isCollector { wishes.awaited = .zero }
-      let isAsking = wishes.isNews(after: peers[index].toldWishes) || isTallied && peers[index].toldView != view.number
+      if !isDirect, !isCollector { requests.awaited = .zero }
+      let hasNewRequests =
+        requests.needsSending(after: peers[index].requestsSent) || isTallied && peers[index].viewSent != view.number
       var acks: [Ack] = []
       if isDirect || isCollector {
         let isDue = isCollector ? isDue(own, atCollector: index, now) : isDue(own, at: index, now)
-        guard force || isDue || isAsking else { continue }
-        acks = takeAcks(own, for: index, mayRepeat: isDue, now)
-        if isCollector { collecting?.noteHeartbeat(promise: own.beat?.promise, nowMicroseconds: now) }
-      } else if !isAsking {
+        guard force || isDue || hasNewRequests else { continue }
+        acks = collectUnsentAcks(own, for: index, mayRepeat: isDue, now)
+        if isCollector { collecting?.recordHeartbeatSent(promise: own.beat?.promise, nowMicroseconds: now) }
+      } else if !hasNewRequests {
         continue
       }
-      peers[index].toldWishes = wishes
-      peers[index].toldView = view.number
+      peers[index].requestsSent = requests
+      peers[index].viewSent = view.number
       peers[index].lastHeartbeatMicroseconds = now
-      peers[index].newsMicroseconds = nil
-      if let beat = own.beat { peers[index].toldPromise = beat.promise }
+      peers[index].updatePendingSinceMicroseconds = nil
+      if let beat = own.beat { peers[index].promiseSent = beat.promise }
       send(own.beat, acks, clock: own.clock, to: index, &actions)
     }
   }
 
-  /// The last promise before a node falls silent makes others final: it does not wait for a slow interval, nor does an
-  /// ack.
-  private func hasNews(_ own: OwnProgress, for index: Int) -> Bool {
-    let told = peers[index].toldPromise
-    return (own.beat?.promise ?? .zero) > told && (told < own.needed || told == .zero)
-      || own.durable.contains { $0.head.sequence > peers[index].told[$0.origin] }
+  /// Whether this node has a new ack for the peer, or a new promise that finality is waiting for. Neither should wait
+  /// for the slow heartbeat interval: the last promise before a node goes idle lets other nodes finalise entries.
+  private func hasUpdate(_ own: OwnProgress, for index: Int) -> Bool {
+    let promiseSent = peers[index].promiseSent
+    return (own.beat?.promise ?? .zero) > promiseSent && (promiseSent < own.promiseNeeded || promiseSent == .zero)
+      || own.durable.contains { $0.head.sequence > peers[index].acksSent[$0.origin] }
   }
 
   private func isDue(_ own: OwnProgress, atCollector index: Int, _ now: UInt64) -> Bool {
     now >= peers[index].lastHeartbeatMicroseconds + configuration.idleHeartbeatMicroseconds
-      || collecting?.mayTell(nowMicroseconds: now) == true && hasNews(own, for: index)
+      || collecting?.maySend(nowMicroseconds: now) == true && hasUpdate(own, for: index)
   }
 
   private mutating func isDue(_ own: OwnProgress, at index: Int, _ now: UInt64) -> Bool {
-    // Before a writer's first promise, the others wait for its clock to make theirs.
-    let isNews = peers[index].toldPromise == .zero && me.map(view.isWriter) == true || hasNews(own, for: index)
+    // A writer that has not promised yet sends at the fast interval, because its peers need its clock reading before
+    // they can make their own promises.
+    let isUpdate = peers[index].promiseSent == .zero && me.map(view.isWriter) == true || hasUpdate(own, for: index)
     let interval =
-      isNews
+      isUpdate
       ? configuration.heartbeatMicroseconds
       : own.isIdle ? configuration.idleHeartbeatMicroseconds : busyHeartbeatMicroseconds
-    let news = isNews ? peers[index].newsMicroseconds ?? now : nil
-    peers[index].newsMicroseconds = news
+    let pendingSince = isUpdate ? peers[index].updatePendingSinceMicroseconds ?? now : nil
+    peers[index].updatePendingSinceMicroseconds = pendingSince
     let last = peers[index].lastHeartbeatMicroseconds
-    // A peer that has not been told anything yet waits for it to begin.
-    let isGathering = last > 0 && now < (news ?? 0) + gatheringMicroseconds
+    // Never delay the first heartbeat to a peer, because the peer needs it to get started.
+    let isGathering = last > 0 && now < (pendingSince ?? 0) + gatheringMicroseconds
     return now >= last + interval && !isGathering
   }
 
-  private mutating func takeAcks(_ own: OwnProgress, for index: Int, mayRepeat: Bool, _ now: UInt64) -> [Ack] {
-    // A message may be lost without the connection: now and then everything is told again.
-    if mayRepeat, now >= peers[index].lastFullMicroseconds + fullAcksMicroseconds {
-      peers[index].lastFullMicroseconds = now
-      peers[index].told = VersionVector()
+  private mutating func collectUnsentAcks(_ own: OwnProgress, for index: Int, mayRepeat: Bool, _ now: UInt64) -> [Ack] {
+    // A message can be lost even though the connection stays up, so resend all acks periodically.
+    if mayRepeat, now >= peers[index].lastFullAcksMicroseconds + fullAcksMicroseconds {
+      peers[index].lastFullAcksMicroseconds = now
+      peers[index].acksSent = VersionVector()
     }
     var acks: [Ack] = []
-    for (place, head) in own.durable where peers[index].told.raise(place, to: head.sequence) {
+    for (origin, head) in own.durable where peers[index].acksSent.raise(origin, to: head.sequence) {
       if acks.isEmpty { acks.reserveCapacity(own.durable.count) }
-      acks.append(Ack(origin: place, head: head))
+      acks.append(Ack(origin: origin, head: head))
     }
     return acks
   }
 
   private func send(_ beat: Beat?, _ acks: [Ack], clock: ClockReading, to index: Int, _ actions: inout [GossipAction]) {
-    let wishes = peers[index].toldWishes
+    let requests = peers[index].requestsSent
     let heartbeat = Heartbeat(
       view: view.number, speaker: me, beat: beat, acks: acks, clock: clock,
-      unheard: wishes.unheard, wantsWord: wishes.wantsWord, awaited: wishes.awaited, wantsDirect: wishes.wantsDirect)
-    // An author's clients wait for this ack, so it goes first.
+      unheard: requests.unheard, wantsWord: requests.wantsWord, awaited: requests.awaited,
+      wantsDirect: requests.wantsDirect)
+    // The author's clients are waiting for this ack of their entries, so send it before all other messages.
     let isForAuthor = isPrompt && acks.count == 1 && acks[0].origin == peers[index].speaker
     actions.insert(.send(to: PeerIndex(UInt32(index)), .heartbeat(heartbeat)), at: isForAuthor ? 0 : actions.count)
   }
 
-  /// The next stamp up to which readers of others wait for promises beyond `promised`; nil if none do.
+  /// The lowest timestamp above `promised` that readers on other nodes need a promise for. Nil if there is none.
   public func awaitedByOthers(beyond promised: Stamp) -> Stamp? {
     var next: Stamp?
-    for index in peers.indices where peers[index].isConnected && peers[index].wants.awaited > promised {
-      next = min(next ?? Stamp(.max), peers[index].wants.awaited)
+    for index in peers.indices where peers[index].isConnected && peers[index].requestsReceived.awaited > promised {
+      next = min(next ?? Stamp(.max), peers[index].requestsReceived.awaited)
     }
     return next
   }
 
-  /// A promise and nothing else, for somebody who waits for it.
+  /// Sends a heartbeat with a promise and no acks at once, to a peer that is waiting for that promise.
   public mutating func tell(
     _ beat: Beat, to peer: PeerIndex, clock: ClockReading, _ actions: inout [GossipAction]
   ) {
     guard isConnected(peer), me != nil else { return }
-    peers[peer.int].toldPromise = beat.promise
+    peers[peer.int].promiseSent = beat.promise
     send(beat, [], clock: clock, to: peer.int, &actions)
   }
 
-  /// Every node speaks to every other, each as much more seldom as there are more of them: what a cluster says without
-  /// news does not grow with it.
+  /// The interval between unchanged heartbeats while entries wait to become final. Every node sends to every other
+  /// node, so the interval grows with the square of the number of peers, up to the idle interval. That keeps the
+  /// cluster's total heartbeat traffic from growing with its size.
   private var busyHeartbeatMicroseconds: UInt64 {
-    let each = configuration.heartbeatMicroseconds
+    let interval = configuration.heartbeatMicroseconds
     let count = UInt64(peers.count)
-    return min(max(each, each * count * count / 25), max(each, configuration.idleHeartbeatMicroseconds))
+    return min(max(interval, interval * count * count / 25), max(interval, configuration.idleHeartbeatMicroseconds))
   }
 
   private var gatheringMicroseconds: UInt64 { isPrompt ? 0 : configuration.gatheringMicroseconds }
 
-  /// How often all acks are told again: seldom enough to cost a large cluster nothing to speak of.
+  /// The interval at which all acks are resent. It grows with the number of peers, so the cost stays negligible in a
+  /// large cluster.
   private var fullAcksMicroseconds: UInt64 { max(500_000, 50_000 * UInt64(peers.count)) }
 }

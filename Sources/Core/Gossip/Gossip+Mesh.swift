@@ -1,15 +1,15 @@
 import Membership
 import Primitives
 
-/// Tells peers about the changes of the `Mesh`, and moves the trees off the links that go.
+/// Notifies peers of changes to the `Mesh`, and reroutes the broadcast trees when a link leaves it.
 extension Gossip {
-  /// Whether this node and a peer pass batches to each other.
+  /// Whether this node and the peer exchange batches directly.
   package func gossips(with peer: PeerIndex) -> Bool { authorReachesAll ? isConnected(peer) : mesh.contains(peer) }
 
-  /// A peer has named the newest rules of its program.
-  package mutating func hear(_ peer: PeerIndex, knows rules: Rules) {
+  /// Records the newest protocol version that a peer's binary supports.
+  package mutating func recordVersion(of peer: PeerIndex, supports rules: Rules) {
     guard isConnected(peer) else { return }
-    peers[peer.int].knowsRelease = rules >= .budgets
+    peers[peer.int].supportsRelease = rules >= .budgets
     mesh.candidatesChanged()
   }
 
@@ -19,13 +19,13 @@ extension Gossip {
     for index in peers.indices where peers[index].isConnected {
       candidates.append(
         Mesh.Candidate(
-          peer: PeerIndex(UInt32(index)), counts: me == nil || peers[index].isMember,
-          isNew: exchange(&peers[index].isNew, with: false), knowsRelease: peers[index].knowsRelease))
+          peer: PeerIndex(UInt32(index)), isCounted: me == nil || peers[index].isMember,
+          isNew: exchange(&peers[index].isNew, with: false), supportsRelease: peers[index].supportsRelease))
     }
     let (added, released) = mesh.draw(from: candidates, members: view.members.count, nowMicroseconds: now, &generator)
     for peer in added {
       peers[peer.int].link.restart()
-      peers[peer.int].link.greets = true
+      peers[peer.int].link.needsGreeting = true
     }
     for peer in released {
       queued.append((peer, .release))
@@ -33,8 +33,10 @@ extension Gossip {
     }
   }
 
-  /// A peer announces only over its own links, so it has drawn this one.
-  /// - Parameter isGreeting: the announcement is empty. Others may have left before a release arrived.
+  /// Adds the link to a peer that has sent an announcement. A peer announces only over the links of its own mesh, so it
+  /// must have chosen this link.
+  /// - Parameter isGreeting: the announcement is empty. Only a greeting restores a link that is being released, because
+  ///   the peer may have sent any other announcement before the release reached it.
   mutating func acceptLink(of peer: PeerIndex, isGreeting: Bool) {
     guard !mesh.contains(peer), isGreeting || !mesh.isLeaving(peer) else { return }
     mesh.accept(peer)
@@ -47,11 +49,12 @@ extension Gossip {
     moveTrees(from: peer)
   }
 
-  /// Asks all other links for the origins that came over this one. The fastest stays, and the others are pruned again.
+  /// Reroutes the origins whose batches arrived through `parent`, by asking all other links to push them again. The
+  /// fastest link then stays in the tree, and the others are pruned again.
   mutating func moveTrees(from parent: PeerIndex) {
     guard !authorReachesAll else { return }
     let origins = view.members.filter { $0.int < parents.count && parents[$0.int] == parent }
-    for link in mesh.links where !link.isLeaving && peers[link.peer.int].knowsRelease {
+    for link in mesh.links where !link.isLeaving && peers[link.peer.int].supportsRelease {
       let pruned = origins.filter { peers[link.peer.int].link.pruned[$0] }
       for origin in pruned { peers[link.peer.int].link.graft(origin) }
       if !pruned.isEmpty { queued.append((link.peer, .graft(pruned))) }

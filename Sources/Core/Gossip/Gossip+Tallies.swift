@@ -2,103 +2,112 @@ import EventLog
 import Membership
 import Primitives
 
-/// Sends and receives tallies. `Collecting` decides when.
+/// Sends and receives tallies, the merged heartbeats that large views use. `Collecting` decides when they are due.
 extension Gossip {
-  /// A tally names the members that its collector has heard within this time.
-  static let heardMicroseconds: UInt64 = 300_000
+  /// A tally lists a member as heard if the collector has received a message from it within this time.
+  static let tallyHeardWindowMicroseconds: UInt64 = 300_000
 
   static func collecting(in view: View, as me: OriginIndex?, before: Collecting? = nil) -> Collecting? {
     guard let me, view.members.count > promptMembersMax, view.rules >= .shares, view.isWriter(me) else { return nil }
     return Collecting(view: view, me: me, before: before)
   }
 
-  /// The writer that collects heartbeats now; nil if this node takes no part in tallies.
+  /// The writer that currently collects heartbeats. Nil if this node does not take part in tallies.
   package var collector: OriginIndex? { collecting?.collector }
 
-  /// Whether tallies fail to serve this writer, so that it has fallen back to direct heartbeats.
+  /// Whether this writer has fallen back to direct heartbeats, because tallies are missing or do not meet its needs.
   package var hasFallenBack: Bool { collecting?.isDirect == true }
 
-  /// Whether this writer speaks to a collector only, and holds no frame back for a later tick.
+  /// Whether this writer sends heartbeats only to the collector, and delays no frame until a later timer tick.
   package func followsTallies(nowMicroseconds now: UInt64) -> Bool {
-    !hasDirectPeer && collecting?.isCollector == false && collecting?.mayTell(nowMicroseconds: now) == true
+    !hasDirectPeer && collecting?.isCollector == false && collecting?.maySend(nowMicroseconds: now) == true
       && !repairs.isLossy && configuration.pushMicroseconds == 0
   }
 
-  /// Whether the next collector may yet bring news of a writer that this one does not hear.
+  /// Whether this writer sent the most recent tally and has not fallen back. The next collector may then still report
+  /// on a writer that this node has not heard from.
   package var awaitsNextCollector: Bool { collecting?.hasOwnTally == true && !hasFallenBack }
 
-  /// Something that the writers wait for has become final here.
-  package mutating func hurryTally() {
-    guard collecting?.isCollector == true, frontier.final > collecting?.told?.final ?? .zero else { return }
+  /// Makes the next tally due at once, if this node is the collector and its final frontier has advanced since the last
+  /// tally. Call it when something that the other writers wait for has become final.
+  package mutating func markTallyUrgent() {
+    guard collecting?.isCollector == true, frontier.final > collecting?.lastTally?.final ?? .zero else { return }
     collecting?.isUrgent = true
   }
 
-  /// - Parameter isSilent: this node has stopped to beat and ack, so it speaks only of the others.
+  /// Sends a tally to the other writers, if this node is the collector and a tally is due.
+  /// - Parameter isSilent: this node has stopped sending promises and acks, so the tally omits its own.
   package mutating func tallyIfDue(
     isSilent: Bool, awaited: Stamp, nowMicroseconds now: UInt64, _ actions: inout [GossipAction]
   ) {
-    if let wanted = collecting?.told?.awaited, wanted > .zero, wanted <= frontier.final { hurryTally() }
+    if let wanted = collecting?.lastTally?.awaited, wanted > .zero, wanted <= frontier.final { markTallyUrgent() }
     let (version, gathering) = (frontier.version, configuration.gatheringMicroseconds)
     guard
       collecting?.isTallyDue(version: version, awaited: awaited, gathering: gathering, nowMicroseconds: now) == true,
-      let own = me.flatMap(frontier.place)
+      let ownPosition = me.flatMap(frontier.memberPosition)
     else { return }
     let writers = peers.indices.filter {
-      peers[$0].isConnected && peers[$0].writerPlace != nil && peers[$0].heardView == view.number
+      peers[$0].isConnected && peers[$0].writerPosition != nil && peers[$0].heardView == view.number
     }
-    var tally = Tally(view: view.number, turn: 0, heard: MemberSet(place: own), awaited: awaited)
-    for index in writers where now < peers[index].spokeMicroseconds + Self.heardMicroseconds {
-      if let place = peers[index].writerPlace { tally.heard.formUnion(MemberSet(place: place)) }
+    var tally = Tally(view: view.number, turn: 0, heard: MemberSet(place: ownPosition), awaited: awaited)
+    for index in writers where now < peers[index].heardDirectlyMicroseconds + Self.tallyHeardWindowMicroseconds {
+      if let position = peers[index].writerPosition { tally.heard.formUnion(MemberSet(place: position)) }
     }
-    (tally.beats, tally.acks) = (frontier.beats, frontier.acks(after: collecting?.told?.version ?? 0))
+    (tally.beats, tally.acks) = (frontier.beats, frontier.acks(after: collecting?.lastTally?.version ?? 0))
     if isSilent {
       tally.beats.removeAll { $0.writer == me }
-      for index in tally.acks.indices { tally.acks[index].members.subtract(MemberSet(place: own)) }
+      for index in tally.acks.indices { tally.acks[index].members.subtract(MemberSet(place: ownPosition)) }
     }
-    collecting?.noteTally(of: frontier, awaited: awaited, heard: tally.heard, nowMicroseconds: now)
+    collecting?.recordTallySent(of: frontier, awaited: awaited, heard: tally.heard, nowMicroseconds: now)
     tally.turn = collecting?.turn ?? 0
     let message = PeerMessage.tally(tally)
     for index in writers { actions.append(.send(to: PeerIndex(UInt32(index)), message)) }
   }
 
-  /// - Parameter isOwn: whether an ack of entries that are held here has their hash.
-  /// - Returns: false if it does not count: it is of another view, or its sender is no writer.
+  /// Merges the promises and acks of a tally into the frontier.
+  /// - Parameter isOwn: whether the hash in an ack matches the entries that this node holds.
+  /// - Returns: false if the tally was ignored, because it belongs to another view or its sender is not a writer.
   package mutating func receive(
     _ tally: Tally, from peer: PeerIndex, nowMicroseconds now: UInt64, held: (OriginIndex) -> UInt64,
     isOwn: (Ack) -> Bool
   ) -> Bool {
-    guard tally.view == view.number, let sender = peers[peer.int].writerPlace, let own = me.flatMap(frontier.place)
+    guard tally.view == view.number, let sender = peers[peer.int].writerPosition,
+      let ownPosition = me.flatMap(frontier.memberPosition)
     else {
       return false
     }
-    noteView(tally.view, of: peer)
-    relay.heard(view.members[sender], nowMicroseconds: now)
-    peers[peer.int].spokeMicroseconds = now
-    peers[peer.int].wants.awaited = tally.awaited
+    recordView(tally.view, of: peer)
+    relay.recordHeard(view.members[sender], nowMicroseconds: now)
+    peers[peer.int].heardDirectlyMicroseconds = now
+    peers[peer.int].requestsReceived.awaited = tally.awaited
     for beat in tally.beats where beat.writer != me && frontier.receive(beat) {
       if beat.sequence > held(beat.writer) { repairs.learn(beat.writer, exists: beat.sequence) }
     }
-    let others = MemberSet(first: view.members.count).subtracting(MemberSet(place: own))
-    for shared in tally.acks where frontier.place(shared.ack.origin) != nil {
+    let others = MemberSet(first: view.members.count).subtracting(MemberSet(place: ownPosition))
+    for shared in tally.acks where frontier.memberPosition(shared.ack.origin) != nil {
       let (ack, held) = (shared.ack, held(shared.ack.origin))
       guard ack.head.sequence > held || isOwn(ack) else { continue }
       frontier.receive(SharedAck(ack, by: shared.members.intersection(others)), held: held)
       if ack.head.sequence > held { repairs.learn(ack.origin, exists: ack.head.sequence) }
-      // These need no announcement of it, and can be asked for it.
-      for link in mesh.links { peers[link.peer.int].note(shared) }
-      peers[peer.int].note(shared)
+      // Peers that acked these entries need no announcement of them, and can serve requests for them.
+      for link in mesh.links { peers[link.peer.int].recordAck(shared) }
+      peers[peer.int].recordAck(shared)
     }
-    let (hearsMe, version, writer) = (tally.heard.contains(place: own), frontier.version, view.members[sender])
+    let (hearsMe, version, writer) = (tally.heard.contains(place: ownPosition), frontier.version, view.members[sender])
     if collecting?.receive(tally, from: writer, hearsMe: hearsMe, version: version, nowMicroseconds: now) == true {
-      noteHeard(tally.heard, now)
+      recordHeard(tally.heard, now)
     }
     return true
   }
 
-  private mutating func noteHeard(_ heard: MemberSet, _ now: UInt64) {
-    for place in view.members.indices where heard.contains(place: place) { relay.heardOf(place, nowMicroseconds: now) }
+  private mutating func recordHeard(_ heard: MemberSet, _ now: UInt64) {
+    for position in view.members.indices where heard.contains(place: position) {
+      relay.recordHeardInTally(position, nowMicroseconds: now)
+    }
     for index in peers.indices {
-      guard let place = peers[index].writerPlace, heard.contains(place: place), !relay.members[place].isUnheard else {
+      guard let position = peers[index].writerPosition, heard.contains(place: position),
+        !relay.members[position].isUnheard
+      else {
         continue
       }
       peers[index].heardMicroseconds = now
@@ -106,15 +115,16 @@ extension Gossip {
     }
   }
 
-  /// Whether a tally has named this peer as heard within `span`. Its link is then silent for a good reason.
+  /// Whether a tally has listed this peer as heard within the last `span` microseconds. If so, the peer is alive even
+  /// if it sends nothing over its direct link.
   package func isHeardByOthers(_ peer: PeerIndex, inLast span: UInt64, nowMicroseconds now: UInt64) -> Bool {
     isConnected(peer) && peers[peer.int].talliedMicroseconds.map { now < $0 + span } == true
   }
 }
 
 extension PeerState {
-  fileprivate mutating func note(_ shared: SharedAck) {
-    guard let writerPlace, shared.members.contains(place: writerPlace) else { return }
+  fileprivate mutating func recordAck(_ shared: SharedAck) {
+    guard let writerPosition, shared.members.contains(place: writerPosition) else { return }
     if shared.ack.head.sequence > acked[shared.ack.origin] { acked[shared.ack.origin] = shared.ack.head.sequence }
   }
 }

@@ -1,58 +1,63 @@
 import EventLog
 import Primitives
 
-/// How payloads travel where the author does not reach everybody by itself.
+/// The state of one link in the broadcast trees, which carry batches in clusters too large for an author to push to
+/// all.
 ///
-/// The first batch of an origin floods the links of the `Mesh`. A node that receives a duplicate tells the sender so
-/// (`prune`); from then on the sender only announces that origin's batches to it. For each origin this leaves a tree of
-/// the fastest paths. Announcements, gathered per peer, go over the other links: a node that misses a payload asks for
-/// it, and that link joins the tree again. Digests find what both of these missed.
+/// The first batch of an origin floods all links of the `Mesh`. A node that receives a duplicate replies with `prune`.
+/// From then on the sender only announces that origin's batches over this link, instead of pushing them. The links that
+/// still push form one tree of fastest paths per origin. Announcements are batched per peer. A node that lacks an
+/// announced batch requests it, and that link rejoins the tree. Periodic digests find any batch that both pushes and
+/// announcements missed.
 ///
-/// Sources: Leitão et al., "Epidemic Broadcast Trees", 2007, with a tree for each origin, since there are few of them
-/// and each is then as flat as its neighbourhood allows; Demers et al., "Epidemic Algorithms", 1987, for the digests.
+/// Sources: Leitão et al., "Epidemic Broadcast Trees", 2007; Demers et al., "Epidemic Algorithms", 1987, for the
+/// digests. Unlike in the first paper, each origin has its own tree. There are few origins, and each tree is then as
+/// shallow as the mesh allows.
 struct TreeLink: Sendable {
-  /// An announcement is due at once, even an empty one.
-  var greets = false
-  /// The origins that the other side has pruned: their batches are only announced to it.
-  var announced = OriginFlags()
-  /// The origins that this side has pruned. Each direction has its own flags, since only a receiver knows its paths.
+  /// Whether an announcement must be sent at once, even an empty one (a greeting).
+  var needsGreeting = false
+  /// The origins that the peer has pruned. This node only announces their batches to the peer, and does not push them.
+  var announceOnly = OriginFlags()
+  /// The origins that this node has pruned on this link. Each direction has its own flags, because only the receiver
+  /// knows which other paths it has.
   var pruned = OriginFlags()
-  /// Pending announcements and prunes, at most one of each for an origin.
+  /// Announcements and prunes that wait to be sent, with at most one of each per origin.
   var announcements: [LogRange] = []
   var prunes: [OriginIndex] = []
-  /// The other side misses frames: it gets every payload, and is told of each as well.
+  /// The peer has reported heavy frame loss. This node pushes every batch to it, and announces each batch as well.
   var losesFrames = false
-  /// Ranges to announce a second time, or after a push.
-  private(set) var again: [LogRange] = []
-  /// The number of the last announcement sent to this peer.
+  /// For a peer that loses frames: the ranges that were already pushed or announced once, and that the next
+  /// announcement repeats.
+  private(set) var repeats: [LogRange] = []
+  /// The serial number of the last announcement sent to this peer.
   private var number: UInt64 = 0
-  /// Announcements that came from it, and did not.
+  /// Counts the announcements from this peer that arrived, and those that were lost.
   var loss = FrameLoss()
-  /// Since when the oldest of these waits.
-  var toldSince: UInt64?
-  /// Payloads that wait to go together.
-  var waiting: [PeerMessage] = []
-  var waitingBytes = 0
-  var waitingSince: UInt64?
+  /// Since when the oldest pending announcement or prune has been waiting, in microseconds.
+  var pendingSince: UInt64?
+  /// Batches that are buffered so that several can be sent together.
+  var bufferedPayloads: [PeerMessage] = []
+  var bufferedBytes = 0
+  var bufferedSince: UInt64?
 
-  mutating func pushed(_ range: LogRange) {
-    if losesFrames { again.merge(range) }
+  mutating func recordPush(_ range: LogRange) {
+    if losesFrames { repeats.merge(range) }
   }
 
   /// Builds the next numbered announcement.
-  /// - Parameter news: of `announcements`, those that the other side may lack.
-  mutating func announcement(_ news: [LogRange], losesFrames isLossy: Bool) -> Announcement {
+  /// - Parameter ranges: the pending `announcements` that the peer is not known to hold.
+  mutating func announcement(_ ranges: [LogRange], losesFrames isLossy: Bool) -> Announcement {
     number += 1
-    let heads = news + again
-    again.removeAll(keepingCapacity: true)
-    if losesFrames { again.append(contentsOf: news) }
+    let heads = ranges + repeats
+    repeats.removeAll(keepingCapacity: true)
+    if losesFrames { repeats.append(contentsOf: ranges) }
     return Announcement(heads, number: number, losesFrames: isLossy)
   }
 
   mutating func prune(_ origin: OriginIndex) {
     pruned[origin] = true
-    // A second duplicate shows a busy origin, whose prune should not wait.
-    if prunes.contains(origin) { toldSince = 0 } else { prunes.append(origin) }
+    // A second duplicate means that the origin is busy, so send its prune without delay.
+    if prunes.contains(origin) { pendingSince = 0 } else { prunes.append(origin) }
   }
 
   mutating func graft(_ origin: OriginIndex) {
@@ -60,14 +65,14 @@ struct TreeLink: Sendable {
     prunes.removeAll { $0 == origin }
   }
 
-  /// The link enters the mesh, and is part of every tree until it is pruned.
+  /// Resets the link when it joins the mesh. It then belongs to every origin's tree until it is pruned.
   mutating func restart() {
-    (announced, pruned) = (OriginFlags(), OriginFlags())
-    (announcements, prunes, again, toldSince) = ([], [], [], nil)
+    (announceOnly, pruned) = (OriginFlags(), OriginFlags())
+    (announcements, prunes, repeats, pendingSince) = ([], [], [], nil)
   }
 }
 
-/// A flag for each origin, false at first.
+/// One Boolean flag per origin, initially false.
 struct OriginFlags: Sendable {
   private var flags: [Bool] = []
 
@@ -82,10 +87,10 @@ struct OriginFlags: Sendable {
 }
 
 extension [LogRange] {
-  /// Keeps one range an origin.
+  /// Adds a range. If the list already has a range of the same origin, extends that range instead.
   fileprivate mutating func merge(_ range: LogRange) {
-    if let place = firstIndex(where: { $0.origin == range.origin }) {
-      self[place].through = Swift.max(self[place].through, range.through)
+    if let position = firstIndex(where: { $0.origin == range.origin }) {
+      self[position].through = Swift.max(self[position].through, range.through)
     } else {
       append(range)
     }
@@ -105,99 +110,105 @@ extension Gossip {
     }
     mesh.countBatch()
     for step in mesh.links.indices {
-      // The peer that gets a batch first relays it most, so each origin begins with another one.
+      // The peer that receives a batch first ends up relaying it most. To spread that load, each origin starts with a
+      // different peer.
       let peer = mesh.links[(step + batch.origin.int) % mesh.links.count].peer
       guard peer != source, !peers[peer.int].isKnownToHold(batch.origin, batch.lastSequence) else { continue }
       let range = LogRange(origin: batch.origin, from: batch.firstSequence, through: batch.lastSequence)
-      let isAnnounced = peers[peer.int].link.announced[batch.origin] && !peers[peer.int].link.losesFrames
+      let isAnnounced = peers[peer.int].link.announceOnly[batch.origin] && !peers[peer.int].link.losesFrames
       if isAnnounced || !peers[peer.int].isWritable {
         peers[peer.int].link.announcements.merge(range)
       } else {
         push(batch, message, to: peer, &actions)
-        peers[peer.int].link.pushed(range)
+        peers[peer.int].link.recordPush(range)
       }
     }
   }
 
-  /// A payload that was held already: the other side is to announce that origin's batches from now on.
+  /// Handles a batch that this node already held. If another peer reliably pushes that origin's batches, prunes this
+  /// link, so that the sender only announces them from now on.
   public mutating func receiveDuplicate(_ origin: OriginIndex, through sequence: UInt64, from peer: PeerIndex) {
     guard isConnected(peer), origin.int < origins else { return }
     peers[peer.int].sent[origin] = max(peers[peer.int].sent[origin], sequence)
-    guard !authorReachesAll, !loss.isHeavy, repairs.asked(origin, of: peer) == nil, origin.int < parents.count,
+    guard !authorReachesAll, !loss.isHeavy, repairs.requestedRange(origin, of: peer) == nil, origin.int < parents.count,
       parents[origin.int] != nil
     else { return }
     guard isPushed(origin, byOtherThan: peer) else {
-      // The peer that gave it first will not keep pushing, so the next fastest has to.
+      // The peer that delivered the batch first will not keep pushing. So do not prune this peer, which is the next
+      // fastest.
       if mesh.contains(peer) { parents[origin.int] = peer }
       return
     }
     if mesh.contains(peer) { return peers[peer.int].link.prune(origin) }
-    // The link is leaving, or its greeting was lost. In that case the announcement that follows makes up for it.
+    // The link is not in the mesh: it is being released, or the peer's greeting was lost. A lost greeting is harmless,
+    // because the peer answers the prune with announcements, and those add the link.
     if !queued.contains(where: { $0 == (peer, .prune([origin])) }) { queued.append((peer, .prune([origin]))) }
   }
 
-  /// Whether another peer gave the newest batch of an origin, and will push the next one.
+  /// Whether a peer other than `peer` delivered the origin's newest batch, and will also push the next batch.
   private func isPushed(_ origin: OriginIndex, byOtherThan peer: PeerIndex) -> Bool {
     guard origin.int < parents.count, let parent = parents[origin.int] else { return false }
     return parent != peer && mesh.contains(parent) && !peers[parent.int].link.pruned[origin]
   }
 
-  /// The other side gets that origin's batches sooner from elsewhere.
+  /// Handles a prune: the peer receives the batches of these origins faster over another link, and wants only
+  /// announcements of them.
   public mutating func receivePrune(_ list: [OriginIndex], from peer: PeerIndex) {
     guard isConnected(peer) else { return }
-    // A peer that misses frames prunes nothing. The message that it misses none any more may have been lost.
+    // A peer with heavy frame loss never prunes. So its loss has ended, even if the announcement that said so was lost.
     peers[peer.int].link.losesFrames = false
     for origin in list where origin.int < origins {
-      peers[peer.int].link.announced[origin] = true
-      // An older program prunes both directions at once.
-      if !peers[peer.int].knowsRelease { peers[peer.int].link.pruned[origin] = true }
-      // This saves the duplicate that would come in the other direction.
+      peers[peer.int].link.announceOnly[origin] = true
+      // In older versions, a prune applies to both directions of the link.
+      if !peers[peer.int].supportsRelease { peers[peer.int].link.pruned[origin] = true }
+      // Prune the opposite direction too, which avoids the duplicate that the peer would otherwise push to this node.
       if !loss.isHeavy, !peers[peer.int].link.pruned[origin], isPushed(origin, byOtherThan: peer) {
         peers[peer.int].link.prune(origin)
       }
     }
   }
 
-  /// The other side has lost its path for these origins.
+  /// Handles a graft: the peer has lost its path for these origins, and wants their batches pushed again.
   public mutating func receiveGraft(_ list: [OriginIndex], from peer: PeerIndex) {
     guard mesh.contains(peer) else { return }
-    for origin in list { peers[peer.int].link.announced[origin] = false }
+    for origin in list { peers[peer.int].link.announceOnly[origin] = false }
   }
 
   // MARK: Loss
 
-  /// Updates the share of lost frames.
+  /// Updates the estimate of frame loss from an announcement's serial number.
   mutating func countFrame(_ announcement: Announcement, from peer: PeerIndex) {
     let hasLost = peers[peer.int].link.loss.receive(number: announcement.number)
     peers[peer.int].link.losesFrames = announcement.losesFrames
-    lookForLoss(isNew: hasLost)
+    updateLossEstimate(isNew: hasLost)
   }
 
-  private mutating func lookForLoss(isNew: Bool) {
-    var came = 0
+  private mutating func updateLossEstimate(isNew: Bool) {
+    var received = 0
     var lost = 0
     for link in mesh.links {
-      came += peers[link.peer.int].link.loss.came
+      received += peers[link.peer.int].link.loss.received
       lost += peers[link.peer.int].link.loss.lost
     }
     let wasHeavy = loss.isHeavy
-    loss.look(came: came, lost: lost, isNew: isNew)
-    repairs.isLossy = loss.isThere
+    loss.update(received: received, lost: lost, isNew: isNew)
+    repairs.isLossy = loss.isLossy
     guard loss.isHeavy != wasHeavy else { return }
-    for link in mesh.links { peers[link.peer.int].link.greets = true }
+    for link in mesh.links { peers[link.peer.int].link.needsGreeting = true }
   }
 
-  /// Where nothing comes any more nothing gets lost.
+  /// Resets the estimate of frame loss if no frame has been lost for a while. Otherwise the estimate would stay high on
+  /// links that have gone idle.
   mutating func forgetOldLoss(nowMicroseconds now: UInt64) {
-    guard loss.hasEnded(nowMicroseconds: now) else { return }
-    for link in mesh.links { peers[link.peer.int].link.loss.forget() }
-    lookForLoss(isNew: false)
+    guard loss.hasExpired(nowMicroseconds: now) else { return }
+    for link in mesh.links { peers[link.peer.int].link.loss.reset() }
+    updateLossEstimate(isNew: false)
   }
 
   // MARK: Pending pushes
 
-  /// Payloads, prunes and announcements whose time has come. They may speak of batches of this node that are not on its
-  /// disk yet, and must not leave before those are.
+  /// Sends the buffered batches, prunes and announcements that are due. These messages may refer to this node's own
+  /// batches that are not on disk yet. The caller must hold the messages back until those batches are on disk.
   public mutating func flush(nowMicroseconds now: UInt64, _ actions: inout [GossipAction]) {
     guard !authorReachesAll else {
       guard configuration.pushMicroseconds > 0 else { return }
@@ -211,54 +222,54 @@ extension Gossip {
 
   private mutating func flush(_ index: Int, _ now: UInt64, _ actions: inout [GossipAction]) {
     guard peers[index].isWritable else { return }
-    if !peers[index].link.waiting.isEmpty { flushWaiting(index, now, &actions) }
-    if hasNews(index) { flushNews(index, now, &actions) }
+    if !peers[index].link.bufferedPayloads.isEmpty { flushPayloads(index, now, &actions) }
+    if hasPendingAnnouncements(index) { flushAnnouncements(index, now, &actions) }
   }
 
-  private func hasNews(_ index: Int) -> Bool {
+  private func hasPendingAnnouncements(_ index: Int) -> Bool {
     let isPending =
-      !peers[index].link.announcements.isEmpty || !peers[index].link.prunes.isEmpty || peers[index].link.greets
-      || !peers[index].link.again.isEmpty
+      !peers[index].link.announcements.isEmpty || !peers[index].link.prunes.isEmpty || peers[index].link.needsGreeting
+      || !peers[index].link.repeats.isEmpty
     return isPending && mesh.contains(PeerIndex(UInt32(index)))
   }
 
-  private mutating func flushWaiting(_ index: Int, _ now: UInt64, _ actions: inout [GossipAction]) {
-    let since = peers[index].link.waitingSince ?? now
-    peers[index].link.waitingSince = since
+  private mutating func flushPayloads(_ index: Int, _ now: UInt64, _ actions: inout [GossipAction]) {
+    let since = peers[index].link.bufferedSince ?? now
+    peers[index].link.bufferedSince = since
     let isFull =
-      peers[index].link.waiting.count >= Limits.pushesTogetherMax
-      || peers[index].link.waitingBytes >= Limits.pushBytesTogetherMax
+      peers[index].link.bufferedPayloads.count >= Limits.pushesTogetherMax
+      || peers[index].link.bufferedBytes >= Limits.pushBytesTogetherMax
     let peer = PeerIndex(UInt32(index))
     guard isFull || now >= since + configuration.pushMicroseconds || mesh.isLeaving(peer) else { return }
-    for message in peers[index].link.waiting { actions.append(.send(to: peer, message)) }
-    peers[index].link.waiting.removeAll(keepingCapacity: true)
-    peers[index].link.waitingBytes = 0
-    peers[index].link.waitingSince = nil
-    // Pending announcements go with them.
-    if hasNews(index) { tell(index, &actions) }
+    for message in peers[index].link.bufferedPayloads { actions.append(.send(to: peer, message)) }
+    peers[index].link.bufferedPayloads.removeAll(keepingCapacity: true)
+    peers[index].link.bufferedBytes = 0
+    peers[index].link.bufferedSince = nil
+    // Send the pending announcements together with the batches.
+    if hasPendingAnnouncements(index) { sendAnnouncements(index, &actions) }
   }
 
-  private mutating func flushNews(_ index: Int, _ now: UInt64, _ actions: inout [GossipAction]) {
-    let since = peers[index].link.toldSince ?? now
-    peers[index].link.toldSince = since
-    // A greeting does not wait: the other side may have something to send.
-    guard peers[index].link.greets || now >= since + configuration.announceMicroseconds else { return }
-    tell(index, &actions)
+  private mutating func flushAnnouncements(_ index: Int, _ now: UInt64, _ actions: inout [GossipAction]) {
+    let since = peers[index].link.pendingSince ?? now
+    peers[index].link.pendingSince = since
+    // Send a greeting without delay, because the peer may have batches to send over the new link.
+    guard peers[index].link.needsGreeting || now >= since + configuration.announceMicroseconds else { return }
+    sendAnnouncements(index, &actions)
   }
 
-  private mutating func tell(_ index: Int, _ actions: inout [GossipAction]) {
+  private mutating func sendAnnouncements(_ index: Int, _ actions: inout [GossipAction]) {
     let peer = PeerIndex(UInt32(index))
     let state = peers[index]
     if !state.link.prunes.isEmpty { actions.append(.send(to: peer, .prune(state.link.prunes))) }
-    let news = state.link.announcements.filter { !state.isKnownToHold($0.origin, $0.through) }
-    // An empty one says that this link is in use.
-    if !news.isEmpty || !state.link.again.isEmpty || state.link.greets {
-      let announcement = peers[index].link.announcement(news, losesFrames: loss.isHeavy)
+    let ranges = state.link.announcements.filter { !state.isKnownToHold($0.origin, $0.through) }
+    // An empty announcement (a greeting) notifies the peer that this link is in the mesh.
+    if !ranges.isEmpty || !state.link.repeats.isEmpty || state.link.needsGreeting {
+      let announcement = peers[index].link.announcement(ranges, losesFrames: loss.isHeavy)
       actions.append(.send(to: peer, .announce(announcement)))
     }
-    peers[index].link.greets = false
+    peers[index].link.needsGreeting = false
     peers[index].link.prunes.removeAll(keepingCapacity: true)
     peers[index].link.announcements.removeAll(keepingCapacity: true)
-    peers[index].link.toldSince = nil
+    peers[index].link.pendingSince = nil
   }
 }

@@ -2,43 +2,49 @@ import EventLog
 import Membership
 import Primitives
 
+/// The fanout and the timers of the gossip protocol.
 public struct GossipConfiguration: Hashable, Sendable {
-  /// A node passes batches on over about twice as many random links. Where it covers the cluster, the author pushes to
-  /// everybody instead.
+  /// Controls the size of the mesh: a node forwards batches over about twice this many random links. If the fanout is
+  /// at least the number of other members, each author pushes its batches directly to all members instead.
   public var fanout = 3
-  /// Digest with one random peer.
+  /// The interval between anti-entropy rounds. In each round the node exchanges a digest with one random peer.
   public var roundMicroseconds: UInt64 = 100_000
-  /// How long payloads wait for others to the same peer, to go together; 0 sends each at once.
+  /// How long batches are buffered so that several can be sent to a peer together. With 0, each batch is sent at once.
   public var pushMicroseconds: UInt64 = 0
-  /// How long announcements wait for others to the same peer. They should not overtake the payload itself.
+  /// How long announcements are buffered so that several can be sent to a peer together. The delay should be long
+  /// enough that an announcement does not arrive before the batch that it announces.
   public var announceMicroseconds: UInt64 = 50_000
-  /// Heartbeat while entries wait to become final, and between two that bring news; what is urgent goes at once.
+  /// The heartbeat interval while entries wait to become final. It is also the minimum interval between two heartbeats
+  /// with new promises or acks, unless a heartbeat is urgent.
   public var heartbeatMicroseconds: UInt64 = 10_000
-  /// In a large cluster, how long news waits for more of it: in a direct heartbeat, or in a tally that makes nothing
-  /// final.
+  /// In a large cluster, how long new promises and acks are delayed so that one message carries several. It applies to
+  /// direct heartbeats, and to tallies that make nothing final.
   public var gatheringMicroseconds: UInt64 = 25_000
-  /// Heartbeat while nothing happens.
+  /// The heartbeat interval while the node is idle.
   public var idleHeartbeatMicroseconds: UInt64 = 200_000
   public init() {}
 }
 
+/// An I/O operation that `Gossip` asks its caller to perform.
 public enum GossipAction: Equatable, Sendable {
   case send(to: PeerIndex, PeerMessage)
-  /// Answer a request from the log.
+  /// Read this range from the log, and send it to the peer that requested it.
   case serve(to: PeerIndex, LogRange)
   case dial(String)
 }
 
-/// Dissemination: who gets which batch, who is asked for what is missing, and what each peer is known to hold.
+/// The gossip protocol. It decides which peers receive each batch and which peers are asked for missing batches, and it
+/// tracks what each peer holds.
 ///
-/// In a small cluster the author pushes to everybody. Else payloads travel along trees that grow among randomly chosen
-/// links, one for each origin, and are announced beside them; a node requests announced batches that it lacks
-/// (`TreeLink`). Acks reveal the gaps that pushes leave, and requests fill them; one digest a round finds the rest.
-/// Nothing is sent to a peer that is known to hold it.
+/// In a small cluster the author of a batch pushes it to every node. In a larger cluster, batches travel along one
+/// broadcast tree per origin, built from randomly chosen links. The other links carry only announcements, and a node
+/// requests any announced batch that it lacks (see `TreeLink`). Acks from peers also reveal gaps, which requests then
+/// fill. One digest exchange per round (anti-entropy) finds all remaining gaps. A batch is never sent to a peer that is
+/// known to hold it.
 ///
-/// Source: `docs/internals/protocol.md`, which names the papers.
+/// Source: `docs/internals/protocol.md`, which cites the papers.
 public struct Gossip: Sendable {
-  /// The member that this node is; nil if it only follows.
+  /// This node's origin as a member. Nil if the node is not a member and only follows the logs.
   public private(set) var me: OriginIndex?
   public let configuration: GossipConfiguration
   let seam: Seam
@@ -47,20 +53,20 @@ public struct Gossip: Sendable {
   private(set) var origins: Int
   var peers: [PeerState] = []
   var relay: Relay
-  /// Nil unless this node is a writer of a view with tallies.
+  /// The schedule of tallies. Nil unless this node is a writer in a view that uses tallies.
   var collecting: Collecting?
   var repairs: Repairs
-  var loss = LossWatch()
+  var loss = LossEstimator()
   var generator: SeededGenerator
   var mesh: Mesh
-  /// Changes of links and trees that leave with the next `flush`.
+  /// Release, prune and graft messages that the next `flush` sends.
   var queued: [(peer: PeerIndex, message: PeerMessage)] = []
-  /// The peer that gave the newest batch of each origin.
+  /// For each origin, the peer that delivered its newest batch: this node's parent in that origin's tree.
   var parents: [PeerIndex?] = []
-  /// Whether some peer needed direct heartbeats when they were last due.
+  /// Whether any peer needed direct heartbeats during the last call of `heartbeats`.
   var hasDirectPeer = true
   private var nextRoundMicroseconds: UInt64 = 0
-  /// Never set. See `MatchingEngine.passedByAddress`.
+  /// Never set. It makes the compiler pass this struct by address; see `MatchingEngine.passedByAddress`.
   private let passedByAddress: (any Sendable)? = nil
 
   package init(
@@ -81,8 +87,9 @@ public struct Gossip: Sendable {
 
   // MARK: Views
 
-  /// Starts over in another view: what was said in the last one does not count there, so peers are told again.
-  /// - Parameter isMember: whether a peer is a member of it.
+  /// Switches to a new view. Promises and acks from the previous view do not count in the new view, so this node sends
+  /// its own again.
+  /// - Parameter isMember: whether a peer is a member of the new view.
   public mutating func enter(_ view: View, me: OriginIndex?, isMember: (PeerIndex) -> Bool) {
     self.view = view
     self.me = me
@@ -91,27 +98,28 @@ public struct Gossip: Sendable {
     collecting = Self.collecting(in: view, as: me, before: collecting)
     mesh.candidatesChanged()
     for index in peers.indices {
-      peers[index].writerPlace = peers[index].speaker.flatMap(frontier.writerPlace)
+      peers[index].writerPosition = peers[index].speaker.flatMap(frontier.writerPosition)
       peers[index].relayed.removeAll()
       let wasMember = exchange(&peers[index].isMember, with: isMember(PeerIndex(UInt32(index))))
       if peers[index].isMember, !wasMember { peers[index].isNew = true }
-      peers[index].told = VersionVector()
-      peers[index].toldPromise = .zero
+      peers[index].acksSent = VersionVector()
+      peers[index].promiseSent = .zero
     }
   }
 
   public mutating func grow(origins count: Int) { origins = max(origins, count) }
 
-  /// An origin's log ends at `sequence`; `.max` lets it grow again.
+  /// Records that an origin's log ends at `sequence`. Pass `.max` to let the log grow again.
   public mutating func cut(_ origin: OriginIndex, at sequence: UInt64) {
     repairs.cut(origin, at: sequence)
     for index in peers.indices {
       peers[index].forgetHeld(past: sequence, of: origin)
-      if peers[index].told[origin] > sequence { peers[index].told[origin] = sequence }
+      if peers[index].acksSent[origin] > sequence { peers[index].acksSent[origin] = sequence }
     }
   }
 
-  /// In a view of up to so many members each says at once what the others wait for.
+  /// In a view with at most this many members, each member sends its promises and acks at once. Larger views delay
+  /// them, to send several together.
   static let promptMembersMax = 6
   public var isPrompt: Bool { view.members.count <= Self.promptMembersMax }
 
@@ -125,12 +133,13 @@ public struct Gossip: Sendable {
 
   public var connectedMembers: Int { peers.indices.count { peers[$0].isConnected && peers[$0].isMember } }
 
-  /// The newest time since which a majority of the members, this node included, has sent heartbeats in this view.
-  /// - Returns: nil if too few are linked, or if a peer is in a later view.
+  /// The latest time T such that a majority of the members, including this node, has been heard in this view at or
+  /// after T.
+  /// - Returns: nil if too few members are connected, or if a peer is in a later view.
   package func majorityHeardMicroseconds(now: UInt64) -> UInt64? {
-    withUnsafeTemporaryAllocation(of: UInt64.self, capacity: peers.count + 1) { room in
+    withUnsafeTemporaryAllocation(of: UInt64.self, capacity: peers.count + 1) { buffer in
       var count = 0
-      func add(_ time: UInt64) { (room[count], count) = (time, count + 1) }
+      func add(_ time: UInt64) { (buffer[count], count) = (time, count + 1) }
       if me != nil { add(now) }
       for index in peers.indices where peers[index].isConnected {
         guard let heard = peers[index].heardView, heard >= view.number else { continue }
@@ -138,10 +147,10 @@ public struct Gossip: Sendable {
         if let speaker = peers[index].speaker, view.contains(speaker) { add(peers[index].heardMicroseconds) }
       }
       guard count >= view.majority else { return nil }
-      var times = UnsafeMutableBufferPointer(rebasing: room[..<count])
+      var times = UnsafeMutableBufferPointer(rebasing: buffer[..<count])
       times.sort(by: >)
       let time = times[view.majority - 1]
-      return time - min(time, collecting == nil ? 0 : Self.heardMicroseconds)
+      return time - min(time, collecting == nil ? 0 : Self.tallyHeardWindowMicroseconds)
     }
   }
 
@@ -149,7 +158,7 @@ public struct Gossip: Sendable {
 
   public mutating func linkUp(_ peer: PeerIndex, isMember: Bool) {
     while peers.count <= peer.int { peers.append(PeerState()) }
-    // Nothing of the last connection counts: TCP may have lost what that was given.
+    // Discard all state of the previous connection. Data that was written to it may never have arrived.
     if seam(.linkUp, true, with: peers[peer.int].acked) {
       peers[peer.int] = PeerState(isConnected: true, isMember: isMember)
     }
@@ -178,11 +187,11 @@ public struct Gossip: Sendable {
 
   // MARK: Push
 
-  /// Whether the author of a batch reaches all members by itself.
+  /// Whether the cluster is small enough for the author of a batch to push it directly to all members.
   public var authorReachesAll: Bool { view.members.count - 1 <= configuration.fanout }
 
-  /// Offers a batch that is new here.
-  /// - Parameter source: who sent it; nil for an own batch.
+  /// Pushes or announces a batch that this node has just written or received for the first time.
+  /// - Parameter source: the peer that sent the batch. Nil for this node's own batch.
   public mutating func offer(_ batch: Batch, from source: PeerIndex?, _ actions: inout [GossipAction]) {
     repairs.learn(batch.origin, exists: batch.lastSequence)
     if let source {
@@ -190,8 +199,8 @@ public struct Gossip: Sendable {
     }
     let message = PeerMessage.batch(batch.sealed)
     if authorReachesAll {
-      // The author pushes to every member. A follower gets it from each node that it is linked to, once.
-      for index in peers.indices where source == nil || !peers[index].isMember || mustPassOn(batch.origin, to: index) {
+      // The author pushes to every member. A non-member receives the batch once from each node that it is connected to.
+      for index in peers.indices where source == nil || !peers[index].isMember || mustForward(batch.origin, to: index) {
         push(batch, message, to: PeerIndex(UInt32(index)), &actions)
       }
       return
@@ -202,54 +211,57 @@ public struct Gossip: Sendable {
   mutating func push(
     _ batch: Batch, _ message: PeerMessage, to peer: PeerIndex, _ actions: inout [GossipAction]
   ) {
-    let reach = peers[peer.int].reach(batch.origin)
-    guard peers[peer.int].isConnected, peers[peer.int].isWritable, reach < batch.lastSequence else { return }
-    // A gap before it means that the peer could not use it yet; it asks for the whole range.
-    if reach + 1 >= batch.firstSequence {
+    let knownHeld = peers[peer.int].knownHeld(batch.origin)
+    guard peers[peer.int].isConnected, peers[peer.int].isWritable, knownHeld < batch.lastSequence else { return }
+    // Count the batch as sent only if the peer has all earlier batches. Otherwise the peer cannot use it yet, and will
+    // request the whole range.
+    if knownHeld + 1 >= batch.firstSequence {
       peers[peer.int].sent[batch.origin] = batch.lastSequence
     }
     guard configuration.pushMicroseconds > 0 else { return actions.append(.send(to: peer, message)) }
-    // It waits for others to the same peer.
-    peers[peer.int].link.waiting.append(message)
-    peers[peer.int].link.waitingBytes += batch.bytes.count
+    // Buffer the batch, to send it together with later batches for the same peer.
+    peers[peer.int].link.bufferedPayloads.append(message)
+    peers[peer.int].link.bufferedBytes += batch.bytes.count
   }
 
   // MARK: Incoming messages
 
-  /// - Parameter origin: the member that the peer is; nil if it is none.
+  /// Processes a peer's heartbeat: its promise, its acks and its requests.
+  /// - Parameter origin: the peer's origin as a member. Nil if the peer is not a member.
   public mutating func receive(
     _ heartbeat: Heartbeat, from peer: PeerIndex, origin: OriginIndex?, nowMicroseconds now: UInt64,
     held: (OriginIndex) -> UInt64 = { _ in .max }
   ) {
-    noteView(heartbeat.view, of: peer)
-    if let origin { relay.heard(origin, nowMicroseconds: now) }
+    recordView(heartbeat.view, of: peer)
+    if let origin { relay.recordHeard(origin, nowMicroseconds: now) }
     peers[peer.int].heardMicroseconds = now
-    peers[peer.int].spokeMicroseconds = now
+    peers[peer.int].heardDirectlyMicroseconds = now
     peers[peer.int].speaker = origin
-    peers[peer.int].writerPlace = origin.flatMap(frontier.writerPlace)
-    peers[peer.int].wants = HeartbeatRequests(
+    peers[peer.int].writerPosition = origin.flatMap(frontier.writerPosition)
+    peers[peer.int].requestsReceived = HeartbeatRequests(
       unheard: heartbeat.unheard, wantsWord: heartbeat.wantsWord, awaited: heartbeat.awaited,
       wantsDirect: heartbeat.wantsDirect)
-    let counts = seam(.heartbeatView, heartbeat.view == view.number)
-    if let beat = heartbeat.beat, let origin, counts {
+    let isCurrentView = seam(.heartbeatView, heartbeat.view == view.number)
+    if let beat = heartbeat.beat, let origin, isCurrentView {
       frontier.receive(beat, from: origin)
       repairs.learn(origin, exists: beat.head.sequence)
     }
     for ack in heartbeat.acks where ack.origin.int < origins {
       peers[peer.int].acked.raise(ack.origin, to: ack.head.sequence)
-      if let origin, counts { frontier.receive(ack, from: origin, held: held(ack.origin)) }
+      if let origin, isCurrentView { frontier.receive(ack, from: origin, held: held(ack.origin)) }
       repairs.learn(ack.origin, exists: ack.head.sequence)
     }
   }
 
-  /// A peer ignores acks for a view that it has not entered. Tells it again once it has.
-  mutating func noteView(_ number: UInt64, of peer: PeerIndex) {
+  /// Records which view a peer is in. A peer ignores promises and acks for a view that it has not entered, so they are
+  /// sent again once it enters this node's view.
+  mutating func recordView(_ number: UInt64, of peer: PeerIndex) {
     if let before = peers[peer.int].heardView, before >= number { return }
     peers[peer.int].heardView = number
     guard number == view.number else { return }
-    collecting?.repeatAll()
-    peers[peer.int].told = VersionVector()
-    peers[peer.int].toldPromise = .zero
+    collecting?.resendAll()
+    peers[peer.int].acksSent = VersionVector()
+    peers[peer.int].promiseSent = .zero
   }
 
   public mutating func receive(_ announcement: Announcement, from peer: PeerIndex) {
@@ -259,7 +271,7 @@ public struct Gossip: Sendable {
     offered(announcement.heads, by: peer)
   }
 
-  /// A peer holds these.
+  /// Records that a peer holds these ranges, so that this node can request those that it lacks.
   public mutating func offered(_ heads: [LogRange], by peer: PeerIndex) {
     guard isConnected(peer) else { return }
     for head in heads where head.origin.int < origins {
@@ -269,14 +281,15 @@ public struct Gossip: Sendable {
   }
 
   public mutating func receiveVector(_ vector: VersionVector, from peer: PeerIndex) {
-    repairs.vectorCame(from: peer)
+    repairs.vectorReceived(from: peer)
     for end in vector.ends where end.origin.int < origins {
       peers[peer.int].sent.raise(end.origin, to: end.sequence)
       repairs.learn(end.origin, exists: end.sequence)
     }
   }
 
-  /// A request: what it covers is on its way and need not be pushed as well.
+  /// Handles a peer's request for a range of a log. The request also puts the link back into that origin's tree, so
+  /// later batches are pushed to the peer.
   public mutating func receiveRequest(
     _ range: LogRange, from peer: PeerIndex, held: UInt64, _ actions: inout [GossipAction]
   ) {
@@ -285,22 +298,23 @@ public struct Gossip: Sendable {
       return
     }
     let through = min(range.through, held)
-    peers[peer.int].link.announced[range.origin] = false
+    peers[peer.int].link.announceOnly[range.origin] = false
     actions.append(.serve(to: peer, LogRange(origin: range.origin, from: range.from, through: through)))
   }
 
-  /// The answer to a request has ended: what the peer did not show it does not have, whatever it said before.
+  /// Handles the end of the response to a request. If the peer delivered none of the requested entries, this node
+  /// assumes that the peer does not hold them, whatever the peer claimed earlier.
   public mutating func receiveServed(_ origin: OriginIndex, through: UInt64, from peer: PeerIndex) {
-    peers[peer.int].shown(origin, through: through, asked: repairs.asked(origin, of: peer))
+    peers[peer.int].requestServed(origin, through: through, requested: repairs.requestedRange(origin, of: peer))
     repairs.served(origin, by: peer)
   }
 
-  /// An ack of this node itself, once it is on disk.
+  /// Counts this node's own ack. Call it once the acked entries are on disk.
   public mutating func acknowledge(_ ack: Ack) { if let me { frontier.receive(ack, from: me) } }
 
   public mutating func promise(_ beat: Beat) { if let me { frontier.receive(beat, from: me) } }
 
-  /// Somebody holds that much of an origin's log.
+  /// Records that an origin's log reaches at least `sequence` on some node.
   public mutating func learn(_ origin: OriginIndex, exists sequence: UInt64, offered: Bool = false) {
     repairs.learn(origin, exists: sequence, offered: offered)
   }
@@ -312,56 +326,59 @@ public struct Gossip: Sendable {
   ) {
     let table = peers
     let links = authorReachesAll ? [] : mesh.links
-    let requests = repairs.due(
+    let requests = repairs.dueRequests(
       nowMicroseconds: now, isDirect: authorReachesAll, held: held,
-      holders: { origin, have, isOffered in
-        // A peer in the mesh also pushes the batches that follow.
+      holders: { origin, heldSequence, isOffered in
+        // Prefer a peer in the mesh, because it will also push the batches that follow.
         if isOffered {
-          let near = links.filter { !$0.isLeaving && table[$0.peer.int].reach(origin) > have }.map(\.peer.int)
-          if !near.isEmpty { return Self.ofThoseHeard(near, table, nowMicroseconds: now) }
+          let meshHolders = links.filter { !$0.isLeaving && table[$0.peer.int].knownHeld(origin) > heldSequence }.map(
+            \.peer.int)
+          if !meshHolders.isEmpty { return Self.preferRecentlyHeard(meshHolders, table, nowMicroseconds: now) }
         }
-        let holders = table.indices.filter { table[$0].isConnected && table[$0].reach(origin) > have }
-        return Self.ofThoseHeard(holders, table, nowMicroseconds: now)
+        let holders = table.indices.filter { table[$0].isConnected && table[$0].knownHeld(origin) > heldSequence }
+        return Self.preferRecentlyHeard(holders, table, nowMicroseconds: now)
       }, &generator)
     for request in requests {
-      // It is to give what comes next at once.
+      // The request makes the peer push this origin's later batches, so the link is no longer pruned.
       peers[request.peer.int].link.graft(request.range.origin)
       actions.append(.send(to: request.peer, .request(request.range)))
     }
   }
 
-  /// Prefers peers that were heard lately: a silent one may be dead although its link is still up.
-  private static func ofThoseHeard(
-    _ places: [Int], _ table: [PeerState], nowMicroseconds now: UInt64
+  /// Returns the candidates that were heard recently, or all candidates if none was. A peer that sends no heartbeats
+  /// may be dead although its connection is still open.
+  private static func preferRecentlyHeard(
+    _ candidates: [Int], _ table: [PeerState], nowMicroseconds now: UInt64
   ) -> [PeerIndex] {
-    let heard = places.filter { table[$0].isHeard(at: now) }
-    return (heard.isEmpty ? places : heard).map { PeerIndex(UInt32($0)) }
+    let heard = candidates.filter { table[$0].isHeard(at: now) }
+    return (heard.isEmpty ? candidates : heard).map { PeerIndex(UInt32($0)) }
   }
 
-  /// The peer to exchange a digest with, if a round is due.
-  /// - Parameter isUrgent: something is missing and nobody is known to have it; somebody may say so in answer.
+  /// Picks a random peer to exchange a digest with, if an anti-entropy round is due.
+  /// - Parameter isUrgent: starts a round now. Use it when entries are missing and no peer is known to hold them,
+  ///   because the reply may reveal a peer that does.
   public mutating func roundPeer(nowMicroseconds now: UInt64, isUrgent: Bool = false) -> PeerIndex? {
     forgetOldLoss(nowMicroseconds: now)
     guard isUrgent || now >= nextRoundMicroseconds else { return nil }
     nextRoundMicroseconds = now + configuration.roundMicroseconds / (repairs.isLossy ? Repairs.roundsWhileLossy : 1)
-    // As `ofThoseHeard`, without its arrays.
+    // The same choice as `preferRecentlyHeard`, but without allocating arrays.
     let isAnyHeard = peers.indices.contains { peers[$0].isConnected && peers[$0].isHeard(at: now) }
     func isCandidate(_ index: Int) -> Bool {
       peers[index].isConnected && (!isAnyHeard || peers[index].isHeard(at: now))
     }
     let count = peers.indices.count(where: isCandidate)
     guard count > 0 else { return nil }
-    var (index, left) = (-1, Int(generator.below(UInt64(count))) + 1)
-    while left > 0 {
+    var (index, remaining) = (-1, Int(generator.below(UInt64(count))) + 1)
+    while remaining > 0 {
       index += 1
-      if isCandidate(index) { left -= 1 }
+      if isCandidate(index) { remaining -= 1 }
     }
     let peer = PeerIndex(UInt32(index))
-    repairs.sendsDigest(to: peer, nowMicroseconds: now)
+    repairs.recordDigestSent(to: peer, nowMicroseconds: now)
     return peer
   }
 
-  /// Whether `updateFrontier` would move what is final.
+  /// Whether `updateFrontier` would advance the final frontier.
   public mutating func canFinalize(held: (OriginIndex) -> UInt64, isOwn: (Ack) -> Bool) -> Bool {
     frontier.look(held: held, isOwn: isOwn)
   }
@@ -372,7 +389,8 @@ public struct Gossip: Sendable {
     frontier.update(held: held, isOwn: isOwn)
   }
 
-  /// Nothing later than this may become final in this view, if it is not yet.
+  /// Prevents timestamps later than `stamp` from becoming final in this view. Entries that are already final stay
+  /// final.
   public mutating func capFinal(at stamp: Stamp) { frontier.capFinal(at: stamp) }
 
   /// Counts the entries that are known to exist but are not held here.

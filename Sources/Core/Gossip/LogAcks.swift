@@ -1,17 +1,20 @@
 import EventLog
 
-/// How much of one log each member has acked. Most members stand at the same few heads, so they are kept by head.
+/// Tracks how far each member has acked one log. Most members ack the same few heads, so the acks are grouped by head.
 struct LogAcks: Sendable {
-  /// Ascending by sequence. A member is only in the highest one that it has made.
+  /// The acks that count towards a majority, sorted by sequence number. Each member appears only in its highest ack.
   private(set) var counted: [SharedAck] = []
-  /// Acks of entries that are not held here yet, so that their hashes cannot be compared. Oldest first, bounded.
+  /// Acks of entries that this node does not hold yet, so that it cannot check their hashes. Oldest first, and bounded
+  /// in number.
   private(set) var early: [SharedAck] = []
-  /// The sequence that a majority has on disk.
+  /// The highest sequence number that a majority of the members has on disk.
   private(set) var majority: UInt64 = 0
 
-  func sequence(of place: Int) -> UInt64 { counted.last { $0.members.contains(place: place) }?.ack.head.sequence ?? 0 }
+  func sequence(of position: Int) -> UInt64 {
+    counted.last { $0.members.contains(place: position) }?.ack.head.sequence ?? 0
+  }
 
-  /// - Returns: whether it was news.
+  /// - Returns: whether the ack is higher than the previous ack of at least one of its members.
   mutating func count(_ shared: SharedAck, quorum: Int) -> Bool {
     let sequence = shared.ack.head.sequence
     let members = shared.members.subtracting(counted.members(reaching: sequence))
@@ -19,28 +22,29 @@ struct LogAcks: Sendable {
     counted.remove(members, at: counted.indices)
     counted.add(SharedAck(shared.ack, by: members), at: counted.count { $0.ack.head.sequence < sequence })
     var holders = 0
-    for step in counted.reversed() where holders < quorum {
-      holders += step.members.count
-      if holders >= quorum { majority = step.ack.head.sequence }
+    for entry in counted.reversed() where holders < quorum {
+      holders += entry.members.count
+      if holders >= quorum { majority = entry.ack.head.sequence }
     }
     return true
   }
 
-  /// - Returns: whether it was news.
-  mutating func keepEarly(_ shared: SharedAck) -> Bool {
+  /// - Returns: whether the ack is higher than the previous ack of at least one of its members.
+  mutating func bufferEarly(_ shared: SharedAck) -> Bool {
     let sequence = shared.ack.head.sequence
     let known = counted.members(reaching: sequence).union(early.members(reaching: sequence))
     let members = shared.members.subtracting(known)
     guard !members.isEmpty else { return false }
     if early.count >= Frontier.earlyAcksMax {
-      let own = early.indices.filter { !early[$0].members.isDisjoint(with: members) }
-      early.remove(members, at: own.dropFirst(Frontier.earlyAcksMax / 2).dropLast(Frontier.earlyAcksMax / 2 - 1))
+      let ofSameMembers = early.indices.filter { !early[$0].members.isDisjoint(with: members) }
+      early.remove(
+        members, at: ofSameMembers.dropFirst(Frontier.earlyAcksMax / 2).dropLast(Frontier.earlyAcksMax / 2 - 1))
     }
     early.add(SharedAck(shared.ack, by: members), at: early.count)
     return true
   }
 
-  mutating func takeEarly(through held: UInt64) -> [SharedAck] {
+  mutating func removeEarly(through held: UInt64) -> [SharedAck] {
     defer { early.removeAll { $0.ack.head.sequence <= held } }
     return early.filter { $0.ack.head.sequence <= held }
   }
@@ -56,7 +60,8 @@ extension [SharedAck] {
     removeAll { $0.members.isEmpty }
   }
 
-  /// - Parameter position: where it goes, unless others have made the same ack.
+  /// Inserts an ack at `position`. If the list already has an ack of the same head, adds the members to that ack
+  /// instead.
   fileprivate mutating func add(_ shared: SharedAck, at position: Int) {
     guard let same = lastIndex(where: { $0.ack.head == shared.ack.head }) else { return insert(shared, at: position) }
     self[same].members.formUnion(shared.members)

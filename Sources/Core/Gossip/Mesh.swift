@@ -1,46 +1,49 @@
 import Primitives
 
-/// The random peers with which a node exchanges batches.
+/// The gossip overlay: the random subset of its peers with which a node exchanges batches.
 ///
-/// Both ends use a link. A node draws links until it has twice the fanout, and accepts every link that a peer draws.
-/// With more than one link too many, it releases a random one. So all nodes have about equally many, whenever they
-/// started.
+/// Links are bidirectional. In periodic draws, a node picks random peers until it has twice as many links as the
+/// fanout. It also accepts every link that a peer picks. If it has at least two links too many, it releases random
+/// links. So all nodes end up with about the same number of links, regardless of when they started.
 /// - Source: `docs/internals/protocol.md`.
 struct Mesh: Sendable {
-  /// The pause between two draws, in which the draws of peers arrive.
+  /// The minimum interval between two draws. It leaves time to learn which peers have picked this node.
   static let drawMicroseconds: UInt64 = 100_000
-  /// A released link still carries its trees for this long, while other links take them over.
+  /// A released link keeps carrying batches for this long, while the broadcast trees move to other links.
   static let leavingMicroseconds: UInt64 = 1_000_000
-  /// A link that its peer needs is not released for this long.
+  /// A link in the state `needed` cannot be released for this long.
   static let neededMicroseconds: UInt64 = 2_000_000
-  /// A node replaces a link after this time and after so many batches for each member, both on average. A new link
-  /// costs a few duplicates for each origin, so a timer alone would multiply the copies of a slow flow.
+  /// A node replaces one of its links once this much time has passed and it has also handled
+  /// `replacingBatchesPerMember` batches per member. Both values are averages of random thresholds. A new link causes a
+  /// few duplicate batches per origin, so at low throughput a timer alone would multiply the traffic.
   static let replacingMicroseconds: UInt64 = 20_000_000
-  static let replacingBatchesEach: UInt64 = 128
+  static let replacingBatchesPerMember: UInt64 = 128
 
-  /// A connected peer, as a draw sees it.
+  /// A connected peer that a draw may pick.
   struct Candidate: Sendable {
     let peer: PeerIndex
-    /// False for a member's observers. They draw their own links, which must not displace those between members.
-    let counts: Bool
-    /// It has connected, or become a member, since the last draw.
+    /// Whether a link to this peer counts towards the target number of links. False if this node is a member and the
+    /// peer is an observer. Observers pick their own links, which must not displace the links between members.
+    let isCounted: Bool
+    /// Whether the peer has connected, or become a member, since the last draw.
     let isNew: Bool
-    /// An older program keeps a link for ever.
-    let knowsRelease: Bool
+    /// Whether the peer understands the `release` message. Older versions keep a link for ever.
+    let supportsRelease: Bool
   }
 
   struct Link: Sendable {
     enum State: Sendable {
-      case plain
-      /// One end has released it.
+      case normal
+      /// One of the two nodes has released the link. It is removed after `leavingMicroseconds`.
       case leaving
-      /// The peer drew it again right after its release, and so has no other choice at present.
+      /// The peer picked this link again right after its release, which shows that the peer currently has no
+      /// alternative.
       case needed
     }
 
     let peer: PeerIndex
     fileprivate let state: State
-    /// When a state other than `plain` ends. A draw sets it.
+    /// When the state `leaving` or `needed` expires. Nil until a draw sets it.
     fileprivate var endMicroseconds: UInt64?
 
     var isLeaving: Bool { state == .leaving }
@@ -48,16 +51,16 @@ struct Mesh: Sendable {
 
   private let fanout: Int
   private(set) var links: [Link] = []
-  /// The links or the candidates have changed since the last draw.
+  /// Whether the links or the candidates have changed since the last draw.
   private var isChanged = true
   private var nextDrawMicroseconds: UInt64 = 0
   private var nextEndMicroseconds = UInt64.max
-  /// When the next link is replaced at the earliest, and how many batches must pass before.
+  /// The earliest time at which the next link is replaced, and how many more batches this node must handle before then.
   private var replacement: (microseconds: UInt64, batches: UInt64)?
 
   init(fanout: Int) { self.fanout = fanout }
 
-  /// Without the links that are leaving.
+  /// Whether the mesh has a link to the peer that has not been released.
   func contains(_ peer: PeerIndex) -> Bool { links.contains { $0.peer == peer && !$0.isLeaving } }
   func isLeaving(_ peer: PeerIndex) -> Bool { links.contains { $0.peer == peer && $0.isLeaving } }
 
@@ -70,17 +73,19 @@ struct Mesh: Sendable {
     isChanged = true
   }
 
-  /// The peer has drawn this node.
-  mutating func accept(_ peer: PeerIndex) { put(peer, isLeaving(peer) ? .needed : .plain) }
+  /// Adds a link that the peer has picked.
+  mutating func accept(_ peer: PeerIndex) { setState(peer, isLeaving(peer) ? .needed : .normal) }
 
-  mutating func release(_ peer: PeerIndex) { put(peer, .leaving) }
+  mutating func release(_ peer: PeerIndex) { setState(peer, .leaving) }
 
-  private mutating func put(_ peer: PeerIndex, _ state: Link.State) {
+  private mutating func setState(_ peer: PeerIndex, _ state: Link.State) {
     remove(peer)
     links.append(Link(peer: peer, state: state))
   }
 
-  mutating func countBatch() { if let left = replacement?.batches, left > 0 { replacement?.batches = left - 1 } }
+  mutating func countBatch() {
+    if let remaining = replacement?.batches, remaining > 0 { replacement?.batches = remaining - 1 }
+  }
 
   // MARK: Drawing
 
@@ -92,44 +97,47 @@ struct Mesh: Sendable {
     replacement.map { $0.batches == 0 && now >= $0.microseconds } ?? false
   }
 
-  /// Takes one step towards the right number of links.
-  /// - Returns: the peers that must be told.
+  /// Adds and releases links at random, to move one step towards the target number of links.
+  /// - Returns: the peers whose links were added or released. The caller must notify them.
   mutating func draw(
     from candidates: [Candidate], members: Int, nowMicroseconds now: UInt64, _ generator: inout SeededGenerator
   ) -> (added: [PeerIndex], released: [PeerIndex]) {
     nextDrawMicroseconds = now + Self.drawMicroseconds
-    timeStates(now)
-    let counted = candidates.filter(\.counts)
+    expireStates(now)
+    let counted = candidates.filter(\.isCounted)
     let releasable = links.filter { link in
-      link.state == .plain && counted.contains { $0.peer == link.peer && $0.knowsRelease }
+      link.state == .normal && counted.contains { $0.peer == link.peer && $0.supportsRelease }
     }
-    // A new peer gets the chance that it would have had from the start. This also joins the sides of a partition.
+    // Give a new peer the same chance of being picked that it would have had from the start. This also reconnects the
+    // two sides after a partition heals.
     var added = unused(counted.sample(fanout, &generator)).filter(\.isNew).map(\.peer)
     if added.isEmpty || candidates.count <= 2 * fanout { added = missingLinks(candidates, &generator) }
     var surplus = releasable.count + added.count - (2 * fanout + 1)
     if isReplacementDue(now), added.isEmpty, !releasable.isEmpty {
-      added = unused(counted).filter(\.knowsRelease).sample(1, &generator).map(\.peer)
+      added = unused(counted).filter(\.supportsRelease).sample(1, &generator).map(\.peer)
       surplus = max(surplus, added.count)
     }
     if replacement == nil || isReplacementDue(now) {
-      let batches = Self.replacingBatchesEach * UInt64(members)
+      let batches = Self.replacingBatchesPerMember * UInt64(members)
       replacement = (now + generator.below(2 * Self.replacingMicroseconds), generator.below(2 * batches))
     }
     let released = releasable.sample(surplus, &generator).map(\.peer)
     isChanged = false
-    for peer in added { put(peer, .plain) }
+    for peer in added { setState(peer, .normal) }
     for peer in released { release(peer) }
-    // A link ends here before it does at the peer, so the peer does not seem to need it if it draws it afterwards.
-    timeStates(now)
+    // Start the timers of the released links now, so that a link expires here before it expires at the peer. If the
+    // peer later picks the link again, this node then does not mistake it for a `needed` link.
+    expireStates(now)
     return (added, released)
   }
 
-  /// Draws half of the missing links, since the peers are drawing too. Among few peers it takes all.
+  /// Picks peers for half of the missing links, because other nodes are picking this node at the same time. If there
+  /// are at most twice as many candidates as the fanout, picks all of them.
   private func missingLinks(_ candidates: [Candidate], _ generator: inout SeededGenerator) -> [PeerIndex] {
     let others = candidates.filter { !contains($0.peer) }
     guard candidates.count > 2 * fanout else { return others.map(\.peer) }
-    let counted = candidates.filter(\.counts)
-    let pool = counted.count > 2 * fanout || others.contains(where: \.counts) ? counted : candidates
+    let counted = candidates.filter(\.isCounted)
+    let pool = counted.count > 2 * fanout || others.contains(where: \.isCounted) ? counted : candidates
     let missing = 2 * fanout - pool.count { contains($0.peer) }
     return unused(pool).sample((missing + 1) / 2, &generator).map(\.peer)
   }
@@ -138,12 +146,12 @@ struct Mesh: Sendable {
     candidates.filter { candidate in !links.contains { $0.peer == candidate.peer } }
   }
 
-  private mutating func timeStates(_ now: UInt64) {
+  private mutating func expireStates(_ now: UInt64) {
     links = links.compactMap { link in
-      guard link.state != .plain else { return link }
+      guard link.state != .normal else { return link }
       let end = link.endMicroseconds ?? now + (link.isLeaving ? Self.leavingMicroseconds : Self.neededMicroseconds)
       if now < end { return Link(peer: link.peer, state: link.state, endMicroseconds: end) }
-      return link.isLeaving ? nil : Link(peer: link.peer, state: .plain)
+      return link.isLeaving ? nil : Link(peer: link.peer, state: .normal)
     }
     nextEndMicroseconds = links.compactMap(\.endMicroseconds).min() ?? .max
   }
@@ -151,8 +159,10 @@ struct Mesh: Sendable {
 
 extension Array {
   fileprivate func sample(_ size: Int, _ generator: inout SeededGenerator) -> Self {
-    var (rest, drawn) = (self, Self())
-    while drawn.count < size, !rest.isEmpty { drawn.append(rest.remove(at: Int(generator.below(UInt64(rest.count))))) }
+    var (undrawn, drawn) = (self, Self())
+    while drawn.count < size, !undrawn.isEmpty {
+      drawn.append(undrawn.remove(at: Int(generator.below(UInt64(undrawn.count)))))
+    }
     return drawn
   }
 }

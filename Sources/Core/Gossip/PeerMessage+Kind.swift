@@ -1,12 +1,13 @@
 import Membership
 
 extension PeerMessage {
-  /// What a frame between members is for. Metrics and benchmarks count frames by it.
+  /// The category of a frame between members. Metrics and benchmarks count frames by category.
   package enum Kind: Int, CaseIterable, Sendable {
     case batch, head, heartbeat, tally, word, announce
     /// Prunes, grafts and releases.
     case prune
-    /// Requests for batches, and the ends of their answers. A link's first message has the same frame type.
+    /// Requests for batches, and the `served` messages that end their responses. Also the `version` message that opens
+    /// a connection, because it has the same frame type as `served`.
     case request
     /// Digests, version vectors and lists of logs.
     case digest
@@ -30,7 +31,7 @@ extension PeerMessage {
       }
     }
 
-    /// The name of the case. It is a label of a metric, so a case keeps its name.
+    /// The name of the case. Metrics use it as a label, so cases must not be renamed.
     package var name: String { "\(self)" }
   }
 

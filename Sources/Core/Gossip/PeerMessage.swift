@@ -2,12 +2,12 @@ import EventLog
 import Membership
 import Primitives
 
-/// A message between members, after the handshake. The raw frame types are part of the protocol.
+/// A message that nodes exchange after the handshake. The numeric frame types are part of the wire protocol.
 ///
 /// ```
 /// 0x10 batch      sealed batch
-/// 0x11 heartbeat  view varint, flags u8 (1 speaker, 2 beat, 4 clock, 8 unheard, 16 wants a word, 32 awaited,
-///                 64 lead, 128 wants direct heartbeats),
+/// 0x11 heartbeat  view varint, flags u8 (1 speaker, 2 beat, 4 clock, 8 unheard, 16 wants signed heartbeats,
+///                 32 awaited, 64 lead, 128 wants direct heartbeats),
 ///                 [speaker varint], [promise varint, sequence varint, hash 32], [clock varint],
 ///                 [count varint, origin varint…], [awaited varint], count varint, (origin varint, sequence varint,
 ///                 hash 32)…
@@ -16,17 +16,18 @@ import Primitives
 /// 0x13 request    origin varint, from varint, through varint
 /// 0x14 digest     view varint, final varint, checkpoint varint, checkpoint hash 32, applied hash 32, flags u8
 ///                 (1 book hash, 2 answer), [book hash 32]
-/// 0x15 vector     version vector of what is held
+/// 0x15 vector     version vector of the entries that the sender holds
 /// 0x16 addresses  count varint, address records
-/// 0x17 served     origin varint, last sequence varint: ends the answer to a request
-/// 0x17 version    65,535 varint, 2^62 + rules varint
+/// 0x17 served     origin varint, last sequence varint: ends the response to a request
+/// 0x17 version    65,535 varint, 2^62 + protocol version varint
 /// 0x1d prune      count varint, origins varint: "announce their batches to me, I get them sooner from others"
 /// 0x18–0x1b       failure detection, see `DetectorMessage`
-/// 0x1c word       a heartbeat with speaker, and its signature 64: passed on to those who do not hear the speaker
-/// 0x1e proof      two batches that one author has signed for one place, see `Equivocation`
-/// 0x1f head       origin varint, view varint, sequence varint, hash 32, stamp varint, signature 64, see `SignedHead`
+/// 0x1c word       a heartbeat with speaker, signature 64: relayed to nodes that do not hear the speaker directly
+/// 0x1e proof      two conflicting batches that one author signed for one log position, see `Equivocation`
+/// 0x1f head       origin varint, view varint, sequence varint, hash 32, timestamp varint, signature 64,
+///                 see `SignedHead`
 /// 0x20–0x2b       view change, see `ViewMessage`
-/// 0x2c recall     rules varint, view varint, count varint, (origin varint, sequence varint)…
+/// 0x2c recall     protocol version varint, view varint, count varint, (origin varint, sequence varint)…
 /// 0x2d offer      view varint, flags u8 (1 token, 2 probation), [token u64], [probation microseconds varint]
 /// 0x2e voids      void commands for a writer to log, see `VoidCommands`
 /// 0x2f logs       known origins varint, count varint, (origin varint, sequence varint)…
@@ -34,7 +35,7 @@ import Primitives
 /// 0x35–0x36       the archive of origins, see `ArchiveMessage`
 /// 0x37 tally      merged heartbeats, see `Tally`
 /// 0x38 graft      count varint, origins varint: undoes a prune
-/// 0x39 release    nothing
+/// 0x39 release    empty: removes the link from the mesh
 /// ```
 public enum PeerMessage: Equatable, Sendable {
   case batch(SealedBatch)
@@ -49,21 +50,22 @@ public enum PeerMessage: Equatable, Sendable {
   case prune([OriginIndex])
   /// "Push the batches of these origins to me again."
   case graft([OriginIndex])
-  /// "Our link leaves the mesh."
+  /// "Remove the link between us from the gossip mesh."
   case release
   indirect case detector(DetectorMessage)
   indirect case view(SignedViewMessage)
   indirect case word(SignedHeartbeat)
   indirect case snapshot(SnapshotMessage)
-  /// "This author has signed two logs."
+  /// "Here is proof that this author has signed two conflicting logs."
   indirect case proof(Equivocation)
   /// "This will be the head of my log once the next batch is on disk."
   indirect case head(SignedHead)
-  /// "My program knows these rules; what have I acked?" The first message of a link.
+  /// "My binary supports this protocol version. How much have I acked?" The first message on a connection; the reply is
+  /// `recall`.
   case version(Rules)
   indirect case recall(Recall)
   indirect case offer(OfferToWrite)
-  /// "These commands of mine became void, and I am no writer: log them."
+  /// "These commands of mine became void, and I am not a writer. Append them to your log."
   case voids(VoidCommands)
   case logs(ActiveLogs)
   indirect case archive(ArchiveMessage)
@@ -119,7 +121,7 @@ public enum PeerMessage: Equatable, Sendable {
     }
   }
 
-  /// Everything after the frame type.
+  /// The encoded message, without the frame type.
   public var body: [UInt8] {
     var writer = ByteWriter(reserving: 128)
     writeBody(to: &writer)
@@ -154,7 +156,7 @@ public enum PeerMessage: Equatable, Sendable {
     }
   }
 
-  /// - Throws: `CodecError`; `.unknown` for a frame type of a later version.
+  /// - Throws: `CodecError`. The error is `.unknown` for a frame type that a later version introduced.
   public init(frameType: UInt8, body: UnsafeRawBufferPointer) throws(CodecError) {
     if DetectorMessage.FrameType(rawValue: frameType) != nil {
       self = .detector(try DetectorMessage(frameType: frameType, body: body))

@@ -7,10 +7,10 @@ extension Head: ByteRecord {
   }
 }
 
-/// "No entry of mine after `head` has a stamp at or below `promise`."
+/// A writer's promise: "No entry of mine after `head` has a timestamp at or below `promise`."
 public struct Beat: Equatable, Sendable, ByteRecord {
   public var promise: Stamp
-  /// End of a batch of the promising origin.
+  /// The end of a batch in the promising writer's log.
   public var head: Head
   public init(promise: Stamp, head: Head) {
     self.promise = promise
@@ -22,7 +22,7 @@ public struct Beat: Equatable, Sendable, ByteRecord {
   }
 }
 
-/// "I hold `head.sequence` entries of `origin` on my disk."
+/// A member's acknowledgement: "I have the first `head.sequence` entries of `origin` on my disk."
 public struct Ack: Hashable, Sendable, ByteRecord {
   public var origin: OriginIndex
   public var head: Head
@@ -36,47 +36,50 @@ public struct Ack: Hashable, Sendable, ByteRecord {
   }
 }
 
+/// A node's report of its clock. Peers derive the cluster time from these readings.
 public struct ClockReading: Equatable, Sendable {
-  /// The latest time that a stamp can hold.
+  /// The latest time that a timestamp can represent.
   public static let wallMillisecondsMax: UInt64 = (1 << 48) - 1
 
-  /// The speaker's own clock, without corrections from peers.
+  /// The sender's own wall clock, without corrections from peers.
   ///
-  /// Not its promise: promises follow the stamps that others give, so a fast clock would hear itself in them.
+  /// The sender's promise cannot serve as its clock reading. Promises follow the timestamps of other nodes, so a node
+  /// with a fast clock would see its own time reflected in them.
   public var wallMilliseconds: UInt64
-  /// How far the time that the speaker uses is ahead of that clock, in milliseconds; mostly 0.
+  /// How far the time that the sender uses is ahead of its wall clock, in milliseconds. Usually 0.
   public var leadMilliseconds: Int64
   public init(wallMilliseconds: UInt64, leadMilliseconds: Int64 = 0) {
     self.wallMilliseconds = wallMilliseconds
     self.leadMilliseconds = leadMilliseconds
   }
 
-  /// Whether a stamp can hold this time, with and without the lead.
+  /// Whether a timestamp can represent this time, both with and without the lead.
   fileprivate var fitsStamp: Bool {
     guard wallMilliseconds <= Self.wallMillisecondsMax else { return false }
     return (-Int64(wallMilliseconds)...Int64(Self.wallMillisecondsMax - wallMilliseconds)).contains(leadMilliseconds)
   }
 }
 
-/// A member's promise and its changed acks. It sends one after a commit, and periodically.
+/// A message with a member's promise and its changed acks. A member sends it after each disk commit, and periodically.
 ///
-/// Without promise and acks it only says that the speaker is there, and in which view.
+/// A heartbeat without a promise and without acks only shows that the sender is alive, and which view it is in.
 public struct Heartbeat: Equatable, Sendable, ByteRecord {
   public var view: UInt64
-  /// The member that speaks; nil for a node that only follows.
+  /// The sender's origin as a member. Nil if the sender is not a member.
   public var speaker: OriginIndex?
   public var beat: Beat?
   public var acks: [Ack]
-  /// Nil if the speaker does not say.
+  /// The sender's clock reading, if it included one.
   public var clock: ClockReading?
-  /// Members that the speaker does not hear: the receiver relays their signed heartbeats.
+  /// The members from which the sender receives no heartbeats. It asks the receiver to relay their signed heartbeats.
   public var unheard: [OriginIndex]
-  /// Somebody does not hear the receiver: it is to sign its heartbeats.
+  /// Asks the receiver to sign its heartbeats so that they can be relayed, because some node does not receive them
+  /// directly.
   public var wantsWord: Bool
-  /// Readers at the speaker wait until everything up to this stamp is final: the receiver promises as much, although
-  /// nothing is written. Zero if there are none.
+  /// Readers on the sender wait until all entries up to this timestamp are final. The receiver should promise this
+  /// timestamp even if no entries are being written. Zero if no reader is waiting.
   public var awaited: Stamp
-  /// Tallies do not serve the speaker: the receiver sends it heartbeats.
+  /// Asks the receiver for direct heartbeats, because tallies are not working for the sender.
   public var wantsDirect: Bool
   public init(
     view: UInt64, speaker: OriginIndex?, beat: Beat?, acks: [Ack], clock: ClockReading? = nil,
@@ -95,8 +98,8 @@ public struct Heartbeat: Equatable, Sendable, ByteRecord {
 
   private var flags: UInt8 {
     let fields: UInt8 = (speaker == nil ? 0 : 1) | (beat == nil ? 0 : 2) | (clock == nil ? 0 : 4)
-    let wishes: UInt8 = (unheard.isEmpty ? 0 : 8) | (wantsWord ? 16 : 0) | (awaited == .zero ? 0 : 32)
-    return fields | wishes | (clock?.leadMilliseconds ?? 0 == 0 ? 0 : 64) | (wantsDirect ? 128 : 0)
+    let requests: UInt8 = (unheard.isEmpty ? 0 : 8) | (wantsWord ? 16 : 0) | (awaited == .zero ? 0 : 32)
+    return fields | requests | (clock?.leadMilliseconds ?? 0 == 0 ? 0 : 64) | (wantsDirect ? 128 : 0)
   }
 
   public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
@@ -118,18 +121,18 @@ public struct Heartbeat: Equatable, Sendable, ByteRecord {
   }
 }
 
-/// Summary of a replica's state at one instant, exchanged each round.
+/// A summary of a replica's state at one instant. Two peers exchange digests in each anti-entropy round.
 public struct Digest: Equatable, Sendable, ByteRecord {
   public var view: UInt64
   public var finalStamp: Stamp
-  /// Newest checkpoint; 0 and zero where there is none.
+  /// The number and hash of the newest checkpoint. Both are zero if there is no checkpoint.
   public var checkpointNumber: UInt64
   public var checkpointHash: Hash256
-  /// Hash of the vector of applied entries.
+  /// A hash that identifies which entries of each log the replica has applied.
   public var appliedHash: Hash256
-  /// Hash of the book at that vector, if it is known already.
+  /// The hash of the book after exactly those entries. Nil if it has not been computed yet.
   public var bookHash: Hash256?
-  /// True in the answer to a digest; it is not answered again.
+  /// True if this digest is a reply to another digest. A reply gets no further reply.
   public var isAnswer: Bool
   public init(
     view: UInt64, finalStamp: Stamp, checkpointNumber: UInt64 = 0, checkpointHash: Hash256 = .zero,
@@ -154,6 +157,7 @@ public struct Digest: Equatable, Sendable, ByteRecord {
   }
 }
 
+/// An inclusive range of sequence numbers in one origin's log.
 public struct LogRange: Equatable, Sendable, ByteRecord {
   public var origin: OriginIndex
   public var from: UInt64
@@ -170,17 +174,19 @@ public struct LogRange: Equatable, Sendable, ByteRecord {
   }
 }
 
-/// A member's word: its beat and all its acks, signed, for those who do not hear it. Others pass it on.
+/// A member's promise and all its acks, signed so that peers can relay them to nodes that do not hear the member
+/// directly. The wire protocol calls this message a `word`.
 ///
-/// It is true whenever it arrives: beats and acks only grow, and count in their own view only. So a word
-/// that comes late, twice or again means nothing new.
+/// Promises and acks only increase, and count only in their own view. So a signed heartbeat stays true, and is harmless
+/// if it is delayed, duplicated or replayed.
+///
 /// Source: `docs/internals/protocol.md`.
 public struct SignedHeartbeat: Equatable, Sendable, ByteRecord {
-  /// It names its speaker, and asks for nothing.
+  /// The signed content. Its `speaker` is set, and it carries no requests.
   public let heartbeat: Heartbeat
   public let signature: Signature
 
-  /// - Precondition: the heartbeat names its speaker, asks for nothing and acks no more logs than a view has members.
+  /// - Precondition: the heartbeat has a `speaker`, carries no requests, and has at most `Limits.membersMax` acks.
   public init(heartbeat: Heartbeat, signature: Signature) {
     precondition(Self.mayBeSigned(heartbeat))
     self.heartbeat = heartbeat
@@ -192,7 +198,8 @@ public struct SignedHeartbeat: Equatable, Sendable, ByteRecord {
       && heartbeat.awaited == .zero && heartbeat.acks.count <= Limits.membersMax
   }
 
-  /// `"rialto.word.1" ‖ cluster id ‖ heartbeat`; view and speaker are in the heartbeat.
+  /// The bytes that the member signs: `"rialto.word.1" ‖ cluster id ‖ heartbeat`. The heartbeat includes the view and
+  /// the sender.
   public static func signedBytes(_ heartbeat: Heartbeat, cluster: Hash256) -> [UInt8] {
     var writer = ByteWriter(
       signing: "rialto.word.1", cluster: cluster, reserving: 128 + 44 * heartbeat.acks.count)
@@ -210,11 +217,11 @@ public struct SignedHeartbeat: Equatable, Sendable, ByteRecord {
   }
 }
 
-/// "I hold these heads; ask if you lack them."
+/// A message that advertises batches without sending them: "I hold these log ranges. Request them if you lack them."
 public struct Announcement: Equatable, Sendable, ByteRecord {
-  /// Counts the announcements over this connection: a gap tells the receiver that frames are being lost.
+  /// The serial number of this announcement on its connection. A gap shows the receiver that frames are being lost.
   public var number: UInt64
-  /// The sender misses frames from others: it wants payloads over each link of its mesh.
+  /// The sender is losing many incoming frames, and asks every peer in its mesh to push all batches to it.
   public var losesFrames: Bool
   public var heads: [LogRange]
   public init(_ heads: [LogRange], number: UInt64 = 1, losesFrames: Bool = false) {

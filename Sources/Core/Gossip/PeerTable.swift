@@ -1,8 +1,8 @@
 import EventLog
 import Primitives
 
-/// Names a node that this node is linked to: a member, or one that only follows. The owner of the links assigns it, in
-/// no particular order, and may reuse it once the link is down.
+/// Identifies a connected peer, which may or may not be a member. The code that manages the connections assigns the
+/// indices in no particular order, and may reuse an index once its connection has closed.
 public struct PeerIndex: Hashable, Comparable, Sendable, CustomStringConvertible {
   public let value: UInt32
   public init(_ value: UInt32) { self.value = value }
@@ -13,68 +13,76 @@ public struct PeerIndex: Hashable, Comparable, Sendable, CustomStringConvertible
 
 /// The requests that a heartbeat carries.
 struct HeartbeatRequests: Equatable, Sendable {
-  /// Members that the sender does not hear: it wants their signed heartbeats.
+  /// The members from which the sender receives no heartbeats. It asks the receiver to relay their signed heartbeats.
   var unheard: [OriginIndex] = []
-  /// Somebody does not hear the receiver: it is to sign its heartbeats.
+  /// Asks the receiver to sign its heartbeats so that they can be relayed, because some node does not receive them
+  /// directly.
   var wantsWord = false
-  /// Readers of the sender wait for promises up to here.
+  /// The timestamp that readers on the sender need the writers to promise.
   var awaited = Stamp.zero
-  /// Tallies do not serve the sender.
+  /// Asks the receiver for direct heartbeats, because tallies are not working for the sender.
   var wantsDirect = false
 
   var concernsRelay: Bool { wantsWord || !unheard.isEmpty }
 
-  /// A lower `awaited` is not news.
-  func isNews(after told: HeartbeatRequests) -> Bool {
-    unheard != told.unheard || wantsWord != told.wantsWord || awaited > told.awaited || wantsDirect != told.wantsDirect
+  /// Whether these requests differ from those last sent. A lower `awaited` does not count as a difference.
+  func needsSending(after sent: HeartbeatRequests) -> Bool {
+    unheard != sent.unheard || wantsWord != sent.wantsWord || awaited > sent.awaited || wantsDirect != sent.wantsDirect
   }
 }
 
+/// The gossip state for one peer: what the peer holds, what this node has sent to it, and when it was last heard.
 struct PeerState: Sendable {
   var isConnected = false
-  /// It is a member of the present view. Others are given what members are, but nothing is expected of them.
+  /// Whether the peer is a member of the current view. Non-members receive the same data as members, but this node
+  /// never waits for them.
   var isMember = false
-  /// See `Mesh.Candidate`.
+  /// See `Mesh.Candidate` for this field and the next.
   var isNew = true
-  var knowsRelease = false
-  /// False while its queue of unsent bytes is over the limit: nothing is pushed to it then, it asks later.
+  var supportsRelease = false
+  /// False while the peer's send queue is over its limit (backpressure). No batches are pushed to the peer then, and it
+  /// requests them later.
   var isWritable = true
-  /// On its disk, as it said.
+  /// How much of each log the peer has acked as being on its disk.
   var acked = VersionVector()
-  /// Handed to the present connection; with `acked`, what need not be sent again.
+  /// How much of each log was sent over the current connection, or was shown by the peer to be in its possession.
+  /// Entries covered by `sent` or `acked` need not be sent again.
   var sent = VersionVector()
-  /// Our acks that this connection has been told.
-  var told = VersionVector()
-  /// Our newest promise that it has been told.
-  var toldPromise = Stamp.zero
-  /// The view of our last heartbeat to it.
-  var toldView: UInt64?
+  /// This node's acks that have been sent over the current connection.
+  var acksSent = VersionVector()
+  /// The newest promise that this node has sent to the peer.
+  var promiseSent = Stamp.zero
+  /// The view number in this node's last heartbeat to the peer.
+  var viewSent: UInt64?
   var lastHeartbeatMicroseconds: UInt64 = 0
-  /// Since when there is something that it has not been told.
-  var newsMicroseconds: UInt64?
-  /// The newest view of which it has sent a heartbeat over this connection.
+  /// Since when a new promise or ack has been waiting to be sent to the peer.
+  var updatePendingSinceMicroseconds: UInt64?
+  /// The newest view in which the peer has sent a heartbeat or tally over this connection.
   var heardView: UInt64?
-  /// When it was told all acks last.
-  var lastFullMicroseconds: UInt64 = 0
-  /// When it last sent a heartbeat or a tally over this link; when a tally last named it as heard; the later of both.
-  var spokeMicroseconds: UInt64 = 0
+  /// When this node last sent all its acks to the peer, rather than only the changed acks.
+  var lastFullAcksMicroseconds: UInt64 = 0
+  /// `heardDirectlyMicroseconds` is when the peer last sent a heartbeat or tally over this connection.
+  /// `talliedMicroseconds` is when a tally last listed the peer as heard. `heardMicroseconds` is the later of that
+  /// listing and the peer's last heartbeat.
+  var heardDirectlyMicroseconds: UInt64 = 0
   var talliedMicroseconds: UInt64?
   var heardMicroseconds: UInt64 = 0
-  /// The member as which it speaks.
+  /// The peer's origin as a member, according to its last heartbeat.
   var speaker: OriginIndex?
-  /// That member's place in the view, if it is a writer.
-  var writerPlace: Int?
-  /// Its latest requests, and our latest requests to it.
-  var wants = HeartbeatRequests()
-  var toldWishes = HeartbeatRequests()
-  /// Signed heartbeats that it was sent, each member's newest.
+  /// The peer's position in `View.members`. Nil unless the peer is a writer.
+  var writerPosition: Int?
+  /// The requests in the peer's last heartbeat, and those in this node's last heartbeat to the peer.
+  var requestsReceived = HeartbeatRequests()
+  var requestsSent = HeartbeatRequests()
+  /// For each member, the last signed heartbeat that this node sent to the peer.
   var relayed: [RelayedHeartbeat] = []
-  /// Payloads and announcements on their way to it.
+  /// The link's broadcast-tree state, including the batches and announcements that wait to be sent.
   var link = TreeLink()
 
-  /// It was asked for `asked` and gave entries through `through`: less than nothing new means that it has no more.
-  mutating func shown(_ origin: OriginIndex, through: UInt64, asked: ClosedRange<UInt64>?) {
-    if let asked, through < asked.lowerBound { forgetHeld(past: through, of: origin) }
+  /// Handles the end of the peer's response to a request for the range `requested`. If the response ends before that
+  /// range begins, the peer holds nothing after `through`.
+  mutating func requestServed(_ origin: OriginIndex, through: UInt64, requested: ClosedRange<UInt64>?) {
+    if let requested, through < requested.lowerBound { forgetHeld(past: through, of: origin) }
   }
 
   mutating func forgetHeld(past sequence: UInt64, of origin: OriginIndex) {
@@ -88,5 +96,5 @@ struct PeerState: Sendable {
 
   func isHeard(at now: UInt64) -> Bool { now < heardMicroseconds + Relay.silenceMicroseconds }
 
-  func reach(_ origin: OriginIndex) -> UInt64 { max(acked[origin], sent[origin]) }
+  func knownHeld(_ origin: OriginIndex) -> UInt64 { max(acked[origin], sent[origin]) }
 }

@@ -2,57 +2,62 @@ import EventLog
 import Membership
 import Primitives
 
-/// Which writers are not heard here, which peers relay their signed heartbeats ("words"), and the newest of these.
+/// Routes heartbeats around a broken link. Tracks which writers this node does not hear, which peers relay their signed
+/// heartbeats, and the newest signed heartbeat of each member.
 ///
-/// Without tallies, each member beats and acks to every other. Where one such link is silent, others relay:
+/// Without tallies, each member sends its promises and acks directly to every other member. If one of these links stops
+/// delivering, other nodes relay:
 ///
 /// ```
-/// a  does not hear x, and says so to up to three others, r among them
-/// r  tells x that its word is wanted
-/// x  signs its beat and acks when they change, at most every 10 ms, and sends them to r
-/// r  checks the signature and relays what is news to a
+/// a  receives no heartbeats from x, and reports that to up to three peers, among them r
+/// r  asks x for signed heartbeats (`wantsWord`)
+/// x  signs its promise and acks when they change, at most every 10 ms, and sends them to r
+/// r  verifies the signature, and forwards the heartbeat to a if it contains anything new
 /// ```
-/// Heartbeats repeat each step as long as it holds. When all is well, nobody signs. A relay that does not hear x either
-/// asks others in turn.
+/// Every heartbeat repeats these requests for as long as they apply. While all links work, no node signs heartbeats. A
+/// relay that does not hear x either asks its own peers in the same way.
+///
 /// Source: `docs/internals/wire.md`.
 struct Relay: Sendable {
-  /// A link is silent after this: members speak every 200 ms at least.
+  /// A link counts as silent after this long without a heartbeat. Members send a heartbeat at least every 200 ms.
   static let silenceMicroseconds: UInt64 = 300_000
-  /// Between two words of one member; a relay allows for some jitter.
-  static let wordMicroseconds: UInt64 = 10_000
-  static let passMicroseconds: UInt64 = 6_000
-  /// A word that has not changed is told again after this: it may have been lost.
+  /// The minimum interval between two signed heartbeats of one member. The minimum interval for forwarding them is
+  /// shorter, to allow for jitter.
+  static let signIntervalMicroseconds: UInt64 = 10_000
+  static let forwardIntervalMicroseconds: UInt64 = 6_000
+  /// An unchanged signed heartbeat is resent after this long, in case it was lost.
   static let repeatMicroseconds: UInt64 = 200_000
-  /// A peer that was asked and has brought no news for so long, although entries wait to become final, is replaced.
+  /// A relay is replaced if it has delivered nothing new for this long while entries wait to become final.
   static let reviewMicroseconds: UInt64 = 300_000
-  /// How many peers are first asked to relay a member's word, and how many of them keep relaying it.
-  static let askedMax = 3
-  static let keptMax = 2
+  /// How many peers are initially asked to relay a member's heartbeats, and how many of those are kept as relays.
+  static let initialRelaysMax = 3
+  static let keptRelaysMax = 2
 
   struct Member: Sendable {
     let origin: OriginIndex
-    /// The writers are a majority, so finality needs nobody else's word.
+    /// Only writers' heartbeats are relayed. The writers form a majority, so finality needs no other member's
+    /// heartbeats.
     let isWriter: Bool
-    /// Since when it is watched.
+    /// Since when this node has been expecting heartbeats from the member.
     var sinceMicroseconds: UInt64?
     var isUnheard = false
-    var asked: [PeerIndex] = []
+    var relays: [PeerIndex] = []
     var reviewAtMicroseconds: UInt64 = 0
-    /// Asked peers that have brought news since the last review. Old news do not count: two peers that do not hear the
-    /// member either would tell them to each other for ever.
-    var broughtBy: [PeerIndex] = []
-    /// Its newest word from any relay, and how many there were before.
-    var word: SignedHeartbeat?
+    /// The relays that have delivered new information since the last review. Repeated information does not count.
+    /// Otherwise two peers that both cannot hear the member would keep each other as relays for ever.
+    var usefulRelays: [PeerIndex] = []
+    /// The member's newest signed heartbeat from any relay. `version` increases each time it is replaced.
+    var signedHeartbeat: SignedHeartbeat?
     var version: UInt64 = 0
   }
 
-  /// The members of the present view, by place. They may include this node.
+  /// The members of the current view, in the order of `View.members`. They may include this node.
   private(set) var members: [Member]
-  /// When each member was last heard, by the same places.
+  /// Tracks when each member was last heard, in the same order as `members`.
   var watch: SilenceWatch
-  /// Since when something waits to become final.
+  /// Since when entries have been waiting to become final. Nil while the node is idle.
   private var busySinceMicroseconds: UInt64?
-  /// This node's own word, how many there were before, and when it was signed.
+  /// This node's newest signed heartbeat, a counter that increases with each new one, and the time of signing.
   private(set) var own: SignedHeartbeat?
   private(set) var ownVersion: UInt64 = 0
   private(set) var signedMicroseconds: UInt64?
@@ -61,141 +66,147 @@ struct Relay: Sendable {
 
   init(view: View, before: Relay? = nil) {
     members = view.members.map { origin in
-      let since = before?.place(origin).flatMap { before?.members[$0].sinceMicroseconds }
+      let since = before?.memberPosition(origin).flatMap { before?.members[$0].sinceMicroseconds }
       return Member(origin: origin, isWriter: view.isWriter(origin), sinceMicroseconds: since)
     }
     watch = before?.watch ?? SilenceWatch(view: view)
     watch.enter(view)
   }
 
-  func place(_ origin: OriginIndex) -> Int? { watch.place(origin) }
+  func memberPosition(_ origin: OriginIndex) -> Int? { watch.place(origin) }
 
-  /// A member's heartbeat or tally has arrived, so its word is not needed.
-  mutating func heard(_ origin: OriginIndex, nowMicroseconds now: UInt64) {
+  /// Records that a heartbeat or tally has arrived directly from a member, so that the member needs no relay.
+  mutating func recordHeard(_ origin: OriginIndex, nowMicroseconds now: UInt64) {
     watch.heardHeartbeat(origin, nowMicroseconds: now)
-    if isAsking, let place = place(origin) { stopAsking(place) }
+    if isAsking, let position = memberPosition(origin) { stopRelayRequests(position) }
   }
 
-  /// A tally names a member as heard. That does not repair a link which is known to be silent.
-  mutating func heardOf(_ place: Int, nowMicroseconds now: UInt64) {
-    if members[place].isUnheard { return watch.heard(members[place].origin, nowMicroseconds: now) }
-    watch.heardHeartbeat(members[place].origin, nowMicroseconds: now)
+  /// Records that a tally lists a member as heard. If the direct link to that member is known to be silent, relaying
+  /// continues.
+  mutating func recordHeardInTally(_ position: Int, nowMicroseconds now: UInt64) {
+    if members[position].isUnheard { return watch.heard(members[position].origin, nowMicroseconds: now) }
+    watch.heardHeartbeat(members[position].origin, nowMicroseconds: now)
   }
 
-  private mutating func stopAsking(_ place: Int) {
-    guard members[place].isUnheard else { return }
-    members[place].isUnheard = false
-    members[place].asked = []
-    members[place].broughtBy = []
+  private mutating func stopRelayRequests(_ position: Int) {
+    guard members[position].isUnheard else { return }
+    members[position].isUnheard = false
+    members[position].relays = []
+    members[position].usefulRelays = []
     unheardCount -= 1
   }
 
-  /// Looks who has fallen silent, and whom to ask for its word.
+  /// Finds the writers whose direct links have gone silent, and chooses the peers that are asked to relay their
+  /// heartbeats.
   /// - Parameters:
-  ///   - isBusy: something waits to become final.
-  ///   - expected: the only member that has a reason to speak to this node now; nil if all have.
-  ///   - patience: how long frames may take at the present load. Signed heartbeats would only add to an overload.
-  ///   - candidates: who may be asked for a member's word.
-  mutating func look(
+  ///   - isBusy: entries are waiting to become final.
+  ///   - expected: the only member that should currently send to this node (the collector). Nil if all members should.
+  ///   - expectedDelay: how long frames may take under the current load. A link is not declared silent sooner, because
+  ///     signed heartbeats would only add to an overload.
+  ///   - candidates: returns the peers that may be asked to relay a member's heartbeats.
+  mutating func detectSilence(
     nowMicroseconds now: UInt64, me: OriginIndex?, isBusy: Bool, expected: OriginIndex? = nil,
-    patience: UInt64 = 0,
+    expectedDelay: UInt64 = 0,
     candidates: (OriginIndex) -> [PeerIndex],
     _ generator: inout SeededGenerator
   ) {
     busySinceMicroseconds = isBusy ? busySinceMicroseconds ?? now : nil
-    for place in members.indices where members[place].origin != me {
-      let since = members[place].sinceMicroseconds ?? now
-      members[place].sinceMicroseconds = since
-      let heard = watch.lastHeartbeat(at: place).map { $0.microseconds + $0.stalledMicroseconds } ?? 0
-      guard members[place].isWriter, now >= max(since, heard) + max(patience, Self.silenceMicroseconds)
+    for position in members.indices where members[position].origin != me {
+      let since = members[position].sinceMicroseconds ?? now
+      members[position].sinceMicroseconds = since
+      let heard = watch.lastHeartbeat(at: position).map { $0.microseconds + $0.stalledMicroseconds } ?? 0
+      guard members[position].isWriter, now >= max(since, heard) + max(expectedDelay, Self.silenceMicroseconds)
       else {
-        if let expected, members[place].origin != expected { members[place].sinceMicroseconds = now }
-        stopAsking(place)
+        if let expected, members[position].origin != expected { members[position].sinceMicroseconds = now }
+        stopRelayRequests(position)
         continue
       }
-      if !members[place].isUnheard { unheardCount += 1 }
-      members[place].isUnheard = true
-      guard now >= members[place].reviewAtMicroseconds || members[place].asked.isEmpty else { continue }
-      members[place].reviewAtMicroseconds = now + Self.reviewMicroseconds
-      let useful = members[place].broughtBy.prefix(Self.keptMax)
-      let before = members[place].asked
-      members[place].broughtBy = []
+      if !members[position].isUnheard { unheardCount += 1 }
+      members[position].isUnheard = true
+      guard now >= members[position].reviewAtMicroseconds || members[position].relays.isEmpty else { continue }
+      members[position].reviewAtMicroseconds = now + Self.reviewMicroseconds
+      let useful = members[position].usefulRelays.prefix(Self.keptRelaysMax)
+      let before = members[position].relays
+      members[position].usefulRelays = []
       let isStuck = busySinceMicroseconds.map { now >= $0 + Self.reviewMicroseconds } ?? false
       guard useful.isEmpty, before.isEmpty || isStuck else {
-        if !useful.isEmpty { members[place].asked = Array(useful) }
+        if !useful.isEmpty { members[position].relays = Array(useful) }
         continue
       }
-      members[place].asked = []
-      // Not those again who brought nothing, if there are others.
-      let all = candidates(members[place].origin)
+      members[position].relays = []
+      // Avoid the previous relays, which delivered nothing, unless there are no other candidates.
+      let all = candidates(members[position].origin)
       let others = all.filter { !before.contains($0) }
       var choice = others.isEmpty ? all : others
-      for _ in 0..<min(Self.askedMax, choice.count) {
-        members[place].asked.append(choice.remove(at: Int(generator.below(UInt64(choice.count)))))
+      for _ in 0..<min(Self.initialRelaysMax, choice.count) {
+        members[position].relays.append(choice.remove(at: Int(generator.below(UInt64(choice.count)))))
       }
     }
   }
 
   func wanted(of peer: PeerIndex) -> [OriginIndex] {
     guard isAsking else { return [] }
-    return members.indices.compactMap { members[$0].asked.contains(peer) ? members[$0].origin : nil }
+    return members.indices.compactMap { members[$0].relays.contains(peer) ? members[$0].origin : nil }
   }
 
   mutating func disconnected(_ peer: PeerIndex) {
-    for place in members.indices {
-      members[place].asked.removeAll { $0 == peer }
-      members[place].broughtBy.removeAll { $0 == peer }
+    for position in members.indices {
+      members[position].relays.removeAll { $0 == peer }
+      members[position].usefulRelays.removeAll { $0 == peer }
     }
   }
 
-  // MARK: Words
+  // MARK: Signed heartbeats
 
-  /// Whether a word says more than those of its speaker that are known.
+  /// Whether a heartbeat has a higher promise or ack than the stored signed heartbeat of the same member.
   func isNews(_ heartbeat: Heartbeat) -> Bool {
-    guard let speaker = heartbeat.speaker, let place = place(speaker) else { return false }
-    guard let known = members[place].word?.heartbeat else { return true }
+    guard let speaker = heartbeat.speaker, let position = memberPosition(speaker) else { return false }
+    guard let known = members[position].signedHeartbeat?.heartbeat else { return true }
     if let beat = heartbeat.beat, beat.promise > known.beat?.promise ?? .zero { return true }
     return !heartbeat.acks.allSatisfy { known.acks.covers($0) }
   }
 
-  /// Somebody has passed on news: it is of use.
-  private mutating func brought(_ place: Int, by peer: PeerIndex) {
-    if members[place].asked.contains(peer), !members[place].broughtBy.contains(peer) {
-      members[place].broughtBy.append(peer)
+  /// Records that a relay has delivered new information about the member at `position`.
+  private mutating func markUseful(_ position: Int, by peer: PeerIndex) {
+    if members[position].relays.contains(peer), !members[position].usefulRelays.contains(peer) {
+      members[position].usefulRelays.append(peer)
     }
   }
 
-  /// - Precondition: it is news, and genuine.
-  mutating func keep(_ word: SignedHeartbeat, from peer: PeerIndex) {
-    guard let speaker = word.heartbeat.speaker, let place = place(speaker) else { return }
-    brought(place, by: peer)
-    members[place].word = word
-    members[place].version += 1
+  /// Stores a member's signed heartbeat, so that it can be forwarded.
+  /// - Precondition: the heartbeat contains new information, and its signature is valid.
+  mutating func store(_ signed: SignedHeartbeat, from peer: PeerIndex) {
+    guard let speaker = signed.heartbeat.speaker, let position = memberPosition(speaker) else { return }
+    markUseful(position, by: peer)
+    members[position].signedHeartbeat = signed
+    members[position].version += 1
   }
 
-  /// Whether this node has to sign a new word: at once if the last one claims too much, after a branch of a forked log
-  /// was set aside.
+  /// Whether this node must sign a new heartbeat, because its promise or acks have changed. Signing is rate-limited,
+  /// except when the last signed heartbeat acks more than the node now holds. That happens after the node discards a
+  /// branch of a forked log.
   func mustSign(_ beat: Beat?, _ acks: [Ack], nowMicroseconds now: UInt64) -> Bool {
     guard let own, let signedMicroseconds else { return true }
     if own.heartbeat.beat == beat, own.heartbeat.acks == acks { return false }
-    return now >= signedMicroseconds + Self.wordMicroseconds || !own.heartbeat.acks.allSatisfy { acks.covers($0) }
+    return now >= signedMicroseconds + Self.signIntervalMicroseconds
+      || !own.heartbeat.acks.allSatisfy { acks.covers($0) }
   }
 
-  mutating func sign(_ word: SignedHeartbeat, nowMicroseconds now: UInt64) {
-    own = word
+  mutating func storeOwn(_ signed: SignedHeartbeat, nowMicroseconds now: UInt64) {
+    own = signed
     ownVersion += 1
     signedMicroseconds = now
   }
 }
 
 extension [Ack] {
-  /// Whether as much of that log is acked here.
+  /// Whether this list acks the same log at least as far as `ack` does.
   fileprivate func covers(_ ack: Ack) -> Bool {
     contains { $0.origin == ack.origin && $0.head.sequence >= ack.head.sequence }
   }
 }
 
-/// A member's signed heartbeat as a peer was sent it last.
+/// Records which version of a member's signed heartbeat was last sent to a peer, and when.
 struct RelayedHeartbeat: Sendable {
   var origin: OriginIndex
   var version: UInt64
@@ -203,14 +214,14 @@ struct RelayedHeartbeat: Sendable {
 }
 
 extension Gossip {
-  // MARK: Who is not heard
+  // MARK: Detecting silent links
 
   package var watch: SilenceWatch {
     get { relay.watch }
     _modify { yield &relay.watch }
   }
 
-  /// Lets the watch judge the members; comes with every tick.
+  /// Lets the `SilenceWatch` check which members are unreachable. Call it on every timer tick.
   package mutating func tickWatch(nowMicroseconds now: UInt64, _ actions: inout [WatchAction]) {
     relay.watch.tick(
       me: me, nowMicroseconds: now,
@@ -218,83 +229,86 @@ extension Gossip {
       &actions)
   }
 
-  /// Looks who has fallen silent, and passes on what is due; comes with every tick.
+  /// Detects silent links to writers, and forwards the signed heartbeats that are due. Call it on every timer tick.
   public mutating func lookForSilence(
     nowMicroseconds now: UInt64, isBusy: Bool, _ actions: inout [GossipAction]
   ) {
     guard seam(.relay, true) else { return }
-    relay.look(
+    relay.detectSilence(
       nowMicroseconds: now, me: me, isBusy: isBusy, expected: hasFallenBack || collector == me ? nil : collector,
-      patience: collecting?.patience ?? 0,
+      expectedDelay: collecting?.tallyTimeout ?? 0,
       candidates: { [table = peers] subject in
         let others = table.indices.filter {
           table[$0].isConnected && table[$0].isWritable && table[$0].speaker != subject
             && now < table[$0].heardMicroseconds + Relay.silenceMicroseconds
         }
-        // A follower may hear it, too, but a member is more likely to.
+        // Prefer members as relays. A non-member may also hear the writer, but that is less likely.
         let members = others.filter { table[$0].isMember }
         return (members.isEmpty ? others : members).map { PeerIndex(UInt32($0)) }
       }, &generator)
-    passOn(nowMicroseconds: now, &actions)
+    forwardSignedHeartbeats(nowMicroseconds: now, &actions)
   }
 
-  /// How many members are linked and were heard in the last `span`; this node is one if it is a member.
-  /// - Complexity: O(peers). A member has one link at most.
+  /// The number of members that are connected and were heard within the last `span` microseconds. Includes this node if
+  /// it is a member.
+  /// - Complexity: O(peers). A member has at most one connection.
   public func membersHeard(inLast span: UInt64, nowMicroseconds now: UInt64) -> Int {
-    var count = me.flatMap { relay.place($0) } == nil ? 0 : 1
+    var count = me.flatMap { relay.memberPosition($0) } == nil ? 0 : 1
     for index in peers.indices where peers[index].isConnected {
-      guard let speaker = peers[index].speaker, speaker != me, let place = relay.place(speaker),
-        let heard = relay.watch.lastHeartbeat(at: place)
+      guard let speaker = peers[index].speaker, speaker != me, let position = relay.memberPosition(speaker),
+        let heard = relay.watch.lastHeartbeat(at: position)
       else { continue }
       if now < heard.microseconds + span { count += 1 }
     }
     return count
   }
 
-  /// Every `PeerIndex` is below this.
+  /// An exclusive upper bound on the values of `PeerIndex` that are in use.
   package var peerCount: UInt32 { UInt32(peers.count) }
 
-  /// Whether a peer is linked and has sent a heartbeat in the last `span`, under any origin.
+  /// Whether a peer is connected and has sent a heartbeat within the last `span` microseconds, under any origin.
   public func isHeard(_ peer: PeerIndex, inLast span: UInt64, nowMicroseconds now: UInt64) -> Bool {
     isConnected(peer) && peers[peer.int].heardMicroseconds > 0 && now < peers[peer.int].heardMicroseconds + span
   }
 
-  /// Whether a writer's own link is silent, so that its heartbeats have to come through others.
+  /// Whether the direct link to a writer is silent, so that other peers must relay its heartbeats.
   public func isRelayed(_ writer: OriginIndex) -> Bool {
-    relay.isAsking && relay.place(writer).map { relay.members[$0].isUnheard } ?? false
+    relay.isAsking && relay.memberPosition(writer).map { relay.members[$0].isUnheard } ?? false
   }
 
-  /// Members whose signed heartbeats somebody who is linked asks for.
+  /// The members whose signed heartbeats any connected peer has asked this node to relay.
   var wantedHeartbeats: [OriginIndex] {
     var wanted: [OriginIndex] = []
-    for index in peers.indices where peers[index].isConnected && !peers[index].wants.unheard.isEmpty {
-      wanted += peers[index].wants.unheard
+    for index in peers.indices where peers[index].isConnected && !peers[index].requestsReceived.unheard.isEmpty {
+      wanted += peers[index].requestsReceived.unheard
     }
     return wanted
   }
 
-  func wishes(for index: Int, wanted: [OriginIndex], awaited: Stamp) -> HeartbeatRequests {
+  func heartbeatRequests(for index: Int, wanted: [OriginIndex], awaited: Stamp) -> HeartbeatRequests {
     HeartbeatRequests(
       unheard: relay.wanted(of: PeerIndex(UInt32(index))),
       wantsWord: peers[index].speaker.map { wanted.contains($0) } ?? false, awaited: awaited)
   }
 
-  /// Whether a peer does not hear the author of a batch, and asks this node for its word.
-  func mustPassOn(_ origin: OriginIndex, to index: Int) -> Bool {
-    peers[index].wants.unheard.contains(origin)
+  /// Whether this node must forward an origin's batches to the peer at `index`. It must if the peer does not hear that
+  /// origin, and has asked this node to relay its heartbeats.
+  func mustForward(_ origin: OriginIndex, to index: Int) -> Bool {
+    peers[index].requestsReceived.unheard.contains(origin)
   }
 
-  // MARK: Own word
+  // MARK: This node's signed heartbeat
 
-  /// Whether somebody is known not to hear this node.
+  /// Whether any connected peer has asked this node for signed heartbeats, because some node does not hear it directly.
   public var isAskedForSignedHeartbeat: Bool {
-    peers.indices.contains { peers[$0].wants.wantsWord && peers[$0].isConnected }
+    peers.indices.contains { peers[$0].requestsReceived.wantsWord && peers[$0].isConnected }
   }
 
-  /// Signs what this node has to say, if somebody is known not to hear it, and gives it to those who pass it on.
+  /// Signs this node's promise and acks if they have changed, and sends them to the peers that have asked to relay
+  /// them.
   /// - Parameters:
-  ///   - durable: as for `heartbeats`.
-  ///   - sign: called at most every 10 ms.
+  ///   - durable: the head on disk of each log that may still grow, as in `OwnProgress`.
+  ///   - sign: signs a heartbeat. Normally called at most every 10 ms; see `Relay.mustSign`.
   public mutating func relaySignedHeartbeat(
     beat: Beat?, durable: [(origin: OriginIndex, head: Head)], clock: ClockReading, nowMicroseconds now: UInt64,
     _ actions: inout [GossipAction], sign: (Heartbeat) -> Signature
@@ -304,33 +318,35 @@ extension Gossip {
     if relay.mustSign(beat, acks, nowMicroseconds: now) {
       let heartbeat = Heartbeat(
         view: view.number, speaker: me, beat: beat, acks: acks, clock: clock)
-      relay.sign(SignedHeartbeat(heartbeat: heartbeat, signature: sign(heartbeat)), nowMicroseconds: now)
+      relay.storeOwn(SignedHeartbeat(heartbeat: heartbeat, signature: sign(heartbeat)), nowMicroseconds: now)
     }
-    guard let word = relay.own else { return }
-    for index in peers.indices where peers[index].isConnected && peers[index].wants.wantsWord {
+    guard let signed = relay.own else { return }
+    for index in peers.indices where peers[index].isConnected && peers[index].requestsReceived.wantsWord {
       guard peers[index].isRelayDue(me, relay.ownVersion, nowMicroseconds: now) else { continue }
-      actions.append(.send(to: PeerIndex(UInt32(index)), .word(word)))
+      actions.append(.send(to: PeerIndex(UInt32(index)), .word(signed)))
     }
   }
 
-  // MARK: Others' words
+  // MARK: Other members' signed heartbeats
 
-  /// Whether a word has to be looked at: it is of a member of this view, and says more than is known.
-  public func isNews(_ word: SignedHeartbeat) -> Bool {
-    word.heartbeat.view == view.number && word.heartbeat.speaker != me && relay.isNews(word.heartbeat)
+  /// Whether a signed heartbeat is worth verifying: it comes from another member of this view, and has a higher promise
+  /// or ack than that member's stored heartbeat.
+  public func isNews(_ signed: SignedHeartbeat) -> Bool {
+    signed.heartbeat.view == view.number && signed.heartbeat.speaker != me && relay.isNews(signed.heartbeat)
   }
 
-  /// A word that somebody has passed on, or that this node is to pass on.
-  /// - Parameter genuine: those of its acks that are of the logs held here.
-  /// - Precondition: it is news, and its signature is its speaker's.
+  /// Merges a signed heartbeat into the frontier, and forwards it to the peers that asked for it. It may come from a
+  /// relay, or directly from its signer.
+  /// - Parameter genuine: those of its acks that do not conflict with the logs that this node holds.
+  /// - Precondition: `isNews` is true for the heartbeat, and the caller has verified its signature.
   public mutating func receive(
-    _ word: SignedHeartbeat, genuine: [Ack], from peer: PeerIndex, nowMicroseconds now: UInt64,
+    _ signed: SignedHeartbeat, genuine: [Ack], from peer: PeerIndex, nowMicroseconds now: UInt64,
     held: (OriginIndex) -> UInt64 = { _ in .max }, _ actions: inout [GossipAction]
   ) {
-    guard let speaker = word.heartbeat.speaker else { return }
-    relay.keep(word, from: peer)
+    guard let speaker = signed.heartbeat.speaker else { return }
+    relay.store(signed, from: peer)
     relay.watch.heard(speaker, nowMicroseconds: now)
-    if let beat = word.heartbeat.beat {
+    if let beat = signed.heartbeat.beat {
       frontier.receive(beat, from: speaker)
       learn(speaker, exists: beat.head.sequence)
     }
@@ -338,34 +354,34 @@ extension Gossip {
       frontier.receive(ack, from: speaker, held: held(ack.origin))
       learn(ack.origin, exists: ack.head.sequence)
     }
-    passOn(nowMicroseconds: now, &actions)
+    forwardSignedHeartbeats(nowMicroseconds: now, &actions)
   }
 
-  /// Puts what is news, or due again, in the way of those who asked for it.
-  private mutating func passOn(nowMicroseconds now: UInt64, _ actions: inout [GossipAction]) {
-    for index in peers.indices where peers[index].isConnected && !peers[index].wants.unheard.isEmpty {
-      for origin in peers[index].wants.unheard {
-        guard let place = relay.place(origin), let word = relay.members[place].word,
-          peers[index].isRelayDue(origin, relay.members[place].version, nowMicroseconds: now)
+  /// Sends each peer the signed heartbeats that it asked for, if they are new or due to be resent.
+  private mutating func forwardSignedHeartbeats(nowMicroseconds now: UInt64, _ actions: inout [GossipAction]) {
+    for index in peers.indices where peers[index].isConnected && !peers[index].requestsReceived.unheard.isEmpty {
+      for origin in peers[index].requestsReceived.unheard {
+        guard let position = relay.memberPosition(origin), let signed = relay.members[position].signedHeartbeat,
+          peers[index].isRelayDue(origin, relay.members[position].version, nowMicroseconds: now)
         else { continue }
-        actions.append(.send(to: PeerIndex(UInt32(index)), .word(word)))
+        actions.append(.send(to: PeerIndex(UInt32(index)), .word(signed)))
       }
     }
   }
 }
 
 extension PeerState {
-  /// Whether a member's signed heartbeat is to be sent now; then it counts as sent.
+  /// Whether a member's signed heartbeat should be sent to this peer now. If so, also records it as sent.
   mutating func isRelayDue(_ origin: OriginIndex, _ version: UInt64, nowMicroseconds now: UInt64) -> Bool {
     guard isWritable else { return false }
-    guard let place = relayed.firstIndex(where: { $0.origin == origin }) else {
+    guard let position = relayed.firstIndex(where: { $0.origin == origin }) else {
       relayed.append(RelayedHeartbeat(origin: origin, version: version, atMicroseconds: now))
       return true
     }
-    let pause = relayed[place].version == version ? Relay.repeatMicroseconds : Relay.passMicroseconds
-    guard now >= relayed[place].atMicroseconds + pause else { return false }
-    relayed[place].version = version
-    relayed[place].atMicroseconds = now
+    let pause = relayed[position].version == version ? Relay.repeatMicroseconds : Relay.forwardIntervalMicroseconds
+    guard now >= relayed[position].atMicroseconds + pause else { return false }
+    relayed[position].version = version
+    relayed[position].atMicroseconds = now
     return true
   }
 }

@@ -1,79 +1,90 @@
 import Primitives
 
-/// Finds out what is missing here and whom to ask for it: one request an origin at a time, bounded, from a random peer
-/// that has it.
+/// Detects gaps in the local logs, and decides when to request the missing entries and from which peer.
+///
+/// Each origin has at most one request in flight, and the total number of requests is bounded. A request goes to a
+/// random peer that holds the entries.
 struct Repairs: Sendable {
-  /// A gap is left this long, or three answers' time, to the pushes that are under way.
+  /// The grace period before a gap is requested, in which pushes that are in flight may still fill it. The actual
+  /// period is this value or three response times, whichever is longer.
   static let graceMicroseconds: UInt64 = 20_000
-  /// An offered batch is requested only after this long, or half an answer's time: another copy may be on its way.
+  /// The grace period before an announced batch is requested, because another copy may be in flight. The actual period
+  /// is this value or half a response time, whichever is longer.
   static let offerGraceMicroseconds: UInt64 = 3_000
-  /// A request that brings nothing for this long is given to another peer, as long as it is not known how long answers
-  /// take. Then it is half as long again as they do, and the double from the fourth time on.
-  static let patienceMicroseconds: UInt64 = 300_000
-  static let patienceMicrosecondsMin: UInt64 = 50_000
-  static let patienceMicrosecondsMax: UInt64 = 2_000_000
-  /// Longer answers count as long as this.
-  static let answerMicrosecondsMax: UInt64 = 1_000_000
-  /// A digest that no vector has answered for so long has found no difference: another one is timed.
+  /// The timeout after which a request that has delivered nothing is sent to another peer. It applies until a response
+  /// time has been measured, and always in a small cluster. Otherwise the timeout is about 1.5 response times, doubled
+  /// after four failures, and within the two bounds below.
+  static let timeoutMicroseconds: UInt64 = 300_000
+  static let timeoutMicrosecondsMin: UInt64 = 50_000
+  static let timeoutMicrosecondsMax: UInt64 = 2_000_000
+  /// Measured response times are capped at this value.
+  static let responseMicrosecondsMax: UInt64 = 1_000_000
+  /// A peer replies with a version vector only if a digest differs from its own state. After this long without a
+  /// vector, the node stops timing that digest and times a later one.
   static let digestMicrosecondsMax: UInt64 = 500_000
-  /// Entries that are asked of two peers at most.
-  static let askedTwiceMax: UInt64 = 1_000
+  /// While frames are being lost, a request for at most this many entries is sent to two peers.
+  static let duplicateRequestEntriesMax: UInt64 = 1_000
   static let roundsWhileLossy: UInt64 = 3
-  /// Logs that are asked for at one time. A joiner may lack those of all origins that there ever were.
+  /// The maximum number of logs with a request in flight. A joining node may lack the log of every origin that ever
+  /// existed.
   static let requestsMax = 2 * Limits.membersMax
 
-  /// A request that a peer has not finished answering.
+  /// A request whose response has not ended yet.
   private struct Request: Sendable {
     let peer: PeerIndex
     let from: UInt64
     let through: UInt64
-    let askedMicroseconds: UInt64
-    /// The peer had been left for another one: which of its two requests it answers cannot be told.
+    let sentMicroseconds: UInt64
+    /// An earlier request to the same peer timed out. A response could belong to either request, so it is not timed.
     let isRepeated: Bool
     var deadline: UInt64
-    /// Held when it was asked, or since.
+    /// The last sequence number that this node held when it sent the request, or when the response last made progress.
     var held: UInt64
   }
 
-  /// How far one origin's log is known to reach, and the state of fetching it.
-  private struct Want: Sendable {
-    /// Highest sequence known to exist.
+  /// How far one origin's log is known to extend, and the state of fetching its missing entries.
+  private struct FetchState: Sendable {
+    /// The highest sequence number that is known to exist.
     var known: UInt64 = 0
-    /// Where the log ends; what is beyond is void.
-    var cut = UInt64.max
-    /// The peer that was asked last and brought nothing in time: its link may be dead one way.
+    /// The sequence number at which a view has ended the log. Later entries are void, and are never requested.
+    var end = UInt64.max
+    /// The peer whose last request timed out. The next request avoids it, because its link may be broken in one
+    /// direction.
     var avoided: PeerIndex?
-    /// It is in `open`.
+    /// Whether this origin is listed in `open`.
     var isOpen = false
     var missingSince: UInt64?
-    /// Held when the gap was noticed, or grew smaller last.
+    /// The last sequence number that this node held when it noticed the gap, or when the gap last shrank.
     var heldWhenMissing: UInt64 = 0
-    /// Somebody offered it: little grace, from when that was noticed.
+    /// A peer has announced the missing entries, so the shorter grace period applies. That period starts at
+    /// `offeredSince`.
     var isOffered = false
     var offeredSince: UInt64?
-    /// The last answer was cut at its limit: ask for the rest at once.
+    /// The last response may have stopped at its size limit, so any remaining entries are requested without a grace
+    /// period.
     var isContinuing = false
     var request: Request?
-    /// A request that was given up and may be answered still.
-    var left: Request?
-    /// Requests for this gap that brought nothing.
+    /// A request that has timed out, but whose response may still arrive.
+    var timedOut: Request?
+    /// The number of requests for this gap that timed out without delivering anything.
     var failures: UInt64 = 0
   }
 
-  private var wants: [Want] = []
-  /// Places of wants that may have to be looked at, ascending.
+  private var states: [FetchState] = []
+  /// The indices of the `states` that may have a gap, ascending.
   private var open: [Int] = []
-  /// How long payloads may wait at each node on their way: copies that come by themselves are given that much more.
+  /// How long each node may buffer a batch before pushing it. The grace periods are extended by this delay.
   private let pushMicroseconds: UInt64
-  /// How long answers take, smoothed; 0 before the first.
-  private(set) var answerMicroseconds: UInt64 = 0
-  /// When those requests were made whose answers have ended since the last look.
+  /// The moving average of the response time. It is 0 until the first response has been measured.
+  private(set) var responseMicroseconds: UInt64 = 0
+  /// The send times of the requests whose responses have ended since the last call of `updateResponseTime`.
   private var answered: [UInt64] = []
-  /// The same of requests that were given up before.
+  /// Like `answered`, for the requests that had already timed out.
   private var answeredLate: [UInt64] = []
-  /// Frames are being lost: two peers are asked at once, with little grace, and rounds are shorter.
+  /// Whether frames are being lost. The node then sends each request to two peers, uses a shorter grace period, and
+  /// exchanges digests more often.
   var isLossy = false
-  /// The peer that the last digest went to, when, and whether its vector has come.
+  /// The digest whose round trip is being timed: its receiver, its send time, and whether the reply has arrived.
   private var digestPeer: PeerIndex?
   private var digestMicroseconds: UInt64 = 0
   private var isDigestAnswered = false
@@ -81,92 +92,94 @@ struct Repairs: Sendable {
   init(pushMicroseconds: UInt64 = 0) { self.pushMicroseconds = pushMicroseconds }
 
   private mutating func reserve(_ origin: OriginIndex) {
-    while wants.count <= origin.int { wants.append(Want()) }
+    while states.count <= origin.int { states.append(FetchState()) }
   }
 
   mutating func learn(_ origin: OriginIndex, exists sequence: UInt64, offered: Bool = false) {
     reserve(origin)
-    wants[origin.int].known = max(wants[origin.int].known, min(sequence, wants[origin.int].cut))
-    if offered { wants[origin.int].isOffered = true }
-    guard !wants[origin.int].isOpen else { return }
-    wants[origin.int].isOpen = true
+    states[origin.int].known = max(states[origin.int].known, min(sequence, states[origin.int].end))
+    if offered { states[origin.int].isOffered = true }
+    guard !states[origin.int].isOpen else { return }
+    states[origin.int].isOpen = true
     open.insert(origin.int, at: open.leadingCount { $0 < origin.int })
   }
 
-  /// An origin's log ends at `sequence`, whatever anybody says; `.max` lets it grow again.
+  /// Records that an origin's log ends at `sequence`, whatever peers report. Pass `.max` to let the log grow again.
   mutating func cut(_ origin: OriginIndex, at sequence: UInt64) {
     reserve(origin)
-    wants[origin.int].cut = sequence
-    wants[origin.int].known = min(wants[origin.int].known, sequence)
+    states[origin.int].end = sequence
+    states[origin.int].known = min(states[origin.int].known, sequence)
   }
 
-  /// The range of the open request to this peer, if there is one.
-  func asked(_ origin: OriginIndex, of peer: PeerIndex) -> ClosedRange<UInt64>? {
-    guard origin.int < wants.count, let request = wants[origin.int].request, request.peer == peer else { return nil }
+  /// The range of the origin's log that this node is currently requesting from the peer, if any.
+  func requestedRange(_ origin: OriginIndex, of peer: PeerIndex) -> ClosedRange<UInt64>? {
+    guard origin.int < states.count, let request = states[origin.int].request, request.peer == peer else { return nil }
     return request.from...max(request.from, request.through)
   }
 
-  /// The peer has answered all that it will of the last request.
+  /// Records that the peer has ended its response to the last request for this origin.
   mutating func served(_ origin: OriginIndex, by peer: PeerIndex) {
     reserve(origin)
-    let want = wants[origin.int]
-    if let request = want.request, request.peer == peer {
-      wants[origin.int].request = nil
-      wants[origin.int].isContinuing = want.isOpen
-      if !request.isRepeated { answered.append(request.askedMicroseconds) }
-    } else if let left = want.left, left.peer == peer {
-      wants[origin.int].left = nil
-      answeredLate.append(left.askedMicroseconds)
+    let state = states[origin.int]
+    if let request = state.request, request.peer == peer {
+      states[origin.int].request = nil
+      states[origin.int].isContinuing = state.isOpen
+      if !request.isRepeated { answered.append(request.sentMicroseconds) }
+    } else if let timedOut = state.timedOut, timedOut.peer == peer {
+      states[origin.int].timedOut = nil
+      answeredLate.append(timedOut.sentMicroseconds)
     }
   }
 
-  /// A digest goes to that peer.
-  mutating func sendsDigest(to peer: PeerIndex, nowMicroseconds now: UInt64) {
-    // Which of two is answered cannot be told (Karn and Partridge, 1987).
+  /// Records that a digest is being sent to the peer, in order to measure the response time.
+  mutating func recordDigestSent(to peer: PeerIndex, nowMicroseconds now: UInt64) {
+    // With two digests in flight to one peer, a reply could belong to either. So time neither (Karn and Partridge,
+    // 1987).
     guard digestPeer != peer else {
       digestPeer = nil
       return
     }
-    // Rounds may be shorter than answers take.
+    // The next round may start before the reply arrives. Keep timing the earlier digest in that case.
     guard digestPeer == nil || now >= digestMicroseconds + Self.digestMicrosecondsMax else { return }
     digestPeer = peer
     digestMicroseconds = now
     isDigestAnswered = false
   }
 
-  /// A vector is the answer to a digest that differs.
-  mutating func vectorCame(from peer: PeerIndex) {
+  /// Records the arrival of a version vector, which is a peer's reply to a digest that differs from its own state.
+  mutating func vectorReceived(from peer: PeerIndex) {
     if digestPeer == peer { isDigestAnswered = true }
   }
 
-  /// Nothing was lost, answers only take that long. Asking again too soon would slow them down.
-  private mutating func learnLateAnswer(_ microseconds: UInt64) {
-    answerMicroseconds = max(answerMicroseconds, min(microseconds, Self.answerMicrosecondsMax))
+  /// Raises the estimate at once after a response that arrived after its timeout. The response was slow rather than
+  /// lost, and retrying too early would slow responses down further.
+  private mutating func recordLateResponse(_ microseconds: UInt64) {
+    responseMicroseconds = max(responseMicroseconds, min(microseconds, Self.responseMicrosecondsMax))
   }
 
-  private mutating func learnAnswer(_ microseconds: UInt64) {
-    let sample = min(microseconds, Self.answerMicrosecondsMax)
-    answerMicroseconds = answerMicroseconds == 0 ? sample : (7 * answerMicroseconds + sample) / 8
+  private mutating func recordResponseTime(_ microseconds: UInt64) {
+    let sample = min(microseconds, Self.responseMicrosecondsMax)
+    responseMicroseconds = responseMicroseconds == 0 ? sample : (7 * responseMicroseconds + sample) / 8
   }
 
-  private func patience(failures: UInt64, _ isDirect: Bool) -> UInt64 {
-    guard answerMicroseconds > 0, !isDirect else { return Self.patienceMicroseconds }
-    let once = max(Self.patienceMicrosecondsMin, 3 * answerMicroseconds / 2 + Self.graceMicroseconds / 2)
-    return min(Self.patienceMicrosecondsMax, failures < 4 ? once : 2 * once)
+  private func timeout(failures: UInt64, _ isDirect: Bool) -> UInt64 {
+    guard responseMicroseconds > 0, !isDirect else { return Self.timeoutMicroseconds }
+    let base = max(Self.timeoutMicrosecondsMin, 3 * responseMicroseconds / 2 + Self.graceMicroseconds / 2)
+    return min(Self.timeoutMicrosecondsMax, failures < 4 ? base : 2 * base)
   }
 
   mutating func disconnected(_ peer: PeerIndex) {
     if digestPeer == peer { digestPeer = nil }
     for index in open {
-      if wants[index].request?.peer == peer { wants[index].request = nil }
-      if wants[index].left?.peer == peer { wants[index].left = nil }
+      if states[index].request?.peer == peer { states[index].request = nil }
+      if states[index].timedOut?.peer == peer { states[index].timedOut = nil }
     }
   }
 
   /// Counts the entries that are known to exist but are not held here.
   func missing(held: (OriginIndex) -> UInt64) -> UInt64 {
     open.reduce(0) { count, index in
-      let known = wants[index].known
+      let known = states[index].known
       let (sum, overflow) = count.addingReportingOverflow(known - min(known, held(OriginIndex(UInt32(index)))))
       return overflow ? .max : sum
     }
@@ -174,108 +187,114 @@ struct Repairs: Sendable {
 
   /// The requests to send now.
   /// - Parameters:
-  ///   - isDirect: authors push to everybody.
-  ///   - held: contiguous sequence held of an origin.
-  ///   - holders: connected peers that hold more than that of an origin, ascending; the flag tells whether the news
-  ///     came by an offer.
-  mutating func due(
+  ///   - isDirect: the cluster is small, so authors push directly to all members.
+  ///   - held: returns the highest contiguous sequence number that this node holds of an origin's log.
+  ///   - holders: returns, in ascending order, the connected peers that hold an origin's log beyond a given sequence
+  ///     number. Its flag is true if the entries were announced, or if an earlier request for them failed.
+  mutating func dueRequests(
     nowMicroseconds now: UInt64, isDirect: Bool, held: (OriginIndex) -> UInt64,
     holders: (OriginIndex, UInt64, Bool) -> [PeerIndex],
     _ generator: inout SeededGenerator
   ) -> [(peer: PeerIndex, range: LogRange)] {
-    timeAnswers(nowMicroseconds: now)
+    updateResponseTime(nowMicroseconds: now)
     var requests: [(PeerIndex, LogRange)] = []
-    var asked = 0
-    for index in open where asked < Self.requestsMax {
+    var inFlight = 0
+    for index in open where inFlight < Self.requestsMax {
       let origin = OriginIndex(UInt32(index))
-      let have = held(origin)
-      var want = wants[index]
+      let heldSequence = held(origin)
+      var state = states[index]
       defer {
-        wants[index] = want
-        if want.request != nil { asked += 1 }
+        states[index] = state
+        if state.request != nil { inFlight += 1 }
       }
-      guard want.known > have else {
-        want = Want(known: want.known, cut: want.cut, avoided: want.avoided)
+      guard state.known > heldSequence else {
+        state = FetchState(known: state.known, end: state.end, avoided: state.avoided)
         continue
       }
-      guard !isAnswering(&want, have, isDirect, now), isDue(&want, have, isDirect, now) else { continue }
-      var candidates = holders(origin, have, want.isOffered || want.failures > 0)
-      if candidates.count > 1, let avoided = want.avoided { candidates.removeAll { $0 == avoided } }
+      guard !isInFlight(&state, heldSequence, isDirect, now), isDue(&state, heldSequence, isDirect, now) else {
+        continue
+      }
+      var candidates = holders(origin, heldSequence, state.isOffered || state.failures > 0)
+      if candidates.count > 1, let avoided = state.avoided { candidates.removeAll { $0 == avoided } }
       guard !candidates.isEmpty else {
-        // No connected peer has it, or one claimed to and could not show it. The next one that has it will say so.
-        want.known = have
+        // No connected peer holds the entries, or a peer claimed to and then failed to deliver them. Forget the gap
+        // until another peer reports the entries.
+        state.known = heldSequence
         continue
       }
       let peer = candidates[Int(generator.below(UInt64(candidates.count)))]
-      let range = LogRange(origin: origin, from: have + 1, through: want.known)
-      want.request = Request(
-        peer: peer, from: range.from, through: range.through, askedMicroseconds: now,
-        isRepeated: want.left?.peer == peer, deadline: now + patience(failures: want.failures, isDirect), held: have)
-      if want.left?.peer == peer { want.left = nil }
-      want.isOffered = false
-      want.offeredSince = nil
-      want.isContinuing = false
+      let range = LogRange(origin: origin, from: heldSequence + 1, through: state.known)
+      state.request = Request(
+        peer: peer, from: range.from, through: range.through, sentMicroseconds: now,
+        isRepeated: state.timedOut?.peer == peer, deadline: now + timeout(failures: state.failures, isDirect),
+        held: heldSequence)
+      if state.timedOut?.peer == peer { state.timedOut = nil }
+      state.isOffered = false
+      state.offeredSince = nil
+      state.isContinuing = false
       requests.append((peer, range))
-      if isLossy, candidates.count > 1, range.through - range.from < Self.askedTwiceMax {
-        let rest = candidates.filter { $0 != peer }
-        let second = rest[Int(generator.below(UInt64(rest.count)))]
-        // Its answer could belong to either of its requests.
-        if want.left?.peer == second { want.left = nil }
+      if isLossy, candidates.count > 1, range.through - range.from < Self.duplicateRequestEntriesMax {
+        let others = candidates.filter { $0 != peer }
+        let second = others[Int(generator.below(UInt64(others.count)))]
+        // A response from this peer could now belong to either of two requests, so do not time it.
+        if state.timedOut?.peer == second { state.timedOut = nil }
         requests.append((second, range))
       }
     }
-    open.removeAll { !wants[$0].isOpen }
+    open.removeAll { !states[$0].isOpen }
     return requests
   }
 
-  private mutating func timeAnswers(nowMicroseconds now: UInt64) {
+  private mutating func updateResponseTime(nowMicroseconds now: UInt64) {
     if isDigestAnswered {
       isDigestAnswered = false
       digestPeer = nil
-      learnAnswer(now - digestMicroseconds)
+      recordResponseTime(now - digestMicroseconds)
     }
-    for asked in answered { learnAnswer(now - asked) }
+    for sentAt in answered { recordResponseTime(now - sentAt) }
     answered.removeAll(keepingCapacity: true)
-    for asked in answeredLate { learnLateAnswer(now - asked) }
+    for sentAt in answeredLate { recordLateResponse(now - sentAt) }
     answeredLate.removeAll(keepingCapacity: true)
   }
 
-  /// Whether a request for it is under way still; one that takes too long is given up.
-  private func isAnswering(_ want: inout Want, _ have: UInt64, _ isDirect: Bool, _ now: UInt64) -> Bool {
-    guard var request = want.request else { return false }
-    if have > request.held {
-      request.held = have
-      request.deadline = now + patience(failures: 0, isDirect)
-      want.failures = 0
-      want.request = request
+  /// Whether a request for this log is still in flight. Clears a request that is fulfilled or has timed out.
+  private func isInFlight(_ state: inout FetchState, _ heldSequence: UInt64, _ isDirect: Bool, _ now: UInt64) -> Bool {
+    guard var request = state.request else { return false }
+    if heldSequence > request.held {
+      request.held = heldSequence
+      request.deadline = now + timeout(failures: 0, isDirect)
+      state.failures = 0
+      state.request = request
     }
-    let isLeft = have < request.through
-    // Answers may have been found to take longer meanwhile.
-    let patience = patience(failures: want.failures, isDirect)
-    if isLeft, now < max(request.deadline, request.askedMicroseconds + patience) { return true }
-    if !isDirect, isLeft, have == request.held { want.failures += 1 }
-    want.avoided = isLeft ? request.peer : nil
-    if isLeft { want.left = request }
-    want.request = nil
+    let isIncomplete = heldSequence < request.through
+    // Recompute the timeout, because the estimated response time may have grown since the request was sent.
+    let timeout = timeout(failures: state.failures, isDirect)
+    if isIncomplete, now < max(request.deadline, request.sentMicroseconds + timeout) { return true }
+    if !isDirect, isIncomplete, heldSequence == request.held { state.failures += 1 }
+    state.avoided = isIncomplete ? request.peer : nil
+    if isIncomplete { state.timedOut = request }
+    state.request = nil
     return false
   }
 
-  /// Whether it has been missing for long enough to ask for it.
-  private func isDue(_ want: inout Want, _ have: UInt64, _ isDirect: Bool, _ now: UInt64) -> Bool {
-    // Batches that keep arriving through others need no request, so the grace starts again whenever the gap shrinks.
-    if want.missingSince == nil || (!isDirect && have > want.heldWhenMissing) {
-      want.heldWhenMissing = have
-      want.missingSince = now
-      want.offeredSince = nil
+  /// Whether the gap has outlasted its grace period, so that the missing entries should be requested.
+  private func isDue(_ state: inout FetchState, _ heldSequence: UInt64, _ isDirect: Bool, _ now: UInt64) -> Bool {
+    // Batches that keep arriving through other peers need no request, so the grace period restarts whenever the gap
+    // shrinks.
+    if state.missingSince == nil || (!isDirect && heldSequence > state.heldWhenMissing) {
+      state.heldWhenMissing = heldSequence
+      state.missingSince = now
+      state.offeredSince = nil
     }
-    if want.isOffered, want.offeredSince == nil { want.offeredSince = now }
-    let trip = answerMicroseconds / 2 + pushMicroseconds
-    // Where authors reach everybody nothing is on its way over others, and what shows a gap came after it.
+    if state.isOffered, state.offeredSince == nil { state.offeredSince = now }
+    let trip = responseMicroseconds / 2 + pushMicroseconds
+    // If authors push directly to all members, no batch is in flight through other peers, and the message that revealed
+    // the gap was sent after the batch. So the grace period need not grow with the response time.
     let grace =
       isDirect ? Self.graceMicroseconds + pushMicroseconds : max(Self.graceMicroseconds, isLossy ? trip : 6 * trip)
     let offerGrace = isDirect ? Self.offerGraceMicroseconds : max(Self.offerGraceMicroseconds, trip)
-    let offeredSince = isDirect && want.isOffered ? want.missingSince : want.offeredSince
-    return want.isContinuing || want.failures > 0 || want.missingSince.map { now >= $0 + grace } ?? false
+    let offeredSince = isDirect && state.isOffered ? state.missingSince : state.offeredSince
+    return state.isContinuing || state.failures > 0 || state.missingSince.map { now >= $0 + grace } ?? false
       || offeredSince.map { now >= $0 + offerGrace } ?? false
   }
 }

@@ -1,15 +1,15 @@
 import EventLog
 import Primitives
 
-/// Transfers a snapshot to a node that lacks entries which its peers have compacted.
+/// The messages that transfer a snapshot to a node that lacks entries which its peers have already compacted.
 ///
 /// ```
 /// 0x30 query      empty: which snapshots do you have?
 /// 0x31 offer      count varint (`Limits.snapshotsMax` at most), info…, oldest first
-/// 0x32 request    hash 32, offset varint: one piece of this snapshot
-/// 0x33 piece      hash 32, offset varint, bytes; none if it is not had
-/// 0x34 compacted  origin varint, sequence varint: entries up to it are not kept as entries; ends the answer to a
-///                 request
+/// 0x32 request    hash 32, offset varint: requests one piece of this snapshot
+/// 0x33 piece      hash 32, offset varint, bytes; no bytes if the sender does not have the piece
+/// 0x34 compacted  origin varint, sequence varint: the sender has compacted the entries up to this sequence number;
+///                 ends the response to a request for entries
 /// ```
 public enum SnapshotMessage: Equatable, Sendable {
   case query
@@ -36,7 +36,7 @@ public enum SnapshotMessage: Equatable, Sendable {
     return type.rawValue
   }
 
-  /// Everything after the frame type.
+  /// The encoded message, without the frame type.
   public var body: [UInt8] {
     var writer = ByteWriter(reserving: 64)
     switch self {

@@ -1,12 +1,12 @@
 import Primitives
 
-/// Members of one view, by their places in `View.members`.
+/// A set of the members of one view, stored as a bit mask. Bit i stands for the member at index i of `View.members`.
 public struct MemberSet: OptionSet, Hashable, Sendable, ByteRecord {
   public let rawValue: UInt128
 
   public init(rawValue: UInt128) { self.rawValue = rawValue }
   public init(place: Int) { rawValue = 1 << place }
-  /// All members of a view of this size.
+  /// The set of all members of a view that has `count` members.
   public init(first count: Int) { rawValue = ~(.max << count) }
 
   public var count: Int { rawValue.nonzeroBitCount }
@@ -19,7 +19,7 @@ public struct MemberSet: OptionSet, Hashable, Sendable, ByteRecord {
   }
 }
 
-/// One ack that several members have made.
+/// An ack, together with the set of members that have all sent that same ack.
 public struct SharedAck: Equatable, Sendable, ByteRecord {
   public var ack: Ack
   public var members: MemberSet
@@ -31,7 +31,7 @@ public struct SharedAck: Equatable, Sendable, ByteRecord {
   }
 }
 
-/// A writer's beat without the hash of its head, which the acks carry.
+/// A writer's promise (`Beat`) in compact form. It omits the hash of the log's head, because the acks carry that hash.
 public struct WriterBeat: Hashable, Sendable, ByteRecord {
   public var writer: OriginIndex
   public var promise: Stamp
@@ -46,24 +46,28 @@ public struct WriterBeat: Hashable, Sendable, ByteRecord {
   }
 }
 
-/// The members' heartbeats, merged by the writer whose turn it is to collect them.
+/// The promises and acks of all members, merged into one message by the collector: the writer that currently collects
+/// the heartbeats of a large view.
 ///
-/// Its beats and acks are true whenever it arrives: they only grow, and count in their own view only.
+/// Promises and acks only increase, and count only in their own view. So a tally stays true however late it arrives.
 /// - Source: `docs/internals/protocol.md`.
 public struct Tally: Equatable, Sendable, ByteRecord {
-  /// For each log, one ack of each member and one that the collector cannot compare yet.
+  /// For each log, a tally holds at most one ack per member, plus one ack whose hash the collector cannot check yet.
   static let acksMax = Limits.membersMax * (Limits.membersMax + 1)
 
   public var view: UInt64
-  /// Names the collector from here on. The last tally of a turn names the next turn.
+  /// The position in the rotation of collectors, which determines the collector from now on. A collector's last tally
+  /// already carries the next turn.
   public var turn: UInt64
-  /// Members whose own heartbeats have reached the collector lately.
+  /// The members from which the collector has recently received a heartbeat directly.
   public var heard: MemberSet
-  /// As in `Heartbeat`.
+  /// The timestamp that readers on the collector need the writers to promise; see `Heartbeat.awaited`.
   public var awaited: Stamp
-  /// Each writer's newest beat that a majority has acked, and then its newest of all.
+  /// Up to two beats per writer: its newest beat whose log prefix a majority has acked, followed by its newest beat
+  /// overall.
   public var beats: [WriterBeat]
-  /// Those of the logs with new acks; of all logs in the first tally of a turn.
+  /// The acks of the logs whose acks have changed since the previous tally. The first tally of a turn has the acks of
+  /// all logs.
   public var acks: [SharedAck]
 
   public init(

@@ -1,13 +1,14 @@
 import Membership
 import Primitives
 
-/// The answer to a version: the sender's own, and how much the receiver may have acked in the sender's view.
+/// The reply to a `version` message. It carries the sender's protocol version, and how far the receiver may have acked
+/// each log in the sender's view.
 ///
-/// A member that has just started compares that with its disk before it votes.
+/// A member that has just started compares these acks with its disk before it votes, to detect lost data.
 public struct Recall: Equatable, Sendable, ByteRecord {
   public var rules: Rules
   public var view: UInt64
-  /// The last such entry of each log.
+  /// For each log, the id of the last entry that the receiver may have acked.
   public var acks: [Dot]
 
   public init(rules: Rules, view: UInt64, acks: [Dot]) {
@@ -22,15 +23,16 @@ public struct Recall: Equatable, Sendable, ByteRecord {
   }
 }
 
-/// A member that is no writer tells a writer that it can be one in the next view.
+/// A message in which a member that is not a writer notifies a writer that it is ready to write in the next view.
 public struct OfferToWrite: Equatable, Sendable, ByteRecord {
-  /// The longest that a member has to keep up before it writes again.
+  /// The longest probation: the time for which a member must keep up with the cluster before it becomes a writer again.
   public static let probationMicrosecondsMax: UInt64 = 600_000_000
 
   public var view: UInt64
-  /// As in `WriterOffer`.
+  /// See `WriterOffer.token`.
   public var token: StoreToken?
-  /// For how long it should have kept up; nil if it is to write only where no majority of writers is left without it.
+  /// How long the member must have kept up before it becomes a writer. Nil if it should become a writer only when the
+  /// writers would otherwise no longer be a majority.
   public var probationMicroseconds: UInt64?
 
   public init(view: UInt64, token: StoreToken?, probationMicroseconds: UInt64?) {

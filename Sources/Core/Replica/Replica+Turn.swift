@@ -19,7 +19,7 @@ extension Replica {
     let isBelieved =
       isOwn || batch.firstStamp <= configuration.finalStamp
       || batch.lastSequence <= views.value.base[batch.origin.int].sequence
-    _ = orderedLog[batch.origin].reveal(nowMilliseconds: isBelieved ? .max : now.wallMilliseconds)
+    _ = orderedLog[batch.origin].makeVisible(nowMilliseconds: isBelieved ? .max : now.wallMilliseconds)
     clock.merge(isOwn ? batch.lastStamp : min(batch.lastStamp, configuration.finalStamp))
   }
 
@@ -71,13 +71,13 @@ extension Replica {
   /// Gives the following steps one budget together. A host calls it whenever it has polled its sockets.
   package mutating func beginTurn() {
     (budget.hashSlices, budget.mayCopy) = (1, true)
-    if !budget.isPaused { (budget.applying, budget.trying) = (Effort.perTurnMax, Effort.triedPerTurnMax) }
+    if !budget.isPaused { (budget.applying, budget.dryRuns) = (Effort.perTurnMax, Effort.dryRunsPerTurnMax) }
   }
 
   /// Keeps the book as it is, so that `prepareBookHash` can finish. Matching resumes in the turn after the pause.
   package mutating func setMatching(paused: Bool) {
     budget.isPaused = paused
-    if paused { (budget.applying, budget.trying) = (0, 0) }
+    if paused { (budget.applying, budget.dryRuns) = (0, 0) }
   }
 
   /// Ends a turn: everything that came in at once has been given.
@@ -99,11 +99,11 @@ extension Replica {
 
   /// Own batches leave this node at once if its term allows that, else once their commit is durable.
   private mutating func storeOwnBatches() {
-    let sealed = own.takeSealed()
+    let sealed = own.drainSealed()
     var actions = spareActions.take()
     for batch in sealed {
       append(batch)
-      arrivals.note(batch, from: nil, clock.ownMilliseconds)
+      arrivals.recordArrival(batch, from: nil, clock.ownMilliseconds)
       writers.limp.noteOwnBatch(through: batch.lastSequence, nowMicroseconds: now.monotonicMicroseconds)
       gossip.offer(batch, from: nil, &actions)
       if equivocations.equivocatesNext { equivocate(with: batch, &actions) }
@@ -114,9 +114,9 @@ extension Replica {
   /// Checks, stores and passes on what came in, and asks for what is missing.
   private mutating func takeInBatches() {
     var actions = spareActions.take()
-    var grown = incoming.takeGrown()
+    var grown = incoming.drainGrown()
     accept(grown, &actions)
-    reveal()
+    makeEntriesVisible()
     promiseEarly(toAuthorsOf: grown, &actions)
     incoming.spare.keep(&grown)
     gossip.repair(nowMicroseconds: now.monotonicMicroseconds, held: orderedLog.heldSequence, &actions)
@@ -141,7 +141,7 @@ extension Replica {
     if upgrade.adopted < view.rules { noteAdoption() }
     if membership.isApplyingBase, hasAppliedBase { membership.isApplyingBase = false }
     let stamp = viewStamp
-    arrivals.noteFinal(stamp, clock.ownMilliseconds)
+    arrivals.recordFinal(stamp, clock.ownMilliseconds)
     clients.endDueOrders(asOf: stamp, in: orderedLog)
     if health.state.serves { report() }
   }
@@ -149,14 +149,14 @@ extension Replica {
   private mutating func updateFrontier() {
     guard membership.holdsBase else { return }
     let logs = orderedLog.logs
-    _ = gossip.updateFrontier(held: { logs[$0.int].visible }, isOwn: { logs[$0.origin.int].has($0.head) })
+    _ = gossip.updateFrontier(held: { logs[$0.int].visible }, isOwn: { logs[$0.origin.int].contains($0.head) })
   }
 
   /// Whether a turn would make more final.
   mutating func canFinalize() -> Bool {
     guard membership.holdsBase else { return false }
     let logs = orderedLog.logs
-    return gossip.canFinalize(held: { logs[$0.int].visible }, isOwn: { logs[$0.origin.int].has($0.head) })
+    return gossip.canFinalize(held: { logs[$0.int].visible }, isOwn: { logs[$0.origin.int].contains($0.head) })
   }
 
   private mutating func applyAndFinalize() {
@@ -167,7 +167,7 @@ extension Replica {
     apply(through: final, atMost: applicationsLeft(since: start))
     applyAhead(through: complete, atMost: applicationsLeft(since: start))
     // A node that is on its way to be a writer takes no orders yet, and has a whole history to apply: once is enough.
-    let isCatchingUp = !isWriter && configuration.wantsMembership && orderedLog.unapplied > OrderedLog.unappliedEager
+    let isCatchingUp = !isWriter && configuration.wantsMembership && orderedLog.unapplied > OrderedLog.eagerUnappliedMax
     // The other writers' batches may overtake a new own one, whose reports wait for its commit anyway.
     let isEarly = commits.mayStart && round.awaitsWriters
     if !isCatchingUp, !isEarly,
@@ -223,7 +223,7 @@ extension Replica {
   }
 
   /// Writes the batches sealed in this turn before this node's log ends, without offering them to peers.
-  mutating func storeSealed() { for batch in own.takeSealed() { append(batch) } }
+  mutating func storeSealed() { for batch in own.drainSealed() { append(batch) } }
 
   /// Writes a record with the next commit.
   mutating func persist(_ key: String, _ value: [UInt8]) {

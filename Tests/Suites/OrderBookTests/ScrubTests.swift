@@ -4,7 +4,7 @@ import Testing
 
 @testable import OrderBook
 
-/// A scrub finds what somebody else wrote into the book's memory, and nothing else.
+/// The scrubber detects corruption of the book's memory, and reports no false positives.
 @Suite(.takesTurns) struct ScrubTests {
   /// A book after a random flow.
   private static func book(
@@ -146,16 +146,16 @@ import Testing
     engine.books[0].lastTradeTicks ^= 1
     Self.expect([.book], &engine)
     engine.books[0].lastTradeTicks ^= 1
-    engine.hasher.$stonesHash.raw.word0 ^= 1
+    engine.hasher.$cachedTombstonesHash.raw.word0 ^= 1
     Self.expect([.tombstones], &engine)
-    engine.hasher.$stonesHash.raw.word0 ^= 1
+    engine.hasher.$cachedTombstonesHash.raw.word0 ^= 1
     engine.hasher.idBlocks[0].hash.word3 ^= 4
     Self.expect([.names], &engine)
     engine.hasher.idBlocks[0].hash.word3 ^= 4
     Self.expect([], &engine)
   }
 
-  /// A few resting orders, and in one second many names or many cancels that wait for their orders.
+  /// A book with a few resting orders, and with many client order ids or many tombstones from the same second.
   private struct Crowd: ~Copyable {
     var engine = MatchingEngine()
     var log = TestLog()

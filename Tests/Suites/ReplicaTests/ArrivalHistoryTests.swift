@@ -6,14 +6,14 @@ import Testing
 
 @testable import Replica
 
-/// What a node remembers of when something happened.
+/// A node's record of when entries arrived and became final.
 @Suite(.takesTurns) struct ArrivalHistoryTests {
   /// It is not the moment of the start.
   @Test func whatWasFinalBeforeAStartHasNoMoment() {
     var arrivals = ArrivalHistory()
-    arrivals.noteFinal(.zero, 5_000)
-    arrivals.noteFinal(Stamp(milliseconds: 4_900), 5_100)
-    arrivals.noteFinal(Stamp(milliseconds: 5_200), 5_300)
+    arrivals.recordFinal(.zero, 5_000)
+    arrivals.recordFinal(Stamp(milliseconds: 4_900), 5_100)
+    arrivals.recordFinal(Stamp(milliseconds: 5_200), 5_300)
     #expect(arrivals.finalMilliseconds(of: Stamp(milliseconds: 1_000)) == nil)
     #expect(arrivals.finalMilliseconds(of: Stamp(milliseconds: 5_150)) == 5_300)
   }
@@ -38,9 +38,9 @@ import Testing
         signature: signature)
       let from = OrderKey(stamp: stamp, origin: origin)
       let through = OrderKey(stamp: Stamp(milliseconds: 10 * step + 25), origin: OriginIndex(1))
-      history.note(batch, from: source, now)
-      history.noteFinal(stamp, now)
-      history.noteRollback(first: from, last: through, depth: Int(first), now)
+      history.recordArrival(batch, from: source, now)
+      history.recordFinal(stamp, now)
+      history.recordRollback(first: from, last: through, depth: Int(first), now)
       arrivals.append(
         .init(origin: origin, firstSequence: first, lastSequence: batch.lastSequence, source: source, milliseconds: now)
       )

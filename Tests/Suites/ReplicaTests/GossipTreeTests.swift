@@ -18,7 +18,7 @@ import Testing
       me: OriginIndex(peers), view: view, origins: Int(peers) + 1, configuration: configuration, seed: 3)
     for peer in 0..<peers {
       gossip.linkUp(PeerIndex(peer), isMember: true)
-      gossip.hear(PeerIndex(peer), knows: .newest)
+      gossip.recordVersion(of: PeerIndex(peer), supports: .newest)
     }
     // No test reaches this time, so there is no second draw.
     var greetings: [GossipAction] = []
@@ -195,7 +195,7 @@ import Testing
 
   @Test func amongManyARequestHasOneAndAHalfAnswersTime() {
     var gossip = Self.lacking(peers: 20)
-    #expect(gossip.repairs.answerMicroseconds == 30_000)
+    #expect(gossip.repairs.responseMicroseconds == 30_000)
     // Six trips of 15 ms, and then 45 ms and a half of the least grace.
     #expect(
       Self.requests(&gossip, at: [40_000, 129_999, 130_000, 184_999, 185_000, 239_999, 240_000])
@@ -240,14 +240,14 @@ import Testing
     for number in [UInt64(1), 100, 101, .max >> 1, .max, 3, 0] {
       gossip.receive(Announcement([], number: number), from: PeerIndex(7))
     }
-    #expect(!gossip.loss.isThere)
+    #expect(!gossip.loss.isLossy)
     for number in [UInt64(1), 5, 9, 13, 17] { gossip.receive(Announcement([], number: number), from: PeerIndex(8)) }
     #expect(gossip.loss.isHeavy)
     _ = gossip.roundPeer(nowMicroseconds: 1_000_000)
     _ = gossip.roundPeer(nowMicroseconds: 3_999_999)
     #expect(gossip.loss.isHeavy)
     _ = gossip.roundPeer(nowMicroseconds: 4_000_000)
-    #expect(!gossip.loss.isThere && !gossip.repairs.isLossy)
+    #expect(!gossip.loss.isLossy && !gossip.repairs.isLossy)
   }
 
   @Test func aPeerThatMissesFramesIsGivenPayloadsThatItHasPrunedAndToldOfThem() throws {
@@ -279,30 +279,31 @@ import Testing
     #expect(asked.count == 2)
     gossip.receiveServed(OriginIndex(0), through: 0, from: asked[0])
     _ = Self.requests(&gossip, at: [330_000])
-    #expect(gossip.repairs.answerMicroseconds == 200_000)
+    #expect(gossip.repairs.responseMicroseconds == 200_000)
   }
 
   @Test func anAnswerThatMayBeToEitherOfTwoDigestsIsNotTimed() {
     var repairs = Repairs()
     var generator = SeededGenerator(seed: 1)
     func look(_ now: UInt64) {
-      _ = repairs.due(nowMicroseconds: now, isDirect: false, held: { _ in 0 }, holders: { _, _, _ in [] }, &generator)
+      _ = repairs.dueRequests(
+        nowMicroseconds: now, isDirect: false, held: { _ in 0 }, holders: { _, _, _ in [] }, &generator)
     }
-    repairs.sendsDigest(to: PeerIndex(1), nowMicroseconds: 0)
-    repairs.sendsDigest(to: PeerIndex(1), nowMicroseconds: 400_000)
-    repairs.vectorCame(from: PeerIndex(1))
+    repairs.recordDigestSent(to: PeerIndex(1), nowMicroseconds: 0)
+    repairs.recordDigestSent(to: PeerIndex(1), nowMicroseconds: 400_000)
+    repairs.vectorReceived(from: PeerIndex(1))
     look(410_000)
-    #expect(repairs.answerMicroseconds == 0)
-    repairs.sendsDigest(to: PeerIndex(1), nowMicroseconds: 500_000)
-    repairs.vectorCame(from: PeerIndex(1))
+    #expect(repairs.responseMicroseconds == 0)
+    repairs.recordDigestSent(to: PeerIndex(1), nowMicroseconds: 500_000)
+    repairs.vectorReceived(from: PeerIndex(1))
     look(512_000)
-    #expect(repairs.answerMicroseconds == 12_000)
+    #expect(repairs.responseMicroseconds == 12_000)
     // Nor is one over a link that was down meanwhile.
-    repairs.sendsDigest(to: PeerIndex(2), nowMicroseconds: 600_000)
+    repairs.recordDigestSent(to: PeerIndex(2), nowMicroseconds: 600_000)
     repairs.disconnected(PeerIndex(2))
-    repairs.vectorCame(from: PeerIndex(2))
+    repairs.vectorReceived(from: PeerIndex(2))
     look(900_000)
-    #expect(repairs.answerMicroseconds == 12_000)
+    #expect(repairs.responseMicroseconds == 12_000)
   }
 
   @Test func anAnnouncementSurvivesTheWire() throws {

@@ -31,7 +31,7 @@ import Testing
     mutating func connect(_ one: Int, to others: Range<Int>) {
       for (here, there) in others.flatMap({ [(one, $0), ($0, one)] }) {
         nodes[here].linkUp(PeerIndex(UInt32(there)), isMember: there < members)
-        nodes[here].hear(PeerIndex(UInt32(there)), knows: older.contains(there) ? .shares : .newest)
+        nodes[here].recordVersion(of: PeerIndex(UInt32(there)), supports: older.contains(there) ? .shares : .newest)
       }
     }
 

@@ -22,7 +22,7 @@ import Testing
         Batch(
           origin: origin, firstSequence: 1, entries: builder.entries, bytes: [], hash: .zero, view: 0,
           signature: signature))
-      _ = log[origin].reveal(nowMilliseconds: .max)
+      _ = log[origin].makeVisible(nowMilliseconds: .max)
       // Log 1 is not on disk, log 2 is open, and log 3 does not become final.
       if origin.int != 1 { log[origin].becameDurable(through: 1) }
       if origin.int != 2 { log[origin].end = 1 }

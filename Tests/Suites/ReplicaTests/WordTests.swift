@@ -8,7 +8,7 @@ import Testing
 @testable import Gossip
 @testable import Replica
 
-/// Members that do not hear each other, and those who pass on their word.
+/// Members that cannot reach each other directly, and the members that relay their heartbeats.
 @Suite(.takesTurns) struct WordTests {
   private func buy(_ instrument: Dot, price: Int64) -> EngineCommand {
     .order(
@@ -148,7 +148,7 @@ import Testing
     let signature = try #require(Signature(bytes: Array(repeating: 1, count: Signature.byteCount)))
     #expect(relay.mustSign(nil, acks(8), nowMicroseconds: 1_000))
     let heartbeat = Heartbeat(view: 0, speaker: OriginIndex(0), beat: nil, acks: acks(8))
-    relay.sign(SignedHeartbeat(heartbeat: heartbeat, signature: signature), nowMicroseconds: 1_000)
+    relay.storeOwn(SignedHeartbeat(heartbeat: heartbeat, signature: signature), nowMicroseconds: 1_000)
     #expect(!relay.mustSign(nil, acks(8), nowMicroseconds: 900_000))
     #expect(!relay.mustSign(nil, acks(9), nowMicroseconds: 2_000))
     #expect(relay.mustSign(nil, acks(9), nowMicroseconds: 11_000))
@@ -163,8 +163,8 @@ import Testing
     let subject = OriginIndex(3)
     let peers = (1...6).map { PeerIndex($0) }
     func look(_ milliseconds: UInt64, collector: OriginIndex? = nil) {
-      for member in [1, 2] as [UInt32] { relay.heard(OriginIndex(member), nowMicroseconds: milliseconds * 1_000) }
-      relay.look(
+      for member in [1, 2] as [UInt32] { relay.recordHeard(OriginIndex(member), nowMicroseconds: milliseconds * 1_000) }
+      relay.detectSilence(
         nowMicroseconds: milliseconds * 1_000, me: OriginIndex(0), isBusy: true, expected: collector,
         candidates: { _ in peers }, &generator)
     }
@@ -174,27 +174,27 @@ import Testing
       let heartbeat = Heartbeat(view: 0, speaker: subject, beat: beat, acks: [])
       guard relay.isNews(heartbeat) else { return }
       let signature = Signature(bytes: Array(repeating: 1, count: Signature.byteCount))!
-      relay.keep(SignedHeartbeat(heartbeat: heartbeat, signature: signature), from: peer)
+      relay.store(SignedHeartbeat(heartbeat: heartbeat, signature: signature), from: peer)
     }
     look(1)
     #expect(asked().isEmpty)
     look(350)
     let first = asked()
-    try #require(first.count == Relay.askedMax)
+    try #require(first.count == Relay.initialRelaysMax)
     bring(7, by: first[1])
     look(700)
     #expect(asked() == [first[1]], "who brings news goes on")
     bring(7, by: first[1])
     look(1_050)
-    #expect(asked().count == Relay.askedMax && !asked().contains(first[1]), "others are tried")
-    relay.heard(subject, nowMicroseconds: 1_060_000)
+    #expect(asked().count == Relay.initialRelaysMax && !asked().contains(first[1]), "others are tried")
+    relay.recordHeard(subject, nowMicroseconds: 1_060_000)
     #expect(asked().isEmpty && !relay.isAsking, "it is heard again")
     look(1_300, collector: OriginIndex(1))
     look(1_599)
     #expect(asked().isEmpty, "tallies explain its silence")
     look(1_600)
     #expect(relay.isAsking)
-    relay.heardOf(3, nowMicroseconds: 1_650_000)
+    relay.recordHeardInTally(3, nowMicroseconds: 1_650_000)
     look(1_700, collector: OriginIndex(1))
     #expect(relay.isAsking, "a link that is known to be silent stays relayed")
   }

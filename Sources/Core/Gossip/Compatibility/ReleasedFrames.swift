@@ -2,13 +2,15 @@ import EventLog
 import Membership
 import Primitives
 
-/// Serves nodes of 0.1.0, which end a link at a frame type that they do not know. They ignore a `served` of an origin
-/// that no view has. So a node names its abilities in that form, and sends newer frames only to peers that did so, too.
+/// Compatibility with nodes of version 0.1.0, which close the connection when they receive an unknown frame type.
+///
+/// Those nodes ignore a `served` message for an origin that exists in no view. So a node advertises its capabilities in
+/// such a message, and sends newer frame types only to peers that have done the same.
 extension PeerMessage {
   private static let noOrigin = OriginIndex(UInt32(UInt16.max))
   private static let versionSequence: UInt64 = 1 << 62
 
-  /// The sender shares the cluster's account keys.
+  /// Advertises that the sender shares the cluster's account keys.
   package static let keysOffer = served(origin: noOrigin, through: (1 << 61) + 1)
 
   static func write(version rules: Rules, to writer: inout ByteWriter) {
@@ -22,12 +24,13 @@ extension PeerMessage {
   }
 }
 
-/// The head that an author's log will have with its next batch. Nodes of 0.1.0 send it, and it is ignored.
+/// The head that an author's log will have after its next batch. Nodes of version 0.1.0 send this message, and current
+/// nodes ignore it.
 public struct SignedHead: Equatable, Sendable, ByteRecord {
   public var origin: OriginIndex
   public var view: UInt64
   public var head: Head
-  /// The stamp of the batch's last entry.
+  /// The timestamp of the batch's last entry.
   public var stamp: Stamp
   public var signature: Signature
 

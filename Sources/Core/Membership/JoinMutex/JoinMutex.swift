@@ -1,6 +1,6 @@
 import Primitives
 
-/// One attempt of one node to take the join mutex: its fencing token. A node never uses one twice.
+/// The fencing token of one node's attempt to acquire the join mutex. A node never uses the same ballot twice.
 public struct LeaseBallot: Hashable, Comparable, Sendable, CustomStringConvertible {
   public let round: UInt64
   public let node: NodeID
@@ -9,7 +9,7 @@ public struct LeaseBallot: Hashable, Comparable, Sendable, CustomStringConvertib
     left.round == right.round ? left.node < right.node : left.round < right.round
   }
 
-  /// `"rialto.grant.1" ‖ cluster id ‖ view u64 ‖ round u64 ‖ node id`.
+  /// The bytes that a member signs to grant its vote: `"rialto.grant.1" ‖ cluster id ‖ view u64 ‖ round u64 ‖ node id`.
   func voteBytes(cluster: Hash256, view: UInt64) -> [UInt8] {
     var writer = ByteWriter(signing: "rialto.grant.1", cluster: cluster, reserving: 128)
     writer.writeFixed(view)
@@ -25,58 +25,62 @@ extension LeaseBallot: ByteRecord {
   }
 }
 
-/// One member's part of the join mutex: to whom it has lent its vote, and until when.
+/// One member's state in the join mutex, a distributed lock that lets only one node at a time join the cluster.
 ///
-/// A node holds the mutex while a majority of the members has lent it their votes. A lease is valid in one view only.
+/// Each member leases its vote to one joining node for a limited time. A node holds the mutex while it has the votes of
+/// a majority (a quorum) of the members. A lease is valid in one view only.
 ///
-/// The mutex only keeps joiners from duelling, and no decision's safety depends on it. So it lives in memory. A
-/// restarted member may have forgotten a lease, and lends nothing for the length of one. A member that has never
-/// promised anything need not wait.
+/// The mutex only keeps joiners from competing with each other. The safety of view changes does not depend on it, so
+/// its state is kept in memory only. A restarted member may have forgotten a lease, so it grants nothing for the
+/// duration of one lease. A member that has never promised anything need not wait.
+///
 /// Source: `docs/internals/views.md`.
 public struct JoinMutex: Sendable {
   public enum Answer: Equatable, Sendable {
     case granted
-    /// - Parameter leftMicroseconds: until another attempt may have this vote, if nobody gives it back before; 0 if the
-    ///   attempt itself is too old.
+    /// - Parameter leftMicroseconds: the time until this vote is free for another attempt, unless its holder releases
+    ///   it earlier. It is 0 if the request was refused because its ballot is stale.
     case denied(highest: LeaseBallot, leftMicroseconds: UInt64)
   }
 
-  /// The highest ballot that was granted. Requests under a lower one are refused.
+  /// The highest ballot that this member has granted. Requests with a lower ballot are refused.
   public private(set) var highest: LeaseBallot?
-  /// The highest that was given back, granted or not: its request may come late, and is refused.
+  /// The highest ballot that a joiner has released, whether or not it was granted. If the request for that ballot
+  /// arrives after its release, the request is refused.
   private var released: LeaseBallot?
   private var holder: LeaseBallot?
   private var untilMicroseconds: UInt64
-  private var silentUntilMicroseconds: UInt64
+  private var noGrantsUntilMicroseconds: UInt64
 
   package init(nowMicroseconds now: UInt64, hasRestarted: Bool) {
     untilMicroseconds = 0
-    silentUntilMicroseconds = hasRestarted ? now + ViewLimits.leaseMicroseconds : 0
+    noGrantsUntilMicroseconds = hasRestarted ? now + ViewLimits.leaseMicroseconds : 0
   }
 
-  /// The lease that holds this member's vote now.
+  /// The ballot that holds this member's vote now. Nil if the vote is free.
   public func holder(nowMicroseconds now: UInt64) -> LeaseBallot? { now < untilMicroseconds ? holder : nil }
 
-  /// How long the present holder has had this member's vote, in microseconds; 0 if nobody has it.
+  /// How long the current holder has had this member's vote, in microseconds. Returns 0 if the vote is free.
   public func heldMicroseconds(nowMicroseconds now: UInt64) -> UInt64 {
     guard holder(nowMicroseconds: now) != nil else { return 0 }
     return ViewLimits.leaseMicroseconds - min(untilMicroseconds - now, ViewLimits.leaseMicroseconds)
   }
 
-  /// A repeated request does not prolong its lease. A node's newer request takes over from its older one.
+  /// Grants or refuses this member's vote to `ballot`. Repeating a granted request does not extend its lease. A node's
+  /// newer ballot replaces that node's older ballot.
   mutating func request(_ ballot: LeaseBallot, nowMicroseconds now: UInt64) -> Answer {
     let held = self.holder(nowMicroseconds: now)
     if held == ballot { return .granted }
     let newest = max(highest ?? ballot, released ?? ballot)
     if let held, held.node != ballot.node {
-      return .denied(highest: newest, leftMicroseconds: left(until: untilMicroseconds, now))
+      return .denied(highest: newest, leftMicroseconds: remaining(until: untilMicroseconds, now))
     }
-    // Granted before or given back before: once is enough.
+    // Refuse a stale ballot, and a ballot that was already granted or released: each ballot gets at most one lease.
     guard ballot >= newest, ballot != highest, ballot != released else {
       return .denied(highest: newest, leftMicroseconds: 0)
     }
-    guard now >= silentUntilMicroseconds else {
-      return .denied(highest: newest, leftMicroseconds: left(until: silentUntilMicroseconds, now))
+    guard now >= noGrantsUntilMicroseconds else {
+      return .denied(highest: newest, leftMicroseconds: remaining(until: noGrantsUntilMicroseconds, now))
     }
     untilMicroseconds = now + ViewLimits.leaseMicroseconds
     holder = ballot
@@ -84,7 +88,7 @@ public struct JoinMutex: Sendable {
     return .granted
   }
 
-  private func left(until end: UInt64, _ now: UInt64) -> UInt64 {
+  private func remaining(until end: UInt64, _ now: UInt64) -> UInt64 {
     min(end - min(end, now), ViewLimits.leaseMicroseconds)
   }
 
@@ -93,7 +97,7 @@ public struct JoinMutex: Sendable {
     released = max(released ?? ballot, ballot)
   }
 
-  /// Whether a later ballot was granted. Requests under this one are then refused.
+  /// Whether a higher ballot has been granted. Requests with this ballot are then refused.
   func isStale(_ ballot: LeaseBallot) -> Bool {
     guard let highest else { return false }
     return ballot < highest

@@ -1,22 +1,23 @@
 import Primitives
 
-/// A node's way to membership. It takes the join mutex and asks members, one after the other, to sponsor it.
+/// The state machine of a node that wants to become a member. The node acquires the join mutex, and then asks one
+/// member after another to sponsor it, which means to propose a view that includes it.
 ///
 /// ```
-/// resting ─ due ─▶ asking ─ majority of grants ─▶ holding ─ admitted ─▶ gone
-///    ▲               │ no majority in 200 ms        │ lease over
-///    └───────────────┴──────────────────────────────┘
+/// backingOff ─ timer ─▶ requesting ─ majority of grants ─▶ holding ─ admitted ─▶ done
+///     ▲                     │ no majority in 200 ms           │ lease expired
+///     └─────────────────────┴─────────────────────────────────┘
 /// ```
-/// After a failed attempt the joiner backs off for a random time. Members that refuse say how long their votes stay
-/// lent. If a majority of the votes is free before the back-off ends, the joiner retries then. It adds a short delay
-/// that depends on its node id, so that joiners do not all retry at once.
+/// After a failed attempt the joiner backs off for a random time. A member that refuses reports how long its vote stays
+/// leased. If a majority of the votes becomes free before the back-off ends, the joiner retries at that time. It adds a
+/// short delay that depends on its node id, so that joiners do not all retry at once.
 struct Joiner: Sendable {
   enum State: Sendable {
-    /// Can transition to: asking.
-    case resting(untilMicroseconds: UInt64)
-    /// Can transition to: holding, resting.
-    case asking(sinceMicroseconds: UInt64)
-    /// Can transition to: resting.
+    /// Waits before the next attempt. Can transition to: requesting.
+    case backingOff(untilMicroseconds: UInt64)
+    /// Collects votes. Can transition to: holding, backingOff.
+    case requesting(sinceMicroseconds: UInt64)
+    /// Holds the mutex, and asks members to sponsor it. Can transition to: backingOff.
     case holding(untilMicroseconds: UInt64, nextJoinMicroseconds: UInt64)
   }
 
@@ -25,20 +26,20 @@ struct Joiner: Sendable {
   var state: State
   private(set) var ballot: LeaseBallot
   var votes: [Certificate.Vote] = []
-  /// Electors that have refused this attempt.
+  /// The voters that have refused the current attempt.
   private(set) var denials: [Denial] = []
-  /// When those that have not answered are asked again.
+  /// When to resend the request to the voters that have not answered.
   var nextRequestMicroseconds: UInt64 = 0
-  /// The highest round that anybody has mentioned.
+  /// The highest ballot round that any refusal has reported.
   private(set) var roundSeen: UInt64 = 0
-  /// How often a majority did not answer in time.
+  /// The number of failed attempts. The back-off and the request timeout grow with it.
   var attempts: UInt64 = 0
-  /// Which member is asked next, by rank.
+  /// Selects the member to ask for sponsorship. It advances round robin with each request.
   var sponsor: Int
 
   struct Denial: Sendable {
     var member: OriginIndex
-    /// Until when its vote is lent, as far as it has said.
+    /// Until when the member's vote is leased, according to its refusal.
     var untilMicroseconds: UInt64
   }
 
@@ -46,56 +47,59 @@ struct Joiner: Sendable {
     self.name = name
     self.token = token
     self.sponsor = sponsor
-    state = .resting(untilMicroseconds: now)
+    state = .backingOff(untilMicroseconds: now)
     ballot = LeaseBallot(round: 0, node: node)
   }
 
-  var isResting: Bool { if case .resting = state { true } else { false } }
+  var isBackingOff: Bool { if case .backingOff = state { true } else { false } }
 
-  mutating func ask(round: UInt64, nowMicroseconds now: UInt64) {
+  mutating func beginAttempt(round: UInt64, nowMicroseconds now: UInt64) {
     ballot = LeaseBallot(round: round, node: ballot.node)
     votes.removeAll()
     denials.removeAll()
-    state = .asking(sinceMicroseconds: now)
+    state = .requesting(sinceMicroseconds: now)
   }
 
   func hasDenial(of member: OriginIndex) -> Bool { denials.contains { $0.member == member } }
 
-  mutating func noteDenial(by member: OriginIndex, highest: LeaseBallot, untilMicroseconds: UInt64) {
+  mutating func recordDenial(by member: OriginIndex, highest: LeaseBallot, untilMicroseconds: UInt64) {
     roundSeen = max(roundSeen, highest.round)
-    if isResting || hasDenial(of: member) { return }
+    if isBackingOff || hasDenial(of: member) { return }
     denials.append(Denial(member: member, untilMicroseconds: untilMicroseconds))
   }
 
-  /// Waits for the next attempt.
-  /// - Parameter left: see `leftMicroseconds`.
-  mutating func rest(leftMicroseconds left: UInt64?, nowMicroseconds now: UInt64, _ generator: inout SeededGenerator) {
-    // Each failed attempt doubles the spread, so that even many joiners find a turn each.
+  /// Ends a failed attempt, and schedules the next attempt after a random back-off.
+  /// - Parameter remaining: the result of `microsecondsUntilQuorum`.
+  mutating func backOff(
+    leftMicroseconds remaining: UInt64?, nowMicroseconds now: UInt64, _ generator: inout SeededGenerator
+  ) {
+    // Each failed attempt doubles the random range, so that even many competing joiners eventually succeed one by one.
     let spread = ViewLimits.leaseBackoffMicroseconds << min(attempts, ViewLimits.leaseBackoffDoublingsMax)
     var wait = ViewLimits.leaseBackoffMicroseconds + generator.below(spread)
-    // The end of the leases only shortens the wait: their holder may release them earlier.
-    if let left { wait = min(wait, left + jitter(ViewLimits.leaseReturnMicroseconds)) }
+    // The expiry of the leases can only shorten the wait, never extend it, because their holder may release them early.
+    if let remaining { wait = min(wait, remaining + jitter(ViewLimits.leaseReturnMicroseconds)) }
     attempts += 1
-    state = .resting(untilMicroseconds: now + wait)
+    state = .backingOff(untilMicroseconds: now + wait)
   }
 
-  /// How long it takes until a majority of the votes can be had; nil if the denials leave a majority free.
+  /// The time until enough leases expire for `needed` votes to be free. Nil if, judging by the refusals, that many
+  /// votes are free now.
   /// - Complexity: O(electors²).
-  func leftMicroseconds(of electors: [OriginIndex], needed: Int, nowMicroseconds now: UInt64) -> UInt64? {
+  func microsecondsUntilQuorum(of electors: [OriginIndex], needed: Int, nowMicroseconds now: UInt64) -> UInt64? {
     let ends = electors.map { elector in denials.first { $0.member == elector }?.untilMicroseconds ?? 0 }
     let last = ends.sorted(on: \.self)[needed - 1]
     return last > now ? last - now : nil
   }
 
-  /// A delay from 1 to `bound`. It differs from joiner to joiner, and from attempt to attempt.
+  /// A pseudo-random delay from 1 to `bound`, derived from the node id and the number of attempts.
   private func jitter(_ bound: UInt64) -> UInt64 {
     var bits: UInt64 = 0xCBF2_9CE4_8422_2325 ^ attempts
     for byte in ballot.node.hash.bytes { bits = (bits ^ UInt64(byte)) &* 0x100_0000_01B3 }
     return 1 + (bits ^ bits &>> 32) % bound
   }
 
-  /// The fencing token under which this node holds the mutex now.
-  func held(nowMicroseconds now: UInt64) -> LeaseBallot? {
+  /// The ballot (fencing token) with which this node holds the mutex now. Nil if it does not hold the mutex.
+  func heldBallot(nowMicroseconds now: UInt64) -> LeaseBallot? {
     guard case .holding(let until, _) = state, now < until else { return nil }
     return ballot
   }

@@ -1,17 +1,18 @@
 import Primitives
 
-/// The join mutex at both its ends, and the sponsor's part.
+/// The join protocol: how members grant the join mutex and sponsor a joiner, and how a joiner acquires the mutex.
 extension ViewChange {
   // MARK: Members
 
-  /// Only nodes that are not members take the mutex; they speak as nodes.
+  /// Answers a joiner's request for this member's vote. Only non-members acquire the mutex, so the sender must identify
+  /// itself by its node key rather than by an origin.
   mutating func requestLease(_ ballot: LeaseBallot, from sender: ViewPeer) {
     guard votingRight != nil, target == nil, case .node(let key) = sender, key.nodeID == ballot.node else { return }
     switch mutex.request(ballot, nowMicroseconds: now) {
     case .granted:
       answer(.grant(view: view.number, ballot, vote: signatures.sign(leaseVoteBytes(ballot))), to: sender)
-    case .denied(let highest, let left):
-      answer(.denied(view: view.number, ballot, highest: highest, leftMicroseconds: left), to: sender)
+    case .denied(let highest, let remaining):
+      answer(.denied(view: view.number, ballot, highest: highest, leftMicroseconds: remaining), to: sender)
     }
   }
 
@@ -19,7 +20,8 @@ extension ViewChange {
     ballot.voteBytes(cluster: configuration.cluster, view: view.number)
   }
 
-  /// A joiner shows that it holds the mutex and asks to be proposed.
+  /// Handles a join request. If the certificate proves that the joiner holds the mutex, this member proposes a view
+  /// that admits the joiner.
   mutating func sponsor(
     _ ballot: LeaseBallot, name: String, token: StoreToken, _ certificate: Certificate, from sender: ViewPeer
   ) {
@@ -37,24 +39,26 @@ extension ViewChange {
     else { return }
     let admission = Admission(publicKey: key, name: name, token: token, leaseRound: ballot.round)
     if proposer.wish.admissions.contains(admission) { return }
-    // One joiner at a time: the last holder of the mutex has lost it.
+    // Admit one joiner at a time. Any previous joiner has lost the mutex by now.
     proposer.wish.admissions.removeAll { $0.publicKey != key }
     propose(MembershipRequest(admissions: [admission]), fence: ballot)
   }
 
-  /// A member is its own sponsor, and needs no lease: it competes with other members' ballots, not with joiners.
+  /// Proposes to replace this member's origin with a new origin. A member sponsors itself and needs no lease, because
+  /// its proposal competes with the ballots of other members, not with joiners.
   /// - Source: `docs/internals/views.md`, rule 31.
   mutating func renew(token fresh: StoreToken) {
     guard isProposing, let me, let name = register[me]?.name else { return }
     chooseSuccessor(fresh)
     let token = records.successorToken ?? fresh
-    // A ballot that is under way may take the wish up at once.
+    // A ballot in progress may pick up this request at once. In that case, wait until the new token is on disk.
     guard !isWedged || commits.isDurable(commits.last) else { return }
     propose(
       MembershipRequest(admissions: [Admission(publicKey: signatures.publicKey, name: name, token: token)]), fence: nil)
   }
 
-  /// On disk before any ballot, and never another one: whatever was once proposed may still be decided.
+  /// Persists the store token for this member's next origin. The token is written before any ballot proposes it, and is
+  /// never replaced, because a value that was once proposed may still be decided.
   mutating func chooseSuccessor(_ token: StoreToken) {
     guard let me, entering == nil, records.successorToken == nil else { return }
     persist([.successor(ViewMember(origin: me, token: token))])
@@ -62,17 +66,17 @@ extension ViewChange {
 
   // MARK: Joiners
 
-  /// Starts to ask for membership. Repeated calls change nothing.
+  /// Starts trying to join the cluster. A repeated call with the same token only updates the name.
   /// - Source: `docs/internals/views.md`, rules 15, 18 and 21.
   mutating func join(name: String, token: StoreToken) {
     guard me == nil, entering == nil, token != .none, name.utf8.count <= Limits.nameBytesMax else { return }
     if joiner?.token == token {
-      // It may have learnt since that another member has the one that it began with.
+      // The node may have learnt in the meantime that another member has the name it first asked for.
       joiner?.name = name
       return
     }
     if records.store != token {
-      // It is the same disk under another name: what it promised as the member that it was, it still knows.
+      // The disk is the same, and only its token is new. So the node keeps the promises of its former identity.
       if let identity = records.identity, identity.token == records.store {
         let kept = ViewMember(origin: identity.origin, token: token.unadmitted)
         persist([.store(token), .identity(kept)])
@@ -88,71 +92,76 @@ extension ViewChange {
   }
 
   mutating func tickJoiner() {
-    // Admitted already, if only the base were here.
+    // Do nothing while a decided view waits to be entered. It may already admit this node, which then lacks only the
+    // log entries that the view is based on.
     guard let joiner, entering == nil, target == nil, value.hasOriginsLeft, value.hasRoom(for: signatures.publicKey)
     else { return }
     switch joiner.state {
-    case .resting(let until):
+    case .backingOff(let until):
       guard hearsMajority else {
-        // It is not others that were faster: once there is a majority, it is asked at once.
+        // A majority is unreachable, which is not contention with other joiners. Reset the back-off, so that the node
+        // retries as soon as a majority is reachable.
         self.joiner?.attempts = 0
-        self.joiner?.state = .resting(untilMicroseconds: now)
+        self.joiner?.state = .backingOff(untilMicroseconds: now)
         return
       }
-      if now >= until { askForLease() }
-    case .asking(let since):
-      useLease(since: since)
-      guard let joiner = self.joiner, case .asking = joiner.state else { return }
-      let patience = ViewLimits.leaseRequestMicroseconds << min(joiner.attempts, 8)
-      if now >= since + min(patience, ViewLimits.leaseRequestMicrosecondsMax) {
-        giveBackLease()
+      if now >= until { beginLeaseAttempt() }
+    case .requesting(let since):
+      proceedIfQuorum(since: since)
+      guard let joiner = self.joiner, case .requesting = joiner.state else { return }
+      let timeout = ViewLimits.leaseRequestMicroseconds << min(joiner.attempts, 8)
+      if now >= since + min(timeout, ViewLimits.leaseRequestMicrosecondsMax) {
+        abandonLeaseAttempt()
       } else if now >= joiner.nextRequestMicroseconds {
         requestVotes()
       }
     case .holding(let until, let next):
       if now >= until {
-        giveBackLease()
+        abandonLeaseAttempt()
       } else if now >= next {
-        askSponsor(until: until)
+        requestSponsorship(until: until)
       }
     }
   }
 
-  private mutating func askForLease() {
+  private mutating func beginLeaseAttempt() {
     guard let joiner else { return }
     let round = max(records.leaseRound, joiner.roundSeen) + 1
     guard round < ViewLimits.numberMax else { return }
-    // On disk first, so that no attempt is ever made twice.
+    // Persist the round first, so that the node never reuses a ballot, even after a restart.
     persist([.leaseRound(round)])
-    self.joiner?.ask(round: round, nowMicroseconds: now)
+    self.joiner?.beginAttempt(round: round, nowMicroseconds: now)
     requestVotes()
   }
 
-  /// Asks the electors that have not answered this attempt. One that has lent its vote under it says so again.
+  /// Sends the lease request to every voter that has not answered the current attempt. Resending is safe: a voter that
+  /// has already granted this ballot grants it again.
   private mutating func requestVotes() {
     guard let joiner else { return }
     self.joiner?.nextRequestMicroseconds = now + ViewLimits.leaseResendMicroseconds
     for elector in electors where !joiner.votes.contains(elector) && !joiner.hasDenial(of: elector) {
       if elector == votingRight?.origin {
-        askOneself(joiner.ballot, as: elector)
+        requestOwnVote(joiner.ballot, as: elector)
       } else {
         send(.lease(view: view.number, joiner.ballot), to: .origin(elector), after: commits.last)
       }
     }
   }
 
-  /// A joiner that has a vote itself lends it to itself, as it would to others.
-  private mutating func askOneself(_ ballot: LeaseBallot, as elector: OriginIndex) {
+  /// A joiner may have a vote itself. It requests that vote from its local mutex, under the same conditions as any
+  /// other joiner.
+  private mutating func requestOwnVote(_ ballot: LeaseBallot, as elector: OriginIndex) {
     switch mutex.request(ballot, nowMicroseconds: now) {
     case .granted: leaseGranted(ballot, signatures.sign(leaseVoteBytes(ballot)), by: elector)
-    case .denied(let highest, let left): leaseDenied(ballot, highest: highest, leftMicroseconds: left, by: elector)
+    case .denied(let highest, let remaining):
+      leaseDenied(ballot, highest: highest, leftMicroseconds: remaining, by: elector)
     }
   }
 
-  private mutating func giveBackLease() {
+  private mutating func abandonLeaseAttempt() {
     guard let joiner else { return }
-    let left = joiner.leftMicroseconds(of: electors, needed: view.majority, nowMicroseconds: now)
-    self.joiner?.rest(leftMicroseconds: left, nowMicroseconds: now, &generator)
+    let remaining = joiner.microsecondsUntilQuorum(of: electors, needed: view.majority, nowMicroseconds: now)
+    self.joiner?.backOff(leftMicroseconds: remaining, nowMicroseconds: now, &generator)
     mutex.release(joiner.ballot)
     for elector in electors where elector != votingRight?.origin {
       send(.release(view: view.number, joiner.ballot), to: .origin(elector), after: commits.last)
@@ -160,40 +169,42 @@ extension ViewChange {
   }
 
   mutating func leaseGranted(_ ballot: LeaseBallot, _ vote: Signature, by member: OriginIndex) {
-    guard let joiner, joiner.ballot == ballot, case .asking(let since) = joiner.state, !joiner.votes.contains(member),
+    guard let joiner, joiner.ballot == ballot, case .requesting(let since) = joiner.state,
+      !joiner.votes.contains(member),
       let key = register[member]?.publicKey, signatures.isValid(vote, of: leaseVoteBytes(ballot), by: key)
     else { return }
     self.joiner?.votes.append(Certificate.Vote(member: member, signature: vote))
-    useLease(since: since)
+    proceedIfQuorum(since: since)
   }
 
-  /// Looks for a sponsor, once enough have lent their votes.
-  private mutating func useLease(since: UInt64) {
+  /// Once a majority has granted its votes, takes the mutex and asks a member for sponsorship.
+  private mutating func proceedIfQuorum(since: UInt64) {
     guard let joiner, certified(joiner.votes, needed: view.majority, since: since) != nil else { return }
-    // Counted from before the first member can have granted it.
+    // Measure the lease from the start of the attempt, which is before any member can have granted it.
     let until = since + ViewLimits.leaseMicroseconds - ViewLimits.leaseMarginMicroseconds
     guard now < until else { return }
     effects.append(.leaseTaken(joiner.ballot))
-    askSponsor(until: until)
+    requestSponsorship(until: until)
   }
 
   mutating func leaseDenied(
     _ ballot: LeaseBallot, highest: LeaseBallot, leftMicroseconds: UInt64, by member: OriginIndex
   ) {
     guard joiner?.ballot == ballot else { return }
-    joiner?.noteDenial(by: member, highest: highest, untilMicroseconds: now + leftMicroseconds)
-    guard let joiner, !joiner.isResting else { return }
-    // A later ballot that only some have granted leaves the majority that this one has. Do not wait for silent
-    // electors: two joiners would each keep half of the votes, again and again.
+    joiner?.recordDenial(by: member, highest: highest, untilMicroseconds: now + leftMicroseconds)
+    guard let joiner, !joiner.isBackingOff else { return }
+    // Give up only if a majority is out of reach. A few members that granted a higher ballot do not take away this
+    // ballot's majority. Do not count on unreachable voters, or two joiners could each keep half of the votes in every
+    // attempt.
     if joiner.denials.count > min(electors.count, electorsHeard) - view.majority {
-      giveBackLease()
+      abandonLeaseAttempt()
     } else if case .holding(let until, _) = joiner.state {
       self.joiner?.state = .holding(untilMicroseconds: until, nextJoinMicroseconds: now)
     }
   }
 
-  private mutating func askSponsor(until: UInt64) {
-    // The member that this node was before may still be in the view; it sponsors nobody.
+  private mutating func requestSponsorship(until: UInt64) {
+    // This node's former identity may still be a member of the view. It cannot be a sponsor.
     let sponsors = view.members.filter { register[$0]?.publicKey != signatures.publicKey }
     guard var joiner, !sponsors.isEmpty else { return }
     joiner.state = .holding(

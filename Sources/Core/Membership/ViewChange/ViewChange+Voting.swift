@@ -1,6 +1,7 @@
 import Primitives
 
-/// An elector's promise and accepted value in one view, and the proposer to which it owes an answer.
+/// The Paxos acceptor state of a voter in one view: its promise, its accepted value, and the proposer that awaits its
+/// reply.
 struct Acceptor: Sendable {
   struct Request: Sendable {
     var ballot: Ballot
@@ -209,7 +210,7 @@ extension ViewChange {
       joiner = nil
     } else {
       // A lease is one view's.
-      joiner?.state = .resting(untilMicroseconds: now)
+      joiner?.state = .backingOff(untilMicroseconds: now)
     }
     newcomers.enter(
       value, after: before, me: me, changeMicroseconds: wedge.changeMicroseconds, nowMicroseconds: now)

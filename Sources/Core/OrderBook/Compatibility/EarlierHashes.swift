@@ -7,9 +7,9 @@ extension MatchingEngine {
 
   /// Before rules 4.
   mutating func tombstonesHash() -> Hash256 {
-    if lists.isDirty { hasher.stonesHash = hasher.hash(tombstonesOf: lists) }
+    if lists.isDirty { hasher.cachedTombstonesHash = hasher.hash(tombstonesOf: lists) }
     lists.isDirty = false
-    return hasher.stonesHash
+    return hasher.cachedTombstonesHash
   }
 }
 
@@ -42,14 +42,14 @@ extension BookHasher {
   /// - Complexity: O(tombstones).
   mutating func hash(tombstonesOf lists: borrowing NameLists) -> Hash256 {
     let tombstones = lists[.tombstones]
-    input.put(HashTag.stones)
+    input.put(HashTag.tombstones)
     input.put(UInt64(tombstones.count))
     input.put(UInt32((tombstones.count + HashTag.blockMax - 1) / HashTag.blockMax))
     var left = tombstones.count
     var stone = tombstones.oldest
     while left > 0 {
       let inBlock = min(left, HashTag.blockMax)
-      block.put(HashTag.stoneBlock)
+      block.put(HashTag.tombstoneBlock)
       block.put(UInt32(inBlock))
       for _ in 0..<inBlock {
         block.put(lists[stone].second)

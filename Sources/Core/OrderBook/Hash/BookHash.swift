@@ -1,9 +1,9 @@
 import Primitives
 
-/// The book hash of format 1: a Merkle root over everything that a later result can depend on.
+/// The tag bytes and flag bits of the book hash, format 1. Each kind of Merkle node begins with its own tag.
 ///
-/// It is a function of what a snapshot holds, and never depends on slots or rollbacks.
-/// `docs/internals/formats.md` defines every field.
+/// The book hash is a Merkle root over all state that can affect a later result. It depends only on the contents of a
+/// snapshot, never on memory slots or on past rollbacks. `docs/internals/formats.md` defines every field.
 enum HashTag {
   static let block: UInt8 = 1
   static let level: UInt8 = 2
@@ -13,8 +13,8 @@ enum HashTag {
   static let idBlock: UInt8 = 6
   static let idBucket: UInt8 = 7
   static let ids: UInt8 = 8
-  static let stoneBlock: UInt8 = 9
-  static let stones: UInt8 = 10
+  static let tombstoneBlock: UInt8 = 9
+  static let tombstones: UInt8 = 10
   static let root: UInt8 = 11
   static let balance: UInt8 = 12
   static let balances: UInt8 = 13
@@ -34,22 +34,25 @@ enum HashTag {
   static let stalledQueue: UInt8 = 27
 
   static let blockMax = 64
-  static let hasName: UInt32 = 2048
-  static let hasOtherNames: UInt32 = 4096
+  static let hasClientID: UInt32 = 2048
+  static let hasAliases: UInt32 = 4096
   static let hasProtection: UInt32 = 8192
   static let isRenamed: UInt32 = 16_384
   static let isReduced: UInt32 = 32_768
-  static let dotName: UInt8 = 3
-  static let cancelAllName: UInt8 = 4
+  static let dotIDKind: UInt8 = 3
+  static let cancelAllIDKind: UInt8 = 4
 
-  /// Does the order or record that `dot` names end its block?
+  /// Whether the order or record with this id is the last of its block. This holds for about one id in 16. Block
+  /// boundaries thus depend on content, so removing an order does not shift all later boundaries.
   @inline(__always) static func endsBlock(_ dot: Dot) -> Bool { dot.mix & 15 == 0 }
 }
 
-/// The relative costs by which hashing and saving the books are cut into slices.
+/// The relative costs of the steps of hashing and saving the books. They are used to split that work into slices of
+/// bounded duration.
 enum SliceUnits {
-  /// Less than they cost. A level needs all of them again after each rollback, so they must fit into one slice.
-  static let keptBlocksPerUnit = 8
+  /// How many cached blocks cost one unit. This deliberately understates their cost: after each rollback a level's hash
+  /// reads all its cached blocks again, so they must fit into one slice.
+  static let cachedBlocksPerUnit = 8
   static let order = 2
   static let savedLevel = 6
   static let node = 8
@@ -61,10 +64,10 @@ enum SliceUnits {
 }
 
 extension MatchingEngine {
-  /// The hash of what the books hold now. Two engines that applied the same entries have the same one.
+  /// The hash of the current state of all books. Two engines that applied the same entries return the same hash.
   ///
-  /// - Complexity: O(k log n) hashes for k levels, balances and blocks that changed since the last call, and one
-  ///   pass over instruments, assets, cancel-afters and the buckets of client order ids.
+  /// - Complexity: O(k log n) hashes for k levels, balances and blocks that changed since the last call, and one pass
+  ///   over instruments, assets, cancel-afters and the buckets of client order ids.
   public mutating func bookHash() -> Hash256 {
     _ = hashSlice(unitsMax: .max)
     var root = ByteWriter(reserving: 512)
@@ -73,25 +76,28 @@ extension MatchingEngine {
     return hasher.sha.hash(root.bytes)
   }
 
-  /// Does a slice of the next `bookHash`: the part that grows with the changes. The book may change in between.
-  /// - Parameter unitsMax: `SliceUnits`; positive. A slice may exceed them by the kept blocks of one level.
-  /// - Returns: whether that part is done.
+  /// Performs a bounded slice of the work for the next `bookHash`, namely of rehashing what has changed. The book may
+  /// change between two slices.
+  /// - Parameter unitsMax: the budget in `SliceUnits`; must be positive. A slice may exceed it by the cost of one
+  ///   level's cached blocks.
+  /// - Returns: whether all changes have been rehashed.
   package mutating func hashSlice(unitsMax: Int) -> Bool {
-    var left = unitsMax
-    return StateParts.all.allSatisfy { $0.hashSome(&self, &left) }
+    var unitsLeft = unitsMax
+    return StateParts.all.allSatisfy { $0.hashSome(&self, &unitsLeft) }
   }
 
-  /// Hashes the new names and transfers if there are many. They never change, so no work is wasted.
-  /// - Parameter least: so many records of a kind are worth it.
-  package mutating func hashAhead(least: Int = 2_048) {
-    if ids.total - ids.unchangedBelow >= UInt64(least) {
-      hasher.keepBlocks(ids)
+  /// Hashes new client order ids and new transfers ahead of the next `bookHash`, if many have accumulated. These
+  /// records never change, so the work is not wasted.
+  /// - Parameter minimumRecords: how many unhashed records of one kind must have accumulated.
+  package mutating func hashAhead(minimumRecords: Int = 2_048) {
+    if ids.total - ids.unchangedBelow >= UInt64(minimumRecords) {
+      hasher.updateIDBlockCache(ids)
       ids.unchangedBelow = ids.total
     }
-    if transfers.count - transfers.hashedBlocks * HashTag.blockMax >= least { _ = transfers.hash(hasher.sha) }
+    if transfers.count - transfers.hashedBlocks * HashTag.blockMax >= minimumRecords { _ = transfers.hash(hasher.sha) }
   }
 
-  /// `bookHash` from the raw fields, with nothing cached: the same value, unless memory was damaged.
+  /// Computes `bookHash` from scratch, without any cached hash. The two values are equal unless memory is corrupted.
   /// - Complexity: O(state).
   public func recomputedBookHash() -> Hash256 {
     var root = ByteWriter()

@@ -1,16 +1,17 @@
 import Primitives
 
-/// The hash of a block of client order id records, which are all of one second. No further record can join it.
+/// The cached hash of a run of client order id records that all belong to the same second. The run is either one block,
+/// or one bucket (all blocks of that second).
 struct ClientIDBlock {
   var second: UInt64
-  /// Ordinals of its first record, and after its last one.
+  /// The records have the ordinals `start..<end`.
   var start: UInt64
   var end: UInt64
   var hash: Hash256
 }
 
 extension BookHasher {
-  /// The block that starts with a record, and whether no further record can join it.
+  /// Hashes the block that begins with the record `start`. `isClosed` is true if no later record can join that block.
   mutating func idBlock(_ ids: borrowing ClientIDIndex, from start: UInt64) -> (block: ClientIDBlock, isClosed: Bool) {
     let second = ids[ids.record(at: start)].second
     var ordinal = start
@@ -39,17 +40,18 @@ extension BookHasher {
     return (ClientIDBlock(second: second, start: start, end: ordinal, hash: block.hash(with: sha)), isClosed)
   }
 
-  /// The client order ids from the blocks that are kept; only those at the window's two ends are assembled again.
+  /// The hash of all client order ids in the deduplication window. It reuses cached hashes, and rehashes only the
+  /// records at the two ends of the window.
   ///
   /// - Complexity: O(records since the last call + seconds in the window + blocks of its first and last second).
   mutating func idsHash(_ ids: borrowing ClientIDIndex, second: UInt64) -> Hash256 {
-    keepBlocks(ids)
+    updateIDBlockCache(ids)
     let start = ids.windowStart(at: second)
-    var kept = exchange(&idBuckets, with: [])[...]
+    var cached = exchange(&idBuckets, with: [])[...]
     var ordinal = start
     while ordinal < ids.total {
-      kept = kept.drop { $0.start < ordinal }
-      let bucket = kept.first?.start == ordinal ? kept.removeFirst() : idBucket(ids, from: ordinal)
+      cached = cached.drop { $0.start < ordinal }
+      let bucket = cached.first?.start == ordinal ? cached.removeFirst() : idBucket(ids, from: ordinal)
       idBuckets.append(bucket)
       ordinal = bucket.end
     }
@@ -64,15 +66,16 @@ extension BookHasher {
     return input.hash(with: sha)
   }
 
-  /// The records from `start` to the end of their second.
+  /// Hashes one bucket: the records from `start` to the last record of the same second.
   private mutating func idBucket(_ ids: borrowing ClientIDIndex, from start: UInt64) -> ClientIDBlock {
     let second = ids[ids.record(at: start)].second
     var hashes: [Hash256] = []
     var (ordinal, next) = (start, firstBlock(after: start))
     while ordinal < ids.total {
-      // The blocks are cut by content: after the first common end they are the kept ones.
-      let isKept = next < idBlocks.count && idBlocks[next].start == ordinal
-      let block = isKept ? idBlocks[next] : idBlock(ids, from: ordinal).block
+      // Block boundaries depend on content. So once a new block ends where a cached block ends, all later cached blocks
+      // can be reused.
+      let isCached = next < idBlocks.count && idBlocks[next].start == ordinal
+      let block = isCached ? idBlocks[next] : idBlock(ids, from: ordinal).block
       if ordinal > start, block.second != second { break }
       hashes.append(block.hash)
       ordinal = block.end
@@ -86,13 +89,14 @@ extension BookHasher {
     return ClientIDBlock(second: second, start: start, end: ordinal, hash: input.hash(with: sha))
   }
 
-  /// Drops the blocks that may have other records now, and those that have left the index; keeps new ones.
-  mutating func keepBlocks(_ ids: borrowing ClientIDIndex) {
+  /// Updates the cache of block hashes. Evicts the blocks whose records may have changed or have left the index, and
+  /// adds the blocks that have been closed since the last call.
+  mutating func updateIDBlockCache(_ ids: borrowing ClientIDIndex) {
     while let last = idBlocks.last, last.end >= ids.unchangedBelow { idBlocks.removeLast() }
     while let last = idBuckets.last, last.end >= ids.unchangedBelow { idBuckets.removeLast() }
-    // Dropping moves all other blocks, so wait until it is worth that.
-    let gone = firstBlock(after: ids.first)
-    if gone > idBlocks.count / 16 { idBlocks.removeFirst(gone) }
+    // Removing blocks from the front shifts the whole array, so wait until more than a sixteenth of them have expired.
+    let expired = firstBlock(after: ids.first)
+    if expired > idBlocks.count / 16 { idBlocks.removeFirst(expired) }
     var ordinal = max(idBlocks.last?.end ?? 0, ids.first)
     while ordinal < ids.total {
       let (block, isClosed) = idBlock(ids, from: ordinal)
@@ -102,6 +106,7 @@ extension BookHasher {
     }
   }
 
-  /// The first kept block that ends after a record; how many there are if none does. Its end may be damaged.
+  /// The index of the first cached block that ends after the record `ordinal`, or `idBlocks.count` if there is none.
+  /// Callers must allow for a block whose `end` is corrupted in memory.
   func firstBlock(after ordinal: UInt64) -> Int { idBlocks.indices.firstInOrder { idBlocks[$0].end > ordinal } }
 }

@@ -1,11 +1,13 @@
 import Primitives
 
-/// Levels of the book hash: cut into blocks, of which those that did not change are kept.
+/// Hashes price levels. A level's queue of orders is split into blocks, and the hashes of unchanged blocks are cached.
 extension BookHasher {
-  /// Puts the block that starts with `slot` together.
-  /// - Returns: its hash, its last order, the order after it, whether no more orders can join it, and its length.
-  private mutating func cut(
-    _ slot: UInt32, naming block: UInt32, _ orders: borrowing OrderStore,
+  /// Hashes the block that begins with the order in `slot`. Unless `block` is `noSlot`, assigns the orders to that
+  /// cached block.
+  /// - Returns: the block's hash, its last order, the order after it, whether it is closed to further orders, and its
+  ///   number of orders.
+  private mutating func hashBlock(
+    _ slot: UInt32, assigningTo block: UInt32, _ orders: borrowing OrderStore,
     _ ids: borrowing ClientIDIndex
   ) -> (hash: Hash256, last: UInt32, next: UInt32, isClosed: Bool, count: Int) {
     self.block.put(HashTag.block)
@@ -36,7 +38,7 @@ extension BookHasher {
   }
   static var blockCountOffset: Int { 33 }
 
-  /// The hash of a level, from nothing but its orders.
+  /// Computes a level's hash from its orders alone, without the cache.
   /// - Complexity: O(orders of the level).
   mutating func recomputedLevelHash(
     _ level: UInt32, _ pages: borrowing LevelPages, _ orders: borrowing OrderStore,
@@ -46,7 +48,7 @@ extension BookHasher {
     var count: UInt32 = 0
     var slot = pages[level].head
     while slot != noSlot {
-      // A damaged quantity gives another hash, and does not stop the process.
+      // Use wrapping arithmetic, so that a corrupted quantity changes the hash instead of crashing the process.
       total &+= UInt128(truncatingIfNeeded: orders[slot].openLots)
       count += 1
       slot = orders[slot].next
@@ -55,66 +57,69 @@ extension BookHasher {
     var blocks: UInt32 = 0
     slot = pages[level].head
     while slot != noSlot {
-      let cut = cut(slot, naming: noSlot, orders, ids)
-      input.put(cut.hash)
+      let hashed = hashBlock(slot, assigningTo: noSlot, orders, ids)
+      input.put(hashed.hash)
       blocks += 1
-      slot = cut.next
+      slot = hashed.next
     }
     input.set(blocks, at: Self.blockCountOffset)
     return input.hash(with: sha)
   }
 
-  /// The same, from the blocks that are kept; those that changed are cut again, and kept.
-  /// - Returns: nil if the units have run out. The blocks that were cut so far are kept.
+  /// Computes a level's hash from its cached blocks. Rehashes the blocks that changed, and caches the results.
+  /// - Returns: nil if `unitsLeft` ran out. The blocks that were hashed so far stay cached.
   /// - Complexity: O(blocks of the level + orders in blocks that changed).
   private mutating func levelHash(
     _ level: UInt32, _ pages: inout LevelPages, _ orders: borrowing OrderStore,
-    _ ids: borrowing ClientIDIndex, _ left: inout Int
+    _ ids: borrowing ClientIDIndex, _ unitsLeft: inout Int
   ) -> Hash256? {
     putLevel(pages.price(of: level), orders: pages[level].count, total: pages[level].total)
     var count: UInt32 = 0
     var slot = pages[level].head
     var block = pages.firstBlock(level)
-    var before = noSlot
+    var previous = noSlot
     while slot != noSlot {
       block = dropEmpty(block)
-      let kept: UInt32
+      let cached: UInt32
       if block != noSlot, blocks[block].first == slot, isCurrent(block, orders) {
-        kept = block
-        block = dropEmpty(blocks[kept].next)
-        slot = block != noSlot ? blocks[block].first : orders[blocks[kept].last].next
-      } else if left <= 0, before != noSlot {
-        blocks[before].next = block
+        cached = block
+        block = dropEmpty(blocks[cached].next)
+        slot = block != noSlot ? blocks[block].first : orders[blocks[cached].last].next
+      } else if unitsLeft <= 0, previous != noSlot {
+        blocks[previous].next = block
         input.removeAll()
         return nil
       } else {
-        // A new block, so that the orders beyond the cut still have their own if the units run out.
-        kept = blocks.insert(LevelBlock())
-        let cut = cut(slot, naming: kept, orders, ids)
-        left -= cut.count * SliceUnits.order
-        blocks[kept] = LevelBlock(
-          hash: cut.hash, first: slot, last: cut.last, isClosed: cut.isClosed ? 1 : 0)
-        block = dropAbsorbed(block, by: kept, before: cut.next, orders)
-        slot = cut.next
+        // Allocate a new block instead of reusing the old one. If the budget runs out, the orders after the new
+        // boundary then still belong to their old block.
+        cached = blocks.insert(LevelBlock())
+        let hashed = hashBlock(slot, assigningTo: cached, orders, ids)
+        unitsLeft -= hashed.count * SliceUnits.order
+        blocks[cached] = LevelBlock(
+          hash: hashed.hash, first: slot, last: hashed.last, isClosed: hashed.isClosed ? 1 : 0)
+        block = dropAbsorbed(block, by: cached, before: hashed.next, orders)
+        slot = hashed.next
       }
-      if before == noSlot { pages.setFirstBlock(level, kept) } else { blocks[before].next = kept }
-      before = kept
-      input.put(blocks[kept].hash)
+      if previous == noSlot { pages.setFirstBlock(level, cached) } else { blocks[previous].next = cached }
+      previous = cached
+      input.put(blocks[cached].hash)
       count += 1
     }
     release(block)
-    if before == noSlot { pages.setFirstBlock(level, noSlot) } else { blocks[before].next = noSlot }
-    left -= Int(count) / SliceUnits.keptBlocksPerUnit
+    if previous == noSlot { pages.setFirstBlock(level, noSlot) } else { blocks[previous].next = noSlot }
+    unitsLeft -= Int(count) / SliceUnits.cachedBlocksPerUnit
     input.set(count, at: Self.blockCountOffset)
     return input.hash(with: sha)
   }
 
-  /// Are the block's orders those that were hashed, and can no other one have joined them?
+  /// Whether the block's cached hash is still valid: none of its orders has changed, and no new order can have joined
+  /// it.
   private func isCurrent(_ block: UInt32, _ orders: borrowing OrderStore) -> Bool {
     blocks[block].isDirty == 0 && (blocks[block].isClosed == 1 || orders[blocks[block].last].next == noSlot)
   }
 
-  /// The next block that has orders, from `block` on; those without are given back.
+  /// Frees the empty blocks at the start of the list that begins with `block`, and returns the first block that has
+  /// orders.
   private mutating func dropEmpty(_ block: UInt32) -> UInt32 {
     var block = block
     while block != noSlot, blocks[block].first == noSlot {
@@ -125,12 +130,13 @@ extension BookHasher {
     return block
   }
 
-  /// As above, after a cut took the orders of blocks that follow it, up to `next`.
+  /// Like `dropEmpty`, for use after the new block `cached` has absorbed all orders before `next`. Frees the old blocks
+  /// that lost all their orders, and marks a block that lost only some of them as dirty.
   private mutating func dropAbsorbed(
-    _ start: UInt32, by kept: UInt32, before next: UInt32, _ orders: borrowing OrderStore
+    _ start: UInt32, by cached: UInt32, before next: UInt32, _ orders: borrowing OrderStore
   ) -> UInt32 {
     var block = dropEmpty(start)
-    while block != noSlot, orders[blocks[block].first].block == kept {
+    while block != noSlot, orders[blocks[block].first].block == cached {
       if next != noSlot, orders[next].block == block {
         blocks[block].first = next
         blocks[block].isDirty = 1
@@ -151,7 +157,7 @@ extension BookHasher {
     }
   }
 
-  mutating func forgetBlocks(_ level: UInt32, _ pages: inout LevelPages) {
+  mutating func releaseBlocks(_ level: UInt32, _ pages: inout LevelPages) {
     let first = pages.firstBlock(level)
     if first == noSlot { return }
     release(first)
@@ -160,26 +166,26 @@ extension BookHasher {
 }
 
 extension BookHasher {
-  /// Brings marked levels up to date in the tries of their books, while units are left.
-  /// - Returns: whether none is marked any more.
+  /// Rehashes the dirty levels and updates their leaves in the books' price tries, until `unitsLeft` runs out.
+  /// - Returns: whether no dirty level remains.
   mutating func refresh(
     _ ladder: inout PriceLadder, ofStops: Bool, _ books: inout BookTable, _ orders: borrowing OrderStore,
-    _ ids: borrowing ClientIDIndex, _ undoLog: borrowing UndoLog, _ left: inout Int
+    _ ids: borrowing ClientIDIndex, _ undoLog: borrowing UndoLog, _ unitsLeft: inout Int
   ) -> Bool {
     while let level = ladder.pages.newestDirty {
-      guard left > 0 else { return false }
+      guard unitsLeft > 0 else { return false }
       let (row, marks) = (ladder.pages.row(of: level), ladder.pages.marks(of: level))
-      if marks & LevelMark.ofBoth(LevelMark.occupied) == 0 { forgetBlocks(level, &ladder.pages) }
+      if marks & LevelMark.ofBoth(LevelMark.occupied) == 0 { releaseBlocks(level, &ladder.pages) }
       for side in Side.allCases where marks & LevelMark.of(LevelMark.dirty, side) != 0 {
         let isOccupied = marks & LevelMark.of(LevelMark.occupied, side) != 0
-        let hash = isOccupied ? levelHash(level, &ladder.pages, orders, ids, &left) : nil
+        let hash = isOccupied ? levelHash(level, &ladder.pages, orders, ids, &unitsLeft) : nil
         if isOccupied, hash == nil { return false }
         if row == LevelPages.noRow { continue }
         let (book, queue) = Queue.place(ofRow: row, side, ofStops: ofStops)
         books[book].isDirty = true
         trie.update(UInt64(ladder.pages.price(of: level)), hash, &books[book].tries[queue.int])
       }
-      left -= SliceUnits.level
+      unitsLeft -= SliceUnits.level
       ladder.pages.dropDirty()
       ladder.unmarked(level / LevelPages.width, undoLog)
     }

@@ -1,24 +1,24 @@
 import Primitives
 
-/// Computes the nodes of the book hash and keeps those that may be used again. `HashTag` defines them.
+/// Computes the Merkle nodes of the book hash, and caches those that can be reused. `HashTag` lists the kinds of nodes.
 struct BookHasher: ~Copyable {
   let sha = SHA256()
-  /// The node being put together; and the block below it.
+  /// Scratch buffers: `input` holds the node that is being hashed, and `block` holds one of its child blocks.
   var input = HashInput()
   var block = HashInput()
   var trie = PriceTrie()
-  /// The terms of accounts, in `trie`.
+  /// The root, in `trie`, of the trie of account terms (each account's settings, see `AccountTerms`).
   var termsRoot = TrieRoot()
-  /// Likewise the blocks of each `NameList`.
+  /// The roots, in `trie`, of the tries that hold the blocks of each `NameList`.
   var listRoots = InlineArray<4, TrieRoot>(repeating: TrieRoot())
   var blocks = Pool<LevelBlock>(capacity: 64)
-  /// Before rules 4.
-  @Checked var stonesHash = Hash256.zero
-  /// How often the book was hashed: what is kept was last brought up to date then.
+  /// The cached hash of the tombstones (cancels that arrived before their orders). Used only before protocol version 4.
+  @Checked var cachedTombstonesHash = Hash256.zero
+  /// Counts the hashing passes over the books. While it stays the same, the cached hashes have not been refreshed.
   var generation: UInt64 = 0
-  /// The cached hashes of the client order ids, oldest first.
+  /// The cached hashes of the blocks of client order ids, oldest first.
   var idBlocks: ContiguousArray<ClientIDBlock> = []
-  /// Likewise those of whole seconds.
+  /// The cached hashes of the buckets of client order ids, oldest first. A bucket holds the ids of one second.
   var idBuckets: ContiguousArray<ClientIDBlock> = []
 
   @inline(__always) mutating func put(
@@ -29,17 +29,17 @@ struct BookHasher: ~Copyable {
     block.put(order.openLots)
     block.put(order.filledLots)
     let record = order.clientRecord
-    let others = record == noSlot ? noSlot : ids[record].nextName
+    let firstAlias = record == noSlot ? noSlot : ids[record].nextName
     block.put(UInt16(truncatingIfNeeded: order.formatBits(orders, ids)))
     if order.terms != noSlot { put(orders.terms[order.terms], order.flags, ids) }
     if record != noSlot {
       block.put(ids[record].id)
       block.put(ids[record].fingerprint)
-      if others != noSlot { put(namesFrom: others, ids) }
+      if firstAlias != noSlot { put(aliasesFrom: firstAlias, ids) }
     }
   }
 
-  @inline(never) private mutating func put(namesFrom newest: UInt32, _ ids: borrowing ClientIDIndex) {
+  @inline(never) private mutating func put(aliasesFrom newest: UInt32, _ ids: borrowing ClientIDIndex) {
     let start = block.count
     block.put(UInt32(0))
     var count: UInt32 = 0
@@ -76,18 +76,21 @@ struct BookHasher: ~Copyable {
     if terms.secondRecord != noSlot { block.put(ids[terms.secondRecord].fingerprint) }
   }
 
-  /// The top node of a trie, or zero.
+  /// The hash of a trie's top node, or zero if the trie is empty.
   mutating func top(of root: TrieRoot) -> Hash256 { trie.hash(root: root.node, &input, sha) }
 
-  /// Does a slice of `top`.
+  /// Performs a slice of the work for `top`: rehashes changed trie nodes until `unitsLeft` runs out.
   /// - Returns: whether the trie is up to date.
-  mutating func refresh(_ root: TrieRoot, _ left: inout Int) -> Bool { trie.refresh(root.node, &left, &input, sha) }
+  mutating func refresh(_ root: TrieRoot, _ unitsLeft: inout Int) -> Bool {
+    trie.refresh(root.node, &unitsLeft, &input, sha)
+  }
 
   mutating func damage(ofNode node: UInt32) -> BookDamage? {
     trie.isSound(node, &input, sha) ? nil : BookDamage(.node, priceTicks: Int64(bitPattern: trie.price(of: node)))
   }
 
-  /// - Parameter tops: those of `Book.roots`.
+  /// The hash of one instrument's book.
+  /// - Parameter tops: the top hash of each trie in `Book.roots`, in the same order.
   mutating func hash(_ book: Book, _ tops: [Hash256], hasBudgets: Bool) -> Hash256 {
     let sides = Queue.allCases.map { sideHash($0, book.tries[$0.int].levels, tops[$0.int]) }
     input.put(HashTag.book)
@@ -114,7 +117,7 @@ struct BookHasher: ~Copyable {
       input.put(HashTag.protectiveQueues)
       for side in protective { input.put(side) }
       for (side, top) in zip(Side.allCases, tops[sides.count...]) {
-        if hasBudgets { input.put(topOrWord: top) } else { input.put(book.trails[side].checksum) }
+        if hasBudgets { input.put(trieTop: top) } else { input.put(book.trails[side].checksum) }
       }
     }
     if sides[Queue.triggered.int] != .zero {
@@ -138,23 +141,24 @@ struct BookHasher: ~Copyable {
     return input.hash(with: sha)
   }
 
-  /// The book is about to go.
-  mutating func forget(_ book: inout Book) {
+  /// Frees the tries of a book that is about to be removed.
+  mutating func removeTries(of book: inout Book) {
     for root in book.roots { trie.removeAll(root: root.node) }
     book.tries = Book.noTries
   }
 
-  mutating func forgetLists() {
+  mutating func removeListTries() {
     for list in NameList.allCases { trie.removeAll(root: exchange(&listRoots[list.int], with: TrieRoot()).node) }
   }
 }
 
 extension OrderSlot {
-  /// Its flags as hash and snapshot have them: with bits that say which further fields follow.
+  /// The order's flags as the book hash and snapshots encode them, with extra bits that say which optional fields
+  /// follow.
   @inline(__always) func formatBits(_ orders: borrowing OrderStore, _ ids: borrowing ClientIDIndex) -> UInt32 {
     var bits = flags.bits
     if clientRecord != noSlot {
-      bits |= HashTag.hasName | (ids[clientRecord].nextName != noSlot ? HashTag.hasOtherNames : 0)
+      bits |= HashTag.hasClientID | (ids[clientRecord].nextName != noSlot ? HashTag.hasAliases : 0)
     }
     guard terms != noSlot else { return bits }
     if !orders.terms[terms].protection.isNone { bits |= HashTag.hasProtection }

@@ -1,6 +1,6 @@
 import Primitives
 
-/// Bytes that are about to be hashed: little-endian fields of fixed width in a buffer that is used again and again.
+/// A reusable buffer that collects the bytes to be hashed, as fixed-width little-endian fields.
 struct HashInput: ~Copyable {
   private var bytes = Slab<UInt8>(capacity: 4096)
   private(set) var count = 0
@@ -24,10 +24,11 @@ struct HashInput: ~Copyable {
     put(hash.word3.byteSwapped)
   }
 
-  /// The top of a trie that has replaced a checksum. An empty one stays 8 zero bytes, so old flows keep their hashes.
-  mutating func put(topOrWord top: Hash256) { if top == .zero { put(UInt64(0)) } else { put(top) } }
+  /// Appends the top hash of a trie, in a field where older protocol versions have a 64-bit checksum. An empty trie is
+  /// still written as 8 zero bytes, so that the hashes of older order flows do not change.
+  mutating func put(trieTop top: Hash256) { if top == .zero { put(UInt64(0)) } else { put(top) } }
 
-  /// A value in its canonical bytes.
+  /// Appends the canonical encoding of a value.
   mutating func put(record: some ByteEncodable) {
     var writer = ByteWriter()
     record.write(to: &writer)
@@ -39,11 +40,11 @@ struct HashInput: ~Copyable {
     put(asset.name.high)
   }
 
-  /// Kind, length and bytes of a client order id: 1 byte if it is none, 9 if an integer, else 2 and its text; or a dot
-  /// that is a name, 13.
+  /// Appends a client order id, beginning with a byte for its kind. An absent id takes 1 byte, an integer takes 9
+  /// bytes, and a text takes 2 bytes plus the text. An id that holds an entry id (`Dot`) takes 13 bytes.
   @inline(__always) mutating func put(_ id: ClientOrderID) {
     if id.holdsDot {
-      put(id.namesDot ? HashTag.dotName : HashTag.cancelAllName)
+      put(id.namesDot ? HashTag.dotIDKind : HashTag.cancelAllIDKind)
       return put(id.namedDot)
     }
     put(id.kind.rawValue)
@@ -62,7 +63,7 @@ struct HashInput: ~Copyable {
     }
   }
 
-  /// Replaces four bytes that were put before.
+  /// Overwrites four bytes that were appended earlier, such as the placeholder for a count.
   mutating func set(_ value: UInt32, at offset: Int) {
     precondition(offset >= 0 && offset + 4 <= count, "outside what was put")
     UnsafeMutableRawPointer(bytes.address(offset)).storeBytes(of: value.littleEndian, as: UInt32.self)
@@ -70,7 +71,7 @@ struct HashInput: ~Copyable {
 
   mutating func removeAll() { count = 0 }
 
-  /// The hash of what was put; then the buffer is empty again.
+  /// Returns the hash of the buffer's contents, and empties the buffer.
   mutating func hash(with sha: SHA256) -> Hash256 {
     defer { count = 0 }
     return sha.hash(UnsafeRawBufferPointer(start: bytes.address(0), count: count))

@@ -1,6 +1,6 @@
 import Primitives
 
-/// The hashes of the ledger's three parts.
+/// The hashes of the ledger's three parts: balances, transfers, and the deadlines of cancel-afters.
 public struct LedgerHashes: Hashable, Sendable, ByteRecord {
   public var balances: Hash256
   public var transfers: Hash256
@@ -16,9 +16,11 @@ public struct LedgerHashes: Hashable, Sendable, ByteRecord {
 }
 
 extension MatchingEngine {
-  /// Without a ledger, hash and snapshot are those of version 0.1.0.
+  /// Whether any asset, transfer or cancel-after exists. If none does, the book hash and the snapshot are the same as
+  /// in version 0.1.0.
   var hasLedger: Bool { !ledger.assets.isEmpty || transfers.count > 0 || deadlines.count > 0 }
 
+  /// The current hashes of the ledger, computed incrementally.
   /// - Returns: nil if there is no asset, transfer or cancel-after.
   /// - Complexity: O(assets + cancel-afters), and O(log n) hashes for each changed balance.
   public mutating func ledgerHashes() -> LedgerHashes? {
@@ -29,11 +31,11 @@ extension MatchingEngine {
   }
 
   mutating func refreshBalances() {
-    var left = Int.max
-    _ = BalancesPart.hashSome(&self, &left)
+    var unitsLeft = Int.max
+    _ = BalancesPart.hashSome(&self, &unitsLeft)
   }
 
-  /// As `ledgerHashes`, from every balance and transfer, with nothing cached.
+  /// Computes `ledgerHashes` from scratch, from every balance and transfer, without any cached hash.
   public func recomputedLedgerHashes() -> LedgerHashes? {
     guard hasLedger else { return nil }
     var hasher = BookHasher()

@@ -1,6 +1,6 @@
 import Primitives
 
-/// How far the entry being applied has come. Between entries it has its initial value.
+/// The progress of applying the current entry. Between entries it has its initial value.
 struct EntryProgress {
   var steps = 0
   /// It serves a queue of triggered stops, so further stops join that queue.
@@ -36,7 +36,7 @@ extension MatchingEngine {
   /// - Parameter since: nil returns to the earlier rules.
   mutating func setBudget(_ steps: StepBudget, since: Stamp?) {
     (budgetsAdoption, budget) = (since, steps)
-    hasher.forgetLists()
+    hasher.removeListTries()
     lists.setBlocks(since != nil)
     lookedAt &+= UInt64(lists.count)
     for book in 0..<books.count { books[book].isDirty = true }

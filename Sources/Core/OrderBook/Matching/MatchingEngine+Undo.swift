@@ -132,7 +132,7 @@ extension MatchingEngine {
   private mutating func undoDefinition(_ book: UInt32) {
     precondition(book + 1 == books.count, "undo is out of order")
     if tracksChangedLevels { rememberVanishedLevels(of: book) }
-    hasher.forget(&books[book])
+    hasher.removeTries(of: &books[book])
     books.removeLast()
     ladder.removeLast()
     for _ in 0..<Queue.waitingRows { stops.removeLast() }

@@ -1,6 +1,6 @@
 import Primitives
 
-/// The lists of `NameLists`, in the order of the book hash and of a snapshot.
+/// Identifies one of the lists of `NameLists`. The cases are in the order that the book hash and snapshots use.
 enum NameList: UInt8, CaseIterable {
   /// Cancels that came before their orders. All accounts share its room.
   case tombstones
@@ -15,7 +15,7 @@ enum NameList: UInt8, CaseIterable {
   var int: Int { Int(rawValue) }
 }
 
-/// A record of one of the lists.
+/// A record in one of the lists of `NameLists`.
 struct ListRecord {
   /// None for a tombstone of a dot, and for a loss.
   var id = ClientOrderID.none
@@ -62,10 +62,13 @@ struct ListRecord {
   }
 }
 
-/// The tombstones, and what accounts keep for themselves: lists by age. A record counts for 600 s.
+/// Lists of tombstones (cancels that arrived before their orders) and of per-account records, each sorted by age.
 ///
-/// Unlike the ring of ids, a list removes records as entries are applied. The undo log records each removal, so a
-/// rollback restores exactly the records that were there at that entry.
+/// A record is valid for 600 s. The per-account lists keep tombstones and order names that the shared tables evicted
+/// early.
+///
+/// Unlike the ring buffer of `ClientIDIndex`, a list removes records while entries are applied. The undo log records
+/// each removal, so a rollback restores exactly the records that existed at that entry.
 struct NameLists: ~Copyable {
   struct Ends {
     var oldest = noSlot
@@ -337,7 +340,7 @@ extension Fingerprint {
   /// Takes a name's kind as the book hash numbers it, and then its words.
   fileprivate mutating func take(_ id: ClientOrderID) {
     if id.holdsDot {
-      take(UInt64(id.namesDot ? HashTag.dotName : HashTag.cancelAllName))
+      take(UInt64(id.namesDot ? HashTag.dotIDKind : HashTag.cancelAllIDKind))
       take(id.word0)
       return take(UInt64(id.tail))
     }

@@ -129,12 +129,12 @@ extension ByteReader {
   /// A client order id with its kind, or a dot.
   mutating func readName() throws(CodecError) -> ClientOrderID {
     let kind = try readByte("name kind")
-    if kind == HashTag.cancelAllName {
+    if kind == HashTag.cancelAllIDKind {
       let instrument = try readDot("instrument")
       guard !instrument.isNone || instrument.origin.value == 0 else { throw .invalid(field: "instrument") }
       return ClientOrderID(cancelAllIn: instrument)
     }
-    guard kind == HashTag.dotName else { return try readClientOrderID(kind) }
+    guard kind == HashTag.dotIDKind else { return try readClientOrderID(kind) }
     // It need not be of anybody's log.
     let origin = OriginIndex(UInt32(try readVarint("origin", max: EngineFormat.namedOriginMax)))
     let dot = Dot(origin: origin, sequence: try readVarint("sequence", max: EngineFormat.sequenceMax))

@@ -30,8 +30,8 @@ extension MatchingEngine {
     guard index.slot(of: dot) == noSlot else { throw .invalid(field: "dot") }
     let account = try reader.readVarint("account")
     let bits = UInt32(try reader.readVarint("order flags", max: 65_535))
-    var flags = OrderFlags(bits: bits & (HashTag.hasName - 1))
-    guard flags.isPossible(in: queue), bits & HashTag.hasOtherNames == 0 || bits & HashTag.hasName != 0 else {
+    var flags = OrderFlags(bits: bits & (HashTag.hasClientID - 1))
+    guard flags.isPossible(in: queue), bits & HashTag.hasAliases == 0 || bits & HashTag.hasClientID != 0 else {
       throw .invalid(field: "order flags")
     }
     let open = try reader.readLots("open quantity")
@@ -63,8 +63,8 @@ extension MatchingEngine {
     }
     guard !isNotionalTooLarge(price, open) else { throw .invalid(field: "open quantity") }
     var record = noSlot
-    if bits & HashTag.hasName != 0 {
-      record = try readNames(of: dot, account, hasOthers: bits & HashTag.hasOtherNames != 0, &reader)
+    if bits & HashTag.hasClientID != 0 {
+      record = try readNames(of: dot, account, hasOthers: bits & HashTag.hasAliases != 0, &reader)
       guard record != terms.secondRecord else { throw .invalid(field: "name") }
     }
     guard books[book].status != .delisted else { throw .invalid(field: "order of a delisted instrument") }

@@ -1,11 +1,12 @@
 import Primitives
 
-/// The engine's state in canonical bytes: everything that a later result can depend on, and nothing else.
+/// The canonical encoding of the engine's state: everything that a later result can depend on, and nothing else.
 ///
-/// Two engines that applied the same entries give the same bytes, whatever was undone on the way and whatever either
-/// was restored from. `MatchingEngine.init(from:…)` reads them, and refuses any others.
+/// Two engines that applied the same entries produce the same bytes, regardless of their rollbacks and of the snapshots
+/// from which they were restored. `MatchingEngine.init(from:…)` decodes these bytes, and refuses any non-canonical
+/// form.
 ///
-/// `docs/internals/formats.md` says every byte.
+/// `docs/internals/formats.md` specifies the bytes.
 enum EngineFormat {
   /// Sequences that the index of dots can hold.
   static let sequenceMax = UInt64.max >> 2
@@ -131,7 +132,7 @@ extension ByteCursor {
   /// A client order id with its kind, or a dot.
   @inline(__always) mutating func write(name: ClientOrderID) {
     if name.holdsDot {
-      write(name.namesDot ? HashTag.dotName : HashTag.cancelAllName)
+      write(name.namesDot ? HashTag.dotIDKind : HashTag.cancelAllIDKind)
       return writeNumbers(of: name.namedDot)
     }
     write(name.kind.rawValue)

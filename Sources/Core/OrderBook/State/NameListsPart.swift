@@ -1,8 +1,9 @@
 import Primitives
 
-/// The cancels that wait for their orders, and the accounts' own lists.
+/// The part of the engine's state that holds `NameLists`: cancels that wait for their orders, and the per-account
+/// lists.
 ///
-/// Under rules 5 the hash of each list is a trie of blocks, so a change anywhere in it costs one block and one path.
+/// In protocol version 5, each list is hashed as a trie of blocks, so any change rehashes only one block and one path.
 enum NameListsPart: StatePart {
   static func hashSome(_ engine: inout MatchingEngine, _ left: inout Int) -> Bool {
     while !engine.lists.changed.isEmpty {
@@ -46,7 +47,8 @@ enum NameListsPart: StatePart {
 
   static func check(_ engine: inout MatchingEngine, _ scrub: inout Scrub) -> Bool {
     scrub.expect(
-      engine.lists.areCountsSound && engine.$lostBeforeSecond.isSound && engine.hasher.$stonesHash.isSound, .tombstones,
+      engine.lists.areCountsSound && engine.$lostBeforeSecond.isSound && engine.hasher.$cachedTombstonesHash.isSound,
+      .tombstones,
       "the counts of waiting cancels")
     return scrub.each(stage: 0, 1..<Int(engine.lists.end)) { place in
       let slot = UInt32(place)
@@ -138,7 +140,7 @@ extension BookHasher {
     input.put(HashTag.lists)
     for list in NameList.allCases {
       input.put(Int64(lists[list].count))
-      input.put(topOrWord: tops[list.int])
+      input.put(trieTop: tops[list.int])
     }
     input.put(lostBeforeSecond)
     return input.hash(with: sha)

@@ -3,7 +3,7 @@ import Gossip
 import OrderBook
 import Primitives
 
-/// Hashes of the book and of what it has applied, by which nodes compare their books.
+/// The hashes that nodes exchange to compare their books: of the book itself, and of the entries applied to it.
 struct BookHashes: Sendable {
   static let recentMax = 32
   /// From one hash for a digest to the next.
@@ -84,7 +84,7 @@ extension Replica {
   mutating func compareWithPeer() {
     guard let peer = gossip.roundPeer(nowMicroseconds: now.monotonicMicroseconds, isUrgent: awaitsBase) else { return }
     send(.digest(digest(isAnswer: false)), to: peer)
-    orderedLog.rest(view.writers)
+    orderedLog.pruneLive(keeping: view.writers)
     if addresses.areDueAgain() { tellAllAddresses(to: peer) }
   }
 

@@ -299,7 +299,7 @@ extension Replica {
       // A crash may have lost one batch that had left, and this origin never writes again.
       let spare = own.term.mayLackBatch ? UInt64(Limits.batchEntriesMax) : 0
       if held < base.head.sequence
-        ? isOwnNow && held + spare < base.head.sequence : !orderedLog.logs[place].has(base.head)
+        ? isOwnNow && held + spare < base.head.sequence : !orderedLog.logs[place].contains(base.head)
       {
         return false
       }

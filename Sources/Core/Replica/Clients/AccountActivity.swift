@@ -2,7 +2,7 @@ import EventLog
 import OrderBook
 import Primitives
 
-/// Whose commands have become final, through any node, and which of them were expensive.
+/// The accounts whose commands have become final, through any node, and which of those commands were expensive.
 package struct AccountActivity: Sendable {
   /// More than a turn finalises. It bounds the memory of a replica whose host never asks.
   private static let chargesMax = 4_096
@@ -39,7 +39,7 @@ package struct AccountActivity: Sendable {
   }
 }
 
-/// How many commands a trial has got through, and what they cost beyond ordinary ones, in plain commands.
+/// The result of a dry run: how many commands it applied, and their extra cost, measured in plain commands.
 package typealias Trial = (commands: Int, surplus: Int)
 
 /// What a host needs to know to let accounts take turns.
@@ -51,7 +51,7 @@ extension Replica {
   }
 
   /// Whether this turn has effort left for a trial.
-  package var mayTry: Bool { budget.trying > 0 }
+  package var mayTry: Bool { budget.dryRuns > 0 }
 
   /// Applies commands to the book and rolls them back, to learn their cost before every node has to pay it.
   ///
@@ -75,10 +75,10 @@ extension Replica {
       effort = Effort.of(work: orderedLog.engine.work - work, words: tape.end)
       surplus = Effort.surplus(effort, entries: count)
       if case .cancel = command { continue }
-      if effort >= budget.trying || surplus > 0 && count + surplus >= room, command.followers == 0 { break }
+      if effort >= budget.dryRuns || surplus > 0 && count + surplus >= room, command.followers == 0 { break }
     }
     orderedLog.engine.rollback(to: mark)
-    budget.trying -= effort
+    budget.dryRuns -= effort
     // Commands that are refused can be tried in every turn, so some of the turn stays for the log.
     budget.applying = min(budget.applying, max(budget.applying - surplus * Effort.ofCommand, Effort.perTurnMax / 4))
     return (count, surplus)

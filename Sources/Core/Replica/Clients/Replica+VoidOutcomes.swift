@@ -8,7 +8,7 @@ import Primitives
 /// cancel ends like its copy. A transfer or an amend is not logged again: the node catches up, then looks up its id.
 extension Replica {
   /// Whether void commands of this node wait to be sent again or to be answered.
-  package var hasVoidCommands: Bool { !own.voidTails.isDone || !clients.voids.isEmpty || own.presentStamp != nil }
+  package var hasVoidCommands: Bool { !own.voidTails.isDone || !clients.voids.isEmpty || own.catchUpStamp != nil }
 
   mutating func reportVoid(_ batch: Batch) {
     for (place, entry) in batch.entries.enumerated() {
@@ -40,17 +40,17 @@ extension Replica {
   }
 
   /// Stamps may be ahead of the time, and so may those of the entries that a void command repeats.
-  mutating func awaitPresent() { own.presentStamp = max(clock.last, Stamp(milliseconds: now.wallMilliseconds)) }
+  mutating func awaitPresent() { own.catchUpStamp = max(clock.last, Stamp(milliseconds: now.wallMilliseconds)) }
 
   /// Answers the commands without a copy, once this node has caught up.
   mutating func settleVoids() {
-    if let stamp = own.presentStamp {
+    if let stamp = own.catchUpStamp {
       // The time may have been corrected since.
       let present = clock.isTooFarAhead(stamp) ? Stamp(milliseconds: now.wallMilliseconds) : stamp
-      own.presentStamp = clock.median.isSet && takenThrough >= present ? nil : present
+      own.catchUpStamp = clock.median.isSet && takenThrough >= present ? nil : present
     }
     // A gateway sends a void transfer again, unless it has learnt by then that the key is gone.
-    guard own.presentStamp == nil, knowsRemovedKeys, health.state.serves else { return }
+    guard own.catchUpStamp == nil, knowsRemovedKeys, health.state.serves else { return }
     for (dot, command) in exchange(&clients.voids, with: []) {
       if case .amend(let amend) = command {
         settle(amend, voidAs: dot)

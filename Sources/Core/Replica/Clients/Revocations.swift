@@ -2,10 +2,11 @@ import EventLog
 import OrderBook
 import Primitives
 
-/// The accounts that have lost a key lately, as this node has learnt it.
+/// The accounts for which this node has recently learnt that a key was revoked.
 ///
-/// A node that is cut off admits a removed key, and entries do not name their keys. So the node sends all void orders
-/// of such an account without their age, and the book seals them unless they repeat another order.
+/// A partitioned node still accepts a revoked key, and entries do not record the key that sent them. So the node
+/// resubmits all void orders of such an account without their age. The book then rejects them as `sealed`, unless they
+/// are duplicates of another order.
 /// - Source: `docs/internals/keys.md`.
 package struct Revocations: Equatable, Sendable, ByteRecord, ByteMessage {
   /// With more, the revocations become one for all accounts.
@@ -64,7 +65,7 @@ extension Replica {
   /// Whether this node knows of every key that a majority had removed when its entries became void.
   ///
   /// A link that has only stalled counts as compared, and the removal may still be on its way there.
-  var knowsRemovedKeys: Bool { own.areKeysCompared.map { $0 && own.presentStamp == nil } ?? true }
+  var knowsRemovedKeys: Bool { own.areKeysCompared.map { $0 && own.catchUpStamp == nil } ?? true }
 
   mutating func revoke(_ accounts: [AccountID?]) {
     let (stamp, final) = (max(clock.last, Stamp(milliseconds: now.wallMilliseconds)), finalThrough)

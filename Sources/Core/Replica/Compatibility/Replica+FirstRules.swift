@@ -30,7 +30,7 @@ extension Replica {
       request.removals = membership.silent.map(\.member)
     }
     if membership.isLeaving, view.members.count > 1, isReadyToLeave(me, micros) { request.removals.append(me) }
-    let disbelieved = unbelieved(rank: rank)
+    let disbelieved = membersTooFarAhead(rank: rank)
     request.expulsions = disbelieved + forkedMembers
     if request.isEmpty { request.rules = rulesToPropose(micros, after: max(stagger, tieBreakerWaitMicroseconds)) }
     guard !request.isEmpty else { return }

@@ -22,16 +22,16 @@ extension Replica {
   /// - Precondition: no checkpoint's boundary lies in between.
   mutating func finalizeApplied(through stamp: Stamp) {
     var count = 0
-    while let final = orderedLog.takeFinal(at: count, through: stamp) {
-      orderedLog.keepFinal(final, at: count)
+    while let final = orderedLog.finalizeNext(at: count, through: stamp) {
+      orderedLog.appendToFinalRun(final, at: count)
       if !own.voidTails.isDone || clients.rejections.followsVoids {
-        for (offset, place) in final.places.enumerated() {
+        for (offset, place) in final.positions.enumerated() {
           let index = count + offset
           noteFinalCopy(final.batch.entries[place], orderedLog.tail[index].dot, Array(orderedLog.events(ofTail: index)))
         }
       }
       final.batch.entries.withPacked { entries, _ in
-        for place in final.places {
+        for place in final.positions {
           let events = orderedLog.events(ofTail: count)
           takeFinal(entries + place, of: final.batch, events)
           clients.activity.note(entries + place, of: final.batch, effort: orderedLog.tail[count].ownEffort)
@@ -44,7 +44,7 @@ extension Replica {
       }
     }
     guard count > 0 else { return }
-    orderedLog.endFinal(count)
+    orderedLog.releaseFinal(count)
     snapshots.noteFinal(entries: count, of: &orderedLog.engine)
     leaveOutSkippedFill()
   }
@@ -69,13 +69,13 @@ extension Replica {
     let depth = orderedLog.tail.count - index
     guard depth > 0 else { return }
     undoReports(fromTailIndex: index)
-    arrivals.noteRollback(
+    arrivals.recordRollback(
       first: orderedLog.tail[index].key, last: orderedLog.tail[orderedLog.tail.count - 1].key, depth: depth,
       clock.ownMilliseconds)
     let surplus = Effort.surplus(orderedLog.effort(fromTailIndex: index), entries: depth)
     budget.applying -= surplus * Effort.ofCommand
     orderedLog.rollBack(toTailIndex: index)
-    orderedLog.restTentative(depth: depth + surplus, nowMicroseconds: now.monotonicMicroseconds)
+    orderedLog.pauseTentative(depth: depth + surplus, nowMicroseconds: now.monotonicMicroseconds)
     if depth > 100_000 { notify(.deepRollback(depth: depth)) }
   }
 

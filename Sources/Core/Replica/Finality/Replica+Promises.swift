@@ -32,7 +32,7 @@ extension Replica {
     // First, since the last tally of a turn names the collector for the heartbeat.
     tallyIfDue()
     var progress = OwnProgress(clock: clock.reading)
-    (progress.needed, progress.awaited, progress.isIdle) = (needed, awaitedEverywhere, isIdle)
+    (progress.promiseNeeded, progress.awaited, progress.isIdle) = (needed, awaitedEverywhere, isIdle)
     progress.knowsTime = clock.median.isSet
     if !isSilent {
       (progress.beat, progress.durable) = (own.lastBeat, spareHeads.take())
@@ -117,7 +117,7 @@ extension Replica {
   private var awaited: Stamp? {
     let final = viewStamp
     let others = gossip.awaitedByOthers(beyond: final)
-    let ofVoids = own.presentStamp ?? own.voidTails.awaited
+    let ofVoids = own.catchUpStamp ?? own.voidTails.awaited
     guard awaitedStamp != nil || ofVoids != nil || !clients.captures.isEmpty else { return others }
     let stamps: [Stamp?] = [awaitedStamp, ofVoids, others]
     return (stamps.compactMap(\.self) + clients.captures.map(\.stamp)).filter { $0 > final }.min()
@@ -138,7 +138,7 @@ extension Replica {
   /// Call before final entries are applied: the other writers wait for the same ones.
   mutating func tallyIfDue() {
     guard let me, gossip.collector == me else { return }
-    if let wanted = orderedLog.oldestTentative, wanted <= gossip.frontier.final { gossip.hurryTally() }
+    if let wanted = orderedLog.oldestTentative, wanted <= gossip.frontier.final { gossip.markTallyUrgent() }
     var actions = spareActions.take()
     gossip.tallyIfDue(
       isSilent: isSilent, awaited: awaitedEverywhere, nowMicroseconds: now.monotonicMicroseconds, &actions)
@@ -150,7 +150,7 @@ extension Replica {
     let collector = gossip.collector
     let counts = gossip.receive(
       tally, from: peer, nowMicroseconds: now.monotonicMicroseconds, held: orderedLog.heldSequence
-    ) { [logs = orderedLog.logs] in logs[$0.origin.int].has($0.head) }
+    ) { [logs = orderedLog.logs] in logs[$0.origin.int].contains($0.head) }
     guard counts else { return }
     for beat in tally.beats where views.watchesNewcomers && tally.view == views.knownView {
       change(.heardView(from: .origin(beat.writer), view: tally.view, isBeat: true))

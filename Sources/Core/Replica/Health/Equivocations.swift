@@ -3,10 +3,11 @@ import Gossip
 import Membership
 import Primitives
 
-/// Detects and records authors that have signed two logs.
+/// Detects and records equivocation: an origin that has signed two conflicting versions of its log.
 struct Equivocations: Sendable {
-  /// A log that somebody holds otherwise: his is asked for, from where nothing is final on or a
-  /// little before, batch by batch.
+  /// A search for the point at which a peer's copy of a log diverges from this node's copy.
+  ///
+  /// It fetches the peer's batches one by one, starting at the end of the final entries or slightly earlier.
   struct Search: Sendable {
     static let patienceMicroseconds: UInt64 = 2_000_000
     static let searchesMax = 16
@@ -177,7 +178,7 @@ extension Replica {
     let log = orderedLog[proof.origin]
     guard proof.sequence - 1 <= log.held.sequence else { return equivocations.keepEarly(proof) }
     let before = Head(sequence: proof.sequence - 1, hash: proof.before)
-    guard proof.sequence == 1 ? proof.before == log.chainStart : log.has(before) else { return }
+    guard proof.sequence == 1 ? proof.before == log.chainStart : log.contains(before) else { return }
     let isProof = proof.isProof(
       cluster: configuration.cluster, author: author.origin, key: author.publicKey, signatures: signatures, sha)
     guard isProof else {

@@ -3,11 +3,11 @@ import EventLog
 import OrderBook
 import Primitives
 
-/// Derives the book, checkpoints and fills from the final log a second time, while the replica keeps working.
+/// Recomputes the book, checkpoints and fills from the final log, while the replica keeps running.
 ///
-/// It reads the stored log in pieces, and stops where the replica's final prefix ended when it began. Its state must
-/// then equal the replica's. If they differ, the replica is wrong: its memory has been exposed to corruption for much
-/// longer.
+/// It reads the stored log in pieces, up to the entry that was the replica's newest final one when the rebuild began.
+/// Its state must then equal the replica's. If they differ, the replica is taken to be wrong, because its memory has
+/// been exposed to corruption for much longer.
 final class Rebuild {
   /// Entries that one step reads and applies.
   static let entriesPerStep = 2_000
@@ -83,7 +83,7 @@ final class Rebuild {
       guard batch.firstSequence == orderedLog.logs[batch.origin.int].held.sequence + 1 else { continue }
       orderedLog.append(batch)
       let through = min(batch.lastSequence, target[batch.origin.int])
-      orderedLog.logs[batch.origin.int].reveal(through: through)
+      orderedLog.logs[batch.origin.int].makeVisible(through: through)
       orderedLog.logs[batch.origin.int].becameDurable(through: batch.lastSequence)
     }
     damages = piece.damages
@@ -214,7 +214,7 @@ public struct LogPiece: Sendable {
   }
 }
 
-/// Carries a state that cannot be copied to the one who takes it.
+/// A box that hands a non-copyable state to one receiver.
 public final class StateBox: @unchecked Sendable {
   private var state: SnapshotContents?
   public let info: SnapshotInfo

@@ -281,7 +281,7 @@ extension Replica {
 
   mutating func rollBackTail(undoing: Bool) {
     undoReports(fromTailIndex: 0)
-    orderedLog.dropTail(undoing: undoing)
+    orderedLog.discardTail(undoing: undoing)
     health.books.forget()
   }
 

@@ -112,7 +112,7 @@ extension Replica {
     let difference = rebuilt.difference
     let missed = audit.fills.firstMissing(of: rebuilt.history.ledger)
     if seam(.rebuiltBook, true) {
-      orderedLog.takeBook(of: &rebuilt.orderedLog)
+      orderedLog.adoptBook(of: &rebuilt.orderedLog)
       swap(&audit.checkpoints, &rebuilt.history.keeper)
       audit.fills = rebuilt.history.ledger
       rewind(to: rebuilt.baseNumber)

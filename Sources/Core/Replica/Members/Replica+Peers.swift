@@ -72,7 +72,7 @@ extension Replica {
   /// - Returns: false if it is of another log than the one held here.
   mutating func check(_ ack: Ack, from peer: PeerIndex) -> Bool {
     guard orderedLog.isKnown(ack.origin) else { return false }
-    if ack.head.sequence <= orderedLog[ack.origin].held.sequence, !orderedLog[ack.origin].has(ack.head) {
+    if ack.head.sequence <= orderedLog[ack.origin].held.sequence, !orderedLog[ack.origin].contains(ack.head) {
       noticeFork(ack.origin, ack.head.sequence, from: peer)
       searchFork(of: ack.origin, with: peer, isOnProbation: false)
       return false
@@ -108,7 +108,7 @@ extension Replica {
     guard let me, withoutVoid(sequence, of: me) > orderedLog[me].held.sequence else { return }
     // Whether it can prove that or not, it has not confirmed this disk; nor does a claim that expires.
     if !isConfirmed, let origin = peers.origin(of: peer) { own.confirmation.withdraw(origin, holds: sequence) }
-    if own.confirmation.take(sequence, from: peer, nowMicroseconds: now.monotonicMicroseconds) {
+    if own.confirmation.registerClaim(sequence, from: peer, nowMicroseconds: now.monotonicMicroseconds) {
       gossip.learn(me, exists: sequence, offered: true)
     }
   }

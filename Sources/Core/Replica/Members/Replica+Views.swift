@@ -104,7 +104,7 @@ extension Replica {
   /// Where an origin's log ends, as a view says.
   mutating func noteCut(_ origin: OriginIndex, _ value: ViewValue) {
     guard origin.int < value.base.count else { return }
-    orderedLog[origin].believe(through: value.base[origin.int].sequence)
+    orderedLog[origin].trust(through: value.base[origin.int].sequence)
     orderedLog[origin].isSealed = value.isSealed(origin)
     end(origin, at: value.cut(of: origin))
   }
@@ -231,14 +231,14 @@ extension Replica {
   private mutating func cut(_ value: ViewValue) {
     // Settle this turn's batches first: they may be part of what is cut.
     var actions = spareActions.take()
-    accept(incoming.takeGrown(), &actions)
+    accept(incoming.drainGrown(), &actions)
     emit(&actions)
     // Likewise what this node took as the writer that it no longer is; nobody needs it from here on.
     if membership.former != nil || standby.isClosing { storeSealed() }
     for origin in activeOrigins(of: value) {
       let place = origin.int
       if view.isWriter(origin), value.cut(of: origin) != nil {
-        arrivals.noteEnd(of: origin, view: value.number, openIn: view.number)
+        arrivals.recordEnd(of: origin, view: value.number, openIn: view.number)
       }
       noteCut(origin, value)
       guard value.cut(of: origin) != nil, orderedLog.logs[place].held.sequence > value.base[place].sequence else {
@@ -250,7 +250,7 @@ extension Replica {
     // It has signed nothing past its base, and a crash cannot change that while its log is closed.
     if standby.isClosing { pauseTerm() }
     // Release the quarantined entries that are part of the base.
-    reveal()
+    makeEntriesVisible()
   }
 
   mutating func void(_ origin: OriginIndex, after head: Head) {
@@ -271,7 +271,7 @@ extension Replica {
     if let key = orderedLog.logs[place].key(after: head.sequence) { rollBack(through: key) }
     let end = head.sequence == 0 ? orderedLog.logs[place].chainStart : head.hash
     let before = orderedLog.logs[place].held.sequence
-    let batches = orderedLog.logs[place].cut(to: Head(sequence: head.sequence, hash: end))
+    let batches = orderedLog.logs[place].voidEntries(after: Head(sequence: head.sequence, hash: end))
     effects.append(.void(origin, after: head.sequence))
     commits.cut(origin, after: head.sequence)
     if origin == me, seam(.spent, true) { spendOrigin(origin) }
@@ -312,7 +312,7 @@ extension Replica {
       membership.nextProposalMicroseconds = 0
     }
     if let me, me != before {
-      own.confirmation.joined()
+      own.confirmation.markJoined()
       ackCheck = AckCheck(isDone: true)
       membership.joined(round: register[me]?.leaseRound ?? 0)
       commits.durableCeiling = views.value.floor
@@ -357,7 +357,7 @@ extension Replica {
     me = nil
     standby.isClosing = false
     own.lastBeat = nil
-    own.confirmation.forget()
+    own.confirmation.reset()
     if own.term != .closed { own.term = .plain }
     audit.fills.forgetOwn()
     enterGossip()

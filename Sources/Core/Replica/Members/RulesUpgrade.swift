@@ -3,7 +3,9 @@ import Membership
 import OrderBook
 import Primitives
 
-/// A node's progress towards the newest rules. First a view names them, then an entry tells the book.
+/// A node's progress in upgrading to the newest protocol version.
+///
+/// First a view change adopts the version. Then a log entry switches the book to it.
 struct RulesUpgrade: Sendable {
   /// Newer rules than the view's that all nodes know, and since when.
   fileprivate var common: (rules: Rules, sinceMicroseconds: UInt64)?
@@ -63,7 +65,7 @@ extension Replica {
   mutating func receive(version rules: Rules, from peer: PeerIndex) {
     guard configuration.rulesMax > .first else { return }
     peers.hear(peer, knows: rules, isAnswer: false)
-    gossip.hear(peer, knows: min(rules, configuration.rulesMax))
+    gossip.recordVersion(of: peer, supports: min(rules, configuration.rulesMax))
     send(.recall(recall(of: peer)), to: peer)
     if hasRetiredLogs { tellVector(to: peer) }
   }

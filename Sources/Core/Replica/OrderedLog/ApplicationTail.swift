@@ -1,23 +1,25 @@
 import Primitives
 
-/// One applied entry that is not final.
+/// The record of one entry that is applied to the book but not final, with the positions needed to roll it back.
 struct Application: Sendable {
   var key: OrderKey
   var sequence: UInt64
-  /// The mark of the undo log before it.
+  /// The position of the engine's undo log before this entry was applied.
   var mark: UInt64
-  /// Tape position before it.
+  /// The position in the event tape at which this entry's events begin.
   var tapeStart: UInt64
-  /// The sum of the `Effort` of the entries before it.
+  /// The total `Effort` of all entries that were applied before this entry.
   var effortStart: Int
-  /// The part of its own effort that was for its account.
+  /// The part of this entry's effort that is charged to its account. It excludes work for other accounts, such as their
+  /// stops and expiries.
   var ownEffort: Int
   var dot: Dot { Dot(origin: key.origin, sequence: sequence) }
 }
 
-/// The applied entries that are not final, in the order of their keys: a ring in raw memory that doubles when full.
+/// A ring buffer of the entries that are applied but not final, in sort-key order. It doubles its capacity when full.
 ///
-/// Every entry passes through it. A `Deque` asks at each step whether it is shared; nobody shares this.
+/// Every entry passes through this buffer, so it uses raw memory. A `Deque` would make a copy-on-write check on each
+/// operation, although the buffer is never shared.
 struct ApplicationTail: ~Copyable {
   private var ring: UnsafeMutablePointer<Application>
   private var mask: Int
@@ -44,12 +46,12 @@ struct ApplicationTail: ~Copyable {
 
   /// - Complexity: O(1); O(count) when the ring doubles.
   @inline(__always) mutating func append(_ application: Application) {
-    if count > mask { widen() }
+    if count > mask { grow() }
     (ring + (start &+ count) & mask).initialize(to: application)
     count &+= 1
   }
 
-  /// - Precondition: there are so many, here and below.
+  /// - Precondition: the buffer holds at least `number` entries. The same applies to `removeLast`.
   mutating func removeFirst(_ number: Int) {
     precondition(number >= 0 && number <= count, "so many entries are not tentative")
     start = (start + number) & mask
@@ -63,7 +65,7 @@ struct ApplicationTail: ~Copyable {
 
   mutating func removeAll() { count = 0 }
 
-  @inline(never) private mutating func widen() {
+  @inline(never) private mutating func grow() {
     let wider = UnsafeMutablePointer<Application>.allocate(capacity: 2 * (mask + 1))
     for index in 0..<count { (wider + index).initialize(to: self[index]) }
     ring.deallocate()

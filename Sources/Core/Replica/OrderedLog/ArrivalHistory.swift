@@ -1,33 +1,33 @@
 import EventLog
 import Primitives
 
-/// Records when and through which peer batches arrived, when stamps became final, and what was rolled back. Order
-/// traces read it.
+/// A node's diagnostic record of when each batch arrived and from which peer, when timestamps became final, and which
+/// entries were rolled back. Order traces read it.
 ///
-/// Kept for an hour of this node's own clock, or as much of it as there is room for. It says what happened at this
-/// node, differs from node to node, and nothing depends on it.
+/// Records are kept for an hour by this node's own clock, or until their size limit is reached. They describe only this
+/// node and differ from node to node. The protocol does not depend on them.
 public struct ArrivalHistory: Sendable {
   public static let keptMilliseconds: UInt64 = 3_600_000
   public static let arrivalsMax = 262_144
   static let finalsMax = 393_216
   static let rollbacksMax = 16_384
-  /// Final stamps are noted this often: so late a moment may be told.
+  /// The final frontier is sampled at most once in this interval. So a reported time of finality may be this much late.
   static let finalMilliseconds: UInt64 = 10
 
-  /// A batch that came.
+  /// The arrival of one batch at this node.
   public struct Arrival: Equatable, Sendable {
     public var origin: OriginIndex
     public var firstSequence: UInt64
     public var lastSequence: UInt64
-    /// Over whom; nil for this node's own.
+    /// The member that delivered the batch. Nil for this node's own batches.
     public var source: OriginIndex?
-    /// By this node's clock, since 1970.
+    /// The arrival time by this node's clock, in milliseconds since 1970.
     public var milliseconds: UInt64
   }
 
-  /// Applied entries that were rolled back because an earlier one arrived.
+  /// A range of applied entries that were rolled back because an earlier entry arrived late.
   public struct Rollback: Hashable, Sendable {
-    /// Key of the first entry that was rolled back.
+    /// The sort key of the first entry that was rolled back.
     public var first: OrderKey
     public var last: OrderKey
     public var depth: UInt64
@@ -35,7 +35,7 @@ public struct ArrivalHistory: Sendable {
   }
 
   private var arrivals = TimedRows(columns: 5, rowsMax: arrivalsMax, keptMilliseconds: keptMilliseconds)
-  /// Time and stamp.
+  /// Samples of the final frontier. Each row holds the local time and the timestamp up to which entries were final.
   private var finals = TimedRows(columns: 2, rowsMax: finalsMax, keptMilliseconds: keptMilliseconds)
   private var rollbacks = TimedRows(columns: 6, rowsMax: rollbacksMax, keptMilliseconds: keptMilliseconds)
   private var ends: [OriginIndex: UInt64] = [:]
@@ -44,36 +44,36 @@ public struct ArrivalHistory: Sendable {
 
   // MARK: Writing
 
-  mutating func note(_ batch: Batch, from source: OriginIndex?, _ milliseconds: UInt64) {
+  mutating func recordArrival(_ batch: Batch, from source: OriginIndex?, _ milliseconds: UInt64) {
     let arrival = Arrival(
       origin: batch.origin, firstSequence: batch.firstSequence, lastSequence: batch.lastSequence, source: source,
       milliseconds: milliseconds)
     arrivals.append(arrival.row)
   }
 
-  mutating func noteFinal(_ stamp: Stamp, _ milliseconds: UInt64) {
-    // After a start nothing is known to be final, and a moment later all that was final long before.
+  mutating func recordFinal(_ stamp: Stamp, _ milliseconds: UInt64) {
+    // Right after startup the final timestamp is zero, although older entries became final long ago. Do not record it.
     guard stamp > .zero else { return }
     if let last = finals.blocks.last?.last {
       guard stamp.value > last[1] else { return }
-      // A clock may be set back.
+      // Limit the sampling rate, unless the clock has been set back.
       guard milliseconds < last[0] || milliseconds - last[0] >= Self.finalMilliseconds else { return }
     }
     finals.append(TimedRows.Row(milliseconds, stamp.value, 0, 0, 0, 0, 0, 0))
   }
 
-  mutating func noteRollback(first: OrderKey, last: OrderKey, depth: Int, _ milliseconds: UInt64) {
+  mutating func recordRollback(first: OrderKey, last: OrderKey, depth: Int, _ milliseconds: UInt64) {
     rollbacks.append(Rollback(first: first, last: last, depth: UInt64(depth), milliseconds: milliseconds).row)
   }
 
-  /// A view has closed or sealed a log. The first such view after `openIn` counts.
-  mutating func noteEnd(of origin: OriginIndex, view: UInt64, openIn: UInt64) {
+  /// Records that `view` closed or sealed an origin's log. Only the first such view after view `openIn` is kept.
+  mutating func recordEnd(of origin: OriginIndex, view: UInt64, openIn: UInt64) {
     if ends[origin] ?? 0 <= openIn { ends[origin] = view }
   }
 
   // MARK: Reading
 
-  /// How the entry came here; nil if that is not known any more.
+  /// When and from which member the entry with this id arrived. Nil if its record is no longer kept.
   /// - Complexity: O(batches kept).
   public func arrival(of dot: Dot) -> Arrival? {
     for block in arrivals.blocks.reversed() {
@@ -85,21 +85,23 @@ public struct ArrivalHistory: Sendable {
     return nil
   }
 
-  /// The view that ended a log; nil if that was before this node was started, or never.
+  /// The number of the view that ended an origin's log. Nil if the log has not ended, or ended before this node
+  /// started.
   public func end(of origin: OriginIndex) -> UInt64? { ends[origin] }
 
-  /// When this stamp had become final here, 10 ms late at most; nil if that is not known any more, or not yet.
+  /// The local time at which this timestamp became final on this node, at most 10 ms late. Nil if the timestamp is not
+  /// final yet, or if its record is no longer kept.
   /// - Complexity: O(log finals).
   public func finalMilliseconds(of stamp: Stamp) -> UInt64? {
     let block = finals.blocks.indices.firstInOrder { finals.blocks[$0].last[1] >= stamp.value }
     guard block < finals.blocks.count else { return nil }
     let rows = finals.rows(of: finals.blocks[block])
-    guard let place = rows.firstIndex(where: { $0[1] >= stamp.value }) else { return nil }
-    // Below the oldest that is kept it may have been any time.
-    return block > 0 || place > 0 || rows[0][1] == stamp.value ? rows[place][0] : nil
+    guard let position = rows.firstIndex(where: { $0[1] >= stamp.value }) else { return nil }
+    // A timestamp below the oldest remaining sample may have become final at any earlier time.
+    return block > 0 || position > 0 || rows[0][1] == stamp.value ? rows[position][0] : nil
   }
 
-  /// Rollbacks that undid the entry with this key, oldest first.
+  /// The rollbacks that undid the entry with this sort key, oldest first.
   public func rollbacks(of key: OrderKey) -> [Rollback] {
     rollbacks.blocks.flatMap { block in
       rollbacks.rows(of: block).map(Rollback.init(row:)).filter { !(key < $0.first) && !($0.last < key) }

@@ -1,36 +1,44 @@
-/// What entries cost a node, in units of roughly 0.1 µs. It paces the node, and never decides an outcome.
+/// An estimate of the CPU time that entries cost a node, in units of roughly 0.1 µs.
+///
+/// The node uses it to limit the work per turn (one iteration of the event loop). It never affects an order's outcome.
 package enum Effort {
-  /// About that of a fill, or of a plain command on its way through a node.
+  /// The approximate cost of one fill, or of one plain command on its whole path through a node.
   static let ofCommand = 32
-  /// Most entries take less. Their number alone bounds what they cost.
+  /// Most entries cost less than this. For such entries, a limit on their number is enough to bound their cost.
   static let ordinaryMax = 2 * ofCommand
-  /// A turn starts no further entry beyond this.
+  /// A turn applies no further entry once it has spent this much effort.
   static let perTurnMax = 65_536
-  /// The same for the entries ahead of finality: one turn may have to undo, redo or finalise them all.
+  /// The effort limit for all entries that are applied but not final. A single turn may have to undo, reapply or
+  /// finalise all of them.
   static let aheadMax = perTurnMax
-  /// The same for the trials of a turn. They pay only for the engine.
-  static let triedPerTurnMax = 4 * perTurnMax
+  /// The effort limit for the dry runs of one turn. It is higher because a dry run costs only the matching engine's
+  /// time.
+  static let dryRunsPerTurnMax = 4 * perTurnMax
 
+  /// The effort of applying entries, computed from the engine's counters.
   /// - Parameters:
-  ///   - work: the engine's.
-  ///   - words: of events, which everything after the engine has to read. A fill has ten.
+  ///   - work: the increase of the engine's `work` counter.
+  ///   - words: the size of the resulting events, in words. Every stage after the engine reads them. A fill has ten
+  ///     words.
   @inline(__always) static func of(work: UInt64, words: UInt64) -> Int { Int(truncatingIfNeeded: work &+ 2 &* words) }
 
-  /// What entries take from a turn's budget. Plain ones count a third: turns of fewer would only make batches smaller.
+  /// How much of a turn's budget these entries use up. Plain entries are charged a third of their effort, because fewer
+  /// entries per turn would only make batches smaller.
   static func charge(_ effort: Int, entries: Int) -> Int { max(effort / 3, effort - entries * ofCommand / 2) }
 
-  /// The effort beyond that of so many ordinary entries, counted in plain commands.
+  /// How far `effort` exceeds the maximum for this many ordinary entries, expressed as a number of plain commands.
   static func surplus(_ effort: Int, entries: Int) -> Int { max(0, effort - entries * ordinaryMax) / ofCommand }
 }
 
-/// The effort that is left in a turn. It has no limit until the host begins a turn.
+/// The work that the current turn (one iteration of the event loop) may still do. `applying` and `dryRuns` are in units
+/// of `Effort`. The budget is unlimited until the host begins its first turn.
 struct TurnBudget {
   var applying = Int.max
-  var trying = Int.max
-  /// Slices of the book hash that may stay unfinished.
+  var dryRuns = Int.max
+  /// How many more slices of book hashing this turn may run that do not finish the hash.
   var hashSlices = Int.max
-  /// Whether the copy of a book may get its next slice.
+  /// Whether this turn may still copy the next slice of a book that is being copied for a reader.
   var mayCopy = true
-  /// Turns get no budget for entries.
+  /// While true, turns get no budget for applying entries or for dry runs.
   var isPaused = false
 }

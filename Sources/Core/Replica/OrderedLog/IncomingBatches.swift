@@ -3,9 +3,10 @@ import Gossip
 import Membership
 import Primitives
 
-/// Batches received from other logs, which are examined when the turn ends.
+/// The batches that peers delivered in this turn (event-loop iteration). Their signatures are verified when the turn
+/// ends.
 struct IncomingBatches: Sendable {
-  /// A log that grew in this turn: its state before, and who sent the newest batch.
+  /// The batches that one log received in this turn, the log's state before them, and the sender of the newest batch.
   struct Growth: Sendable {
     var origin: OriginIndex
     var headBefore: Head
@@ -13,7 +14,7 @@ struct IncomingBatches: Sendable {
     var source: BatchSource
     var batches: [Batch]
 
-    /// The peer, if it has sent batches of its own.
+    /// The sending peer if it is also the author of these batches. Nil if it only relayed them.
     var author: PeerIndex? { source.origin == origin ? source.peer : nil }
   }
 
@@ -21,20 +22,20 @@ struct IncomingBatches: Sendable {
   var duplicates: UInt64 = 0
   var spare = Spare<Growth>()
 
-  mutating func take(_ batch: Batch, after head: Head, _ stamp: Stamp, from source: BatchSource) {
-    if let place = grown.firstIndex(where: { $0.origin == batch.origin }) {
-      grown[place].batches.append(batch)
-      grown[place].source = source
+  mutating func add(_ batch: Batch, after head: Head, _ stamp: Stamp, from source: BatchSource) {
+    if let position = grown.firstIndex(where: { $0.origin == batch.origin }) {
+      grown[position].batches.append(batch)
+      grown[position].source = source
     } else {
       grown.append(
         Growth(origin: batch.origin, headBefore: head, stampBefore: stamp, source: source, batches: [batch]))
     }
   }
 
-  mutating func takeGrown() -> [Growth] { grown.isEmpty ? [] : exchange(&grown, with: spare.take()) }
+  mutating func drainGrown() -> [Growth] { grown.isEmpty ? [] : exchange(&grown, with: spare.take()) }
 }
 
-/// Batches of other origins, from the link that brought them into the log.
+/// The receive path for batches: decodes them, verifies them, and appends them to their origin's log.
 extension Replica {
   mutating func receive(_ sealed: SealedBatch, from peer: PeerIndex) {
     let header: BatchHeader
@@ -48,33 +49,35 @@ extension Replica {
     if takeForRepair(sealed, header) { return }
     if header.firstSequence <= orderedLog[origin].held.sequence { compare(sealed, header, from: peer) }
     if origin == me, !receiveOwn(sealed, header, from: peer) { return }
-    // Void: its author was sealed before it wrote this.
+    // The batch is void: a view ended its author's log before this batch.
     if let end = orderedLog[origin].end, header.lastSequence > end { return }
     let held = orderedLog[origin].held.sequence
     if header.lastSequence <= held {
       incoming.duplicates += 1
       return gossip.receiveDuplicate(origin, through: header.lastSequence, from: peer)
     }
-    // A later view may have reopened the log in the turn that cut it. That commit would cut this batch off again, so
-    // repair fetches it afterwards.
+    // One view may have truncated this log and a later view reopened it, both in this turn. The pending disk commit
+    // would then truncate this batch too. So ignore the batch now; repair fetches it again afterwards.
     guard !commits.cuts.contains(origin), takesForked(header) else { return }
     let source = BatchSource(peer: peer, origin: peers.origin(of: peer))
     if header.firstSequence > held + 1 {
-      orderedLog[origin].keepOrphan(sealed, first: header.firstSequence, last: header.lastSequence, from: source)
-      // The sender has everything before it, too.
+      orderedLog[origin].bufferOrphan(sealed, first: header.firstSequence, last: header.lastSequence, from: source)
+      // The sender must also hold all earlier batches, so the gap can be requested from it.
       let range = LogRange(origin: origin, from: header.firstSequence, through: header.lastSequence)
       return gossip.offered([range], by: peer)
     }
     guard header.firstSequence == held + 1 else { return noticeFork(origin, header.lastSequence, from: peer) }
     guard extend(origin, with: sealed, from: source) else { return }
-    while let orphan = orderedLog[origin].takeOrphan() {
+    while let orphan = orderedLog[origin].popOrphan() {
       guard extend(origin, with: orphan.batch, from: orphan.source) else { return }
     }
   }
 
-  /// Decodes a batch that continues an origin's log, and adds it until the end of the turn.
+  /// Decodes a batch that directly follows an origin's log, and appends it provisionally. `accept` verifies its
+  /// signature at the end of the turn. Returns false if the batch is invalid.
   private mutating func extend(_ origin: OriginIndex, with sealed: SealedBatch, from source: BatchSource) -> Bool {
-    // Only values are read here: a copy of the log would make the append below copy its batches.
+    // Read single fields only. Holding a copy of the log would make the append below copy all its batches
+    // (copy-on-write).
     let held = orderedLog[origin].held
     let heldStamp = orderedLog[origin].heldStamp
     let batch: Batch
@@ -91,7 +94,7 @@ extension Replica {
       refuseBatch(origin, from: source.peer, error)
       return false
     }
-    incoming.take(batch, after: held, heldStamp, from: source)
+    incoming.add(batch, after: held, heldStamp, from: source)
     orderedLog.append(batch)
     return true
   }
@@ -101,7 +104,8 @@ extension Replica {
     effects.append(.disconnect(peer, reason: "malformed batch: \(error)"))
   }
 
-  /// Whether the author has signed bytes that cannot be decoded here.
+  /// Whether the origin really signed this batch. Works on the raw bytes, for a batch whose entries this node cannot
+  /// decode.
   func isSigned(_ sealed: SealedBatch, origin: OriginIndex, previous: Hash256) -> Bool {
     guard let header = try? BatchHeader(canonicalBytes: sealed.bytes) else { return false }
     let head = Head(sequence: header.lastSequence, hash: HashChain.link(previous: previous, bytes: sealed.bytes, sha))
@@ -114,19 +118,22 @@ extension Replica {
     return signatures.isValid(signature, of: message, by: author.publicKey)
   }
 
-  /// End of a turn: the newest signature of an origin speaks for the whole chain before it, so one check an origin and
-  /// turn is enough. Nothing is stored, acked, applied or passed on without it.
+  /// Verifies the batches that arrived in this turn, then stores the valid ones and offers them to peers.
+  ///
+  /// A log is a hash chain, so the signature of its newest batch covers all earlier batches. One signature check per
+  /// origin and turn is therefore enough. No batch is stored, acked, applied or forwarded before this check.
   mutating func accept(_ grown: [IncomingBatches.Growth], _ actions: inout [GossipAction]) {
     for growth in grown {
       var batches = growth.batches
       if !isSigned(batches[batches.count - 1]) {
-        // Batches from two logs of one author may have arrived in one turn.
+        // The author may have forked its log, and batches of both branches may have arrived in this turn. Keep the
+        // batches before the first bad signature.
         batches.removeSubrange((batches.firstIndex { !isSigned($0) } ?? 0)...)
         let last = batches.last
         orderedLog[growth.origin].truncate(
           to: last?.head ?? growth.headBefore, stamp: last?.lastStamp ?? growth.stampBefore)
-        // The next batches may continue a different branch of this author's log. If a view rests on that branch, drop
-        // the one held here.
+        // The rejected batches may belong to another branch of this author's log. If a view is based on that branch,
+        // drop the branch that this node holds.
         if batches.isEmpty, awaitsMore(of: growth.origin), dropBranch(of: growth.origin) { continue }
         if !searchFork(of: growth.origin, with: growth.source.peer, isOnProbation: true) {
           refuse(growth.source.peer, badSignatureOf: growth.origin, reason: "batch with a bad signature")
@@ -134,7 +141,7 @@ extension Replica {
       }
       for batch in batches {
         append(batch)
-        arrivals.note(batch, from: growth.source.origin, clock.ownMilliseconds)
+        arrivals.recordArrival(batch, from: growth.source.origin, clock.ownMilliseconds)
         gossip.offer(batch, from: growth.source.peer, &actions)
       }
     }
@@ -144,17 +151,19 @@ extension Replica {
     isValid(batch.signature, view: batch.view, origin: batch.origin, head: batch.head)
   }
 
-  /// Makes the entries visible that are not quarantined, and rolls back those that they overtake.
-  mutating func reveal() {
+  /// Makes all entries visible that are not quarantined. If a newly visible entry sorts before entries that are already
+  /// applied, rolls those entries back.
+  mutating func makeEntriesVisible() {
     var lowest: OrderKey?
     for index in orderedLog.live {
       let origin = OriginIndex(UInt32(index))
       let before = orderedLog[origin].visible
-      // This node's own stamps are believed here even when its clock has jumped back since.
-      let newest = orderedLog[origin].reveal(nowMilliseconds: origin == me ? .max : now.wallMilliseconds)
-      watchQuarantine(origin)
+      // Never quarantine this node's own entries, even if its clock has jumped back since it wrote them.
+      let newest = orderedLog[origin].makeVisible(nowMilliseconds: origin == me ? .max : now.wallMilliseconds)
+      updateQuarantine(origin)
       guard let newest else { continue }
-      // A stamp that is believed only because a view rests on it must not pull this clock ahead.
+      // An entry from the future can be visible because it is in a view's base. Its timestamp must not advance the
+      // local clock.
       if origin == me || !clock.isTooFarAhead(newest) { clock.merge(newest) }
       acknowledge(origin)
       if before == orderedLog[origin].applied, let key = orderedLog[origin].nextKey {
@@ -166,13 +175,14 @@ extension Replica {
 
   // MARK: Quarantine
 
-  /// Something of an origin has become visible, or nothing has: does anything of it wait for its time?
-  mutating func watchQuarantine(_ origin: OriginIndex) {
+  /// Updates an origin's quarantine state after an attempt to make its entries visible. Reports the start of each
+  /// quarantine episode.
+  mutating func updateQuarantine(_ origin: OriginIndex) {
     guard orderedLog[origin].hasQuarantined else {
-      if orderedLog[origin].quarantine.sinceMicroseconds != nil { orderedLog[origin].quarantine.isOver() }
+      if orderedLog[origin].quarantine.sinceMicroseconds != nil { orderedLog[origin].quarantine.clear() }
       return
     }
-    guard orderedLog[origin].quarantine.waits(nowMicroseconds: now.monotonicMicroseconds) else { return }
+    guard orderedLog[origin].quarantine.recordWaiting(nowMicroseconds: now.monotonicMicroseconds) else { return }
     let stamp = orderedLog[origin].heldStamp.milliseconds
     notify(
       .quarantined(
@@ -180,15 +190,16 @@ extension Replica {
         aheadMilliseconds: stamp &- min(now.wallMilliseconds, stamp)))
   }
 
-  /// Members whose stamps have been too far ahead for so long that they are proposed for sealing.
+  /// The members whose timestamps have been too far ahead for so long that this node proposes to drop or remove them.
   ///
-  /// Never when half of the others look so, or when others have to correct this node's clock: then it is this clock
-  /// that is wrong. Nor when what this node has followed so far would not be believed either: then most clocks have
-  /// gone back. A member proposes the later the higher its rank, so mostly one does.
-  func unbelieved(rank: Int) -> [OriginIndex] {
+  /// Returns no member if the local clock is probably the wrong one: when at least half of the members appear to be
+  /// ahead, or when peers have had to correct the local clock. Also returns no member if this node's own latest
+  /// timestamp is too far ahead, because most clocks have then jumped back. A member of higher `rank` waits longer, so
+  /// that usually only one member makes the proposal.
+  func membersTooFarAhead(rank: Int) -> [OriginIndex] {
     let micros = now.monotonicMicroseconds
-    let patience = Quarantine.patienceMicroseconds + UInt64(rank) * Self.proposalStaggerMicroseconds
-    let ahead = view.members.filter { orderedLog[$0].quarantine.hasLasted(patience, nowMicroseconds: micros) }
+    let timeout = Quarantine.timeoutMicroseconds + UInt64(rank) * Self.proposalStaggerMicroseconds
+    let ahead = view.members.filter { orderedLog[$0].quarantine.hasLasted(timeout, nowMicroseconds: micros) }
     let waiting = view.members.count { orderedLog[$0].quarantine.sinceMicroseconds != nil }
     guard !ahead.isEmpty, 2 * waiting < view.members.count, clock.ownMilliseconds == now.wallMilliseconds,
       !clock.isTooFarAhead(clock.last)
@@ -197,26 +208,28 @@ extension Replica {
   }
 }
 
-/// Batches that one origin has stamped too far ahead of this node's time to be believed yet.
+/// Tracks how long an origin's batches have been held back because their timestamps are too far ahead of the local
+/// time.
 struct Quarantine: Sendable {
-  /// An episode is over when nothing has waited for this long; until then it is told once.
+  /// A quarantine episode ends when no batch has been held back for this long. Each episode is reported only once.
   static let episodeMicroseconds: UInt64 = 10_000_000
-  /// A member that stamps ahead for longer is proposed for sealing.
-  static let patienceMicroseconds: UInt64 = 1_000_000
+  /// If a member's batches are held back for longer than this, the node proposes to drop or remove that member.
+  static let timeoutMicroseconds: UInt64 = 1_000_000
 
-  /// Since when something waits without a break; nil while nothing does.
+  /// Since when batches have been held back without interruption. Nil while no batch is held back.
   private(set) var sinceMicroseconds: UInt64?
   private var lastMicroseconds: UInt64?
 
-  /// - Returns: whether this begins an episode.
-  mutating func waits(nowMicroseconds now: UInt64) -> Bool {
+  /// Records that batches are being held back now.
+  /// - Returns: whether this starts a new episode.
+  mutating func recordWaiting(nowMicroseconds now: UInt64) -> Bool {
     let isNew = lastMicroseconds.map { now >= $0 + Self.episodeMicroseconds } ?? true
     sinceMicroseconds = sinceMicroseconds ?? now
     lastMicroseconds = now
     return isNew
   }
 
-  mutating func isOver() { sinceMicroseconds = nil }
+  mutating func clear() { sinceMicroseconds = nil }
 
   func hasLasted(_ span: UInt64, nowMicroseconds now: UInt64) -> Bool {
     sinceMicroseconds.map { now >= $0 + span } ?? false

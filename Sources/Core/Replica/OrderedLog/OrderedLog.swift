@@ -2,59 +2,66 @@ import EventLog
 import OrderBook
 import Primitives
 
-/// Applies entries to the book in key order, and rolls them back when an earlier one arrives.
+/// Merges the logs of all origins into one total order, and applies their entries to the order book in that order.
 ///
-/// The book is the replay of all visible entries in key order; nothing else decides anything. Entries between the final
-/// frontier and the applied tail can be undone; what happened to each is on the tape until it is final.
+/// Entries are ordered by their sort key (timestamp, origin). The book is the replay of all visible entries in this
+/// order, and depends on nothing else. If an entry arrives after later entries were applied, the later entries are
+/// rolled back and applied again. The applied entries that are not final yet form the `tail`, and only they can be
+/// rolled back. Their events, such as fills, stay in `tape` until the entries are final.
 ///
-/// Each writer appends to its `OwnLog`, and receives the others' entries as `IncomingBatches`. This type holds one
-/// `OriginLog` for each author, and merges them. The module `EventLog` defines entries, batches and their bytes.
+/// An origin is the author of one log. Each writer appends to its `OwnLog`, and receives the entries of other origins
+/// as `IncomingBatches`. This type holds one `OriginLog` for each origin. The module `EventLog` defines entries,
+/// batches and their encoding.
 struct OrderedLog: ~Copyable {
-  /// After a rollback, tentative application rests this long for each plain entry that was undone.
-  static let rollbackRestMicroseconds: UInt64 = 20
-  static let rollbackRestMicrosecondsMax: UInt64 = 100_000
-  /// More entries than this are not applied before they are known to be complete, for as long as this.
-  static let unappliedEager: UInt64 = 1_024
+  /// After a rollback, the node stops applying tentative entries for this long per plain entry that it undid.
+  static let rollbackPauseMicroseconds: UInt64 = 20
+  static let rollbackPauseMicrosecondsMax: UInt64 = 100_000
+  /// If more than this many entries wait to be applied, the node first waits until they are complete, which means that
+  /// no earlier entry can still arrive. The next two constants are the timeouts of that wait, in small and in large
+  /// views.
+  static let eagerUnappliedMax: UInt64 = 1_024
   static let completionMicroseconds: UInt64 = 50_000
   static let slowCompletionMicroseconds: UInt64 = 500_000
 
   var engine = MatchingEngine()
   var logs: [OriginLog]
-  /// Places of logs that may grow, or are not final to their ends, ascending: what is done often leaves out those that
-  /// were sealed long ago.
+  /// Indices of the logs that may still grow or that hold entries which are not final, ascending. Hot loops iterate
+  /// over this list, and so skip the logs that were sealed long ago.
   private(set) var live: [Int]
-  /// Places of logs that are not retired, ascending. Work for each view, digest or tick looks at these only.
+  /// Indices of the logs that are not retired (see `retire`), ascending. The work for each view change, digest or tick
+  /// visits only these logs.
   private(set) var active: [Int]
-  /// The ends of the retired logs, and their sum.
+  /// The last sequence number of each retired log. `retiredEntries` is the sum of these numbers.
   private var retired = VersionVector()
   private var retiredEntries: UInt64 = 0
-  /// Final batches of each origin that stay in memory.
+  /// The maximum number of final batches that stay in memory for each origin.
   var retainedBatchesMax = OriginLog.retainedBatchesDefault
   private(set) var tail = ApplicationTail()
   private(set) var tape = EventTape()
-  /// The sum of the `Effort` of all applied entries.
+  /// The total estimated cost (`Effort`) of all applied entries.
   private(set) var effort = 0
   private(set) var finalKey = OrderKey.zero
   private(set) var counters = ApplicationCounts()
-  /// Final entries that nobody has taken yet.
+  /// Final entries, with their events, that the node has not consumed yet.
   var finalRun = AppliedRun()
-  /// Whether `finalRun` is kept at all: not if somebody else makes it again from the log.
+  /// Whether final entries are added to `finalRun`. False if their consumer recomputes them from the log instead.
   var keepsFinalRun = true
   var finalFills: UInt64 = 0
   private(set) var finalOrders: UInt64 = 0
   private(set) var finalAdminEntries: UInt64 = 0
-  /// Changes with every application and rollback.
+  /// A counter that increases whenever an entry is applied or rolled back.
   private(set) var version: UInt64 = 0
 
   var hasRecovered = false
-  /// Until then only what is final or complete is applied.
-  private var tentativeRestsUntil: UInt64 = 0
-  /// Up to where everything was known to be here, and since when.
+  /// Until this time, in microseconds, the node applies only entries that are final or complete.
+  private var tentativePausedUntil: UInt64 = 0
+  /// The last observed complete frontier (the timestamp up to which all entries have arrived), and when it last moved.
   private var completeSeen: (stamp: Stamp, microseconds: UInt64) = (.zero, 0)
 
-  /// Scratch of `rollBack`: by origin, `UInt64.max` for "not touched".
+  /// Scratch space for `rollBack`: the sequence number to which each origin's log is rewound, or `UInt64.max` if the
+  /// rollback does not affect that log.
   private var pendingRewind: [UInt64]
-  /// By origin, the last entry for which the engine has looked ahead.
+  /// For each origin, the sequence number of the last entry whose data the engine has prefetched into the CPU cache.
   private var preparedThrough: [UInt64]
 
   init(logs: [OriginLog]) {
@@ -65,14 +72,14 @@ struct OrderedLog: ~Copyable {
     preparedThrough = Array(repeating: 0, count: logs.count)
   }
 
-  /// Starts with what a snapshot stands for.
-  /// - Precondition: nothing was appended.
+  /// Initialises the book and the start of each log from a snapshot.
+  /// - Precondition: no batch has been appended yet.
   mutating func restore(_ state: consuming SnapshotContents, fills: UInt64) {
     let (seam, bases) = (engine.seam, state.bases)
     (finalOrders, finalAdminEntries) = (state.finalOrders, state.adminEntries)
     engine = state.takeEngine()
     engine.seam = seam
-    for (place, base) in bases.enumerated() where base.head.sequence > 0 { logs[place].begin(at: base) }
+    for (position, base) in bases.enumerated() where base.head.sequence > 0 { logs[position].begin(at: base) }
     finalKey = engine.newestKey
     finalFills = fills
     version += 1
@@ -94,7 +101,7 @@ struct OrderedLog: ~Copyable {
 
   func isKnown(_ origin: OriginIndex) -> Bool { origin.int < logs.count }
 
-  /// How far each log is held here, for those who ask origin by origin.
+  /// A function that returns the last sequence number that this node holds of an origin's log.
   var heldSequence: (OriginIndex) -> UInt64 { { [logs] in logs[$0.int].held.sequence } }
   var heldVector: VersionVector { vector { $0.held.sequence } }
   var ackedVector: VersionVector { vector { $0.acked.sequence } }
@@ -106,7 +113,7 @@ struct OrderedLog: ~Copyable {
     return vector
   }
 
-  /// Events of the tail's record at `index`, for immediate use.
+  /// The events of the tail entry at `index`. Use the result at once: it points into `tape`.
   func events(ofTail index: Int) -> EngineEvents {
     tape.run(from: tail[index].tapeStart, to: tapeEnd(ofTail: index))
   }
@@ -115,7 +122,7 @@ struct OrderedLog: ~Copyable {
     index + 1 < tail.count ? tail[index + 1].tapeStart : tape.end
   }
 
-  /// The effort of the tail's records from `index` on.
+  /// The total effort of the tail entries from `index` to the end.
   func effort(fromTailIndex index: Int) -> Int { index < tail.count ? effort - tail[index].effortStart : 0 }
 
   var appliedVector: VersionVector { vector { $0.applied } }
@@ -127,7 +134,7 @@ struct OrderedLog: ~Copyable {
     return oldestUnapplied
   }
 
-  /// Stamp of the oldest visible entry that is not applied.
+  /// The timestamp of the oldest visible entry that has not been applied yet.
   var oldestUnapplied: Stamp? {
     var oldest: Stamp?
     for index in live {
@@ -136,27 +143,28 @@ struct OrderedLog: ~Copyable {
     return oldest
   }
 
-  /// A log grows; it may have been at its end.
-  /// - Precondition: the batch continues it.
+  /// Appends a batch to its origin's log, and puts that log back into `live` if it had been removed.
+  /// - Precondition: the batch directly follows the log's last batch.
   mutating func append(_ batch: Batch) {
     logs[batch.origin.int].append(batch)
-    wake(batch.origin.int)
+    markLive(batch.origin.int)
   }
 
-  private mutating func wake(_ index: Int) {
-    let place = live.leadingCount { $0 < index }
-    if place == live.count || live[place] != index { live.insert(index, at: place) }
+  private mutating func markLive(_ index: Int) {
+    let position = live.leadingCount { $0 < index }
+    if position == live.count || live[position] != index { live.insert(index, at: position) }
   }
 
-  /// Leaves out the logs that are final to their ends, but those of members.
-  mutating func rest(_ members: [OriginIndex]) {
+  /// Removes from `live` every log whose entries are all final, except the logs of `members`.
+  mutating func pruneLive(keeping members: [OriginIndex]) {
     live.removeAll { index in
       logs[index].final == logs[index].held.sequence && !members.contains { $0.int == index }
     }
   }
 
-  /// Retires those complete logs that the caller does not need any more.
-  /// - Returns: their origins.
+  /// Retires the logs that have ended, are entirely final and on disk, and that the caller no longer needs. Retiring
+  /// frees a log's batches and removes the log from `active` and `live`.
+  /// - Returns: the origins of the retired logs.
   mutating func retire(where isUnneeded: (OriginIndex) -> Bool) -> [OriginIndex] {
     let origins = active.filter { logs[$0].isComplete }.map { OriginIndex(UInt32($0)) }.filter(isUnneeded)
     guard !origins.isEmpty else { return [] }
@@ -171,15 +179,16 @@ struct OrderedLog: ~Copyable {
     return origins
   }
 
-  /// Applies visible entries with stamps up to `limit`, at most `count` of them. It starts none once they have
-  /// taken `effortMax`.
-  /// - Precondition: nothing visible has a key below the applied tail; `rollBack` first.
-  /// - Returns: how many were applied.
+  /// Applies, in sort-key order, at most `count` visible entries with timestamps up to `limit`. Stops early once the
+  /// entries have cost `effortMax`.
+  /// - Precondition: no unapplied visible entry sorts before an applied entry. If one does, call `rollBack` first.
+  /// - Returns: the number of entries applied.
   mutating func apply(through limit: Stamp, atMost count: Int, effortMax: Int = .max) -> Int {
     let effortEnd = effort + min(effortMax, .max - effort)
     var done = 0
     while done < count, effort < effortEnd {
-      // The origin with the smallest next key, and how far it may run before another one's turn.
+      // Find the log whose next entry has the smallest key. Its entries can be applied up to `bound`, the smallest next
+      // key of any other log.
       var lowest = OrderKey(stamp: limit, origin: OriginIndex(UInt32.max))
       var bound = lowest
       var chosen = -1
@@ -199,20 +208,20 @@ struct OrderedLog: ~Copyable {
     return done
   }
 
-  /// Applies the next entries of a log that lie in one batch.
-  /// - Returns: how many.
+  /// Applies consecutive entries from one batch of the log at `index`, as long as their keys are below `bound`.
+  /// - Returns: the number of entries applied.
   private mutating func applyNext(of index: Int, below bound: OrderKey, atMost count: Int, effortEnd: Int) -> Int {
-    let (batch, first, there) = logs[index].nextToApply
+    let (batch, first, available) = logs[index].nextToApply
     let applied = batch.entries.withPacked { entries, inBatch in
-      var place = first
-      let end = first + min(count, there)
+      var position = first
+      let end = first + min(count, available)
       var mark = engine.undoMark
       var (work, foreignWork) = (engine.work, engine.foreignWork)
-      while place < end, entries[place].key < bound, effort < effortEnd {
-        let entry = entries + place
+      while position < end, entries[position].key < bound, effort < effortEnd {
+        let entry = entries + position
         let sequence = entry.pointee.entryDot.sequence
         if sequence > preparedThrough[index] {
-          let run = min(MatchingEngine.lookaheadRun, inBatch - place)
+          let run = min(MatchingEngine.lookaheadRun, inBatch - position)
           engine.prepare(entry, run)
           preparedThrough[index] = sequence + UInt64(run) - 1
         }
@@ -220,7 +229,7 @@ struct OrderedLog: ~Copyable {
         if entry.pointee.otherPlace == nil {
           mark = engine.apply(entry, into: &tape)
         } else {
-          applyOther(batch.entries[place], entry.pointee.entryDot)
+          applyUnpacked(batch.entries[position], entry.pointee.entryDot)
           mark = engine.undoMark
         }
         (work, foreignWork) = (engine.work, engine.foreignWork)
@@ -231,9 +240,9 @@ struct OrderedLog: ~Copyable {
             key: entry.pointee.key, sequence: sequence, mark: before.mark, tapeStart: before.tape, effortStart: effort,
             ownEffort: foreign == 0 ? spent : spent - spent * Int(foreign) / Int(max(all, foreign))))
         effort &+= spent
-        place += 1
+        position += 1
       }
-      return place - first
+      return position - first
     }
     logs[index].advanceApplied(by: applied)
     counters.applications += UInt64(applied)
@@ -241,30 +250,30 @@ struct OrderedLog: ~Copyable {
     return applied
   }
 
-  /// Applies an entry that its batch keeps elsewhere.
-  @inline(never) private mutating func applyOther(_ entry: Entry, _ dot: Dot) {
+  /// Applies an entry that does not fit the fixed-size packed form, and that its batch therefore stores separately.
+  @inline(never) private mutating func applyUnpacked(_ entry: Entry, _ dot: Dot) {
     switch entry.payload {
     case .command(let command): engine.apply(command, at: dot, stamp: entry.stamp, into: &tape)
     case .fill, .checkpoint: engine.apply(nil, at: dot, stamp: entry.stamp, into: &tape)
     }
   }
 
-  /// Index in the tail of the first record whose key is above `key`.
+  /// The index of the first tail entry whose key is greater than `key`.
   func tailIndex(above key: OrderKey) -> Int {
     (0..<tail.count).firstInOrder { tail[$0].key > key }
   }
 
-  /// Rolls back every record from `index` on.
-  /// - Complexity: O(records undone).
+  /// Rolls back the tail entries from `index` to the end.
+  /// - Complexity: O(entries undone).
   mutating func rollBack(toTailIndex index: Int) {
     guard index < tail.count else { return }
     let depth = tail.count - index
     engine.rollback(to: tail[index].mark)
     effort = tail[index].effortStart
     let tapeStart = tail[index].tapeStart
-    // The lowest undone sequence of an origin comes last when walking backwards.
-    for place in stride(from: tail.count - 1, through: index, by: -1) {
-      let record = tail[place]
+    // Walk backwards, so that the last value written for each origin comes from its earliest undone entry.
+    for position in stride(from: tail.count - 1, through: index, by: -1) {
+      let record = tail[position]
       pendingRewind[record.key.origin.int] = record.sequence - 1
     }
     for origin in live where pendingRewind[origin] != UInt64.max {
@@ -279,28 +288,30 @@ struct OrderedLog: ~Copyable {
     version += 1
   }
 
-  /// After a rollback, entries that may still be overtaken wait a moment, longer after a deeper one. Under load, each
-  /// entry is then applied about once.
-  mutating func restTentative(depth: Int, nowMicroseconds now: UInt64) {
-    let rest = min(UInt64(depth) * Self.rollbackRestMicroseconds, Self.rollbackRestMicrosecondsMax)
-    tentativeRestsUntil = max(tentativeRestsUntil, now + rest)
+  /// Pauses tentative application after a rollback. The deeper the rollback, the longer the pause. Late entries can
+  /// arrive during the pause, so under load each entry is applied only about once.
+  mutating func pauseTentative(depth: Int, nowMicroseconds now: UInt64) {
+    let pause = min(UInt64(depth) * Self.rollbackPauseMicroseconds, Self.rollbackPauseMicrosecondsMax)
+    tentativePausedUntil = max(tentativePausedUntil, now + pause)
   }
 
-  /// Whether entries beyond the complete ones may be applied now.
+  /// Whether the node may now apply entries above the complete frontier, where an earlier entry may still arrive.
   ///
-  /// Not if so many wait that most of them would be overtaken: a moment later they are complete themselves. If that
-  /// moment does not come, they are applied all the same.
-  /// - Parameter isPrompt: false in a large view, whose writers need longer to promise under such a load.
+  /// Returns false during the pause after a rollback. Also returns false while the backlog is so large that most of it
+  /// would be rolled back, because the frontier will cover those entries shortly. If the frontier stalls beyond a
+  /// timeout, the entries are applied anyway.
+  /// - Parameter isPrompt: false in a large view, whose writers need longer to send their promises under such a load.
   mutating func mayApplyTentative(complete: Stamp, isPrompt: Bool, nowMicroseconds now: UInt64) -> Bool {
-    guard now >= tentativeRestsUntil else { return false }
+    guard now >= tentativePausedUntil else { return false }
     if complete != completeSeen.stamp { completeSeen = (complete, now) }
     let wait = isPrompt ? Self.completionMicroseconds : Self.slowCompletionMicroseconds
-    return now >= completeSeen.microseconds + wait || unapplied <= Self.unappliedEager
+    return now >= completeSeen.microseconds + wait || unapplied <= Self.eagerUnappliedMax
   }
 
-  /// Forgets what was applied tentatively; it is applied again later.
-  /// - Parameter undoing: also takes it back from the book; else the book is of no use any more.
-  mutating func dropTail(undoing: Bool) {
+  /// Marks all tentatively applied entries as unapplied. They are applied again later.
+  /// - Parameter undoing: whether to roll the entries back in the book as well. If false, the book is unusable
+  ///   afterwards.
+  mutating func discardTail(undoing: Bool) {
     guard !tail.isEmpty else { return }
     if undoing { return rollBack(toTailIndex: 0) }
     for index in live { logs[index].rewind(to: logs[index].final) }
@@ -310,9 +321,9 @@ struct OrderedLog: ~Copyable {
     version += 1
   }
 
-  /// Takes a book that was made of the same final entries for the one that is here.
-  /// - Precondition: nothing is applied tentatively; `other` is final through the same entries.
-  mutating func takeBook(of other: inout OrderedLog) {
+  /// Replaces this book with the book of `other`, which was rebuilt from the same final entries.
+  /// - Precondition: neither log has tentatively applied entries, and both are final up to the same entry.
+  mutating func adoptBook(of other: inout OrderedLog) {
     precondition(tail.isEmpty && other.tail.isEmpty, "books are exchanged between two entries")
     let (seam, tracks) = (engine.seam, engine.tracksChangedLevels)
     swap(&engine, &other.engine)
@@ -325,25 +336,26 @@ struct OrderedLog: ~Copyable {
     version += 1
   }
 
-  /// Rolls back the tentative entries, lets `body` see the book, and applies them again. Only two counters differ
-  /// afterwards.
-  /// - Complexity: O(tail), beside `body`.
+  /// Runs `body` on the book as of the last final entry: rolls back the tentative entries, calls `body`, and applies
+  /// them again. Afterwards only the two counters of checkpoint rollbacks have changed.
+  /// - Complexity: O(tail), plus the cost of `body`.
   mutating func withFinalBook<Result>(_ body: (inout MatchingEngine) -> Result) -> Result {
     let depth = tail.count
     guard engine.seam(.finalBook, depth > 0) else { return body(&engine) }
     let before = (counters: counters, version: version)
     rollBack(toTailIndex: 0)
     let result = body(&engine)
-    // Visible entries that were not applied lie above the tail, so these are the same entries.
-    let again = apply(through: Stamp(UInt64.max), atMost: depth)
-    precondition(again == depth, "the tail is visible")
+    // All other unapplied entries sort after the former tail, so this applies exactly the entries that were undone.
+    let reapplied = apply(through: Stamp(UInt64.max), atMost: depth)
+    precondition(reapplied == depth, "the tail is visible")
     (counters, version) = before
     counters.checkpointRollbacks += 1
     counters.checkpointUndone += UInt64(depth)
     return result
   }
 
-  /// Rolls back the tentative entries for a checkpoint. They are applied again later, in the same order.
+  /// Rolls back the tentative entries so that a checkpoint can hash the final book. They are applied again later, in
+  /// the same order.
   mutating func rollBackForCheckpoint() {
     guard !tail.isEmpty else { return }
     let (before, depth) = (counters, tail.count)
@@ -353,38 +365,41 @@ struct OrderedLog: ~Copyable {
     counters.checkpointUndone += UInt64(depth)
   }
 
-  /// Makes applied entries with stamps up to `stamp` final: they cannot be undone any more.
-  /// - Returns: how many became final.
+  /// Makes the applied entries with timestamps up to `stamp` final. They can no longer be rolled back.
+  /// - Returns: the number of entries that became final.
   mutating func finalize(through stamp: Stamp) -> Int {
     var count = 0
-    while let final = takeFinal(at: count, through: stamp) {
-      var events = tape.run(from: tail[count].tapeStart, to: tapeEnd(ofTail: count + final.places.count - 1))
+    while let final = finalizeNext(at: count, through: stamp) {
+      var events = tape.run(from: tail[count].tapeStart, to: tapeEnd(ofTail: count + final.positions.count - 1))
       while events.nextFill() != nil { finalFills += 1 }
-      keepFinal(final, at: count)
-      count += final.places.count
+      appendToFinalRun(final, at: count)
+      count += final.positions.count
     }
-    if count > 0 { endFinal(count) }
+    if count > 0 { releaseFinal(count) }
     return count
   }
 
-  /// Entries of one batch that become final one after another.
+  /// A range of consecutive entries of one batch that become final together.
   struct FinalEntries {
     let batch: Batch
-    let places: Range<Int>
+    let positions: Range<Int>
   }
 
-  /// So many that who looks at them once more finds them in the smallest cache.
+  /// The maximum length of a `FinalEntries` range. It is small, so that the entries are still in the L1 cache when the
+  /// caller reads them again.
   private static let finalEntriesMax = 64
 
-  /// The tail's records from `index` on become final, if their stamps are not later than `stamp`: as many as lie one
-  /// after another in their batch, whole; or one that the batch keeps elsewhere.
+  /// Finalises the next run of tail entries, starting at `index`, whose timestamps are not later than `stamp`. A run is
+  /// either consecutive packed entries of one batch, or a single entry that its batch stores separately. Returns nil if
+  /// the entry at `index` is later than `stamp` or does not exist.
   ///
-  /// One step of making entries final, for a caller that inspects each entry. Call it from 0 on, in order, and then
-  /// call `endFinal`.
-  mutating func takeFinal(at index: Int, through stamp: Stamp) -> FinalEntries? {
+  /// This is one step of `finalize`, for a caller that inspects each entry. Start at index 0, advance by the length of
+  /// each run, and then call `releaseFinal`.
+  mutating func finalizeNext(at index: Int, through stamp: Stamp) -> FinalEntries? {
     guard index < tail.count, tail[index].key.stamp <= stamp else { return nil }
     if index == 0, keepsFinalRun, finalRun.isEmpty {
-      // The tables keep a long run, so the next one would otherwise grow from nothing.
+      // The history tables keep a long run together with its storage, so the next run starts with no capacity. Reserve
+      // it in one step.
       finalRun.reserve(items: tailIndex(above: OrderKey(stamp: stamp, origin: OriginIndex(.max))))
     }
     let origin = tail[index].key.origin
@@ -412,22 +427,23 @@ struct OrderedLog: ~Copyable {
     finalOrders += orders
     finalKey = tail[next - 1].key
     logs[origin.int].advanceFinal(by: next - index)
-    return FinalEntries(batch: batch, places: first..<first + next - index)
+    return FinalEntries(batch: batch, positions: first..<first + next - index)
   }
 
-  /// Adds the records from `index` on and their events to the final run, if one is kept.
-  mutating func keepFinal(_ final: FinalEntries, at index: Int) {
+  /// Appends newly final entries and their events to `finalRun`, unless `keepsFinalRun` is false. `index` is the
+  /// position of the first of these entries in the tail.
+  mutating func appendToFinalRun(_ final: FinalEntries, at index: Int) {
     guard keepsFinalRun else { return }
     let start = tail[index].tapeStart
-    let events = tape.run(from: start, to: tapeEnd(ofTail: index + final.places.count - 1))
+    let events = tape.run(from: start, to: tapeEnd(ofTail: index + final.positions.count - 1))
     withUnsafeTemporaryAllocation(of: Int.self, capacity: Self.finalEntriesMax) { ends in
-      for offset in 0..<final.places.count { ends[offset] = Int(tapeEnd(ofTail: index + offset) - start) }
-      finalRun.append(final.batch.entries, at: final.places, tape: events, ends: UnsafeBufferPointer(ends))
+      for offset in 0..<final.positions.count { ends[offset] = Int(tapeEnd(ofTail: index + offset) - start) }
+      finalRun.append(final.batch.entries, at: final.positions, tape: events, ends: UnsafeBufferPointer(ends))
     }
   }
 
-  /// The first `count` records of the tail are final, and are let go.
-  mutating func endFinal(_ count: Int) {
+  /// Removes the first `count` tail entries, which have become final, and frees their undo records and events.
+  mutating func releaseFinal(_ count: Int) {
     let mark = count < tail.count ? tail[count].mark : engine.undoMark
     let tapeEnd = tapeEnd(ofTail: count - 1)
     engine.settle(through: mark)
@@ -435,7 +451,7 @@ struct OrderedLog: ~Copyable {
     tail.removeFirst(count)
     tape.trim(to: tapeEnd)
     for index in live { logs[index].evict(beyond: retainedBatchesMax) }
-    // A replay passes the logs of all origins that there ever were.
-    if live.count > 2 * Limits.membersMax { rest([]) }
+    // A replay goes through the log of every origin that ever existed. Keep `live` short meanwhile.
+    if live.count > 2 * Limits.membersMax { pruneLive(keeping: []) }
   }
 }

@@ -2,17 +2,18 @@ import DequeModule
 import EventLog
 import Primitives
 
-/// The recent part of one origin's log, and how far each stage has come with it.
+/// The in-memory part of one origin's log, with the sequence number that each processing stage has reached.
 ///
-/// `final ≤ applied ≤ visible ≤ held`. Older batches are in storage only.
+/// An entry is first held (received), then visible (its timestamp is not too far ahead of the local time), then applied
+/// to the book, and then final. So `final ≤ applied ≤ visible ≤ held`. Older batches are only on disk.
 struct OriginLog: Sendable {
-  /// A place between two entries of the batches in memory.
+  /// The position of an entry in memory: an index into `batches`, and an index into that batch's entries.
   struct Cursor: Equatable, Sendable {
     var batch = 0
     var entry = 0
   }
 
-  /// Batches kept in memory after they are final, so that most requests need no disk.
+  /// How many batches stay in memory after they are final, so that most requests from peers need no disk read.
   static let retainedBatchesDefault = 512
   static let retainedEntriesMax = 65_536
 
@@ -20,39 +21,42 @@ struct OriginLog: Sendable {
   let chainStart: Hash256
   private(set) var held: Head
   private(set) var heldStamp: Stamp = .zero
-  /// Entries whose stamps are not quarantined.
+  /// The last sequence number that may be applied. Any later entries are quarantined, because their timestamps are too
+  /// far ahead.
   private(set) var visible: UInt64 = 0
-  /// Entries on disk here.
+  /// The last sequence number that is on this node's disk.
   private(set) var durable: UInt64 = 0
-  /// Newest batch end that is on disk and visible: what is acked.
+  /// The head that this node acks: the end of the newest batch that is both on disk and visible.
   private(set) var acked: Head
   private(set) var applied: UInt64 = 0
   private(set) var final: UInt64 = 0
 
-  /// Its author has signed another one, too.
+  /// The origin has signed two conflicting logs (a fork), so this node acks no further entries of this log.
   private var isFrozen = false
-  /// That was told.
+  /// Whether a fork of this log has already been reported.
   var isForkNoticed = false
-  /// Where it ends, as a view says; nil while it may grow.
+  /// The sequence number at which a view has ended this log. Nil while the log may grow.
   var end: UInt64?
-  /// Its author is no member, so that end is for ever.
+  /// The origin is no longer a member, so `end` is permanent.
   var isSealed = false
-  /// Up to here it is believed whatever its stamps: it is in a view's base.
-  private var believed: UInt64 = 0
-  /// The head that was on disk at the start.
+  /// Entries up to this sequence number are never quarantined, whatever their timestamps. They are in a view's base,
+  /// the prefix of the log that the view guarantees.
+  private var trustedThrough: UInt64 = 0
+  /// The head that was on disk when the node started.
   private var recovered: Head?
   var quarantine = Quarantine()
-  /// Nothing about it will change any more, and none of its batches is in memory.
+  /// The log will never change again, and none of its batches is in memory.
   private(set) var isRetired = false
 
-  /// End of what is not in memory any more, or never was: all of it is final.
+  /// The end of the prefix that is not in memory, because it was evicted or never loaded. That whole prefix is final.
   private(set) var memoryStart: LogBase
 
   private(set) var batches: Deque<Batch> = []
   private var entriesInMemory = 0
   private var applyCursor = Cursor()
   private var finalCursor = Cursor()
-  /// Batches that wait for an earlier one, by first sequence; bounded.
+  /// Batches that arrived out of order and wait for an earlier batch, sorted by first sequence number. Their number is
+  /// bounded.
   private var orphans: [Orphan] = []
 
   private struct Orphan: Sendable {
@@ -70,8 +74,8 @@ struct OriginLog: Sendable {
     memoryStart = LogBase(head: held, stamp: .zero)
   }
 
-  /// Begins after what a snapshot stands for: it is held, on disk, applied and final.
-  /// - Precondition: nothing was appended.
+  /// Starts the log after the prefix that a snapshot covers. That prefix counts as held, on disk, applied and final.
+  /// - Precondition: no batch has been appended yet.
   mutating func begin(at base: LogBase) {
     precondition(held.sequence == 0 && batches.isEmpty, "the log has begun")
     held = base.head
@@ -84,7 +88,7 @@ struct OriginLog: Sendable {
     final = base.head.sequence
   }
 
-  /// End of the last batch that is final as a whole.
+  /// The head and timestamp at the end of the last final batch.
   /// - Precondition: `final` is the end of a batch.
   var finalBase: LogBase {
     if final == memoryStart.head.sequence { return memoryStart }
@@ -95,7 +99,7 @@ struct OriginLog: Sendable {
 
   // MARK: Growing
 
-  /// - Precondition: the batch continues the log.
+  /// - Precondition: the batch directly follows the log's last batch.
   mutating func append(_ batch: Batch) {
     precondition(batch.firstSequence == held.sequence + 1 && batch.firstStamp > heldStamp)
     batches.append(batch)
@@ -104,7 +108,7 @@ struct OriginLog: Sendable {
     heldStamp = batch.lastStamp
   }
 
-  /// Forgets batches after `head` that were appended but neither applied nor stored.
+  /// Removes the batches after `head`. They must have been appended only, and neither applied nor stored.
   mutating func truncate(to head: Head, stamp: Stamp) {
     precondition(head.sequence >= visible && head.sequence >= applied)
     while let last = batches.last, last.lastSequence > head.sequence {
@@ -115,12 +119,12 @@ struct OriginLog: Sendable {
     heldStamp = stamp
   }
 
-  /// The log ends here: what is beyond is void, on disk or not.
-  /// - Precondition: nothing beyond is applied.
-  /// - Returns: the void entries, in order.
-  mutating func cut(to head: Head) -> [Batch] {
+  /// Ends the log at `head`. All later entries become void (they have no effect), even if they are already on disk.
+  /// - Precondition: no entry after `head` is applied.
+  /// - Returns: the void batches, in order.
+  mutating func voidEntries(after head: Head) -> [Batch] {
     precondition(applied <= head.sequence && final <= head.sequence)
-    // Else what was there at the start would be reported as acked for ever.
+    // Otherwise `everAcked` would keep reporting void entries that were on disk when the node started.
     if let start = recovered, start.sequence > head.sequence { recovered = head }
     orphans.removeAll()
     guard held.sequence > head.sequence else { return [] }
@@ -137,16 +141,17 @@ struct OriginLog: Sendable {
     return void.reversed()
   }
 
-  /// Makes visible what is not too far ahead of the node's time, or is in a view's base.
-  /// - Returns: the newest stamp made visible, or nil.
-  mutating func reveal(nowMilliseconds: UInt64) -> Stamp? {
+  /// Makes batches visible, in order, as long as their timestamps are not too far ahead of the node's time or they are
+  /// in a view's base.
+  /// - Returns: the newest timestamp that became visible, or nil if no batch did.
+  mutating func makeVisible(nowMilliseconds: UInt64) -> Stamp? {
     guard visible < held.sequence else { return nil }
     var newest: Stamp?
     var index = batchIndex(containing: visible + 1)
     while index < batches.count {
       let batch = batches[index]
       guard
-        batch.lastSequence <= believed
+        batch.lastSequence <= trustedThrough
           || !HybridClock.isQuarantined(batch.lastStamp, nowMilliseconds: nowMilliseconds)
       else { break }
       visible = batch.lastSequence
@@ -157,60 +162,63 @@ struct OriginLog: Sendable {
     return newest
   }
 
-  /// Makes visible what is known to have been, up to a sequence that may lie within a batch.
-  mutating func reveal(through sequence: UInt64) { visible = max(visible, min(sequence, held.sequence)) }
+  /// Makes the entries up to `sequence` visible without checking their timestamps. Use it for entries that are known to
+  /// have been visible before. `sequence` may be in the middle of a batch.
+  mutating func makeVisible(through sequence: UInt64) { visible = max(visible, min(sequence, held.sequence)) }
 
-  /// Whether entries wait here because their stamps are too far ahead.
+  /// Whether any held entries are quarantined because their timestamps are too far ahead.
   var hasQuarantined: Bool { visible < held.sequence }
 
   mutating func becameDurable(through sequence: UInt64) {
-    // A sync may end after the log was cut.
+    // An fsync may complete after the log was truncated, so `sequence` may exceed what is held.
     durable = max(durable, min(sequence, held.sequence))
     refreshAck()
   }
 
-  /// Newest batch end that is on disk, visible or not. Never less than was ever acked: what was believed before a
-  /// restart may have to wait again after it.
+  /// The end of the newest batch on disk, whether or not it is visible. This is never below any ack that the node has
+  /// sent. `acked` can be, because a batch that was visible before a restart may be quarantined again afterwards.
   var onDisk: Head { head(upTo: durable) }
 
   mutating func finishRecovery() { recovered = onDisk }
 
-  /// The highest head ever acked. Batches on disk at the start may have been acked before. Later batches were acked if
-  /// they are believed, but not if they still wait for their time.
+  /// The highest head that this node may ever have acked. Any batch that was on disk at startup may have been acked
+  /// before the restart. A later batch was acked only if it is visible, and not if it is still quarantined.
   var everAcked: Head { recovered.flatMap { $0.sequence > acked.sequence ? $0 : nil } ?? acked }
 
-  mutating func believe(through sequence: UInt64) { believed = max(believed, sequence) }
+  mutating func trust(through sequence: UInt64) { trustedThrough = max(trustedThrough, sequence) }
 
   private mutating func refreshAck() { if !isFrozen { acked = head(upTo: min(durable, visible)) } }
 
-  /// Nothing more of it is acked: its author has signed another one, too.
+  /// Stops acking further entries of this log, because its origin has signed two conflicting logs.
   mutating func freeze() { isFrozen = true }
 
-  /// Newest batch end at or before `reach`; what is acked at least.
-  private func head(upTo reach: UInt64) -> Head {
-    guard reach > acked.sequence, !batches.isEmpty else { return acked }
-    var index = min(batchIndex(containing: reach), batches.count - 1)
-    while index >= 0, batches[index].lastSequence > reach { index -= 1 }
+  /// The end of the newest batch that ends at or before `limit`, but never less than `acked`.
+  private func head(upTo limit: UInt64) -> Head {
+    guard limit > acked.sequence, !batches.isEmpty else { return acked }
+    var index = min(batchIndex(containing: limit), batches.count - 1)
+    while index >= 0, batches[index].lastSequence > limit { index -= 1 }
     guard index >= 0, batches[index].lastSequence > acked.sequence else { return acked }
     return batches[index].head
   }
 
-  /// Keeps a batch whose predecessors are missing; a newer one of the same place takes the older one's.
+  /// Buffers a batch whose predecessors are missing. It replaces a buffered batch with the same first sequence number.
   ///
-  /// Beyond the limit the latest ones are dropped, to be asked for again.
-  mutating func keepOrphan(_ batch: SealedBatch, first: UInt64, last: UInt64, from source: BatchSource) {
-    let place = orphans.firstIndex { $0.first >= first } ?? orphans.count
+  /// If the buffer is over its limit, the batch with the highest sequence numbers is dropped, and is requested again
+  /// later.
+  mutating func bufferOrphan(_ batch: SealedBatch, first: UInt64, last: UInt64, from source: BatchSource) {
+    let position = orphans.firstIndex { $0.first >= first } ?? orphans.count
     let orphan = Orphan(first: first, last: last, batch: batch, source: source)
-    if place < orphans.count, orphans[place].first == first {
-      orphans[place] = orphan
+    if position < orphans.count, orphans[position].first == first {
+      orphans[position] = orphan
     } else {
-      orphans.insert(orphan, at: place)
+      orphans.insert(orphan, at: position)
     }
     if orphans.count > Limits.orphanBatchesPerOriginMax { orphans.removeLast() }
   }
 
-  /// The orphan that continues the log now, and who sent it; those that it made useless are dropped.
-  mutating func takeOrphan() -> (batch: SealedBatch, source: BatchSource)? {
+  /// Removes and returns the buffered batch that now directly follows the log, together with its sender. Also drops the
+  /// buffered batches whose entries the log already holds.
+  mutating func popOrphan() -> (batch: SealedBatch, source: BatchSource)? {
     while let first = orphans.first, first.last <= held.sequence { orphans.removeFirst() }
     guard let first = orphans.first, first.first == held.sequence + 1 else { return nil }
     orphans.removeFirst()
@@ -221,38 +229,40 @@ struct OriginLog: Sendable {
 
   // MARK: Looking up
 
-  /// Index of the batch in memory that holds `sequence`; `batches.count` if it is later than all, 0 if earlier.
+  /// The index in `batches` of the batch that contains `sequence`. Returns `batches.count` if `sequence` comes after
+  /// all batches in memory, and 0 if it comes before them.
   private func batchIndex(containing sequence: UInt64) -> Int {
     batches.indices.firstInOrder { batches[$0].lastSequence >= sequence }
   }
 
-  /// The batch that begins with `sequence`, and the head that it continues, if they are in memory.
+  /// The batch that begins at `sequence`, and the head just before that batch. Nil if no such batch is in memory.
   func batch(from sequence: UInt64) -> (batch: Batch, before: Head)? {
     let index = batchIndex(containing: sequence)
     guard index < batches.count, batches[index].firstSequence == sequence else { return nil }
     return (batches[index], index > 0 ? batches[index - 1].head : memoryStart.head)
   }
 
-  /// Where the last `count` batches in memory begin: the sequence before them.
+  /// The sequence number just before the last `count` batches in memory.
   func end(beforeLast count: Int) -> UInt64 {
     batches.isEmpty ? memoryStart.head.sequence : batches[max(0, batches.count - count)].firstSequence - 1
   }
 
-  /// Chain hash at a batch end, if it is in memory.
+  /// The chain hash at the end of the batch that ends at `sequence`. Nil if no such batch is in memory.
   func hash(at sequence: UInt64) -> Hash256? {
     let index = batchIndex(containing: sequence)
     guard index < batches.count, batches[index].lastSequence == sequence else { return nil }
     return batches[index].hash
   }
 
-  /// Whether a head that is not beyond this log is one of it, as far as it is in memory.
-  func has(_ head: Head) -> Bool {
+  /// Whether `head` matches this log's hash chain. `head` must not be beyond `held`. A head older than the batches in
+  /// memory cannot be checked, and counts as a match.
+  func contains(_ head: Head) -> Bool {
     if head.sequence < memoryStart.head.sequence { return true }
     if head.sequence == memoryStart.head.sequence { return head.hash == memoryStart.head.hash }
     return hash(at: head.sequence) == head.hash
   }
 
-  /// Chain hash at the end of the batch that holds the last applied entry; nil if nothing is applied.
+  /// The chain hash at the end of the batch that contains the last applied entry. Nil if no entry is applied.
   var appliedBranch: Hash256? {
     guard applied > 0 else { return nil }
     if applied <= memoryStart.head.sequence { return memoryStart.head.hash }
@@ -264,13 +274,14 @@ struct OriginLog: Sendable {
     return index < batches.count ? batches[index].entry(at: sequence) : nil
   }
 
-  /// Key of the entry after `sequence`, if it is held.
-  /// - Precondition: it is not final.
+  /// The sort key of the entry after `sequence`. Nil if that entry is not held.
+  /// - Precondition: that entry is not final.
   func key(after sequence: UInt64) -> OrderKey? {
     entry(at: sequence + 1).map { OrderKey(stamp: $0.stamp, origin: origin) }
   }
 
-  /// Batches from `sequence` on, if memory reaches that far back.
+  /// The batches that cover `sequence` to `through`, limited to `bytesMax` bytes unless the first batch alone is
+  /// larger. Nil if `sequence` is no longer in memory.
   func batches(from sequence: UInt64, through: UInt64, bytesMax: Int) -> [Batch]? {
     guard let first = batches.first, first.firstSequence <= sequence else { return nil }
     var index = batchIndex(containing: sequence)
@@ -287,20 +298,21 @@ struct OriginLog: Sendable {
 
   // MARK: Applying
 
-  /// Key of the next entry to apply.
+  /// The sort key of the next entry to apply. Nil if all visible entries are applied.
   @inline(__always) var nextKey: OrderKey? {
     guard applied < visible else { return nil }
     return OrderKey(stamp: batches[applyCursor.batch].entries.stamp(at: applyCursor.entry), origin: origin)
   }
 
-  /// The batch that holds the next entry to apply, where it lies there, and how many may be applied from there on.
-  /// - Precondition: there is one.
-  var nextToApply: (batch: Batch, place: Int, count: Int) {
+  /// The batch that contains the next entry to apply, that entry's position in the batch, and how many of the batch's
+  /// entries are visible from there on.
+  /// - Precondition: a visible entry is waiting to be applied.
+  var nextToApply: (batch: Batch, position: Int, count: Int) {
     let batch = batches[applyCursor.batch]
     return (batch, applyCursor.entry, min(batch.entries.count - applyCursor.entry, Int(visible - applied)))
   }
 
-  /// - Precondition: they lie in one batch.
+  /// - Precondition: the next `count` entries all belong to one batch.
   mutating func advanceApplied(by count: Int) {
     applied += UInt64(count)
     precondition(applied <= visible)
@@ -315,7 +327,7 @@ struct OriginLog: Sendable {
     }
   }
 
-  /// Sets the next entry to apply back to `sequence + 1`.
+  /// Marks the entries after `sequence` as unapplied, so that the next entry to apply is `sequence + 1`.
   mutating func rewind(to sequence: UInt64) {
     precondition(sequence >= final && sequence <= applied)
     applied = sequence
@@ -324,21 +336,21 @@ struct OriginLog: Sendable {
       batch: index, entry: index < batches.count ? Int(sequence + 1 - batches[index].firstSequence) : 0)
   }
 
-  /// The batch that holds the next entry to become final, and where it lies there.
-  /// - Precondition: there is one.
-  var nextToFinalize: (batch: Batch, place: Int) { (batches[finalCursor.batch], finalCursor.entry) }
+  /// The batch that contains the next entry to become final, and that entry's position in the batch.
+  /// - Precondition: such an entry exists.
+  var nextToFinalize: (batch: Batch, position: Int) { (batches[finalCursor.batch], finalCursor.entry) }
 
-  /// - Precondition: they lie in one batch.
+  /// - Precondition: the next `count` entries all belong to one batch.
   mutating func advanceFinal(by count: Int) {
     final += UInt64(count)
     precondition(final <= applied)
     advance(&finalCursor, by: count)
   }
 
-  /// Whether it ends for ever, and is final and on disk to its end.
+  /// Whether the log has ended, and all of its entries are final and on disk.
   var isComplete: Bool { end == final && held.sequence == final && durable == final }
 
-  /// Frees all batches.
+  /// Frees all batches in memory, and marks the log as retired.
   /// - Precondition: `isComplete`.
   mutating func retire() {
     memoryStart = finalBase
@@ -347,7 +359,8 @@ struct OriginLog: Sendable {
     isRetired = true
   }
 
-  /// Drops final, durable batches from memory beyond what is worth keeping.
+  /// Evicts the oldest batches that are final and on disk, while memory holds more than `batchesMax` batches or more
+  /// than `retainedEntriesMax` entries.
   mutating func evict(beyond batchesMax: Int) {
     while let first = batches.first, first.lastSequence <= min(final, acked.sequence),
       batches.count > batchesMax || entriesInMemory > Self.retainedEntriesMax

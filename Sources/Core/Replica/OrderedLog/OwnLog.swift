@@ -3,25 +3,26 @@ import Gossip
 import Membership
 import Primitives
 
-/// This node's own log: the batch that is being filled, the sealed batches, and the node's promises.
+/// The write side of this node's own log: the batch that is being filled, the finished batches, and the last promise.
 struct OwnLog: Sendable {
   var open: BatchBuilder
-  /// Clients' entries in it.
+  /// The number of client entries in the open batch.
   var openCount = 0
-  /// Sealed in this turn.
+  /// The batches that were closed and signed in this event-loop iteration.
   var sealed: [Batch] = []
-  /// The newest promise that was sent.
-  var lastBeat: Beat? { didSet { hasBeaten = hasBeaten || lastBeat != nil } }
-  /// Whether one was sent in this run.
-  private(set) var hasBeaten = false
-  /// Entries that were cut off this node's earlier logs and are resubmitted.
+  /// The last promise that this node sent: it will write no further entry at or below that timestamp.
+  var lastBeat: Beat? { didSet { hasSentBeat = hasSentBeat || lastBeat != nil } }
+  /// Whether this node has sent a promise since it started.
+  private(set) var hasSentBeat = false
+  /// Resubmits this node's void entries: those that a view change truncated from its earlier logs.
   var voidTails: Resubmitter
-  /// When the node learnt of void entries. Once that is final here, it has heard all that the writers had sent by then.
-  var presentStamp: Stamp?
+  /// The time at which this node learnt of void entries. Once this timestamp is final here, the node has received
+  /// everything that the writers had sent by then.
+  var catchUpStamp: Stamp?
   var revocations = Revocations()
-  /// The commit that stores them.
+  /// The disk commit that stores `revocations`.
   var revocationsCommit: CommitNumber = 0
-  /// Nil at a node that shares no account keys.
+  /// Whether this node has compared the shared account keys with its peers. Nil if the node shares no account keys.
   var areKeysCompared: Bool?
   var confirmation = DiskConfirmation()
   var term = Term.plain
@@ -36,15 +37,15 @@ struct OwnLog: Sendable {
     open = BatchBuilder(origin: origin, firstSequence: sequence + 1)
   }
 
-  mutating func takeSealed() -> [Batch] { exchange(&sealed, with: []) }
+  mutating func drainSealed() -> [Batch] { exchange(&sealed, with: []) }
 }
 
-/// Whether other members confirm that this node's disk has all of its own log.
+/// Tracks whether other members have confirmed that this node's disk holds the node's entire own log.
 ///
-/// Without enough of them it takes no orders and promises nothing: its disk may have been set back, and what it wrote
-/// after that must not be written again otherwise.
+/// The disk may have been restored from an older copy. The node would then sign different entries under sequence
+/// numbers that it has already used. So until enough members confirm, it accepts no orders and sends no promises.
 struct DiskConfirmation: Sendable {
-  /// How long a member has to show that it holds more of this node's log than this node.
+  /// How long a member has to prove its claim that it holds more of this node's log than this node does.
   static let claimMicroseconds: UInt64 = 2_000_000
 
   struct Claim: Sendable {
@@ -53,20 +54,20 @@ struct DiskConfirmation: Sendable {
     var untilMicroseconds: UInt64
   }
 
-  /// Members that have said, since this node started, that they hold no more of its log than its disk.
+  /// The members that have reported, since this node started, that they hold no more of its log than its disk does.
   private(set) var confirmedBy: Set<OriginIndex> = []
-  /// Members that hold more, and how much.
+  /// The members that hold more of this node's log than its disk does, each with the last sequence number it holds.
   private var holders: [(member: OriginIndex, sequence: UInt64)] = []
-  /// It became a member in this run: its log begins with it.
+  /// This node became a member after it started. Its log is new, and so needs no confirmation.
   private var hasJoined = false
-  /// It has acted on the confirmation: members who have come since have nothing to say to that.
+  /// This node has already acted on the confirmation. Members that join later need not confirm.
   private var isSettled = false
-  /// A member says that it holds more than is on disk here.
+  /// A member's pending claim that it holds more of this node's log than the local disk does.
   private(set) var claim: Claim?
-  /// Log lengths that were claimed and not proven; claims up to here are not listened to again.
+  /// The last claimed sequence number that was not proven in time. Later claims up to this number are ignored.
   private var unproven: UInt64 = 0
 
-  mutating func joined() { hasJoined = true }
+  mutating func markJoined() { hasJoined = true }
   mutating func settle() { isSettled = true }
   mutating func confirm(_ member: OriginIndex) { confirmedBy.insert(member) }
 
@@ -76,27 +77,29 @@ struct DiskConfirmation: Sendable {
     holders.append((member, sequence))
   }
 
-  /// The log is back up to here: who holds no more than that has nothing to object.
+  /// Records that this node has recovered its log up to `sequence`. Members that hold no more than that now count as
+  /// having confirmed.
   mutating func caughtUp(through sequence: UInt64) {
     for holder in holders where holder.sequence <= sequence { confirm(holder.member) }
     if let claimed = claim?.sequence, claimed <= sequence { claim = nil }
   }
 
-  /// This node is no member any more.
-  mutating func forget() {
+  /// Clears the confirmations and the pending claim. Called when this node stops being a member.
+  mutating func reset() {
     confirmedBy.removeAll()
     holders.removeAll()
     (hasJoined, isSettled, claim) = (false, false, nil)
   }
 
-  /// - Returns: false if a claim is being looked at already, or nothing is new in this one.
-  mutating func take(_ claimed: UInt64, from peer: PeerIndex, nowMicroseconds now: UInt64) -> Bool {
+  /// Records a peer's claim that it holds this node's log up to `claimed`, and starts the timeout for the proof.
+  /// - Returns: false if another claim is pending, or if a claim at least this high has already expired unproven.
+  mutating func registerClaim(_ claimed: UInt64, from peer: PeerIndex, nowMicroseconds now: UInt64) -> Bool {
     guard claimed > unproven, claim == nil else { return false }
     claim = Claim(peer: peer, sequence: claimed, untilMicroseconds: now + Self.claimMicroseconds)
     return true
   }
 
-  /// A claim that nobody proved in time does not stop this node.
+  /// Removes and returns the pending claim if it was not proven in time, so that it no longer blocks this node.
   mutating func expireClaim(nowMicroseconds now: UInt64) -> Claim? {
     guard let ended = claim, now >= ended.untilMicroseconds else { return nil }
     claim = nil
@@ -104,14 +107,16 @@ struct DiskConfirmation: Sendable {
     return ended
   }
 
-  /// Whether enough members have spoken.
+  /// Whether enough members have confirmed.
   ///
-  /// An entry is final once this node and the rest of a majority have acked it. Any such rest must include a member
-  /// that has answered, so the silent members must be too few to form a majority with this node. A node that has lost
-  /// all of its disk has lost its store's token as well, and is no member.
+  /// An entry is final once a majority has acked it, and this node may be part of that majority. Every such majority
+  /// must contain a member that has confirmed. So the members that have not answered must be too few to form a majority
+  /// together with this node. A node that has lost its entire disk has also lost its store token, and is no longer a
+  /// member.
   ///
-  /// Silent members stay, though, and any majority has to continue. So the other writers are enough: they are a
-  /// majority with this node, and a silent one among them is dropped.
+  /// From protocol version 2 on, unreachable members stay in the view, and any majority must still be able to continue.
+  /// So confirmations from all other writers are enough as well. The writers, including this node, are a majority, and
+  /// an unreachable writer gets dropped.
   func isComplete(in view: View, me: OriginIndex?) -> Bool {
     guard claim == nil else { return false }
     return hasJoined || isSettled || view.members.count == 1 || count(in: view) > view.members.count - view.majority

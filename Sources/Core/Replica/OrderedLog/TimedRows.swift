@@ -1,12 +1,12 @@
 import DequeModule
 import Primitives
 
-/// The newest rows of a few numbers, each with its time.
+/// A compact, bounded time series in memory. Each row holds a time and a few integers, and the oldest rows are evicted.
 ///
-/// A row is stored as its difference from the one before, so a number takes a byte or two. Rows lie in small blocks,
-/// and leave a block at a time; growing copies none of them.
+/// Rows are delta-encoded, so a number takes one or two bytes. They are stored in small blocks and evicted a block at a
+/// time, so growing never copies the whole series.
 struct TimedRows: Sendable {
-  /// The time in milliseconds comes first.
+  /// Column 0 is the time in milliseconds.
   typealias Row = SIMD8<UInt64>
   static let rowsPerBlock = 256
 
@@ -25,7 +25,7 @@ struct TimedRows: Sendable {
   private let columns: Int
   private let rowsMax: Int
   private let keptMilliseconds: UInt64
-  /// Oldest first. All but the last are full.
+  /// The blocks, oldest first. All but the last block are full.
   private(set) var blocks: Deque<Block> = []
   private var count = 0
 
@@ -40,16 +40,17 @@ struct TimedRows: Sendable {
   }
 
   private mutating func beginBlock(atMilliseconds now: UInt64) {
-    // A copy has no spare capacity.
+    // Copy the bytes of the full block, to free the spare capacity of its buffer.
     if let full = blocks.last { blocks[blocks.count - 1].writer.bytes = full.writer.bytes.withUnsafeBytes(Array.init) }
-    while let then = blocks.first?.last[0], count > rowsMax || now > then && now - then > keptMilliseconds {
+    while let blockEnd = blocks.first?.last[0], count > rowsMax || now > blockEnd && now - blockEnd > keptMilliseconds {
       blocks.removeFirst()
       count -= Self.rowsPerBlock
     }
     blocks.append(Block())
   }
 
-  /// Oldest first. Of a block that is damaged in memory, the rows that can be read.
+  /// Decodes the rows of a block, oldest first. If the block is corrupted in memory, returns the rows that still
+  /// decode.
   func rows(of block: Block) -> [Row] {
     var rows: [Row] = []
     rows.reserveCapacity(Self.rowsPerBlock)

@@ -2,11 +2,11 @@ import Gossip
 import Membership
 import Primitives
 
-/// Why a writer is proposed for dropping.
+/// Why a node proposes to drop a writer.
 public enum DropReason: Equatable, Sendable, CustomStringConvertible {
-  /// It has not answered a batch for so long, although a majority has.
+  /// The writer has not answered a batch for this long, although a majority has.
   case late(microseconds: UInt64)
-  /// It has held finality up so often of late.
+  /// The writer has delayed finality this many times recently.
   case limping(times: Int)
   case linkClosed
   case silent
@@ -20,8 +20,8 @@ public enum DropReason: Equatable, Sendable, CustomStringConvertible {
     case .late(let microseconds): "finality has waited for it for \(microseconds / 1_000) ms"
     case .limping(let times): "it keeps pausing: finality has waited for it \(times) times"
     case .linkClosed: "its connection has closed"
-    case .silent: "it is silent"
-    case .unbelieved: "its stamps are too far ahead"
+    case .silent: "it is unreachable"
+    case .unbelieved: "its timestamps are too far ahead"
     case .stopping: "it is stopping"
     }
   }
@@ -218,7 +218,7 @@ extension Replica {
     }
     let rank = rank(of: me) { writer in writers.closed.contains { $0.writer == writer } } ?? 0
     let isFirst = writers.closed.contains { micros >= $0.atMicroseconds + UInt64(rank) * Self.dropStaggerMicroseconds }
-    let disbelieved = unbelieved(rank: rank)
+    let disbelieved = membersTooFarAhead(rank: rank)
     writers.lag.note { frontier.acked(me, by: $0) }
     let isHealing = writers.wasCutOff(inLast: WriterWatch.healingMicroseconds, nowMicroseconds: micros)
     return view.writers.compactMap { writer in

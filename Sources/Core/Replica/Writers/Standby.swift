@@ -2,7 +2,7 @@ import Gossip
 import Membership
 import Primitives
 
-/// A member's own way out of the writers and back in.
+/// A member's own state while it stops being a writer, and until it becomes a writer again.
 struct Standby: Sendable {
   /// An offer is repeated this often.
   static let offerMicroseconds: UInt64 = 100_000
@@ -69,7 +69,7 @@ extension Replica {
     sealOpenBatch()
     standby.isClosing = true
     // A node that learns after a start that it was dropped while it was down has shown no sickness.
-    if own.hasBeaten { standby.dropped(nowMicroseconds: now.monotonicMicroseconds) }
+    if own.hasSentBeat { standby.dropped(nowMicroseconds: now.monotonicMicroseconds) }
     if standby.stoppingSinceMicroseconds == nil { notify(.dropped(me)) }
   }
 

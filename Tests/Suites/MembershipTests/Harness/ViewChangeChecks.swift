@@ -90,7 +90,7 @@ extension ViewWorld {
   /// One holder of the mutex of one view at a time.
   func checkLeases() {
     var holders: [(view: UInt64, node: Int)] = []
-    for node in nodes where node.isUp && node.machine.joiner?.held(nowMicroseconds: now) != nil {
+    for node in nodes where node.isUp && node.machine.joiner?.heldBallot(nowMicroseconds: now) != nil {
       let view = node.machine.view.number
       if let other = holders.first(where: { $0.view == view }) {
         violate("nodes \(other.node) and \(node.index) hold the mutex of view \(view)")

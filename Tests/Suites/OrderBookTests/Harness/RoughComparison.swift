@@ -3,12 +3,12 @@ import Primitives
 @testable import Oracle
 @testable import OrderBook
 
-/// Compares the engine with the oracle while the engine suffers what a replica does to it: detours that are rolled
-/// back, settling, scrubbing, snapshots in slices, and restarts from its own snapshot.
+/// Compares the engine with the oracle while the engine is used as a replica uses it: with speculative entries that are
+/// rolled back, settling, scrubbing, incremental snapshots, and restarts from its own snapshot.
 ///
-/// A second engine only applies the entries, never by the short way. Both must write the same bytes.
+/// A second engine only applies the entries, and never takes the fast path. Both engines must write the same bytes.
 struct RoughComparison: ~Copyable {
-  /// What the runs of a test have come to.
+  /// The accumulated counts of a test's runs.
   struct Tally {
     var entries = 0
     var fills = 0
@@ -131,7 +131,7 @@ struct RoughComparison: ~Copyable {
   /// Starts, continues or replaces a snapshot.
   private mutating func writeSlice(_ tally: inout Tally) -> String? {
     if tally.entries % 7 == 0 { _ = engine.hashSlice(unitsMax: 1 + tally.entries % 90) }
-    if generator.chance(1, of: 5) { engine.hashAhead(least: 2) }
+    if generator.chance(1, of: 5) { engine.hashAhead(minimumRecords: 2) }
     if generator.chance(1, of: sliced == nil ? 15 : 200) {
       engine.settle(through: engine.undoMark)
       var out = PieceWriter(pieceBytes: 300)
@@ -157,7 +157,7 @@ struct RoughComparison: ~Copyable {
     for (entry, command) in zip(future, commands) {
       engine.apply(command, at: entry.dot, stamp: entry.stamp, into: &tape)
       if generator.chance(1, of: 12) { _ = engine.bookHash() }
-      if generator.chance(1, of: 12) { engine.hashAhead(least: 1) }
+      if generator.chance(1, of: 12) { engine.hashAhead(minimumRecords: 1) }
     }
     if generator.chance(1, of: 3) { engine.settle(through: mark) }
     engine.rollback(to: mark)
