@@ -1,8 +1,8 @@
 import Formats
 import Primitives
 
-/// The load under which a figure was measured. Rates differ tenfold between workloads, so every figure is printed
-/// beside one.
+/// The load under which a figure was measured. Throughput differs tenfold between workloads, so every figure is
+/// printed with its workload.
 package struct Workload: Hashable, Sendable {
   package enum Route: Sendable {
     /// Nothing is sent: the operations are applied within one process.
@@ -15,7 +15,7 @@ package struct Workload: Hashable, Sendable {
     case all
   }
 
-  /// How far the tables of orders and fills fell behind the log.
+  /// How far the history tables fell behind the log.
   package struct Tables: Hashable, Sendable {
     /// Tables are written in runs, so a few entries always wait.
     private static let entriesUsual: UInt64 = 1_000
@@ -39,9 +39,9 @@ package struct Workload: Hashable, Sendable {
       keptUp = worst.milliseconds <= Self.millisecondsMax
     }
 
-    var text: String {
+    func text(calling name: String) -> String {
       let lag = behindMilliseconds.map { "at most \($0.grouped) ms" } ?? behindEntries.counted("entry")
-      return "tables \(keptUp ? "kept up" : "did not keep up") (\(lag) behind)"
+      return "\(name) \(keptUp ? "kept up" : "did not keep up") (\(lag) behind)"
     }
   }
 
@@ -79,7 +79,8 @@ package struct Workload: Hashable, Sendable {
     (cancelsPercent, amendsPercent) = (percent(cancels), percent(amends))
   }
 
-  private var parts: (orders: String, nodes: String) {
+  /// - Parameter history: what to call the history tables.
+  private func parts(history: String) -> (orders: String, nodes: String) {
     let ids = randomIDCharacters.map { "random client order ids of \($0) characters" } ?? "client order ids"
     let orders = [
       accounts.counted("account"), hasClientOrderIDs ? ids : "no client order ids",
@@ -87,11 +88,11 @@ package struct Workload: Hashable, Sendable {
       amendsPercent == 0 ? "no amends" : "\(amendsPercent) % amends",
     ]
     let running = gateways.map { $0 == 0 ? ", no gateway" : ", \($0.counted("gateway")) running" } ?? ""
-    let lag = tables?.text ?? "tables not measured"
+    let lag = tables?.text(calling: history) ?? "\(history) not measured"
     let nodes =
       switch route {
-      case .none: "no nodes, no HTTP, no tables"
-      case .idle: "nodes run without load\(running), nothing new for the tables"
+      case .none: "no nodes, no HTTP, no \(history)"
+      case .idle: "nodes run without load\(running), nothing new for the \(history)"
       case .native: "native protocol, no orders over HTTP\(running); \(lag)"
       case .all: "native protocol, HTTP and FIX\(running); \(lag)"
       case .http: "signed orders over HTTP\(running); \(lag)"
@@ -99,8 +100,16 @@ package struct Workload: Hashable, Sendable {
     return (accounts == 0 ? name : "\(name): " + orders.joined(separator: ", "), nodes)
   }
 
-  var text: String { parts.orders + "; " + parts.nodes }
-  package var lines: [String] { ["workload: " + parts.orders + ";", "          " + parts.nodes] }
+  /// The value of the JSON field `text`, whose wording is released.
+  var text: String {
+    let (orders, nodes) = parts(history: "tables")
+    return orders + "; " + nodes
+  }
+
+  package var lines: [String] {
+    let (orders, nodes) = parts(history: "order history")
+    return ["workload: " + orders + ";", "          " + nodes]
+  }
 
   package var json: JSONLine {
     JSONLine([

@@ -2,12 +2,15 @@ import Foundation
 import TestSupport
 import Testing
 
-/// `rialto cluster run`: its summary, its faults, and the buttons of its page.
+/// `rialto cluster run`: its summary, its faults, and the buttons of its web page.
 @Suite(.takesTurns, .endsIfItHangs) struct ClusterRunTests {
   @Test func aPacedRunReportsItsLatencyAndTheWorstLag() async throws {
     try await BackgroundCluster.with { cluster in
       let run = try await cluster.run("run", "--nodes", "2", "--pace", "tables", "--seconds", "2")
-      #expect(run.code == 0 && run.output.contains("a second, final after"), "\(run.output)")
+      let summary = run.output.split(separator: "\n").suffix(3)
+      #expect(run.code == 0 && summary.first == "agreement   yes, all 2 nodes have the same book and fills", "\(run)")
+      #expect(summary.dropFirst().first?.contains(/^throughput  [\d,]+ operations per second, w/) == true, "\(summary)")
+      #expect(summary.last?.contains(/^latency .* \(p99\) until an operation is final$/) == true, "\(summary)")
       #expect(run.output.contains("ms behind)") && run.output.contains("writers dropped: "), "\(run.output)")
       #expect(try await cluster.run("run", "--pace", "tables", "--rate", "5").errors.contains("leave --rate out"))
     }

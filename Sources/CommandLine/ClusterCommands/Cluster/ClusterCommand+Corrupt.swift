@@ -16,8 +16,8 @@ extension ClusterCommand {
           bitflip-balance
                          flip one bit in memory: of an account's free balance
           bitflip-instrument, bitflip-terms, bitflip-rules
-                         likewise of an instrument's fee or step, of an
-                         account's fee or cap, of the budget of steps
+                         likewise of an instrument's fee or price step, of an
+                         account's fee or order limit, of an entry's work limit
           bitflip-stop, bitflip-extreme, bitflip-list
                          of a waiting stop, a trailing extreme, an order list
           bitflip-id, bitflip-cancel, bitflip-transfer, bitflip-deadline

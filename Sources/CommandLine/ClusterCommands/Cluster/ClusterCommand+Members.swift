@@ -81,8 +81,8 @@ extension ClusterCommand {
     static let configuration = CommandConfiguration(
       commandName: "pause", abstract: "Pause a node of a background cluster with SIGSTOP.",
       discussion: """
-        The others drop it as a writer as soon as it holds an order up, and continue without it. It stays a member. \
-        Once resumed, it catches up and writes again after about a second.
+        As soon as the paused node delays an order, the other nodes drop it as a writer and continue without it. It \
+        stays a member. Once resumed, it catches up and accepts orders again after about a second.
         """)
     @Argument(help: "The node, such as n2.") var name: String
     @OptionGroup var place: DirectoryOption

@@ -15,7 +15,7 @@ extension ClusterCommand {
         a real network; until then the other direction works.
 
         The partition replaces an earlier one and lasts until `rialto cluster heal`. Each node enforces it by itself \
-        (with --one-way, only the second group does). A restarted node forgets it, but stays cut off from the nodes \
+        (with --one-way, only the second group does). A restarted node forgets it, but stays isolated from the nodes \
         that still enforce it. A paused node learns of it at `rialto cluster resume`.
 
         Examples:
@@ -97,7 +97,7 @@ extension ClusterCommand {
   }
 
   private static func tell(ofPaused names: [String]) {
-    for name in names { Output.result("\(name) is paused: `rialto cluster resume \(name)` will tell it") }
+    for name in names { Output.result("\(name) is paused: `rialto cluster resume \(name)` will notify it") }
   }
 
   /// Tells a resumed node about a partition that began or ended while it was paused.
@@ -110,7 +110,7 @@ extension ClusterCommand {
       await client.close()
     } catch {
       throw CommandError(
-        "\(node.name) was resumed, but could not be told about the partition: \(error)",
+        "\(node.name) was resumed, but could not be notified of the partition: \(error)",
         advice: "Try again with `rialto cluster resume \(node.name)`.")
     }
     try note(nil, missedBy: node, directory)

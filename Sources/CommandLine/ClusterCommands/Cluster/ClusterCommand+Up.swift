@@ -15,8 +15,8 @@ extension ClusterCommand {
         With --fix it serves FIX 4.4 on a third, and a QuickFIX settings file lists all nodes.
 
         If a node fails to start, it is reported and the others keep running. Only one command at a time changes a \
-        cluster; the next one waits. The options for slow and silent nodes are kept, and apply to each node from its \
-        next start.
+        cluster; the next one waits. The options for slow and unreachable nodes are stored, and apply to each node \
+        from its next start.
 
         Examples:
           rialto cluster up --nodes 3
@@ -34,7 +34,7 @@ extension ClusterCommand {
     var isWithoutHTTP = false
     @Flag(inversion: .prefixedNo, help: "Start the nodes with FIX. (default: the last choice, else without)")
     var fix: Bool?
-    @OptionGroup(title: "Slow and silent nodes") var writers: WriterOptions
+    @OptionGroup(title: "Slow and unreachable nodes") var writers: WriterOptions
     @OptionGroup var place: DirectoryOption
     @Flag(help: "Print the result as one JSON object on one line.") var json = false
 

@@ -27,23 +27,24 @@ extension ClusterCommand {
       commandName: "run",
       abstract: "Start nodes, trade, wait until they agree, print a summary and stop them.",
       discussion: """
-        The flow is 'random' (it runs for --seconds) or a CSV file in the format of 'rialto replay' (it runs to the \
-        end). Operations go to the nodes in turn. Without --rate they go as fast as the nodes answer, with up to 1,000 \
-        in flight per node, and the order history falls behind. With --pace tables they go at the highest rate that \
-        the history tables of all nodes can follow, and the summary also gives the time until an operation is final. \
-        A table shows what each node holds: every second, or less often with ten nodes or more.
+        The order flow is 'random' (it runs for --seconds) or a CSV file in the format of 'rialto replay' (it runs to \
+        the end). Operations go to the nodes round robin. Without --rate the run measures peak throughput: up to 1,000 \
+        operations are in flight per node, and order history lags. With --pace tables it measures sustained \
+        throughput, which keeps order history up to date on all nodes, and the latency until an operation is final. \
+        A table shows each node's progress every second, or less often with ten nodes or more.
 
         At the end all nodes must have the same book and the same newest checkpoint, whose hash covers all orders and \
-        fills. With a file, --chaos, --dir or --tables, their order history tables are compared instead. After a busy \
-        run, writing these takes longer than the run itself. If the flow has money, every node's audit must hold.
+        fills. With a file, --chaos, --dir or --tables, their history tables are compared instead. After a busy \
+        run, writing those tables takes longer than the run itself. If the flow moves money, every node must also pass \
+        its audit of the balances.
 
         Faults of --chaos:
           kill       kills and restarts each node in turn while the flow runs
-          partition  cuts a minority off for the middle third of the flow (6 s by
-                     default), which then continues until the cut has healed
+          partition  isolates a minority for the middle third of the flow; the flow
+                     (6 s by default) continues until the partition has healed
           corrupt    after the flow (2 s by default), flips a bit in the book of
                      n2, shows what `rialto diff` finds, and awaits the repair
-        The last two send 500 operations a second, unless you give --rate, --pace tables or --causal.
+        The last two send 500 operations per second, unless you give --rate, --pace tables or --causal.
 
         Examples:
           rialto cluster run --nodes 3 --seconds 20
@@ -69,7 +70,7 @@ extension ClusterCommand {
     @Option(help: FlowPace.help) var pace = FlowPace.answers
     @Option(help: "A node gossips with twice this many random peers.") var fanout = 3
     @Option(help: "Seed of the random flow; if omitted, one is chosen and printed.") var seed: UInt64?
-    @Flag(help: "Wait for each answer and pass its stamp on, so that the flow's order is the total order.")
+    @Flag(help: "Wait for each answer and pass its timestamp on, so that operations apply in the flow's order.")
     var causal = false
     @Option(help: "A fault to inject; see above.") var chaos: Chaos?
     @Option(
@@ -78,9 +79,9 @@ extension ClusterCommand {
     var dir: String?
     @Flag(name: .customLong("no-http"), help: "Start the nodes without HTTP and WebSocket.")
     var isWithoutHTTP = false
-    @Flag(help: "Wait until the nodes' tables of orders and fills are complete, and compare them.") var tables = false
+    @Flag(help: "Wait until the nodes' history tables are complete, and compare them.") var tables = false
     @Option(help: "Lowest level that nodes log to their files.") var logLevel = "warning"
-    @OptionGroup(title: "Slow and silent nodes") var writers: WriterOptions
+    @OptionGroup(title: "Slow and unreachable nodes") var writers: WriterOptions
     @OptionGroup(title: "Flow files") var flowFile: FlowFileOptions
     @Flag(help: "Print the result as one JSON object on one line.") var json = false
 
@@ -107,7 +108,7 @@ extension ClusterCommand {
 
     func run() async throws {
       let summary = try await ClusterRun(options: self).run()
-      if json { Output.result(summary.json.text) } else { summary.tell() }
+      if json { Output.result(summary.json.text) } else { summary.show() }
       if !summary.isGood { throw ExitCode.notGood }
     }
   }

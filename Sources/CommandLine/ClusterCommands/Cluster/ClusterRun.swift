@@ -9,6 +9,7 @@ import Storage
 import TraderCommands
 import Workloads
 
+/// `cluster run`: starts local nodes, sends an order flow, injects a fault if asked, and compares the nodes.
 struct ClusterRun {
   /// The default account of operations and status requests. Every node knows an account, so any node may
   /// cancel any of its orders.
@@ -100,7 +101,7 @@ struct ClusterRun {
     (summary.partition, summary.droppedBefore) = (partition, droppedBefore)
     summary.report = await driver.verdicts(on: summary.report)
     summary.report.gateways = cluster.names.count { cluster.process($0)?.http != nil }
-    summary.seed = seed
+    (summary.seed, summary.rateLimit) = (seed, settings.ratePerSecond)
     summary.report.noteMoney(file: options.flow)
     summary.kills = kills
     let stores = try cluster.names.map { try Store.openReadOnly(directory: cluster.directory.node($0).path) }
@@ -244,13 +245,13 @@ struct ClusterRun {
     return summary
   }
 
-  /// Others can compute the hash of a file's trades as well; orders are looked up in files, and files that are kept are
-  /// there to be looked into. All of that is in the audit tables only.
+  /// Whether the run must wait for the history tables. They provide the hash of a flow file's trades, the lookup of
+  /// acknowledged orders after a fault, and the contents of the files that `--dir` keeps.
   private var needsTables: Bool {
     options.tables || options.chaos != nil || options.flow != "random" || options.dir != nil
   }
 
-  /// The checkpoint that all nodes have closed over so many fills; nil if there is none in time, or they differ.
+  /// The checkpoint that all nodes have closed over this many fills; nil if there is none in time, or they differ.
   private func commonCheckpoint(
     _ clients: [RialtoClient], since last: ContinuousClock.Instant, fills: UInt64?
   ) async throws -> CheckpointHashes? {
@@ -265,7 +266,7 @@ struct ClusterRun {
     }
   }
 
-  /// The trades hash comes from the audit tables, which lag under load. Waits for as long as they or their
+  /// The trades hash comes from the history tables, which lag under load. Waits for as long as they or their
   /// hashes make progress, or at most `secondsMax`.
   private func waitForTables(_ clients: [RialtoClient], secondsMax: Int?) async throws -> [NodeStatus] {
     let end = secondsMax.map { ContinuousClock.now + .seconds($0) }

@@ -5,23 +5,25 @@ import RialtoClient
 import TraderCommands
 import Workloads
 
+/// The result of `cluster run`, as text and as JSON.
 struct ClusterSummary {
   var statuses: [NodeStatus]
   var agreement: Agreement
   /// From the last acceptance until all books were final and the same; nil if they never were.
   var convergence: Duration?
-  /// The same at all nodes, over all their fills; nil where the audit tables were compared instead.
+  /// The checkpoint that all nodes share, and that covers all fills; nil if the history tables were compared instead.
   var checkpoint: CheckpointHashes?
   var report: FlowReport
   var seed: UInt64 = 0
+  /// The limit on the order flow, in operations per second.
+  var rateLimit: Int?
   var kills = 0
   var partition: PartitionDrill?
   var corruption: CorruptionDrill?
   /// Writers that were dropped while the nodes started.
   var droppedBefore: UInt64 = 0
   var missing = 0
-  /// Acknowledged orders of a node that was sealed before others had them, and which were not to be sent again. Their
-  /// clients are told.
+  /// Acknowledged orders that became void and were not resubmitted. Their clients were notified.
   var void = 0
   /// Acknowledged orders whose content was compared in every node's file.
   var lookedUp = 0
@@ -43,7 +45,7 @@ struct ClusterSummary {
 
   private var judgement: String { agreement.sentence(isAllWell: isConverged) }
 
-  /// One that fails, if any does.
+  /// A failed audit if there is one, otherwise the first.
   private var audit: FundsAudit? { audits.first { !$0.isConserved } ?? audits.first }
 
   /// Orders that the log holds, rejected ones included; the same at every node once they agree.
@@ -76,17 +78,16 @@ struct ClusterSummary {
     ])
   }
 
-  /// Speaks of all fills, one way or the other.
+  /// A hash that covers all fills.
   private func fillsHash(_ status: NodeStatus) -> String { checkpoint?.hash.description ?? status.tradesHash }
 
-  func tell() {
+  func show() {
     let latency = report.total.latency
     Output.result(
       "\(report.total.accepted.grouped) operations accepted in \(report.duration.short) "
         + "(\(report.acceptedPerSecond.short)/s, including \(ordersPerSecond.short)/s orders); "
         + "accepted after \(latency.percentile(permille: 500).short) (p50), "
         + "\(latency.percentile(permille: 990).short) (p99)")
-    if let paced = report.pacedText { Output.result(paced) }
     if report.failures > 0 { Output.result("of these, \(report.total.rejections.text)") }
     report.workload.lines.forEach(Output.result)
     // A node that was killed has lost its count.
@@ -120,11 +121,43 @@ struct ClusterSummary {
           + "\(first.fills.grouped) fills \(fillsHash(first).prefix(16))…, \(convergence.short) after the last order")
     } else if convergence != nil, !agreement.hasFault, auditLag > 0 {
       Output.result(
-        "all hold the same book, but \(auditLag.grouped) entries are missing from the stalled audit tables: "
+        "all hold the same book, but \(auditLag.grouped) entries are missing from the stalled history tables: "
           + "keep the files with --dir and look at `rialto status`")
     } else {
       Output.result("the nodes did NOT converge; keep their files with --dir and look at `rialto status`")
     }
+    ([""] + headline).forEach(Output.result)
     if let corruption { ([""] + corruption.lines).forEach(Output.result) }
+  }
+
+  /// The labelled summary. Scripts may parse the lines above it, so it repeats them instead of replacing them.
+  private var headline: [String] {
+    ["agreement   " + agreementText, "throughput  " + throughputText, "latency     " + latencyText]
+  }
+
+  private var agreementText: String {
+    guard isConverged else { return "NO: see above" }
+    let same =
+      statuses.count == 1 ? "there is only one node" : "all \(statuses.count) nodes have the same book and fills"
+    let faults = [
+      missing > 0 ? "acknowledged entries are MISSING" : nil,
+      audit?.isConserved == false ? "the audit of the money FAILED" : nil,
+    ]
+    return (["yes, " + same] + faults.compactMap { $0 }).joined(separator: ", but ")
+  }
+
+  private var throughputText: String {
+    let text = "\(report.acceptedPerSecond.grouped) operations per second"
+    if let rateLimit { return text + ", of \(rateLimit.grouped) requested" }
+    guard let history = report.workload.tables else { return text }
+    return text + (history.keptUp ? ", with order history up to date" : ", while order history lags")
+  }
+
+  /// Only a flow that the history tables pace measures the time to finality.
+  private var latencyText: String {
+    let (until, times) =
+      report.total.finality.count > 0 ? ("final", report.total.finality) : ("accepted", report.total.latency)
+    return "\(times.percentile(permille: 500).short) (p50), \(times.percentile(permille: 990).short) (p99) "
+      + "until an operation is \(until)"
   }
 }

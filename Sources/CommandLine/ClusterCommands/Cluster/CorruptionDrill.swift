@@ -36,14 +36,14 @@ struct CorruptionDrill {
         account: order.account, target: .dot(order.dot), priceTicks: order.priceTicks, quantityLots: nil,
         forfeitsPriority: true)
       guard case .accepted(let entry) = try await sound.client.submit([Command.amend(amend)])[0] else {
-        throw CommandError("\(sound.label) did not take an amend of order \(order.dot)", advice: "Run this again.")
+        throw CommandError("\(sound.label) did not accept an amend of order \(order.dot)", advice: "Run this again.")
       }
       for node in [sound, victim] { try await node.client.waitUntilFinal(entry, timeoutMilliseconds: waitMilliseconds) }
       let diff = try await comparison.report()
       try await victim.client.inject(.pause(milliseconds: 0))
       return (flip, "rialto diff \(sound.address) \(victim.address)", diff)
     }
-    // A node that rebuilds its book refuses questions, and may end its connections.
+    // A node that rebuilds its book refuses queries, and may end its connections.
     let isRepaired = try await poll(seconds: secondsMax, everyMilliseconds: 100) { () -> Bool? in
       let isEqual = try? await withPair(cluster) { sound, victim -> Bool in
         guard try await victim.client.findings().contains(where: { $0.state == "repaired" }) else { return false }

@@ -3,14 +3,14 @@ import Formats
 import RialtoClient
 import Workloads
 
-/// `cluster run --chaos partition`: cuts the largest minority off while orders arrive, and heals the cut.
+/// `cluster run --chaos partition`: partitions the largest minority away while orders arrive, then heals the network.
 struct PartitionDrill: Sendable {
-  /// What one side did during the cut.
+  /// What one side did during the partition.
   private struct Side {
     let names: [String]
     let accepted: Int
     let finalOrders: UInt64
-    /// The hash at its first node when the cut ends.
+    /// The hash at its first node when the partition ends.
     let bookHash: String
 
     var label: String { names.count > 3 ? "\(names[0]) to \(names[names.count - 1])" : names.joined(separator: ", ") }
@@ -19,16 +19,16 @@ struct PartitionDrill: Sendable {
     }
   }
 
-  /// On a busy machine the cut lasts longer, until the majority has continued.
+  /// On a busy machine the partition lasts up to this much longer, until the majority finalises orders again.
   private static let finalMillisecondsMax: UInt64 = 5_000
 
   private let sides: [Side]
-  private let cut: Duration
+  private let duration: Duration
   private let healing: Duration
   /// What was still wrong when the wait for the healing ended.
   private let obstacle: String?
 
-  /// Returns once the cut has healed.
+  /// Returns once the partition has healed.
   /// - Parameter clients: one for each node, in the cluster's order.
   static func run(
     _ cluster: LocalCluster, _ clients: [RialtoClient], under driver: FlowDriver, for length: Duration
@@ -61,26 +61,27 @@ struct PartitionDrill: Sendable {
         finalOrders: last.orders - min(last.orders, first.orders), bookHash: last.bookHash)
     }
     return PartitionDrill(
-      sides: sides, cut: start.duration(to: end), healing: end.duration(to: .now), obstacle: obstacle)
+      sides: sides, duration: start.duration(to: end), healing: end.duration(to: .now), obstacle: obstacle)
   }
 
   /// - Parameter sealed: how many orders the book rejected for coming late.
   func lines(sealed: Int) -> [String] {
     var table = TextTable([
-      ("cut for \(cut.short)", .left), ("operations accepted", .right), ("orders made final", .right), ("book", .left),
+      ("partitioned for \(duration.short)", .left), ("operations accepted", .right), ("orders finalised", .right),
+      ("book", .left),
     ])
     for side in sides {
       table.add([side.label, side.accepted.grouped, side.finalOrders.grouped, String(side.bookHash.prefix(8))])
     }
     let healed =
       obstacle.map { "not healed after \(healing.short): \($0)" }
-      ?? "healed in \(healing.short): every node takes orders, and they become final"
-    let late = "\(sealed.counted("late order")) rejected (sealed): only limit orders that may rest outlast a cut"
+      ?? "healed in \(healing.short): every node accepts orders, and they become final"
+    let late = "\(sealed.counted("late order")) rejected (sealed): only resting limit orders survive a partition"
     return table.lines + [healed] + (sealed > 0 ? [late] : [])
   }
 
   var json: JSONLine {
     let healed: Int64? = obstacle == nil ? healing.microseconds / 1_000 : nil
-    return JSONLine(["sides": sides.map(\.json), "cut_ms": cut.microseconds / 1_000, "healed_ms": healed])
+    return JSONLine(["sides": sides.map(\.json), "cut_ms": duration.microseconds / 1_000, "healed_ms": healed])
   }
 }
