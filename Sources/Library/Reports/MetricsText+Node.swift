@@ -77,7 +77,7 @@ extension MetricsText {
       "rialto_member_holding_up", "gauge", "1 for each member that holds up finality.",
       Set(status.holdingUp ?? []).sorted().map { (["peer": $0], "1") })
     family(
-      "rialto_upgrade_awaits", "gauge", "1 for each node whose old program keeps the cluster under old rules.",
+      "rialto_upgrade_awaits", "gauge", "1 for each node whose old binary delays a protocol upgrade.",
       Set(status.upgradeAwaits ?? []).sorted().map { (["peer": $0], "1") })
     family(
       "rialto_sync_running_seconds", "gauge", "How long the current sync has lasted.",

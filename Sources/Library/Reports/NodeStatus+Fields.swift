@@ -55,7 +55,7 @@ extension NodeStatus {
       Row("final_stamp", Stamp(history.finalStamp).description), Row("finality_lag_ms", history.lagMilliseconds),
       Row(
         "quarantined", history.quarantined, gauge: "rialto_entries_quarantined",
-        "Whether entries are held back because their stamps are too far ahead."),
+        "Whether entries are held back because their timestamps are too far ahead."),
       Row("join_mutex", joinMutexJSON), Row("queues", queuesJSON),
       Row(nil, condition.queues.reads, gauge: "rialto_waiting_reads", "Reads that are waiting for finality."),
       Row(nil, condition.queues.clientBytes, gauge: "rialto_client_queued_bytes", "Bytes queued for clients."),
@@ -67,7 +67,7 @@ extension NodeStatus {
       Row("applied", history.applied),
       Row("tentative", history.tentative, gauge: "rialto_tentative_entries", "Entries that are not final yet."),
       Row("lag_ms", history.lagMilliseconds), Row("trades_hash", history.tradesHash),
-      Row("audit_lag", history.auditLag, gauge: "rialto_history_lag_entries", "Final entries not in the tables yet."),
+      Row("audit_lag", history.auditLag, gauge: "rialto_history_lag_entries", "Final entries not in order history."),
       Row("book_hash", history.bookHash), Row("peers", cluster.peers.map(Self.json)), Row("ready", condition.ready),
       Row(nil, notReadyReason == nil, gauge: "rialto_ready", "Whether an order could become final at the node."),
       Row("missing", history.missing, gauge: "rialto_missing_entries", "Entries that only other nodes hold."),
@@ -115,7 +115,7 @@ extension NodeStatus {
       Row(
         "writers_dropped", cluster.writersDropped ?? 0, counter: "rialto_writers_dropped_total",
         "Writers that views have dropped, orderly stops included."),
-      Row("rules", cluster.rules ?? 1, gauge: "rialto_rules", "Version of the rules that the view names."),
+      Row("rules", cluster.rules ?? 1, gauge: "rialto_rules", "Protocol version of the current view."),
       Row("upgrade_awaits", cluster.upgradeAwaits ?? []),
       Row("origins", originCounts.used, gauge: "rialto_origins", "Origins that the cluster has used."),
       Row("origins_max", originCounts.max, gauge: "rialto_origins_max", "Origins that the cluster may use."),

@@ -152,7 +152,7 @@ extension StoreError: CustomStringConvertible {
       new member and fetches everything from its peers; restore a node without peers from a backup
       """
     case .damagedAudit(let table, let column):
-      "the audit table \(table) holds an unknown value in \(column); rebuild the audit tables from the log"
+      "the history table \(table) holds an unknown value in \(column); rebuild the history tables from the log"
     case .unknownEntry(let origin, let sequence, let detail):
       "the intact batch of origin \(origin) at \(sequence) cannot be read: \(detail)"
     case .locked(let path, let holder):
@@ -176,7 +176,7 @@ extension StoreError: CustomStringConvertible {
       "an applied run has \(found) after \(after)"
     case .sequenceTooLarge(let dot):
       """
-      entry \(dot) is too large for the audit tables (limit \(AuditDot.sequenceMax)); restart the node as a new origin
+      entry \(dot) is too large for order history (limit \(AuditDot.sequenceMax)); restart the node as a new origin
       """
     case .stopped:
       "an earlier write failed; restart the node"
