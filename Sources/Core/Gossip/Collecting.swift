@@ -51,7 +51,7 @@ struct Collecting: Sendable {
   var isUrgent = false
 
   // State for when another writer is the collector.
-  /// The oldest promise that this writer has sent to a collector and has not yet seen in a tally.
+  /// The oldest promised timestamp that this writer has sent to a collector and has not yet seen in a tally.
   private var unconfirmedPromise: Stamp?
   private var servedMicroseconds: UInt64 = 0
   private var busySince: UInt64?

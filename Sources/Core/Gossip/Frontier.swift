@@ -127,7 +127,7 @@ public struct Frontier: Sendable {
     _ = receive(WriterBeat(writer: member, promise: beat.promise, sequence: beat.head.sequence))
   }
 
-  /// - Returns: whether the beat is a writer's, and promises more than that writer's earlier beats.
+  /// - Returns: whether the beat comes from a writer, and promises a later timestamp than that writer's earlier beats.
   mutating func receive(_ beat: WriterBeat) -> Bool {
     guard let position = writerPosition(beat.writer), beat.promise > newestPromise[position] else { return false }
     version += 1

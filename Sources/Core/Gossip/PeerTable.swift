@@ -50,7 +50,7 @@ struct PeerState: Sendable {
   var sent = VersionVector()
   /// This node's acks that have been sent over the current connection.
   var acksSent = VersionVector()
-  /// The newest promise that this node has sent to the peer.
+  /// The highest timestamp that this node has promised to the peer: it will log nothing more at or below it.
   var promiseSent = Stamp.zero
   /// The view number in this node's last heartbeat to the peer.
   var viewSent: UInt64?

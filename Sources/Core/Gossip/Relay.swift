@@ -291,8 +291,8 @@ extension Gossip {
       wantsWord: peers[index].speaker.map { wanted.contains($0) } ?? false, awaited: awaited)
   }
 
-  /// Whether this node must forward an origin's batches to the peer at `index`. It must if the peer does not hear that
-  /// origin, and has asked this node to relay its heartbeats.
+  /// Whether this node must forward an origin's batches to the peer at `index`. It must if the peer has no working link
+  /// to that origin, and has asked this node to relay the origin's heartbeats.
   func mustForward(_ origin: OriginIndex, to index: Int) -> Bool {
     peers[index].requestsReceived.unheard.contains(origin)
   }

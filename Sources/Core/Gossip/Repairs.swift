@@ -19,8 +19,8 @@ struct Repairs: Sendable {
   static let timeoutMicrosecondsMax: UInt64 = 2_000_000
   /// Measured response times are capped at this value.
   static let responseMicrosecondsMax: UInt64 = 1_000_000
-  /// A peer replies with a version vector only if a digest differs from its own state. After this long without a
-  /// vector, the node stops timing that digest and times a later one.
+  /// The node measures a link's round trip from sending a digest to receiving the reply. A peer whose state matches the
+  /// digest sends no reply. So after this long the node abandons the measurement, and starts again with a later digest.
   static let digestMicrosecondsMax: UInt64 = 500_000
   /// While frames are being lost, a request for at most this many entries is sent to two peers.
   static let duplicateRequestEntriesMax: UInt64 = 1_000

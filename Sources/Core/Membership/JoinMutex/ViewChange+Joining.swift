@@ -76,7 +76,7 @@ extension ViewChange {
       return
     }
     if records.store != token {
-      // The disk is the same, and only its token is new. So the node keeps the promises of its former identity.
+      // The disk is the same, and only its token is new. So the node keeps the Paxos promises of its former identity.
       if let identity = records.identity, identity.token == records.store {
         let kept = ViewMember(origin: identity.origin, token: token.unadmitted)
         persist([.store(token), .identity(kept)])

@@ -53,13 +53,13 @@ struct ApplicationTail: ~Copyable {
 
   /// - Precondition: the buffer holds at least `number` entries. The same applies to `removeLast`.
   mutating func removeFirst(_ number: Int) {
-    precondition(number >= 0 && number <= count, "so many entries are not tentative")
+    precondition(number >= 0 && number <= count, "fewer entries are tentative")
     start = (start + number) & mask
     count -= number
   }
 
   mutating func removeLast(_ number: Int) {
-    precondition(number >= 0 && number <= count, "so many entries are not tentative")
+    precondition(number >= 0 && number <= count, "fewer entries are tentative")
     count -= number
   }
 

@@ -11,8 +11,8 @@ package enum Effort {
   /// The effort limit for all entries that are applied but not final. A single turn may have to undo, reapply or
   /// finalise all of them.
   static let aheadMax = perTurnMax
-  /// The effort limit for the dry runs of one turn. It is higher because a dry run costs only the matching engine's
-  /// time.
+  /// The effort limit for the dry runs of one turn. A dry run applies commands and rolls them back to learn their cost.
+  /// Nothing is stored or sent for it, so its limit is higher than `perTurnMax`.
   static let dryRunsPerTurnMax = 4 * perTurnMax
 
   /// The effort of applying entries, computed from the engine's counters.
@@ -22,7 +22,7 @@ package enum Effort {
   ///     words.
   @inline(__always) static func of(work: UInt64, words: UInt64) -> Int { Int(truncatingIfNeeded: work &+ 2 &* words) }
 
-  /// How much of a turn's budget these entries use up. Plain entries are charged a third of their effort, because fewer
+  /// How much of a turn's budget these entries use up. Cheap entries are charged a third of their effort, because fewer
   /// entries per turn would only make batches smaller.
   static func charge(_ effort: Int, entries: Int) -> Int { max(effort / 3, effort - entries * ofCommand / 2) }
 

@@ -13,7 +13,8 @@ import Primitives
 /// as `IncomingBatches`. This type holds one `OriginLog` for each origin. The module `EventLog` defines entries,
 /// batches and their encoding.
 struct OrderedLog: ~Copyable {
-  /// After a rollback, the node stops applying tentative entries for this long per plain entry that it undid.
+  /// After a rollback, the node stops applying tentative entries for this long per undone entry. An expensive entry,
+  /// such as an order with many fills, counts as several.
   static let rollbackPauseMicroseconds: UInt64 = 20
   static let rollbackPauseMicrosecondsMax: UInt64 = 100_000
   /// If more than this many entries wait to be applied, the node first waits until they are complete, which means that

@@ -181,8 +181,8 @@ struct OriginLog: Sendable {
 
   mutating func finishRecovery() { recovered = onDisk }
 
-  /// The highest head that this node may ever have acked. Any batch that was on disk at startup may have been acked
-  /// before the restart. A later batch was acked only if it is visible, and not if it is still quarantined.
+  /// The highest head that this node may ever have acked, also before a restart. Acks are not stored, so every batch
+  /// that was on disk at startup counts as acked.
   var everAcked: Head { recovered.flatMap { $0.sequence > acked.sequence ? $0 : nil } ?? acked }
 
   mutating func trust(through sequence: UInt64) { trustedThrough = max(trustedThrough, sequence) }

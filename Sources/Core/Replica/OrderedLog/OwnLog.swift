@@ -3,7 +3,8 @@ import Gossip
 import Membership
 import Primitives
 
-/// The write side of this node's own log: the batch that is being filled, the finished batches, and the last promise.
+/// The write side of this node's own log: the batch that is being filled, the finished batches, and the timestamp up to
+/// which the node has promised to log nothing more.
 struct OwnLog: Sendable {
   var open: BatchBuilder
   /// The number of client entries in the open batch.
@@ -12,7 +13,8 @@ struct OwnLog: Sendable {
   var sealed: [Batch] = []
   /// The last promise that this node sent: it will write no further entry at or below that timestamp.
   var lastBeat: Beat? { didSet { hasSentBeat = hasSentBeat || lastBeat != nil } }
-  /// Whether this node has sent a promise since it started.
+  /// Whether this node has sent a `Beat` since it started. A beat is its promise to log nothing more at or below a
+  /// timestamp.
   private(set) var hasSentBeat = false
   /// Resubmits this node's void entries: those that a view change truncated from its earlier logs.
   var voidTails: Resubmitter
