@@ -1,13 +1,14 @@
 import EventLog
 import Primitives
 
-/// A version vector that omits the logs that the sender has retired. A retired log is sealed, and the sender holds all
-/// of it.
+/// A version vector that omits the sender's retired logs: those that have ended for good, and that the sender holds
+/// entirely.
 public struct ActiveLogs: Equatable, Sendable, ByteRecord {
-  /// The number of origins that the sender knows, including those with retired logs.
+  /// The number of origins (log authors) that the sender knows, including those whose logs have ended and are omitted
+  /// from `ends`.
   public var originCount: Int
-  /// For each log that is not retired, the highest contiguous sequence number that the sender holds, even if that is 0.
-  /// Sorted by origin.
+  /// For each log, the highest contiguous sequence number that the sender holds, even if that is 0. Sorted by origin.
+  /// Omits the logs that have ended for good and that the sender holds entirely.
   public var ends: [Dot]
 
   public init(originCount: Int, ends: [Dot]) {
@@ -21,7 +22,8 @@ public struct ActiveLogs: Equatable, Sendable, ByteRecord {
     try field.require(zip(ends, ends.dropFirst()).allSatisfy { $0.origin < $1.origin }, "active logs")
   }
 
-  /// The last sequence number that the sender holds of an origin's log. Nil if the sender has retired that log.
+  /// The last sequence number that the sender holds of an origin's log. Nil if the sender omitted that log because it
+  /// has ended for good and the sender holds all of it.
   public subscript(origin: OriginIndex) -> UInt64? {
     let position = ends.leadingCount { $0.origin < origin }
     if position < ends.count, ends[position].origin == origin { return ends[position].sequence }
@@ -30,7 +32,8 @@ public struct ActiveLogs: Equatable, Sendable, ByteRecord {
 }
 
 extension Gossip {
-  /// Discards the per-peer progress of retired logs. This node holds those logs entirely, and never pushes them again.
+  /// Forgets how much each peer holds of the retired logs. Those logs have ended for good, this node holds them
+  /// entirely, and it never pushes them again.
   public mutating func forgetLogs(where isRetired: (OriginIndex) -> Bool) {
     for index in peers.indices {
       peers[index].acked.removeAll(where: isRetired)

@@ -1,8 +1,8 @@
 import Membership
 import Primitives
 
-/// One writer's schedule for the tallies of a view: which writer collects, when messages are due, and when to fall
-/// back.
+/// One writer's state for aggregating heartbeats in a large cluster: which writer aggregates them, when messages are
+/// due, and when to fall back to all-to-all heartbeats.
 ///
 /// In a large view the writers do not all send heartbeats to each other. Each writer sends its heartbeat to one writer,
 /// the collector, which merges the heartbeats into a `Tally` and sends that to all writers. The role rotates, and the
@@ -16,22 +16,26 @@ import Primitives
 /// Correctness does not depend on the rotation. If the writers disagree about the collector, or the collector fails,
 /// they fall back to direct heartbeats until tallies arrive again.
 struct Collecting: Sendable {
-  /// A collector ends its turn with the first tally that it sends after this long.
+  /// The writers take turns at collecting everyone's heartbeats and sending out the merged result (a tally). A writer
+  /// ends its turn with the first tally that it sends after this long.
   static let turnMicroseconds: UInt64 = 400_000
-  /// If the tally that ends a turn does not arrive, a writer moves on to the next collector after this long. This is
-  /// longer than a normal turn, so a partitioned writer falls behind in the rotation and never runs ahead.
+  /// The writers take turns at collecting heartbeats. If the current collector does not report the end of its turn, a
+  /// writer moves on to the next collector after this long. This is longer than a normal turn, so a partitioned writer
+  /// falls behind in the rotation and never runs ahead.
   static let turnMicrosecondsMax: UInt64 = 1_000_000
-  /// The interval between two tallies when nothing has changed: `busyMicroseconds` while entries wait to become final,
-  /// and `idleMicroseconds` otherwise.
+  /// The interval between two tallies (merged heartbeats) when nothing has changed: `busyMicroseconds` while entries
+  /// wait to become final, and `idleMicroseconds` otherwise.
   static let busyMicroseconds: UInt64 = 50_000
   static let idleMicroseconds: UInt64 = 200_000
-  /// The bounds of `tallyTimeout`, which is three times the longest recent wait for a tally.
+  /// The bounds of the timeout for a tally (the writers' merged heartbeats). Within them, the timeout is three times
+  /// the longest recent wait for a tally.
   static let tallyTimeoutMicroseconds: ClosedRange<UInt64> = 100_000...1_000_000
-  /// The minimum pause between two heartbeats or tallies is this value times the number of writers. So a collector
-  /// receives at most 5,000 frames per second.
+  /// A writer's minimum pause between two heartbeats is this value times the number of writers. So the writer that
+  /// collects all heartbeats receives at most 5,000 frames per second. The same pause applies to the merged heartbeats
+  /// (tallies) that it sends.
   static let pauseMicrosecondsPerWriter: UInt64 = 200
-  /// Tallies carry no clock readings. So a writer whose time jumps by `jumpMilliseconds` or more uses direct heartbeats
-  /// for `jumpMicroseconds`.
+  /// Merged heartbeats (tallies) carry no clock readings. So if a writer's time jumps by `jumpMilliseconds` or more, it
+  /// exchanges heartbeats directly with all writers for `jumpMicroseconds`, to read their clocks.
   static let jumpMilliseconds: Int64 = 100
   static let jumpMicroseconds: UInt64 = 3_000_000
 
@@ -41,33 +45,37 @@ struct Collecting: Sendable {
   private var turnSince: UInt64?
   private var pausedUntil: UInt64 = 0
 
-  // State for when this writer is the collector.
-  /// What the last tally of this turn reported. Nil if the next tally must carry the full state.
+  // State for when it is this writer's turn to collect and merge the heartbeats.
+  /// What this writer reported in its last tally (merged heartbeats), so that the next tally need carry only the
+  /// changed acks. Nil if the next tally must carry the full state.
   private(set) var lastTally: (version: UInt64, final: Stamp, awaited: Stamp)?
   private var lastTallyMicroseconds: UInt64 = 0
   private var changedSince: UInt64?
-  /// The frontier's version at the last tally that this writer sent or received.
+  /// The change counter of the `Frontier` when this writer last sent or received a tally (merged heartbeats). If the
+  /// counter has moved since then, there is something new to send.
   private var version: UInt64 = 0
   var isUrgent = false
 
-  // State for when another writer is the collector.
-  /// The oldest promised timestamp that this writer has sent to a collector and has not yet seen in a tally.
+  // State for when another writer collects and merges the heartbeats.
+  /// The oldest `Beat` timestamp that this writer has sent to the collecting writer, and has not yet seen echoed in the
+  /// merged heartbeats. The echo shows that this writer's heartbeats get through.
   private var unconfirmedPromise: Stamp?
   private var servedMicroseconds: UInt64 = 0
   private var busySince: UInt64?
-  /// The longest recent wait for a tally. Only tallies from the expected collector count, because the delay that a
-  /// failed collector causes says nothing about the load.
+  /// The longest recent wait for a tally (merged heartbeats), from which the timeout is derived. A wait counts only if
+  /// the expected writer sent the tally, because a delay due to that writer's failure says nothing about the load.
   private var longestWait: UInt64 = 0
   private var expectedCollector: OriginIndex?
   private var clockOffsets: (wall: Int64, lead: Int64)?
   private var directUntil: UInt64 = 0
-  /// Whether this writer has fallen back to exchanging heartbeats directly with all other writers.
+  /// Whether this writer has fallen back to exchanging heartbeats directly with all other writers, instead of through
+  /// one writer that merges them.
   private(set) var isDirect = false
-  /// Whether the most recent tally was sent by this writer.
+  /// Whether this writer itself sent the most recent tally (the merged heartbeats of all writers).
   private(set) var hasOwnTally = false
 
-  /// - Parameter before: the state from the previous view. The fallback after a clock jump carries over to the new
-  ///   view.
+  /// - Parameter before: the state from the previous view. If this writer is using direct heartbeats because its clock
+  ///   jumped, it continues to do so in the new view.
   init(view: View, me: OriginIndex, before: Collecting?) {
     (self.view, self.me) = (view, me)
     (clockOffsets, directUntil) = (before?.clockOffsets, before?.directUntil ?? 0)
@@ -76,8 +84,8 @@ struct Collecting: Sendable {
   var collector: OriginIndex { view.writers[Int((view.number &+ turn) % UInt64(view.writers.count))] }
   var isCollector: Bool { collector == me }
 
-  /// Advances the timers: moves to the next collector if a turn has timed out, and decides whether to fall back to
-  /// direct heartbeats.
+  /// Advances the timers. Moves on to the next collector (the writer that merges all heartbeats) if the current one has
+  /// timed out, and decides whether to fall back to sending heartbeats directly to all writers.
   /// - Parameter needsDirect: this node needs the clock readings of its peers, or receives nothing over its link to the
   ///   collector.
   mutating func advance(isBusy: Bool, needsDirect: Bool, clock: ClockReading, nowMicroseconds now: UInt64) {
@@ -91,7 +99,8 @@ struct Collecting: Sendable {
     isDirect = needsDirect || now < directUntil || now >= waitingSince + tallyTimeout
   }
 
-  /// How long this writer waits for a tally before it falls back to direct heartbeats, in microseconds.
+  /// How long this writer waits for a tally (merged heartbeats) before it falls back to exchanging heartbeats directly
+  /// with all writers, in microseconds.
   var tallyTimeout: UInt64 {
     min(max(3 * longestWait, Self.tallyTimeoutMicroseconds.lowerBound), Self.tallyTimeoutMicroseconds.upperBound)
   }
@@ -118,7 +127,8 @@ struct Collecting: Sendable {
     (servedMicroseconds, busySince, unconfirmedPromise, expectedCollector) = (now, nil, nil, collector)
   }
 
-  /// Whether the rate limit allows a heartbeat or tally now. After an idle period it allows a burst of two.
+  /// Whether the rate limit allows this writer to send a heartbeat or a tally (merged heartbeats) now. After an idle
+  /// period it allows a burst of two.
   func maySend(nowMicroseconds now: UInt64) -> Bool { now >= pausedUntil }
 
   private mutating func pause(_ now: UInt64) {
@@ -132,9 +142,10 @@ struct Collecting: Sendable {
     if maySend(nowMicroseconds: now) { pause(now) }
   }
 
-  /// Processes a tally from the collector `writer`.
-  /// - Parameter version: the frontier's version after this tally was merged into it.
-  /// - Returns: false if the tally belongs to an earlier turn, and so says nothing about who is reachable now.
+  /// Processes a tally (merged heartbeats) from `writer`, which collected them.
+  /// - Parameter version: the change counter of the `Frontier` after this tally was merged into it.
+  /// - Returns: false if the tally is from an earlier turn in the rotation of collectors, and so says nothing about who
+  ///   is reachable now.
   mutating func receive(
     _ tally: Tally, from writer: OriginIndex, hearsMe: Bool, version: UInt64, nowMicroseconds now: UInt64
   ) -> Bool {
@@ -148,10 +159,11 @@ struct Collecting: Sendable {
 
   // MARK: Sending tallies
 
-  /// Makes the next tally carry the full state, because a writer has missed the earlier tallies.
+  /// Makes the next tally (merged heartbeats) carry the full state instead of only the changes, because a writer has
+  /// missed the earlier tallies.
   mutating func resendAll() { (lastTally, version) = (nil, 0) }
 
-  /// Whether this writer is the collector and must send a tally now.
+  /// Whether it is this writer's turn to collect heartbeats, and it must send the merged result (a tally) now.
   /// - Parameter gathering: how long to delay changes that make nothing final, so that one tally carries several of
   ///   them.
   mutating func isTallyDue(version: UInt64, awaited: Stamp, gathering: UInt64, nowMicroseconds now: UInt64) -> Bool {
@@ -163,7 +175,8 @@ struct Collecting: Sendable {
       && (isUrgent || now >= due || awaited != .zero && awaited != lastTally?.awaited)
   }
 
-  /// Records that this writer has sent a tally. Ends its turn if the turn has lasted long enough.
+  /// Records that this writer has sent a tally (merged heartbeats). If it has been collecting for long enough, passes
+  /// that role to the next writer.
   mutating func recordTallySent(of frontier: Frontier, awaited: Stamp, heard: MemberSet, nowMicroseconds now: UInt64) {
     (lastTally, version) = ((frontier.version, frontier.final, awaited), frontier.version)
     (lastTallyMicroseconds, changedSince, isUrgent, hasOwnTally) = (now, nil, false, true)

@@ -1,9 +1,10 @@
-/// Counts the received and the lost frames on one link, from gaps in the numbers of its last few dozen announcements.
+/// Counts the received and the lost frames on one link, from gaps in the serial numbers of the last few dozen
+/// `Announcement` messages.
 struct FrameLoss: Sendable {
   private(set) var received = 0
   private(set) var lost = 0
   private var highest: UInt64?
-  /// Bit i is set if the announcement numbered `highest` − i has arrived, or is excluded from the count.
+  /// Bit i is set if the announcement numbered `highest` − i has arrived, or must not be counted as lost.
   private var seen = UInt64.max
   private static let windowSize = 64
   /// Frames may be reordered, so a missing number counts as lost only once a number this much higher has arrived. A
@@ -56,11 +57,11 @@ struct FrameLoss: Sendable {
 
 /// Classifies the frame loss on this node's links as negligible, noticeable (`isLossy`) or heavy (`isHeavy`).
 struct LossEstimator: Sendable {
-  /// Loss is so high that this node asks its peers to push batches over every link of the mesh. With less loss, the
-  /// node only requests the batches that it misses.
+  /// Loss is so high that this node asks its peers to push every batch to it over all its gossip links. With less loss,
+  /// the node only requests the batches that it misses.
   private(set) var isHeavy = false
-  /// Loss is high enough to affect repair requests too. The node then sends each request to two peers, waits less
-  /// before requesting, and exchanges digests more often.
+  /// Loss is high enough to affect repair requests too. The node then sends each small request to two peers, waits less
+  /// before requesting, and runs anti-entropy rounds more often.
   private(set) var isLossy = false
   /// Whether a frame was lost since the last call of `hasExpired`.
   private var hasNewLoss = false
@@ -70,7 +71,7 @@ struct LossEstimator: Sendable {
   /// half of its threshold.
   private static let heavyPerMille = 100
   private static let lossyPerMille = 30
-  /// Fewer lost frames than this are too small a sample to enter either state.
+  /// The minimum number of lost frames before `isLossy` or `isHeavy` is set. Fewer are too small a sample.
   private static let lostMin = 3
   /// The estimate expires when no frame has been lost for this long.
   static let expiryMicroseconds: UInt64 = 3_000_000

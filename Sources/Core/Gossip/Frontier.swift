@@ -11,7 +11,8 @@ import Primitives
 /// FINAL(t)  when for every writer o: a beat of o with promise ≥ t is known, the prefix that it covers is held here,
 ///           and a majority of the members has acked that prefix
 /// ```
-/// Beats and acks count only in the view in which they were sent, so each view has its own frontier.
+/// Beats and acks count only in the view (cluster configuration) in which they were sent, so each view has its own
+/// frontier.
 ///
 /// Source: `docs/internals/protocol.md`.
 public struct Frontier: Sendable {
@@ -19,26 +20,29 @@ public struct Frontier: Sendable {
   /// Whether each member is a writer. This array and those below are indexed by position in `view.members`.
   private let isWriter: [Bool]
   private let seam: Seam
-  /// `waiting` holds each member's beats that are not usable yet, oldest first and bounded in number. `usable` holds
-  /// each member's newest usable beat. A beat is usable once its log prefix is held here and a majority has acked it.
+  /// The writers' beats. A beat is a promise that all entries after a given log prefix will be later than a timestamp.
+  /// It counts towards finality once that prefix is held here and a majority has acked it. `usable` holds each member's
+  /// newest beat that counts. `waiting` holds those that do not count yet, oldest first and bounded in number.
   private var waiting: [[WriterBeat]]
   private var usable: [WriterBeat]
   private var newestPromise: [Stamp]
   /// The acks for each member's log. `changed` holds the `version` at which those acks last changed.
   private var logs: [LogAcks]
   private var changed: [UInt64]
-  /// Increases with every beat or ack that adds new information.
+  /// A change counter. It increases whenever a received `Beat` or `Ack` adds new information.
   private(set) var version: UInt64 = 0
   private var hasEarlyAcks = false
-  /// Whether a new beat, a new majority ack or a new cap requires the frontiers to be recomputed.
+  /// Whether `final` and `complete` must be recomputed, because a `Beat` has arrived, a majority has acked more, or
+  /// `cap` was set.
   private var isDirty = true
   private var heldBefore: UInt64 = 0
   public private(set) var final: Stamp
-  /// The values that `final` and `complete` will have after the next `update`, before `cap` is applied.
+  /// The timestamps up to which entries will be final, and will all have arrived, after the next `update`. The upper
+  /// limit `cap` is not applied to them yet.
   private var reached: (final: Stamp, complete: Stamp)
 
-  /// The maximum number of waiting beats per member. At the limit, a new beat evicts one from the middle of the list.
-  /// That can only delay finality.
+  /// The maximum number of a member's timestamp promises (`Beat`) that can wait for their entries to arrive and be
+  /// acked. At the limit, a new promise evicts one from the middle of the list. That can only delay finality.
   package static let waitingBeatsMax = 64
 
   /// The maximum number of early acks (acks of entries that are not held here yet) per member and log. At the limit, a
@@ -47,10 +51,12 @@ public struct Frontier: Sendable {
 
   var earlyAcks: Int { logs.reduce(0) { $0 + $1.early.count } }
 
-  /// No later timestamp becomes final in this view, because a member's log forks at this timestamp.
+  /// An upper limit on `final` in this view. It is set to the timestamp at which a member's log forks, if that member
+  /// has signed two conflicting logs.
   public private(set) var cap = Stamp(UInt64.max)
 
-  /// The largest number of waiting beats that any one member has.
+  /// The length of the longest per-member queue of timestamp promises (`Beat`) that wait for their entries to arrive
+  /// and be acked.
   package var waitingBeats: Int { waiting.reduce(0) { max($0, $1.count) } }
 
   /// - Parameter final: the timestamp up to which entries were final before this view.
@@ -88,7 +94,8 @@ public struct Frontier: Sendable {
     return logs[log].sequence(of: position)
   }
 
-  /// The beats to put into a tally: each writer's newest usable beat, and its newest waiting beat.
+  /// The writers' timestamp promises to put into a `Tally` (merged heartbeats). For each writer, these are its newest
+  /// promise that already counts towards finality, and its newest promise that does not count yet.
   var beats: [WriterBeat] {
     var beats: [WriterBeat] = []
     beats.reserveCapacity(2 * usable.count)
@@ -99,7 +106,7 @@ public struct Frontier: Sendable {
     return beats
   }
 
-  /// The acks to put into a tally: those of every log whose acks have changed since `version`.
+  /// The acks to put into a `Tally` (merged heartbeats): those of every log whose acks have changed since `version`.
   func acks(after version: UInt64) -> [SharedAck] {
     var acks: [SharedAck] = []
     for position in logs.indices where changed[position] > version {
@@ -111,11 +118,13 @@ public struct Frontier: Sendable {
     return acks
   }
 
-  /// The complete frontier: no entry with a timestamp at or below it can still arrive. It is the minimum, over all
-  /// writers, of the newest promise whose log prefix is held here.
+  /// The complete frontier: no entry with a timestamp at or below it can still arrive. Each writer promises that its
+  /// entries after some log prefix will be later than a timestamp. This is the minimum, over all writers, of the newest
+  /// such timestamp whose prefix is held here.
   public private(set) var complete: Stamp
 
-  /// Whether a writer has promised at least `stamp`, and this node holds the log prefix that the promise covers.
+  /// Whether a writer has promised to log nothing more at or below `stamp`, and this node holds all entries that the
+  /// writer had logged before that promise.
   /// - Parameter held: the highest contiguous sequence number that this node holds of the writer's log.
   public func hasPromised(_ stamp: Stamp, _ writer: OriginIndex, held: UInt64) -> Bool {
     guard let position = memberPosition(writer) else { return false }
@@ -127,7 +136,8 @@ public struct Frontier: Sendable {
     _ = receive(WriterBeat(writer: member, promise: beat.promise, sequence: beat.head.sequence))
   }
 
-  /// - Returns: whether the beat comes from a writer, and promises a later timestamp than that writer's earlier beats.
+  /// - Returns: whether the sender is a writer, and its promise (to log nothing more up to a timestamp) goes further
+  ///   than its earlier promises.
   mutating func receive(_ beat: WriterBeat) -> Bool {
     guard let position = writerPosition(beat.writer), beat.promise > newestPromise[position] else { return false }
     version += 1
@@ -177,7 +187,7 @@ public struct Frontier: Sendable {
   /// The sequence number up to which a majority (a quorum) of the members has the log of `origin` on disk.
   public func majorityAcked(_ origin: OriginIndex) -> UInt64 { memberPosition(origin).map { logs[$0].majority } ?? 0 }
 
-  /// Advances `final` and `complete`.
+  /// Advances the timestamps up to which entries are final (`final`) and have all arrived (`complete`).
   /// - Parameters:
   ///   - held: returns the highest contiguous sequence number that this node holds of an origin's log.
   ///   - isOwn: whether an ack's hash matches the local copy of the log, rather than a fork by the same author.

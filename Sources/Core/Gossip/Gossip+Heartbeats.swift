@@ -5,16 +5,18 @@ import Primitives
 /// The local state from which a node builds its heartbeats.
 package struct OwnProgress: Sendable {
   package var beat: Beat?
-  /// The head that is on this node's disk for each log that may still grow, sorted by origin.
+  /// The position up to which this node's disk holds each log that may still grow, sorted by origin.
   package var durable: [(origin: OriginIndex, head: Head)] = []
-  /// The timestamp that this node's promise must reach: entries up to it, or other work, wait for that promise.
+  /// Entries or other work are waiting for this node to promise that it will log nothing more at or below this
+  /// timestamp.
   package var promiseNeeded = Stamp.zero
-  /// The timestamp that readers on this node need the writers to promise. Zero if no reader is waiting.
+  /// Read requests on this node wait until all entries up to this timestamp are final. Zero if no request is waiting.
   package var awaited = Stamp.zero
   /// Whether no entry is waiting to become final.
   package var isIdle = true
   var clock: ClockReading
-  /// Whether this node has received enough clock readings from its peers to know the cluster time.
+  /// Whether this node has received enough clock readings from its peers to know the cluster time, which follows the
+  /// median of the members' clocks.
   package var knowsTime = true
 
   package init(clock: ClockReading) { self.clock = clock }
@@ -22,10 +24,10 @@ package struct OwnProgress: Sendable {
 
 /// Decides which peers get a heartbeat, and when.
 extension Gossip {
-  /// Sends a heartbeat to each peer for which one is due. It carries this node's promise, and the acks that the peer
-  /// has not been sent yet.
-  /// - Parameter force: sends a heartbeat now to every peer that gets direct heartbeats, however recent the last one
-  ///   was.
+  /// Sends a heartbeat to each peer for which one is due. It carries this node's promise to log nothing more up to a
+  /// timestamp, and the acks that the peer has not been sent yet.
+  /// - Parameter force: sends a heartbeat now to every peer that this node sends heartbeats to, however recent the last
+  ///   one was.
   package mutating func heartbeats(
     _ own: OwnProgress, force: Bool, nowMicroseconds now: UInt64, _ actions: inout [GossipAction]
   ) {
@@ -62,8 +64,9 @@ extension Gossip {
     }
   }
 
-  /// Whether this node has a new ack for the peer, or a new promise that finality is waiting for. Neither should wait
-  /// for the slow heartbeat interval: the last promise before a node goes idle lets other nodes finalise entries.
+  /// Whether this node has a new ack for the peer, or a new promise (to log nothing more up to a timestamp) that
+  /// finality is waiting for. Neither should wait for the slow heartbeat interval, because other nodes need them to
+  /// finalise entries, even if this node then goes idle.
   private func hasUpdate(_ own: OwnProgress, for index: Int) -> Bool {
     let promiseSent = peers[index].promiseSent
     return (own.beat?.promise ?? .zero) > promiseSent && (promiseSent < own.promiseNeeded || promiseSent == .zero)
@@ -76,8 +79,8 @@ extension Gossip {
   }
 
   private mutating func isDue(_ own: OwnProgress, at index: Int, _ now: UInt64) -> Bool {
-    // A writer that has not promised yet sends at the fast interval, because its peers need its clock reading before
-    // they can make their own promises.
+    // A writer that has not sent a timestamp promise (`Beat`) yet uses the fast heartbeat interval. Its peers need its
+    // clock reading before they can promise a timestamp themselves.
     let isUpdate = peers[index].promiseSent == .zero && me.map(view.isWriter) == true || hasUpdate(own, for: index)
     let interval =
       isUpdate
@@ -111,12 +114,14 @@ extension Gossip {
       view: view.number, speaker: me, beat: beat, acks: acks, clock: clock,
       unheard: requests.unheard, wantsWord: requests.wantsWord, awaited: requests.awaited,
       wantsDirect: requests.wantsDirect)
-    // The author's clients are waiting for this ack of their entries, so send it before all other messages.
+    // If the only ack is for the receiver's own log, the receiver's clients are waiting for it. So in a small cluster,
+    // send this heartbeat before all other messages.
     let isForAuthor = isPrompt && acks.count == 1 && acks[0].origin == peers[index].speaker
     actions.insert(.send(to: PeerIndex(UInt32(index)), .heartbeat(heartbeat)), at: isForAuthor ? 0 : actions.count)
   }
 
-  /// The lowest timestamp above `promised` that readers on other nodes need a promise for. Nil if there is none.
+  /// The lowest timestamp above `promised` that read requests on other nodes are waiting to see become final. Nil if
+  /// there is none.
   public func awaitedByOthers(beyond promised: Stamp) -> Stamp? {
     var next: Stamp?
     for index in peers.indices where peers[index].isConnected && peers[index].requestsReceived.awaited > promised {
@@ -125,7 +130,8 @@ extension Gossip {
     return next
   }
 
-  /// Sends a heartbeat with a promise and no acks at once, to a peer that is waiting for that promise.
+  /// Immediately sends a heartbeat to a peer that is waiting for this node's promise to log nothing more up to a
+  /// timestamp. The heartbeat carries that promise and no acks.
   public mutating func tell(
     _ beat: Beat, to peer: PeerIndex, clock: ClockReading, _ actions: inout [GossipAction]
   ) {

@@ -1,7 +1,7 @@
 import Membership
 import Primitives
 
-/// Notifies peers of changes to the `Mesh`, and reroutes the broadcast trees when a link leaves it.
+/// Notifies peers of changes to the `Mesh`, and reroutes the broadcast trees when a link is removed from the mesh.
 extension Gossip {
   /// Whether this node and the peer exchange batches directly.
   package func gossips(with peer: PeerIndex) -> Bool { authorReachesAll ? isConnected(peer) : mesh.contains(peer) }
@@ -33,10 +33,10 @@ extension Gossip {
     }
   }
 
-  /// Adds the link to a peer that has sent an announcement. A peer announces only over the links of its own mesh, so it
-  /// must have chosen this link.
-  /// - Parameter isGreeting: the announcement is empty. Only a greeting restores a link that is being released, because
-  ///   the peer may have sent any other announcement before the release reached it.
+  /// Adds a peer to this node's gossip mesh because the peer has sent an announcement. Peers announce only over their
+  /// mesh links, so the peer must have chosen this link.
+  /// - Parameter isGreeting: the announcement is empty, which is how a peer opens a link. Only a greeting restores a
+  ///   link that is being removed, because the peer may have sent other announcements before it learnt of the removal.
   mutating func acceptLink(of peer: PeerIndex, isGreeting: Bool) {
     guard !mesh.contains(peer), isGreeting || !mesh.isLeaving(peer) else { return }
     mesh.accept(peer)
@@ -49,8 +49,9 @@ extension Gossip {
     moveTrees(from: peer)
   }
 
-  /// Reroutes the origins whose batches arrived through `parent`, by asking all other links to push them again. The
-  /// fastest link then stays in the tree, and the others are pruned again.
+  /// Repairs the broadcast trees after the link to `parent` is lost. For each log whose batches arrived through
+  /// `parent`, asks all other links to push that log's batches again. The fastest link then stays in the tree, and the
+  /// others are pruned again.
   mutating func moveTrees(from parent: PeerIndex) {
     guard !authorReachesAll else { return }
     let origins = view.members.filter { $0.int < parents.count && parents[$0.int] == parent }

@@ -4,7 +4,8 @@ import Primitives
 
 /// Sends and receives tallies, the merged heartbeats that large views use. `Collecting` decides when they are due.
 extension Gossip {
-  /// A tally lists a member as heard if the collector has received a message from it within this time.
+  /// The writer that merges all heartbeats reports a member as alive if it has received a message from that member
+  /// within this time.
   static let tallyHeardWindowMicroseconds: UInt64 = 300_000
 
   static func collecting(in view: View, as me: OriginIndex?, before: Collecting? = nil) -> Collecting? {
@@ -12,31 +13,37 @@ extension Gossip {
     return Collecting(view: view, me: me, before: before)
   }
 
-  /// The writer that currently collects heartbeats. Nil if this node does not take part in tallies.
+  /// The writer that currently collects all writers' heartbeats and merges them into a `Tally`. Nil if this node does
+  /// not send its heartbeats that way.
   package var collector: OriginIndex? { collecting?.collector }
 
-  /// Whether this writer has fallen back to direct heartbeats, because tallies are missing or do not meet its needs.
+  /// Whether this writer has fallen back to exchanging heartbeats directly with all writers. It does so when the merged
+  /// heartbeats (tallies) stop arriving, when its link to the writer that merges them is silent, or when it needs its
+  /// peers' clock readings.
   package var hasFallenBack: Bool { collecting?.isDirect == true }
 
-  /// Whether this writer sends heartbeats only to the collector, and delays no frame until a later timer tick.
+  /// Whether this writer sends heartbeats only to the one writer that merges them, and has no frame to send on a later
+  /// timer tick. The node may then tick less often.
   package func followsTallies(nowMicroseconds now: UInt64) -> Bool {
     !hasDirectPeer && collecting?.isCollector == false && collecting?.maySend(nowMicroseconds: now) == true
       && !repairs.isLossy && configuration.pushMicroseconds == 0
   }
 
-  /// Whether this writer sent the most recent tally and has not fallen back. The next collector may then still report
-  /// on a writer that this node has not heard from.
+  /// Whether this writer was the last to collect and merge the heartbeats, and has not fallen back to direct ones. If
+  /// so, it must not yet judge a silent writer to be late, because the next collector may still hear from that writer.
   package var awaitsNextCollector: Bool { collecting?.hasOwnTally == true && !hasFallenBack }
 
-  /// Makes the next tally due at once, if this node is the collector and its final frontier has advanced since the last
-  /// tally. Call it when something that the other writers wait for has become final.
+  /// If this node is collecting the writers' heartbeats, and more has become final since it last sent the merged result
+  /// (a tally), makes the next tally due at once. Call it when something that the other writers wait for has become
+  /// final.
   package mutating func markTallyUrgent() {
     guard collecting?.isCollector == true, frontier.final > collecting?.lastTally?.final ?? .zero else { return }
     collecting?.isUrgent = true
   }
 
-  /// Sends a tally to the other writers, if this node is the collector and a tally is due.
-  /// - Parameter isSilent: this node has stopped sending promises and acks, so the tally omits its own.
+  /// Sends the merged heartbeats (a tally) to the other writers, if this node is collecting them and a tally is due.
+  /// - Parameter isSilent: this node has stopped sending promises and acks, as during a view change. The tally then
+  ///   carries only those of the other members.
   package mutating func tallyIfDue(
     isSilent: Bool, awaited: Stamp, nowMicroseconds now: UInt64, _ actions: inout [GossipAction]
   ) {
@@ -64,7 +71,8 @@ extension Gossip {
     for index in writers { actions.append(.send(to: PeerIndex(UInt32(index)), message)) }
   }
 
-  /// Merges the promises and acks of a tally into the frontier.
+  /// Processes a tally (the merged heartbeats of all writers): adds its promises and acks to the `Frontier`, which
+  /// computes finality.
   /// - Parameter isOwn: whether the hash in an ack matches the entries that this node holds.
   /// - Returns: false if the tally was ignored, because it belongs to another view or its sender is not a writer.
   package mutating func receive(
@@ -115,8 +123,8 @@ extension Gossip {
     }
   }
 
-  /// Whether a tally has listed this peer as heard within the last `span` microseconds. If so, the peer is alive even
-  /// if it sends nothing over its direct link.
+  /// Whether the merged heartbeats (tallies) have reported this peer as alive within the last `span` microseconds. If
+  /// so, it is normal that the peer sends nothing over its direct link.
   package func isHeardByOthers(_ peer: PeerIndex, inLast span: UInt64, nowMicroseconds now: UInt64) -> Bool {
     isConnected(peer) && peers[peer.int].talliedMicroseconds.map { now < $0 + span } == true
   }

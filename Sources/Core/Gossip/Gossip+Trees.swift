@@ -14,14 +14,17 @@ import Primitives
 /// digests. Unlike in the first paper, each origin has its own tree. There are few origins, and each tree is then as
 /// shallow as the mesh allows.
 struct TreeLink: Sendable {
-  /// Whether an announcement must be sent at once, even an empty one (a greeting).
+  /// Whether an announcement must be sent at once, even an empty one. An empty announcement (a greeting) notifies the
+  /// peer that this link is in use, and whether this node is losing frames.
   var needsGreeting = false
-  /// The origins that the peer has pruned. This node only announces their batches to the peer, and does not push them.
+  /// The logs that the peer receives faster over another link, and has therefore pruned on this one. This node only
+  /// announces their batches to the peer, and does not push them.
   var announceOnly = OriginFlags()
-  /// The origins that this node has pruned on this link. Each direction has its own flags, because only the receiver
-  /// knows which other paths it has.
+  /// The logs that this node has pruned on this link: it has asked the peer only to announce their batches, not to push
+  /// them. Each direction has its own flags, because only the receiver knows which other paths it has.
   var pruned = OriginFlags()
-  /// Announcements and prunes that wait to be sent, with at most one of each per origin.
+  /// Announcements of batches, and prunes (requests to stop pushing a log), that wait to be sent. There is at most one
+  /// of each per log.
   var announcements: [LogRange] = []
   var prunes: [OriginIndex] = []
   /// The peer has reported heavy frame loss. This node pushes every batch to it, and announces each batch as well.
@@ -33,7 +36,7 @@ struct TreeLink: Sendable {
   private var number: UInt64 = 0
   /// Counts the announcements from this peer that arrived, and those that were lost.
   var loss = FrameLoss()
-  /// Since when the oldest pending announcement or prune has been waiting, in microseconds.
+  /// Since when the oldest item in `announcements` or `prunes` has been waiting to be sent, in microseconds.
   var pendingSince: UInt64?
   /// Batches that are buffered so that several can be sent together.
   var bufferedPayloads: [PeerMessage] = []
@@ -56,7 +59,7 @@ struct TreeLink: Sendable {
 
   mutating func prune(_ origin: OriginIndex) {
     pruned[origin] = true
-    // A second duplicate means that the origin is busy, so send its prune without delay.
+    // A second duplicate batch means that this log is busy, so ask the peer without delay to stop pushing it.
     if prunes.contains(origin) { pendingSince = 0 } else { prunes.append(origin) }
   }
 
@@ -65,7 +68,8 @@ struct TreeLink: Sendable {
     prunes.removeAll { $0 == origin }
   }
 
-  /// Resets the link when it joins the mesh. It then belongs to every origin's tree until it is pruned.
+  /// Resets the link when it is added to the gossip mesh. It then pushes the batches of every log, until the receiver
+  /// prunes that log.
   mutating func restart() {
     (announceOnly, pruned) = (OriginFlags(), OriginFlags())
     (announcements, prunes, repeats, pendingSince) = ([], [], [], nil)
@@ -100,7 +104,8 @@ extension [LogRange] {
 extension Gossip {
   // MARK: Spreading
 
-  /// Pushes or announces a batch over the links of the mesh.
+  /// Forwards a batch to this node's gossip neighbours. Each neighbour gets either the batch itself, or only an
+  /// announcement of it.
   mutating func spread(
     _ batch: Batch, _ message: PeerMessage, from source: PeerIndex?, _ actions: inout [GossipAction]
   ) {
@@ -134,14 +139,15 @@ extension Gossip {
       parents[origin.int] != nil
     else { return }
     guard isPushed(origin, byOtherThan: peer) else {
-      // The peer that delivered the batch first will not keep pushing. So do not prune this peer, which is the next
-      // fastest.
+      // The peer that delivered the first copy will not push later batches. The sender of this duplicate is the next
+      // fastest, so let it keep pushing.
       if mesh.contains(peer) { parents[origin.int] = peer }
       return
     }
     if mesh.contains(peer) { return peers[peer.int].link.prune(origin) }
-    // The link is not in the mesh: it is being released, or the peer's greeting was lost. A lost greeting is harmless,
-    // because the peer answers the prune with announcements, and those add the link.
+    // The sender is not in this node's mesh: either the link is being removed, or the message that opened it was lost.
+    // Ask the sender to stop pushing anyway. If it still uses the link, it then sends announcements, which add the link
+    // here.
     if !queued.contains(where: { $0 == (peer, .prune([origin])) }) { queued.append((peer, .prune([origin]))) }
   }
 
@@ -155,13 +161,14 @@ extension Gossip {
   /// announcements of them.
   public mutating func receivePrune(_ list: [OriginIndex], from peer: PeerIndex) {
     guard isConnected(peer) else { return }
-    // A peer with heavy frame loss never prunes. So its loss has ended, even if the announcement that said so was lost.
+    // A peer never sends a prune while it is losing many frames. So this peer's frame loss has ended, even if its
+    // message saying so did not arrive.
     peers[peer.int].link.losesFrames = false
     for origin in list where origin.int < origins {
       peers[peer.int].link.announceOnly[origin] = true
-      // In older versions, a prune applies to both directions of the link.
+      // For a peer with an older binary, a prune (a request to stop pushing) applies to both directions of the link.
       if !peers[peer.int].supportsRelease { peers[peer.int].link.pruned[origin] = true }
-      // Prune the opposite direction too, which avoids the duplicate that the peer would otherwise push to this node.
+      // Also ask the peer to stop pushing this log to this node, which saves a duplicate batch in that direction.
       if !loss.isHeavy, !peers[peer.int].link.pruned[origin], isPushed(origin, byOtherThan: peer) {
         peers[peer.int].link.prune(origin)
       }
@@ -207,8 +214,9 @@ extension Gossip {
 
   // MARK: Pending pushes
 
-  /// Sends the buffered batches, prunes and announcements that are due. These messages may refer to this node's own
-  /// batches that are not on disk yet. The caller must hold the messages back until those batches are on disk.
+  /// Sends the buffered batches, announcements and prunes (requests to stop pushing) that are due. These messages may
+  /// refer to this node's own batches that are not on disk yet. The caller must hold the messages back until those
+  /// batches are on disk.
   public mutating func flush(nowMicroseconds now: UInt64, _ actions: inout [GossipAction]) {
     guard !authorReachesAll else {
       guard configuration.pushMicroseconds > 0 else { return }
@@ -252,7 +260,8 @@ extension Gossip {
   private mutating func flushAnnouncements(_ index: Int, _ now: UInt64, _ actions: inout [GossipAction]) {
     let since = peers[index].link.pendingSince ?? now
     peers[index].link.pendingSince = since
-    // Send a greeting without delay, because the peer may have batches to send over the new link.
+    // Send the announcement that opens a link (the greeting) without delay, because the peer may have batches to send
+    // over the new link.
     guard peers[index].link.needsGreeting || now >= since + configuration.announceMicroseconds else { return }
     sendAnnouncements(index, &actions)
   }

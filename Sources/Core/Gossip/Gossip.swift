@@ -4,21 +4,21 @@ import Primitives
 
 /// The fanout and the timers of the gossip protocol.
 public struct GossipConfiguration: Hashable, Sendable {
-  /// Controls the size of the mesh: a node forwards batches over about twice this many random links. If the fanout is
-  /// at least the number of other members, each author pushes its batches directly to all members instead.
+  /// Controls the number of gossip neighbours: a node forwards batches over about twice this many random links. If the
+  /// fanout is at least the number of other members, each author pushes its batches directly to all members instead.
   public var fanout = 3
   /// The interval between anti-entropy rounds. In each round the node exchanges a digest with one random peer.
   public var roundMicroseconds: UInt64 = 100_000
   /// How long batches are buffered so that several can be sent to a peer together. With 0, each batch is sent at once.
   public var pushMicroseconds: UInt64 = 0
-  /// How long announcements are buffered so that several can be sent to a peer together. The delay should be long
-  /// enough that an announcement does not arrive before the batch that it announces.
+  /// How long announcements (notices that this node holds a batch) are buffered so that several can be sent to a peer
+  /// together. The delay should be long enough that an announcement does not arrive before the batch that it announces.
   public var announceMicroseconds: UInt64 = 50_000
   /// The heartbeat interval while entries wait to become final. It is also the minimum interval between two heartbeats
-  /// with new promises or acks, unless a heartbeat is urgent.
+  /// with new content, unless a heartbeat is urgent.
   public var heartbeatMicroseconds: UInt64 = 10_000
-  /// In a large cluster, how long new promises and acks are delayed so that one message carries several. It applies to
-  /// direct heartbeats, and to tallies that make nothing final.
+  /// In a large cluster, how long new heartbeat content is delayed so that one message carries several updates. It
+  /// applies to direct heartbeats, and to merged heartbeats (tallies) that make nothing final.
   public var gatheringMicroseconds: UInt64 = 25_000
   /// The heartbeat interval while the node is idle.
   public var idleHeartbeatMicroseconds: UInt64 = 200_000
@@ -44,7 +44,8 @@ public enum GossipAction: Equatable, Sendable {
 ///
 /// Source: `docs/internals/protocol.md`, which cites the papers.
 public struct Gossip: Sendable {
-  /// This node's origin as a member. Nil if the node is not a member and only follows the logs.
+  /// This node's id as a member, which also identifies its log. Nil if the node is not a member and only follows the
+  /// logs.
   public private(set) var me: OriginIndex?
   public let configuration: GossipConfiguration
   let seam: Seam
@@ -53,17 +54,20 @@ public struct Gossip: Sendable {
   private(set) var origins: Int
   var peers: [PeerState] = []
   var relay: Relay
-  /// The schedule of tallies. Nil unless this node is a writer in a view that uses tallies.
+  /// The state for sending heartbeats through one writer that merges them. Nil unless this node is a writer in a large
+  /// view that does so.
   var collecting: Collecting?
   var repairs: Repairs
   var loss = LossEstimator()
   var generator: SeededGenerator
   var mesh: Mesh
-  /// Release, prune and graft messages that the next `flush` sends.
+  /// Messages that change the gossip mesh or its broadcast trees (`release`, `prune` and `graft`). The next `flush`
+  /// sends them.
   var queued: [(peer: PeerIndex, message: PeerMessage)] = []
-  /// For each origin, the peer that delivered its newest batch: this node's parent in that origin's tree.
+  /// For each origin, the peer that delivered its newest batch: this node's parent in that origin's broadcast tree.
   var parents: [PeerIndex?] = []
-  /// Whether any peer needed direct heartbeats during the last call of `heartbeats`.
+  /// Whether the last call of `heartbeats` found a peer that needs heartbeats directly from this node, rather than
+  /// through the writer that merges them.
   var hasDirectPeer = true
   private var nextRoundMicroseconds: UInt64 = 0
   /// Never set. It makes the compiler pass this struct by address; see `MatchingEngine.passedByAddress`.
@@ -87,8 +91,8 @@ public struct Gossip: Sendable {
 
   // MARK: Views
 
-  /// Switches to a new view. Promises and acks from the previous view do not count in the new view, so this node sends
-  /// its own again.
+  /// Switches to a new view (cluster configuration). The heartbeats of the previous view do not count towards finality
+  /// in the new view, so this node sends its `Beat` and all its acks again.
   /// - Parameter isMember: whether a peer is a member of the new view.
   public mutating func enter(_ view: View, me: OriginIndex?, isMember: (PeerIndex) -> Bool) {
     self.view = view
@@ -118,8 +122,8 @@ public struct Gossip: Sendable {
     }
   }
 
-  /// In a view with at most this many members, each member sends its promises and acks at once. Larger views delay
-  /// them, to send several together.
+  /// In a view with at most this many members, each member sends a heartbeat as soon as it has a new `Beat` or ack.
+  /// Larger views delay these updates, to send several together.
   static let promptMembersMax = 6
   public var isPrompt: Bool { view.members.count <= Self.promptMembersMax }
 
@@ -226,8 +230,8 @@ public struct Gossip: Sendable {
 
   // MARK: Incoming messages
 
-  /// Processes a peer's heartbeat: its promise, its acks and its requests.
-  /// - Parameter origin: the peer's origin as a member. Nil if the peer is not a member.
+  /// Processes a peer's heartbeat: its promise to log nothing more up to a timestamp, its acks and its requests.
+  /// - Parameter origin: the peer's member id. Nil if the peer is not a member.
   public mutating func receive(
     _ heartbeat: Heartbeat, from peer: PeerIndex, origin: OriginIndex?, nowMicroseconds now: UInt64,
     held: (OriginIndex) -> UInt64 = { _ in .max }
@@ -253,8 +257,8 @@ public struct Gossip: Sendable {
     }
   }
 
-  /// Records which view a peer is in. A peer ignores promises and acks for a view that it has not entered, so they are
-  /// sent again once it enters this node's view.
+  /// Records which view a peer is in. A peer ignores the `Beat` and the acks of a view that it has not entered, so this
+  /// node sends them again once the peer enters this node's view.
   mutating func recordView(_ number: UInt64, of peer: PeerIndex) {
     if let before = peers[peer.int].heardView, before >= number { return }
     peers[peer.int].heardView = number
@@ -288,8 +292,8 @@ public struct Gossip: Sendable {
     }
   }
 
-  /// Handles a peer's request for a range of a log. The request also puts the link back into that origin's tree, so
-  /// later batches are pushed to the peer.
+  /// Handles a peer's request for a range of a log. The request also puts the link back into that log's broadcast tree,
+  /// so later batches are pushed to the peer.
   public mutating func receiveRequest(
     _ range: LogRange, from peer: PeerIndex, held: UInt64, _ actions: inout [GossipAction]
   ) {
@@ -329,7 +333,7 @@ public struct Gossip: Sendable {
     let requests = repairs.dueRequests(
       nowMicroseconds: now, isDirect: authorReachesAll, held: held,
       holders: { origin, heldSequence, isOffered in
-        // Prefer a peer in the mesh, because it will also push the batches that follow.
+        // Prefer a gossip neighbour (a peer in the mesh), because it will also push the batches that follow.
         if isOffered {
           let meshHolders = links.filter { !$0.isLeaving && table[$0.peer.int].knownHeld(origin) > heldSequence }.map(
             \.peer.int)
@@ -339,7 +343,7 @@ public struct Gossip: Sendable {
         return Self.preferRecentlyHeard(holders, table, nowMicroseconds: now)
       }, &generator)
     for request in requests {
-      // The request makes the peer push this origin's later batches, so the link is no longer pruned.
+      // After a request, the peer pushes this log's later batches instead of only announcing them. Record that here.
       peers[request.peer.int].link.graft(request.range.origin)
       actions.append(.send(to: request.peer, .request(request.range)))
     }
@@ -378,7 +382,7 @@ public struct Gossip: Sendable {
     return peer
   }
 
-  /// Whether `updateFrontier` would advance the final frontier.
+  /// Whether `updateFrontier` would advance the timestamp up to which entries are final.
   public mutating func canFinalize(held: (OriginIndex) -> UInt64, isOwn: (Ack) -> Bool) -> Bool {
     frontier.look(held: held, isOwn: isOwn)
   }

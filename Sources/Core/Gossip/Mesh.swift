@@ -3,15 +3,18 @@ import Primitives
 /// The gossip overlay: the random subset of its peers with which a node exchanges batches.
 ///
 /// Links are bidirectional. In periodic draws, a node picks random peers until it has twice as many links as the
-/// fanout. It also accepts every link that a peer picks. If it has at least two links too many, it releases random
-/// links. So all nodes end up with about the same number of links, regardless of when they started.
+/// fanout. It also accepts every link that a peer picks. If it has at least two links too many, it releases (removes)
+/// random links. So all nodes end up with about the same number of links, regardless of when they started.
 /// - Source: `docs/internals/protocol.md`.
 struct Mesh: Sendable {
-  /// The minimum interval between two draws. It leaves time to learn which peers have picked this node.
+  /// The minimum interval between two draws, in which the node picks random gossip neighbours. It leaves time to learn
+  /// which peers have picked this node.
   static let drawMicroseconds: UInt64 = 100_000
-  /// A released link keeps carrying batches for this long, while the broadcast trees move to other links.
+  /// After a node has decided to remove a link from the mesh, the link keeps carrying batches for this long, while the
+  /// broadcast trees move to other links.
   static let leavingMicroseconds: UInt64 = 1_000_000
-  /// A link in the state `needed` cannot be released for this long.
+  /// If a peer picks a link again while it is being removed, the peer needs it. This node then keeps the link for at
+  /// least this long.
   static let neededMicroseconds: UInt64 = 2_000_000
   /// A node replaces one of its links once this much time has passed and it has also handled
   /// `replacingBatchesPerMember` batches per member. Both values are averages of random thresholds. A new link causes a
@@ -19,31 +22,32 @@ struct Mesh: Sendable {
   static let replacingMicroseconds: UInt64 = 20_000_000
   static let replacingBatchesPerMember: UInt64 = 128
 
-  /// A connected peer that a draw may pick.
+  /// A connected peer that this node may pick at random as a gossip neighbour.
   struct Candidate: Sendable {
     let peer: PeerIndex
     /// Whether a link to this peer counts towards the target number of links. False if this node is a member and the
     /// peer is an observer. Observers pick their own links, which must not displace the links between members.
     let isCounted: Bool
-    /// Whether the peer has connected, or become a member, since the last draw.
+    /// Whether the peer has connected, or become a member, since this node last picked gossip neighbours.
     let isNew: Bool
-    /// Whether the peer understands the `release` message. Older versions keep a link for ever.
+    /// Whether the peer understands the `release` message, which removes a link from the mesh. Older versions keep a
+    /// link for ever.
     let supportsRelease: Bool
   }
 
   struct Link: Sendable {
     enum State: Sendable {
       case normal
-      /// One of the two nodes has released the link. It is removed after `leavingMicroseconds`.
+      /// One of the two nodes has decided to remove the link. It still carries batches for `leavingMicroseconds`.
       case leaving
-      /// The peer picked this link again right after its release, which shows that the peer currently has no
+      /// The peer picked this link again while it was being removed, which shows that the peer currently has no
       /// alternative.
       case needed
     }
 
     let peer: PeerIndex
     fileprivate let state: State
-    /// When the state `leaving` or `needed` expires. Nil until a draw sets it.
+    /// When the state `leaving` or `needed` expires. Nil until the next call of `draw` starts the timer.
     fileprivate var endMicroseconds: UInt64?
 
     var isLeaving: Bool { state == .leaving }
@@ -51,16 +55,18 @@ struct Mesh: Sendable {
 
   private let fanout: Int
   private(set) var links: [Link] = []
-  /// Whether the links or the candidates have changed since the last draw.
+  /// Whether the links or the connected peers have changed since the last call of `draw`, so that another call is
+  /// needed.
   private var isChanged = true
   private var nextDrawMicroseconds: UInt64 = 0
   private var nextEndMicroseconds = UInt64.max
-  /// The earliest time at which the next link is replaced, and how many more batches this node must handle before then.
+  /// Links are replaced by random new ones from time to time. This holds the earliest time of the next replacement, and
+  /// how many more batches this node must handle before then.
   private var replacement: (microseconds: UInt64, batches: UInt64)?
 
   init(fanout: Int) { self.fanout = fanout }
 
-  /// Whether the mesh has a link to the peer that has not been released.
+  /// Whether the mesh has a link to the peer that is not being removed.
   func contains(_ peer: PeerIndex) -> Bool { links.contains { $0.peer == peer && !$0.isLeaving } }
   func isLeaving(_ peer: PeerIndex) -> Bool { links.contains { $0.peer == peer && $0.isLeaving } }
 
@@ -97,7 +103,7 @@ struct Mesh: Sendable {
     replacement.map { $0.batches == 0 && now >= $0.microseconds } ?? false
   }
 
-  /// Adds and releases links at random, to move one step towards the target number of links.
+  /// Adds and removes (releases) links at random, to move one step towards the target number of links.
   /// - Returns: the peers whose links were added or released. The caller must notify them.
   mutating func draw(
     from candidates: [Candidate], members: Int, nowMicroseconds now: UInt64, _ generator: inout SeededGenerator
@@ -125,8 +131,9 @@ struct Mesh: Sendable {
     isChanged = false
     for peer in added { setState(peer, .normal) }
     for peer in released { release(peer) }
-    // Start the timers of the released links now, so that a link expires here before it expires at the peer. If the
-    // peer later picks the link again, this node then does not mistake it for a `needed` link.
+    // Start the removal timers now, so that a removed link expires here before it expires at the peer. Otherwise, if
+    // the peer later picked the link again, this node would wrongly conclude that the peer has no alternative
+    // (`needed`).
     expireStates(now)
     return (added, released)
   }

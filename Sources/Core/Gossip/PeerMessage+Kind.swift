@@ -4,12 +4,12 @@ extension PeerMessage {
   /// The category of a frame between members. Metrics and benchmarks count frames by category.
   package enum Kind: Int, CaseIterable, Sendable {
     case batch, head, heartbeat, tally, word, announce
-    /// Prunes, grafts and releases.
+    /// The messages that change the gossip mesh or its broadcast trees: `prune`, `graft` and `release`.
     case prune
     /// Requests for batches, and the `served` messages that end their responses. Also the `version` message that opens
     /// a connection, because it has the same frame type as `served`.
     case request
-    /// Digests, version vectors and lists of logs.
+    /// Anti-entropy messages: digests, version vectors and lists of logs.
     case digest
     case detector, view, snapshot, other
 

@@ -58,14 +58,16 @@ public enum PeerMessage: Equatable, Sendable {
   indirect case snapshot(SnapshotMessage)
   /// "Here is proof that this author has signed two conflicting logs."
   indirect case proof(Equivocation)
-  /// "This will be the head of my log once the next batch is on disk."
+  /// "My log will have this length and hash once the next batch is on disk." Only nodes of version 0.1.0 send it.
   indirect case head(SignedHead)
-  /// "My binary supports this protocol version. How much have I acked?" The first message on a connection; the reply is
-  /// `recall`.
+  /// The first message on a connection. It states the newest protocol version that the sender supports. The peer
+  /// replies with `recall`, which says what the sender may have acked, so that a restarted sender can detect data lost
+  /// from its disk.
   case version(Rules)
   indirect case recall(Recall)
   indirect case offer(OfferToWrite)
-  /// "These commands of mine became void, and I am not a writer. Append them to your log."
+  /// "A view change discarded these commands from my log, and I cannot log them again because I am not a writer. Append
+  /// them to your log."
   case voids(VoidCommands)
   case logs(ActiveLogs)
   indirect case archive(ArchiveMessage)

@@ -43,43 +43,47 @@ public struct ClockReading: Equatable, Sendable {
 
   /// The sender's own wall clock, without corrections from peers.
   ///
-  /// The sender's promise cannot serve as its clock reading. Promises follow the timestamps of other nodes, so a node
-  /// with a fast clock would see its own time reflected in them.
+  /// The timestamp in the sender's `Beat` cannot serve as its clock reading. It comes from a hybrid logical clock,
+  /// which follows other nodes' timestamps, so a node with a fast clock would see its own time reflected in it.
   public var wallMilliseconds: UInt64
-  /// How far the time that the sender uses is ahead of its wall clock, in milliseconds. Usually 0.
+  /// How far the sender's time, after correction by its peers' clocks, is ahead of its own wall clock, in milliseconds.
+  /// Usually 0.
   public var leadMilliseconds: Int64
   public init(wallMilliseconds: UInt64, leadMilliseconds: Int64 = 0) {
     self.wallMilliseconds = wallMilliseconds
     self.leadMilliseconds = leadMilliseconds
   }
 
-  /// Whether a timestamp can represent this time, both with and without the lead.
+  /// Whether a timestamp can represent this time, both with and without the correction `leadMilliseconds`.
   fileprivate var fitsStamp: Bool {
     guard wallMilliseconds <= Self.wallMillisecondsMax else { return false }
     return (-Int64(wallMilliseconds)...Int64(Self.wallMillisecondsMax - wallMilliseconds)).contains(leadMilliseconds)
   }
 }
 
-/// A message with a member's promise and its changed acks. A member sends it after each disk commit, and periodically.
+/// A message with a member's changed acks and its promise (`Beat`) to log nothing more at or below a timestamp. A
+/// member sends it after each disk commit, and periodically.
 ///
 /// A heartbeat without a promise and without acks only shows that the sender is alive, and which view it is in.
 public struct Heartbeat: Equatable, Sendable, ByteRecord {
   public var view: UInt64
-  /// The sender's origin as a member. Nil if the sender is not a member.
+  /// The sender's member id, which also identifies its log. Nil if the sender is not a member.
   public var speaker: OriginIndex?
   public var beat: Beat?
   public var acks: [Ack]
   /// The sender's clock reading, if it included one.
   public var clock: ClockReading?
-  /// The members from which the sender receives no heartbeats. It asks the receiver to relay their signed heartbeats.
+  /// The members from which the sender receives no heartbeats. The sender asks the receiver to relay those members'
+  /// signed heartbeats.
   public var unheard: [OriginIndex]
   /// Asks the receiver to sign its heartbeats so that they can be relayed, because some node does not receive them
   /// directly.
   public var wantsWord: Bool
-  /// Readers on the sender wait until all entries up to this timestamp are final. The receiver should promise this
-  /// timestamp even if no entries are being written. Zero if no reader is waiting.
+  /// Read requests on the sender wait until all entries up to this timestamp are final. So the receiver should promise
+  /// to log nothing more up to this timestamp, even if it is idle. Zero if no request is waiting.
   public var awaited: Stamp
-  /// Asks the receiver for direct heartbeats, because tallies are not working for the sender.
+  /// Asks the receiver to send its heartbeats directly to the sender, because the usual route through one writer that
+  /// merges them (see `Tally`) is not working for the sender.
   public var wantsDirect: Bool
   public init(
     view: UInt64, speaker: OriginIndex?, beat: Beat?, acks: [Ack], clock: ClockReading? = nil,
@@ -130,7 +134,7 @@ public struct Digest: Equatable, Sendable, ByteRecord {
   public var checkpointHash: Hash256
   /// A hash that identifies which entries of each log the replica has applied.
   public var appliedHash: Hash256
-  /// The hash of the book after exactly those entries. Nil if it has not been computed yet.
+  /// The hash of the book after exactly the entries that `appliedHash` identifies. Nil if it has not been computed yet.
   public var bookHash: Hash256?
   /// True if this digest is a reply to another digest. A reply gets no further reply.
   public var isAnswer: Bool
@@ -174,15 +178,16 @@ public struct LogRange: Equatable, Sendable, ByteRecord {
   }
 }
 
-/// A member's promise and all its acks, signed so that peers can relay them to nodes that do not hear the member
-/// directly. The wire protocol calls this message a `word`.
+/// A heartbeat that its author has signed, so that peers can relay it to nodes that have no working link to the author.
+/// It holds all the author's acks, and its promise to log nothing more up to a timestamp. The wire protocol calls this
+/// message a `word`.
 ///
 /// Promises and acks only increase, and count only in their own view. So a signed heartbeat stays true, and is harmless
 /// if it is delayed, duplicated or replayed.
 ///
 /// Source: `docs/internals/protocol.md`.
 public struct SignedHeartbeat: Equatable, Sendable, ByteRecord {
-  /// The signed content. Its `speaker` is set, and it carries no requests.
+  /// The signed content. It names its author in `speaker`, and its request fields, such as `unheard`, are empty.
   public let heartbeat: Heartbeat
   public let signature: Signature
 
@@ -221,7 +226,7 @@ public struct SignedHeartbeat: Equatable, Sendable, ByteRecord {
 public struct Announcement: Equatable, Sendable, ByteRecord {
   /// The serial number of this announcement on its connection. A gap shows the receiver that frames are being lost.
   public var number: UInt64
-  /// The sender is losing many incoming frames, and asks every peer in its mesh to push all batches to it.
+  /// The sender is losing many incoming frames, and asks all its gossip neighbours to push all batches to it.
   public var losesFrames: Bool
   public var heads: [LogRange]
   public init(_ heads: [LogRange], number: UInt64 = 1, losesFrames: Bool = false) {

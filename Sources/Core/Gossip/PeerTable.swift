@@ -13,19 +13,22 @@ public struct PeerIndex: Hashable, Comparable, Sendable, CustomStringConvertible
 
 /// The requests that a heartbeat carries.
 struct HeartbeatRequests: Equatable, Sendable {
-  /// The members from which the sender receives no heartbeats. It asks the receiver to relay their signed heartbeats.
+  /// The members from which the sender receives no heartbeats. The sender asks the receiver to relay those members'
+  /// signed heartbeats.
   var unheard: [OriginIndex] = []
   /// Asks the receiver to sign its heartbeats so that they can be relayed, because some node does not receive them
   /// directly.
   var wantsWord = false
-  /// The timestamp that readers on the sender need the writers to promise.
+  /// Read requests on the sender wait until all entries up to this timestamp are final.
   var awaited = Stamp.zero
-  /// Asks the receiver for direct heartbeats, because tallies are not working for the sender.
+  /// Asks the receiver to send its heartbeats directly to the sender, because the usual route through one writer that
+  /// merges them (see `Tally`) is not working for the sender.
   var wantsDirect = false
 
   var concernsRelay: Bool { wantsWord || !unheard.isEmpty }
 
-  /// Whether these requests differ from those last sent. A lower `awaited` does not count as a difference.
+  /// Whether these requests differ from those last sent. The timestamp that readers wait for (`awaited`) counts only if
+  /// it has increased.
   func needsSending(after sent: HeartbeatRequests) -> Bool {
     unheard != sent.unheard || wantsWord != sent.wantsWord || awaited > sent.awaited || wantsDirect != sent.wantsDirect
   }
@@ -37,7 +40,8 @@ struct PeerState: Sendable {
   /// Whether the peer is a member of the current view. Non-members receive the same data as members, but this node
   /// never waits for them.
   var isMember = false
-  /// See `Mesh.Candidate` for this field and the next.
+  /// `isNew` is true if the peer has connected, or become a member, since this node last picked gossip neighbours.
+  /// `supportsRelease` is true if the peer understands the message that removes a gossip link.
   var isNew = true
   var supportsRelease = false
   /// False while the peer's send queue is over its limit (backpressure). No batches are pushed to the peer then, and it
@@ -45,36 +49,37 @@ struct PeerState: Sendable {
   var isWritable = true
   /// How much of each log the peer has acked as being on its disk.
   var acked = VersionVector()
-  /// How much of each log was sent over the current connection, or was shown by the peer to be in its possession.
-  /// Entries covered by `sent` or `acked` need not be sent again.
+  /// How much of each log the peer is assumed to hold, because this node sent it over the current connection or the
+  /// peer's messages showed it. Entries covered by `sent` or `acked` need not be sent again.
   var sent = VersionVector()
   /// This node's acks that have been sent over the current connection.
   var acksSent = VersionVector()
-  /// The highest timestamp that this node has promised to the peer: it will log nothing more at or below it.
+  /// The timestamp in the last `Beat` sent to the peer: this node has promised to log nothing more at or below it.
   var promiseSent = Stamp.zero
   /// The view number in this node's last heartbeat to the peer.
   var viewSent: UInt64?
   var lastHeartbeatMicroseconds: UInt64 = 0
-  /// Since when a new promise or ack has been waiting to be sent to the peer.
+  /// Since when a new `Beat` or ack has been waiting to be sent to the peer.
   var updatePendingSinceMicroseconds: UInt64?
-  /// The newest view in which the peer has sent a heartbeat or tally over this connection.
+  /// The highest view number that the peer has reported over this connection, in a heartbeat or a `Tally`.
   var heardView: UInt64?
   /// When this node last sent all its acks to the peer, rather than only the changed acks.
   var lastFullAcksMicroseconds: UInt64 = 0
-  /// `heardDirectlyMicroseconds` is when the peer last sent a heartbeat or tally over this connection.
-  /// `talliedMicroseconds` is when a tally last listed the peer as heard. `heardMicroseconds` is the later of that
-  /// listing and the peer's last heartbeat.
+  /// When the peer last showed that it is alive. `heardDirectlyMicroseconds` is when it last sent a heartbeat or a
+  /// tally (merged heartbeats) over this connection. `talliedMicroseconds` is when any writer's tally last reported it
+  /// as alive. `heardMicroseconds` is the later of that report and the peer's last heartbeat.
   var heardDirectlyMicroseconds: UInt64 = 0
   var talliedMicroseconds: UInt64?
   var heardMicroseconds: UInt64 = 0
-  /// The peer's origin as a member, according to its last heartbeat.
+  /// The peer's member id, according to its last heartbeat.
   var speaker: OriginIndex?
   /// The peer's position in `View.members`. Nil unless the peer is a writer.
   var writerPosition: Int?
   /// The requests in the peer's last heartbeat, and those in this node's last heartbeat to the peer.
   var requestsReceived = HeartbeatRequests()
   var requestsSent = HeartbeatRequests()
-  /// For each member, the last signed heartbeat that this node sent to the peer.
+  /// For each member, which of its signed heartbeats this node last relayed to the peer, and when. Used to limit
+  /// resending.
   var relayed: [RelayedHeartbeat] = []
   /// The link's broadcast-tree state, including the batches and announcements that wait to be sent.
   var link = TreeLink()

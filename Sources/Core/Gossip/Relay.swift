@@ -5,8 +5,8 @@ import Primitives
 /// Routes heartbeats around a broken link. Tracks which writers this node does not hear, which peers relay their signed
 /// heartbeats, and the newest signed heartbeat of each member.
 ///
-/// Without tallies, each member sends its promises and acks directly to every other member. If one of these links stops
-/// delivering, other nodes relay:
+/// Unless one writer merges all heartbeats (see `Tally`), each member sends its heartbeats, which carry its promise
+/// (`Beat`) and its acks, directly to every other member. If one of these links stops delivering, other nodes relay:
 ///
 /// ```
 /// a  receives no heartbeats from x, and reports that to up to three peers, among them r
@@ -27,7 +27,8 @@ struct Relay: Sendable {
   static let forwardIntervalMicroseconds: UInt64 = 6_000
   /// An unchanged signed heartbeat is resent after this long, in case it was lost.
   static let repeatMicroseconds: UInt64 = 200_000
-  /// A relay is replaced if it has delivered nothing new for this long while entries wait to become final.
+  /// A peer that was asked to relay a member's heartbeats is replaced if it has delivered nothing new for this long
+  /// while entries wait to become final.
   static let reviewMicroseconds: UInt64 = 300_000
   /// How many peers are initially asked to relay a member's heartbeats, and how many of those are kept as relays.
   static let initialRelaysMax = 3
@@ -43,8 +44,9 @@ struct Relay: Sendable {
     var isUnheard = false
     var relays: [PeerIndex] = []
     var reviewAtMicroseconds: UInt64 = 0
-    /// The relays that have delivered new information since the last review. Repeated information does not count.
-    /// Otherwise two peers that both cannot hear the member would keep each other as relays for ever.
+    /// The peers that have relayed a new heartbeat of this member since the relays were last reviewed. A repeated
+    /// heartbeat does not count. Otherwise two peers that both cannot hear the member would keep each other as relays
+    /// for ever.
     var usefulRelays: [PeerIndex] = []
     /// The member's newest signed heartbeat from any relay. `version` increases each time it is replaced.
     var signedHeartbeat: SignedHeartbeat?
@@ -75,14 +77,14 @@ struct Relay: Sendable {
 
   func memberPosition(_ origin: OriginIndex) -> Int? { watch.place(origin) }
 
-  /// Records that a heartbeat or tally has arrived directly from a member, so that the member needs no relay.
+  /// Records that a heartbeat or a `Tally` has arrived directly from a member, so that the member needs no relay.
   mutating func recordHeard(_ origin: OriginIndex, nowMicroseconds now: UInt64) {
     watch.heardHeartbeat(origin, nowMicroseconds: now)
     if isAsking, let position = memberPosition(origin) { stopRelayRequests(position) }
   }
 
-  /// Records that a tally lists a member as heard. If the direct link to that member is known to be silent, relaying
-  /// continues.
+  /// Records that another writer's merged heartbeats (a tally) report a member as alive. If this node's own link to
+  /// that member is known to be silent, peers keep relaying the member's heartbeats.
   mutating func recordHeardInTally(_ position: Int, nowMicroseconds now: UInt64) {
     if members[position].isUnheard { return watch.heard(members[position].origin, nowMicroseconds: now) }
     watch.heardHeartbeat(members[position].origin, nowMicroseconds: now)
@@ -100,7 +102,8 @@ struct Relay: Sendable {
   /// heartbeats.
   /// - Parameters:
   ///   - isBusy: entries are waiting to become final.
-  ///   - expected: the only member that should currently send to this node (the collector). Nil if all members should.
+  ///   - expected: the only member that should currently send to this node, because it merges the heartbeats of all
+  ///     others. Nil if all members should.
   ///   - expectedDelay: how long frames may take under the current load. A link is not declared silent sooner, because
   ///     signed heartbeats would only add to an overload.
   ///   - candidates: returns the peers that may be asked to relay a member's heartbeats.
@@ -158,7 +161,8 @@ struct Relay: Sendable {
 
   // MARK: Signed heartbeats
 
-  /// Whether a heartbeat has a higher promise or ack than the stored signed heartbeat of the same member.
+  /// Whether a heartbeat has a later `Beat` timestamp or a higher ack than the stored signed heartbeat of the same
+  /// member.
   func isNews(_ heartbeat: Heartbeat) -> Bool {
     guard let speaker = heartbeat.speaker, let position = memberPosition(speaker) else { return false }
     guard let known = members[position].signedHeartbeat?.heartbeat else { return true }
@@ -182,7 +186,7 @@ struct Relay: Sendable {
     members[position].version += 1
   }
 
-  /// Whether this node must sign a new heartbeat, because its promise or acks have changed. Signing is rate-limited,
+  /// Whether this node must sign a new heartbeat, because its `Beat` or its acks have changed. Signing is rate-limited,
   /// except when the last signed heartbeat acks more than the node now holds. That happens after the node discards a
   /// branch of a forked log.
   func mustSign(_ beat: Beat?, _ acks: [Ack], nowMicroseconds now: UInt64) -> Bool {
@@ -221,7 +225,7 @@ extension Gossip {
     _modify { yield &relay.watch }
   }
 
-  /// Lets the `SilenceWatch` check which members are unreachable. Call it on every timer tick.
+  /// Lets the failure detector (`SilenceWatch`) check which members are unreachable. Call it on every timer tick.
   package mutating func tickWatch(nowMicroseconds now: UInt64, _ actions: inout [WatchAction]) {
     relay.watch.tick(
       me: me, nowMicroseconds: now,
@@ -266,7 +270,8 @@ extension Gossip {
   /// An exclusive upper bound on the values of `PeerIndex` that are in use.
   package var peerCount: UInt32 { UInt32(peers.count) }
 
-  /// Whether a peer is connected and has sent a heartbeat within the last `span` microseconds, under any origin.
+  /// Whether a peer is connected and has sent a heartbeat within the last `span` microseconds, whichever member id it
+  /// used.
   public func isHeard(_ peer: PeerIndex, inLast span: UInt64, nowMicroseconds now: UInt64) -> Bool {
     isConnected(peer) && peers[peer.int].heardMicroseconds > 0 && now < peers[peer.int].heardMicroseconds + span
   }
@@ -304,10 +309,10 @@ extension Gossip {
     peers.indices.contains { peers[$0].requestsReceived.wantsWord && peers[$0].isConnected }
   }
 
-  /// Signs this node's promise and acks if they have changed, and sends them to the peers that have asked to relay
-  /// them.
+  /// Signs a heartbeat with this node's `Beat` and acks, if they have changed. Sends it to the peers that have asked
+  /// for it in order to relay it.
   /// - Parameters:
-  ///   - durable: the head on disk of each log that may still grow, as in `OwnProgress`.
+  ///   - durable: the position on disk of each log that may still grow, as in `OwnProgress`.
   ///   - sign: signs a heartbeat. Normally called at most every 10 ms; see `Relay.mustSign`.
   public mutating func relaySignedHeartbeat(
     beat: Beat?, durable: [(origin: OriginIndex, head: Head)], clock: ClockReading, nowMicroseconds now: UInt64,
@@ -329,14 +334,14 @@ extension Gossip {
 
   // MARK: Other members' signed heartbeats
 
-  /// Whether a signed heartbeat is worth verifying: it comes from another member of this view, and has a higher promise
-  /// or ack than that member's stored heartbeat.
+  /// Whether a signed heartbeat is worth verifying: it comes from another member of this view, and has a later `Beat`
+  /// timestamp or a higher ack than that member's stored heartbeat.
   public func isNews(_ signed: SignedHeartbeat) -> Bool {
     signed.heartbeat.view == view.number && signed.heartbeat.speaker != me && relay.isNews(signed.heartbeat)
   }
 
-  /// Merges a signed heartbeat into the frontier, and forwards it to the peers that asked for it. It may come from a
-  /// relay, or directly from its signer.
+  /// Counts a signed heartbeat towards finality, and forwards it to the peers that asked for it. The heartbeat may come
+  /// from a relay, or directly from its signer.
   /// - Parameter genuine: those of its acks that do not conflict with the logs that this node holds.
   /// - Precondition: `isNews` is true for the heartbeat, and the caller has verified its signature.
   public mutating func receive(

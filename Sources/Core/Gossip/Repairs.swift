@@ -8,8 +8,8 @@ struct Repairs: Sendable {
   /// The grace period before a gap is requested, in which pushes that are in flight may still fill it. The actual
   /// period is this value or three response times, whichever is longer.
   static let graceMicroseconds: UInt64 = 20_000
-  /// The grace period before an announced batch is requested, because another copy may be in flight. The actual period
-  /// is this value or half a response time, whichever is longer.
+  /// The grace period before this node requests a batch that a peer has announced, because another copy may be in
+  /// flight. The actual period is this value or half a response time, whichever is longer.
   static let offerGraceMicroseconds: UInt64 = 3_000
   /// The timeout after which a request that has delivered nothing is sent to another peer. It applies until a response
   /// time has been measured, and always in a small cluster. Otherwise the timeout is about 1.5 response times, doubled
@@ -35,7 +35,8 @@ struct Repairs: Sendable {
     let from: UInt64
     let through: UInt64
     let sentMicroseconds: UInt64
-    /// An earlier request to the same peer timed out. A response could belong to either request, so it is not timed.
+    /// An earlier request to the same peer timed out. A response could belong to either request, so it is not used to
+    /// measure the response time.
     let isRepeated: Bool
     var deadline: UInt64
     /// The last sequence number that this node held when it sent the request, or when the response last made progress.
@@ -46,12 +47,13 @@ struct Repairs: Sendable {
   private struct FetchState: Sendable {
     /// The highest sequence number that is known to exist.
     var known: UInt64 = 0
-    /// The sequence number at which a view has ended the log. Later entries are void, and are never requested.
+    /// The sequence number at which a view change has ended the log. Later entries are discarded, and are never
+    /// requested.
     var end = UInt64.max
     /// The peer whose last request timed out. The next request avoids it, because its link may be broken in one
     /// direction.
     var avoided: PeerIndex?
-    /// Whether this origin is listed in `open`.
+    /// Whether this log is listed in `open`, the logs that may have a gap.
     var isOpen = false
     var missingSince: UInt64?
     /// The last sequence number that this node held when it noticed the gap, or when the gap last shrank.
@@ -79,12 +81,14 @@ struct Repairs: Sendable {
   private(set) var responseMicroseconds: UInt64 = 0
   /// The send times of the requests whose responses have ended since the last call of `updateResponseTime`.
   private var answered: [UInt64] = []
-  /// Like `answered`, for the requests that had already timed out.
+  /// The send times of the requests whose responses ended only after their timeout. They raise the estimated response
+  /// time.
   private var answeredLate: [UInt64] = []
-  /// Whether frames are being lost. The node then sends each request to two peers, uses a shorter grace period, and
-  /// exchanges digests more often.
+  /// Whether frames are being lost. The node then sends each small request to two peers, uses a shorter grace period,
+  /// and runs anti-entropy rounds more often.
   var isLossy = false
-  /// The digest whose round trip is being timed: its receiver, its send time, and whether the reply has arrived.
+  /// The node measures round trips by timing the reply to one anti-entropy digest at a time. These fields describe that
+  /// digest: its receiver, its send time, and whether the reply has arrived.
   private var digestPeer: PeerIndex?
   private var digestMicroseconds: UInt64 = 0
   private var isDigestAnswered = false
@@ -133,13 +137,14 @@ struct Repairs: Sendable {
 
   /// Records that a digest is being sent to the peer, in order to measure the response time.
   mutating func recordDigestSent(to peer: PeerIndex, nowMicroseconds now: UInt64) {
-    // With two digests in flight to one peer, a reply could belong to either. So time neither (Karn and Partridge,
-    // 1987).
+    // With two digests in flight to one peer, a reply could belong to either. So measure the round trip of neither
+    // (Karn and Partridge, 1987).
     guard digestPeer != peer else {
       digestPeer = nil
       return
     }
-    // The next round may start before the reply arrives. Keep timing the earlier digest in that case.
+    // The next digest may be sent before the previous one is answered. In that case, keep measuring the round trip of
+    // the previous one.
     guard digestPeer == nil || now >= digestMicroseconds + Self.digestMicrosecondsMax else { return }
     digestPeer = peer
     digestMicroseconds = now
@@ -151,8 +156,8 @@ struct Repairs: Sendable {
     if digestPeer == peer { isDigestAnswered = true }
   }
 
-  /// Raises the estimate at once after a response that arrived after its timeout. The response was slow rather than
-  /// lost, and retrying too early would slow responses down further.
+  /// Raises the estimated response time at once after a response that arrived after its timeout. The response was slow
+  /// rather than lost, and retrying too early would slow responses down further.
   private mutating func recordLateResponse(_ microseconds: UInt64) {
     responseMicroseconds = max(responseMicroseconds, min(microseconds, Self.responseMicrosecondsMax))
   }
@@ -190,7 +195,7 @@ struct Repairs: Sendable {
   ///   - isDirect: the cluster is small, so authors push directly to all members.
   ///   - held: returns the highest contiguous sequence number that this node holds of an origin's log.
   ///   - holders: returns, in ascending order, the connected peers that hold an origin's log beyond a given sequence
-  ///     number. Its flag is true if the entries were announced, or if an earlier request for them failed.
+  ///     number. Its Boolean argument is true if the entries were announced, or if an earlier request for them failed.
   mutating func dueRequests(
     nowMicroseconds now: UInt64, isDirect: Bool, held: (OriginIndex) -> UInt64,
     holders: (OriginIndex, UInt64, Bool) -> [PeerIndex],
@@ -236,7 +241,8 @@ struct Repairs: Sendable {
       if isLossy, candidates.count > 1, range.through - range.from < Self.duplicateRequestEntriesMax {
         let others = candidates.filter { $0 != peer }
         let second = others[Int(generator.below(UInt64(others.count)))]
-        // A response from this peer could now belong to either of two requests, so do not time it.
+        // A response from this peer could now belong to either of two requests, so do not use it to measure the
+        // response time.
         if state.timedOut?.peer == second { state.timedOut = nil }
         requests.append((second, range))
       }

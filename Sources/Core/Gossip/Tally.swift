@@ -31,7 +31,8 @@ public struct SharedAck: Equatable, Sendable, ByteRecord {
   }
 }
 
-/// A writer's promise (`Beat`) in compact form. It omits the hash of the log's head, because the acks carry that hash.
+/// A writer's promise that its entries after `sequence` will all have timestamps later than `promise`. It is a compact
+/// form of `Beat` without the log's hash, which the acks already carry.
 public struct WriterBeat: Hashable, Sendable, ByteRecord {
   public var writer: OriginIndex
   public var promise: Stamp
@@ -46,28 +47,30 @@ public struct WriterBeat: Hashable, Sendable, ByteRecord {
   }
 }
 
-/// The promises and acks of all members, merged into one message by the collector: the writer that currently collects
-/// the heartbeats of a large view.
+/// The heartbeats of all writers, merged into one message. In a large view the writers take turns at collecting and
+/// merging them, and the writer that currently does so is called the collector. The message holds the members' acks,
+/// and each writer's promise to log nothing more up to a timestamp.
 ///
 /// Promises and acks only increase, and count only in their own view. So a tally stays true however late it arrives.
 /// - Source: `docs/internals/protocol.md`.
 public struct Tally: Equatable, Sendable, ByteRecord {
-  /// For each log, a tally holds at most one ack per member, plus one ack whose hash the collector cannot check yet.
+  /// For each log, the message holds at most one ack per member, plus one ack of entries that the sender has not
+  /// received yet.
   static let acksMax = Limits.membersMax * (Limits.membersMax + 1)
 
   public var view: UInt64
-  /// The position in the rotation of collectors, which determines the collector from now on. A collector's last tally
-  /// already carries the next turn.
+  /// The writers take turns at collecting heartbeats. This counter determines which writer collects from now on. In a
+  /// writer's last message of its turn, the counter already points to the next writer.
   public var turn: UInt64
-  /// The members from which the collector has recently received a heartbeat directly.
+  /// The members from which the sender of this message has recently received a heartbeat directly.
   public var heard: MemberSet
-  /// The timestamp that readers on the collector need the writers to promise; see `Heartbeat.awaited`.
+  /// Read requests on the sender wait until all entries up to this timestamp are final; see `Heartbeat.awaited`.
   public var awaited: Stamp
-  /// Up to two beats per writer: its newest beat whose log prefix a majority has acked, followed by its newest beat
-  /// overall.
+  /// The writers' promises to log nothing more up to a timestamp. Each writer has up to two: its newest promise whose
+  /// preceding entries a majority has acked, followed by its newest promise overall.
   public var beats: [WriterBeat]
-  /// The acks of the logs whose acks have changed since the previous tally. The first tally of a turn has the acks of
-  /// all logs.
+  /// The acks for each log that has received new acks since the sender's previous `Tally`. When a writer takes over
+  /// collecting heartbeats, its first message has the acks for all logs.
   public var acks: [SharedAck]
 
   public init(

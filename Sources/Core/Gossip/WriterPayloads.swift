@@ -8,7 +8,8 @@ import Primitives
 public struct Recall: Equatable, Sendable, ByteRecord {
   public var rules: Rules
   public var view: UInt64
-  /// For each log, the id of the last entry that the receiver may have acked.
+  /// For each log, the id of the last entry that the receiver of this message may have acked. The receiver checks that
+  /// its disk still holds these entries.
   public var acks: [Dot]
 
   public init(rules: Rules, view: UInt64, acks: [Dot]) {
@@ -23,16 +24,19 @@ public struct Recall: Equatable, Sendable, ByteRecord {
   }
 }
 
-/// A message in which a member that is not a writer notifies a writer that it is ready to write in the next view.
+/// A message in which a member that is not a writer notifies a writer that it is ready to become a writer (to accept
+/// orders) in the next view.
 public struct OfferToWrite: Equatable, Sendable, ByteRecord {
-  /// The longest probation: the time for which a member must keep up with the cluster before it becomes a writer again.
+  /// The longest probation: the time for which a member must stay caught up with the logs before it becomes a writer
+  /// again.
   public static let probationMicrosecondsMax: UInt64 = 600_000_000
 
   public var view: UInt64
-  /// See `WriterOffer.token`.
+  /// If the member wants to start a new log under a new member id, the random id (`StoreToken`) that its disk will then
+  /// have. Nil if it wants to continue its old log.
   public var token: StoreToken?
-  /// How long the member must have kept up before it becomes a writer. Nil if it should become a writer only when the
-  /// writers would otherwise no longer be a majority.
+  /// How long the member must stay caught up with the logs before it is made a writer. Nil if it is not ready yet. It
+  /// is then made a writer only if that is needed to keep a majority of the members as writers.
   public var probationMicroseconds: UInt64?
 
   public init(view: UInt64, token: StoreToken?, probationMicroseconds: UInt64?) {

@@ -4,13 +4,13 @@ import Primitives
 
 /// Compatibility with nodes of version 0.1.0, which close the connection when they receive an unknown frame type.
 ///
-/// Those nodes ignore a `served` message for an origin that exists in no view. So a node advertises its capabilities in
-/// such a message, and sends newer frame types only to peers that have done the same.
+/// Those nodes ignore a `served` message (the end of a response) if it names a log that does not exist. So a node
+/// advertises its capabilities in such a message, and sends newer frame types only to peers that have done the same.
 extension PeerMessage {
   private static let noOrigin = OriginIndex(UInt32(UInt16.max))
   private static let versionSequence: UInt64 = 1 << 62
 
-  /// Advertises that the sender shares the cluster's account keys.
+  /// Advertises that the sender takes part in replicating the accounts' API keys among the nodes.
   package static let keysOffer = served(origin: noOrigin, through: (1 << 61) + 1)
 
   static func write(version rules: Rules, to writer: inout ByteWriter) {
@@ -24,8 +24,8 @@ extension PeerMessage {
   }
 }
 
-/// The head that an author's log will have after its next batch. Nodes of version 0.1.0 send this message, and current
-/// nodes ignore it.
+/// The position and hash that an author's log will have after its next batch. Nodes of version 0.1.0 send this message,
+/// and current nodes ignore it.
 public struct SignedHead: Equatable, Sendable, ByteRecord {
   public var origin: OriginIndex
   public var view: UInt64

@@ -32,7 +32,7 @@ extension LeaseBallot: ByteRecord {
 ///
 /// The mutex only keeps joiners from competing with each other. The safety of view changes does not depend on it, so
 /// its state is kept in memory only. A restarted member may have forgotten a lease, so it grants nothing for the
-/// duration of one lease. A member that has never promised anything need not wait.
+/// duration of one lease. A member that starts for the first time need not wait.
 ///
 /// Source: `docs/internals/views.md`.
 public struct JoinMutex: Sendable {
@@ -45,8 +45,8 @@ public struct JoinMutex: Sendable {
 
   /// The highest ballot that this member has granted. Requests with a lower ballot are refused.
   public private(set) var highest: LeaseBallot?
-  /// The highest ballot that a joiner has released, whether or not it was granted. If the request for that ballot
-  /// arrives after its release, the request is refused.
+  /// The highest ballot (attempt to acquire the mutex) that a joiner has abandoned, whether or not it was granted. If
+  /// the request for that ballot arrives late, it is refused.
   private var released: LeaseBallot?
   private var holder: LeaseBallot?
   private var untilMicroseconds: UInt64
@@ -57,10 +57,12 @@ public struct JoinMutex: Sendable {
     noGrantsUntilMicroseconds = hasRestarted ? now + ViewLimits.leaseMicroseconds : 0
   }
 
-  /// The ballot that holds this member's vote now. Nil if the vote is free.
+  /// The ballot (a joiner's attempt to acquire the mutex) to which this member's vote is leased now. Nil if the vote is
+  /// free.
   public func holder(nowMicroseconds now: UInt64) -> LeaseBallot? { now < untilMicroseconds ? holder : nil }
 
-  /// How long the current holder has had this member's vote, in microseconds. Returns 0 if the vote is free.
+  /// How long this member's vote has been leased to the joiner that holds it now, in microseconds. Returns 0 if the
+  /// vote is free.
   public func heldMicroseconds(nowMicroseconds now: UInt64) -> UInt64 {
     guard holder(nowMicroseconds: now) != nil else { return 0 }
     return ViewLimits.leaseMicroseconds - min(untilMicroseconds - now, ViewLimits.leaseMicroseconds)

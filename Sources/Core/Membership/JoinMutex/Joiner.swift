@@ -17,7 +17,7 @@ struct Joiner: Sendable {
     case backingOff(untilMicroseconds: UInt64)
     /// Collects votes. Can transition to: holding, backingOff.
     case requesting(sinceMicroseconds: UInt64)
-    /// Holds the mutex, and asks members to sponsor it. Can transition to: backingOff.
+    /// Holds the mutex, and asks members to propose a view that admits this node. Can transition to: backingOff.
     case holding(untilMicroseconds: UInt64, nextJoinMicroseconds: UInt64)
   }
 
@@ -34,12 +34,12 @@ struct Joiner: Sendable {
   private(set) var roundSeen: UInt64 = 0
   /// The number of failed attempts. The back-off and the request timeout grow with it.
   var attempts: UInt64 = 0
-  /// Selects the member to ask for sponsorship. It advances round robin with each request.
+  /// Selects the member that is asked to propose this node's admission. It advances round robin with each request.
   var sponsor: Int
 
   struct Denial: Sendable {
     var member: OriginIndex
-    /// Until when the member's vote is leased, according to its refusal.
+    /// Until when the member's vote is leased to another joiner, according to its refusal.
     var untilMicroseconds: UInt64
   }
 
@@ -69,14 +69,15 @@ struct Joiner: Sendable {
   }
 
   /// Ends a failed attempt, and schedules the next attempt after a random back-off.
-  /// - Parameter remaining: the result of `microsecondsUntilQuorum`.
+  /// - Parameter remaining: the time until a majority of the votes is free again, if other joiners hold them now.
   mutating func backOff(
     leftMicroseconds remaining: UInt64?, nowMicroseconds now: UInt64, _ generator: inout SeededGenerator
   ) {
     // Each failed attempt doubles the random range, so that even many competing joiners eventually succeed one by one.
     let spread = ViewLimits.leaseBackoffMicroseconds << min(attempts, ViewLimits.leaseBackoffDoublingsMax)
     var wait = ViewLimits.leaseBackoffMicroseconds + generator.below(spread)
-    // The expiry of the leases can only shorten the wait, never extend it, because their holder may release them early.
+    // Retry sooner if the other joiners' leases expire sooner. Never wait longer for them to expire, because their
+    // holders may release them early.
     if let remaining { wait = min(wait, remaining + jitter(ViewLimits.leaseReturnMicroseconds)) }
     attempts += 1
     state = .backingOff(untilMicroseconds: now + wait)

@@ -1,11 +1,12 @@
 import Primitives
 
-/// The join protocol: how members grant the join mutex and sponsor a joiner, and how a joiner acquires the mutex.
+/// The join protocol: how members grant the join mutex and propose a joiner's admission, and how a joiner acquires the
+/// mutex.
 extension ViewChange {
   // MARK: Members
 
   /// Answers a joiner's request for this member's vote. Only non-members acquire the mutex, so the sender must identify
-  /// itself by its node key rather than by an origin.
+  /// itself by its public key rather than by a member id.
   mutating func requestLease(_ ballot: LeaseBallot, from sender: ViewPeer) {
     guard votingRight != nil, target == nil, case .node(let key) = sender, key.nodeID == ballot.node else { return }
     switch mutex.request(ballot, nowMicroseconds: now) {
@@ -20,8 +21,8 @@ extension ViewChange {
     ballot.voteBytes(cluster: configuration.cluster, view: view.number)
   }
 
-  /// Handles a join request. If the certificate proves that the joiner holds the mutex, this member proposes a view
-  /// that admits the joiner.
+  /// Handles a join request. If the certificate (signed votes of a majority) proves that the joiner holds the mutex,
+  /// this member proposes a view that admits the joiner.
   mutating func sponsor(
     _ ballot: LeaseBallot, name: String, token: StoreToken, _ certificate: Certificate, from sender: ViewPeer
   ) {
@@ -44,21 +45,24 @@ extension ViewChange {
     propose(MembershipRequest(admissions: [admission]), fence: ballot)
   }
 
-  /// Proposes to replace this member's origin with a new origin. A member sponsors itself and needs no lease, because
-  /// its proposal competes with the ballots of other members, not with joiners.
+  /// Proposes a view in which this member gets a new origin: a new member id with an empty log. The member makes the
+  /// proposal itself and needs no join mutex, because it competes only with other members' Paxos ballots, not with
+  /// joiners.
   /// - Source: `docs/internals/views.md`, rule 31.
   mutating func renew(token fresh: StoreToken) {
     guard isProposing, let me, let name = register[me]?.name else { return }
     chooseSuccessor(fresh)
     let token = records.successorToken ?? fresh
-    // A ballot in progress may pick up this request at once. In that case, wait until the new token is on disk.
+    // A Paxos round that is in progress may propose this request at once. In that case, wait until the disk id
+    // (`StoreToken`) in the request is durable.
     guard !isWedged || commits.isDurable(commits.last) else { return }
     propose(
       MembershipRequest(admissions: [Admission(publicKey: signatures.publicKey, name: name, token: token)]), fence: nil)
   }
 
-  /// Persists the store token for this member's next origin. The token is written before any ballot proposes it, and is
-  /// never replaced, because a value that was once proposed may still be decided.
+  /// Persists the random disk id (`StoreToken`) that this member will use once it is readmitted with a new, empty log.
+  /// The id is written before any Paxos round proposes it, and is never replaced, because a value that was once
+  /// proposed may still be decided.
   mutating func chooseSuccessor(_ token: StoreToken) {
     guard let me, entering == nil, records.successorToken == nil else { return }
     persist([.successor(ViewMember(origin: me, token: token))])
@@ -66,7 +70,8 @@ extension ViewChange {
 
   // MARK: Joiners
 
-  /// Starts trying to join the cluster. A repeated call with the same token only updates the name.
+  /// Starts trying to join the cluster. A repeated call with the same `token` (the random id of this node's disk) only
+  /// updates the name.
   /// - Source: `docs/internals/views.md`, rules 15, 18 and 21.
   mutating func join(name: String, token: StoreToken) {
     guard me == nil, entering == nil, token != .none, name.utf8.count <= Limits.nameBytesMax else { return }
@@ -76,7 +81,8 @@ extension ViewChange {
       return
     }
     if records.store != token {
-      // The disk is the same, and only its token is new. So the node keeps the Paxos promises of its former identity.
+      // The node rejoins under a new disk id, but its disk is the same. So it keeps the Paxos promises that it made
+      // under its former member id.
       if let identity = records.identity, identity.token == records.store {
         let kept = ViewMember(origin: identity.origin, token: token.unadmitted)
         persist([.store(token), .identity(kept)])
@@ -92,8 +98,8 @@ extension ViewChange {
   }
 
   mutating func tickJoiner() {
-    // Do nothing while a decided view waits to be entered. It may already admit this node, which then lacks only the
-    // log entries that the view is based on.
+    // Do nothing while the next view is decided but this node has not entered it yet. That view may already admit this
+    // node, which then only has to fetch the log entries that the view requires.
     guard let joiner, entering == nil, target == nil, value.hasOriginsLeft, value.hasRoom(for: signatures.publicKey)
     else { return }
     switch joiner.state {
@@ -148,8 +154,8 @@ extension ViewChange {
     }
   }
 
-  /// A joiner may have a vote itself. It requests that vote from its local mutex, under the same conditions as any
-  /// other joiner.
+  /// A joiner may itself be a voter, for example if it replaces its own former identity in a cluster of two. It
+  /// requests that vote from its local mutex, under the same conditions as any other joiner.
   private mutating func requestOwnVote(_ ballot: LeaseBallot, as elector: OriginIndex) {
     switch mutex.request(ballot, nowMicroseconds: now) {
     case .granted: leaseGranted(ballot, signatures.sign(leaseVoteBytes(ballot)), by: elector)
@@ -177,7 +183,7 @@ extension ViewChange {
     proceedIfQuorum(since: since)
   }
 
-  /// Once a majority has granted its votes, takes the mutex and asks a member for sponsorship.
+  /// Once a majority has granted its votes, takes the mutex and asks a member to propose this node's admission.
   private mutating func proceedIfQuorum(since: UInt64) {
     guard let joiner, certified(joiner.votes, needed: view.majority, since: since) != nil else { return }
     // Measure the lease from the start of the attempt, which is before any member can have granted it.
@@ -193,9 +199,8 @@ extension ViewChange {
     guard joiner?.ballot == ballot else { return }
     joiner?.recordDenial(by: member, highest: highest, untilMicroseconds: now + leftMicroseconds)
     guard let joiner, !joiner.isBackingOff else { return }
-    // Give up only if a majority is out of reach. A few members that granted a higher ballot do not take away this
-    // ballot's majority. Do not count on unreachable voters, or two joiners could each keep half of the votes in every
-    // attempt.
+    // Give up only if a majority is out of reach: a few refusals do not matter while enough other voters can grant this
+    // ballot. Treat unreachable voters as refusals, or two joiners could each keep half of the votes in every attempt.
     if joiner.denials.count > min(electors.count, electorsHeard) - view.majority {
       abandonLeaseAttempt()
     } else if case .holding(let until, _) = joiner.state {
@@ -204,7 +209,8 @@ extension ViewChange {
   }
 
   private mutating func requestSponsorship(until: UInt64) {
-    // This node's former identity may still be a member of the view. It cannot be a sponsor.
+    // This node may still be listed in the view under its former member id. Do not ask that member to propose the
+    // admission.
     let sponsors = view.members.filter { register[$0]?.publicKey != signatures.publicKey }
     guard var joiner, !sponsors.isEmpty else { return }
     joiner.state = .holding(

@@ -42,16 +42,18 @@ enum HashTag {
   static let dotIDKind: UInt8 = 3
   static let cancelAllIDKind: UInt8 = 4
 
-  /// Whether the order or record with this id is the last of its block. This holds for about one id in 16. Block
-  /// boundaries thus depend on content, so removing an order does not shift all later boundaries.
+  /// Orders and records are hashed in blocks. Returns whether the one with this id is the last of its block, which
+  /// holds for about one id in 16. Block boundaries thus depend on content, so removing an order does not shift all
+  /// later boundaries.
   @inline(__always) static func endsBlock(_ dot: Dot) -> Bool { dot.mix & 15 == 0 }
 }
 
 /// The relative costs of the steps of hashing and saving the books. They are used to split that work into slices of
 /// bounded duration.
 enum SliceUnits {
-  /// How many cached blocks cost one unit. This deliberately understates their cost: after each rollback a level's hash
-  /// reads all its cached blocks again, so they must fit into one slice.
+  /// Hashing runs in slices with a budget of cost units. Reading this many cached block hashes costs one unit. That
+  /// deliberately understates the cost: after each rollback a price level must read all its cached blocks again, so
+  /// they must fit into one slice.
   static let cachedBlocksPerUnit = 8
   static let order = 2
   static let savedLevel = 6
@@ -76,9 +78,9 @@ extension MatchingEngine {
     return hasher.sha.hash(root.bytes)
   }
 
-  /// Performs a bounded slice of the work for the next `bookHash`, namely of rehashing what has changed. The book may
-  /// change between two slices.
-  /// - Parameter unitsMax: the budget in `SliceUnits`; must be positive. A slice may exceed it by the cost of one
+  /// Rehashes part of what has changed, within a work budget, so that the next `bookHash` has less to do. The book may
+  /// change between two calls.
+  /// - Parameter unitsMax: the budget in `SliceUnits`; must be positive. A call may exceed it by the cost of one
   ///   level's cached blocks.
   /// - Returns: whether all changes have been rehashed.
   package mutating func hashSlice(unitsMax: Int) -> Bool {

@@ -4,14 +4,15 @@ import Primitives
 /// or one bucket (all blocks of that second).
 struct ClientIDBlock {
   var second: UInt64
-  /// The records have the ordinals `start..<end`.
+  /// The run covers the records `start..<end`, numbered in the order in which they were added.
   var start: UInt64
   var end: UInt64
   var hash: Hash256
 }
 
 extension BookHasher {
-  /// Hashes the block that begins with the record `start`. `isClosed` is true if no later record can join that block.
+  /// Hashes the block of client order id records that begins with record number `start`. `isClosed` is true if no later
+  /// record can join that block.
   mutating func idBlock(_ ids: borrowing ClientIDIndex, from start: UInt64) -> (block: ClientIDBlock, isClosed: Bool) {
     let second = ids[ids.record(at: start)].second
     var ordinal = start
@@ -66,7 +67,7 @@ extension BookHasher {
     return input.hash(with: sha)
   }
 
-  /// Hashes one bucket: the records from `start` to the last record of the same second.
+  /// Hashes one bucket of client order ids: the records from `start` to the last record of the same second.
   private mutating func idBucket(_ ids: borrowing ClientIDIndex, from start: UInt64) -> ClientIDBlock {
     let second = ids[ids.record(at: start)].second
     var hashes: [Hash256] = []
@@ -89,8 +90,8 @@ extension BookHasher {
     return ClientIDBlock(second: second, start: start, end: ordinal, hash: input.hash(with: sha))
   }
 
-  /// Updates the cache of block hashes. Evicts the blocks whose records may have changed or have left the index, and
-  /// adds the blocks that have been closed since the last call.
+  /// Updates the cache of block hashes. Evicts the blocks whose records may have changed or have expired, and adds the
+  /// blocks that have been completed since the last call.
   mutating func updateIDBlockCache(_ ids: borrowing ClientIDIndex) {
     while let last = idBlocks.last, last.end >= ids.unchangedBelow { idBlocks.removeLast() }
     while let last = idBuckets.last, last.end >= ids.unchangedBelow { idBuckets.removeLast() }

@@ -2,8 +2,8 @@ import Primitives
 
 /// Hashes price levels. A level's queue of orders is split into blocks, and the hashes of unchanged blocks are cached.
 extension BookHasher {
-  /// Hashes the block that begins with the order in `slot`. Unless `block` is `noSlot`, assigns the orders to that
-  /// cached block.
+  /// Hashes one block of a price level's orders, beginning with the order in `slot`. Unless `block` is `noSlot`, also
+  /// records in each order that it belongs to the cache entry `block`.
   /// - Returns: the block's hash, its last order, the order after it, whether it is closed to further orders, and its
   ///   number of orders.
   private mutating func hashBlock(
@@ -66,8 +66,9 @@ extension BookHasher {
     return input.hash(with: sha)
   }
 
-  /// Computes a level's hash from its cached blocks. Rehashes the blocks that changed, and caches the results.
-  /// - Returns: nil if `unitsLeft` ran out. The blocks that were hashed so far stay cached.
+  /// Computes a price level's hash from the cached hashes of its blocks of orders. Rehashes the blocks that changed,
+  /// and caches the results.
+  /// - Returns: nil if the work budget `unitsLeft` ran out. The blocks that were hashed so far stay cached.
   /// - Complexity: O(blocks of the level + orders in blocks that changed).
   private mutating func levelHash(
     _ level: UInt32, _ pages: inout LevelPages, _ orders: borrowing OrderStore,
@@ -90,8 +91,8 @@ extension BookHasher {
         input.removeAll()
         return nil
       } else {
-        // Allocate a new block instead of reusing the old one. If the budget runs out, the orders after the new
-        // boundary then still belong to their old block.
+        // Allocate a new cache entry instead of overwriting the stale one. The new block may cover fewer orders, and if
+        // the work budget runs out, the remaining orders must still belong to the stale entry.
         cached = blocks.insert(LevelBlock())
         let hashed = hashBlock(slot, assigningTo: cached, orders, ids)
         unitsLeft -= hashed.count * SliceUnits.order
@@ -130,8 +131,8 @@ extension BookHasher {
     return block
   }
 
-  /// Like `dropEmpty`, for use after the new block `cached` has absorbed all orders before `next`. Frees the old blocks
-  /// that lost all their orders, and marks a block that lost only some of them as dirty.
+  /// Cleans up the cache after the rehashed block `cached` has taken over all orders before `next`. Frees the old
+  /// blocks that lost all their orders, and marks a block that lost only some of them as dirty.
   private mutating func dropAbsorbed(
     _ start: UInt32, by cached: UInt32, before next: UInt32, _ orders: borrowing OrderStore
   ) -> UInt32 {
@@ -166,7 +167,8 @@ extension BookHasher {
 }
 
 extension BookHasher {
-  /// Rehashes the dirty levels and updates their leaves in the books' price tries, until `unitsLeft` runs out.
+  /// Rehashes the price levels that have changed, and updates their leaves in each book's Merkle trie of prices, until
+  /// the work budget `unitsLeft` runs out.
   /// - Returns: whether no dirty level remains.
   mutating func refresh(
     _ ladder: inout PriceLadder, ofStops: Bool, _ books: inout BookTable, _ orders: borrowing OrderStore,

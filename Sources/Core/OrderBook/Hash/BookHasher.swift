@@ -9,12 +9,14 @@ struct BookHasher: ~Copyable {
   var trie = PriceTrie()
   /// The root, in `trie`, of the trie of account terms (each account's settings, see `AccountTerms`).
   var termsRoot = TrieRoot()
-  /// The roots, in `trie`, of the tries that hold the blocks of each `NameList`.
+  /// The roots, in `trie`, of one Merkle trie per `NameList`. These lists hold early cancels and per-account records,
+  /// and are hashed in blocks.
   var listRoots = InlineArray<4, TrieRoot>(repeating: TrieRoot())
   var blocks = Pool<LevelBlock>(capacity: 64)
   /// The cached hash of the tombstones (cancels that arrived before their orders). Used only before protocol version 4.
   @Checked var cachedTombstonesHash = Hash256.zero
-  /// Counts the hashing passes over the books. While it stays the same, the cached hashes have not been refreshed.
+  /// Counts the hashing passes over the books. The background check for memory corruption uses it to notice that the
+  /// cached hashes were refreshed between two of its steps.
   var generation: UInt64 = 0
   /// The cached hashes of the blocks of client order ids, oldest first.
   var idBlocks: ContiguousArray<ClientIDBlock> = []
@@ -79,7 +81,8 @@ struct BookHasher: ~Copyable {
   /// The hash of a trie's top node, or zero if the trie is empty.
   mutating func top(of root: TrieRoot) -> Hash256 { trie.hash(root: root.node, &input, sha) }
 
-  /// Performs a slice of the work for `top`: rehashes changed trie nodes until `unitsLeft` runs out.
+  /// Rehashes the changed nodes of a trie until the work budget `unitsLeft` runs out, so that a later `top(of:)` has
+  /// less to do.
   /// - Returns: whether the trie is up to date.
   mutating func refresh(_ root: TrieRoot, _ unitsLeft: inout Int) -> Bool {
     trie.refresh(root.node, &unitsLeft, &input, sha)

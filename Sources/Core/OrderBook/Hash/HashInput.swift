@@ -24,8 +24,8 @@ struct HashInput: ~Copyable {
     put(hash.word3.byteSwapped)
   }
 
-  /// Appends the top hash of a trie, in a field where older protocol versions have a 64-bit checksum. An empty trie is
-  /// still written as 8 zero bytes, so that the hashes of older order flows do not change.
+  /// Appends the root hash of a trie, in a field where older protocol versions have a 64-bit checksum. An empty trie is
+  /// still written as 8 zero bytes, so that a book that does not use the trie hashes as in those versions.
   mutating func put(trieTop top: Hash256) { if top == .zero { put(UInt64(0)) } else { put(top) } }
 
   /// Appends the canonical encoding of a value.

@@ -1,6 +1,7 @@
 import Primitives
 
-/// The hashes of the ledger's three parts: balances, transfers, and the deadlines of cancel-afters.
+/// The hashes of the ledger's three parts: balances, transfers, and the deadlines of cancel-afters (dead man's switches
+/// that cancel an account's orders).
 public struct LedgerHashes: Hashable, Sendable, ByteRecord {
   public var balances: Hash256
   public var transfers: Hash256
@@ -16,8 +17,8 @@ public struct LedgerHashes: Hashable, Sendable, ByteRecord {
 }
 
 extension MatchingEngine {
-  /// Whether any asset, transfer or cancel-after exists. If none does, the book hash and the snapshot are the same as
-  /// in version 0.1.0.
+  /// Whether any asset, transfer or cancel-after (dead man's switch) exists. If none does, the book hash and the
+  /// snapshot are the same as in version 0.1.0.
   var hasLedger: Bool { !ledger.assets.isEmpty || transfers.count > 0 || deadlines.count > 0 }
 
   /// The current hashes of the ledger, computed incrementally.

@@ -6,12 +6,12 @@ struct Application: Sendable {
   var sequence: UInt64
   /// The position of the engine's undo log before this entry was applied.
   var mark: UInt64
-  /// The position in the event tape at which this entry's events begin.
+  /// The position at which this entry's events, such as fills, begin in the event buffer (`OrderedLog.tape`).
   var tapeStart: UInt64
-  /// The total `Effort` of all entries that were applied before this entry.
+  /// The total estimated CPU cost (`Effort`) of all entries that were applied before this entry.
   var effortStart: Int
-  /// The part of this entry's effort that is charged to its account. It excludes work for other accounts, such as their
-  /// stops and expiries.
+  /// The part of this entry's estimated CPU cost (`Effort`) that is charged to the account that sent it. It excludes
+  /// work for other accounts, such as triggering their stop orders and expiring their orders.
   var ownEffort: Int
   var dot: Dot { Dot(origin: key.origin, sequence: sequence) }
 }

@@ -11,7 +11,8 @@ public struct ArrivalHistory: Sendable {
   public static let arrivalsMax = 262_144
   static let finalsMax = 393_216
   static let rollbacksMax = 16_384
-  /// The final frontier is sampled at most once in this interval. So a reported time of finality may be this much late.
+  /// The timestamp up to which entries are final is sampled at most once in this interval. So the time at which an
+  /// entry is reported to have become final may be this much late.
   static let finalMilliseconds: UInt64 = 10
 
   /// The arrival of one batch at this node.
@@ -66,7 +67,8 @@ public struct ArrivalHistory: Sendable {
     rollbacks.append(Rollback(first: first, last: last, depth: UInt64(depth), milliseconds: milliseconds).row)
   }
 
-  /// Records that `view` closed or sealed an origin's log. Only the first such view after view `openIn` is kept.
+  /// Records the number of the view that ended an origin's log, temporarily or for good. The log was last open in view
+  /// `openIn`, and only the first view that ended it after that is kept.
   mutating func recordEnd(of origin: OriginIndex, view: UInt64, openIn: UInt64) {
     if ends[origin] ?? 0 <= openIn { ends[origin] = view }
   }
@@ -85,8 +87,8 @@ public struct ArrivalHistory: Sendable {
     return nil
   }
 
-  /// The number of the view that ended an origin's log. Nil if the log has not ended, or ended before this node
-  /// started.
+  /// The number of the view (cluster configuration) that closed an origin's log to further entries. Nil if the log has
+  /// not ended, or ended before this node started.
   public func end(of origin: OriginIndex) -> UInt64? { ends[origin] }
 
   /// The local time at which this timestamp became final on this node, at most 10 ms late. Nil if the timestamp is not
@@ -97,7 +99,7 @@ public struct ArrivalHistory: Sendable {
     guard block < finals.blocks.count else { return nil }
     let rows = finals.rows(of: finals.blocks[block])
     guard let position = rows.firstIndex(where: { $0[1] >= stamp.value }) else { return nil }
-    // A timestamp below the oldest remaining sample may have become final at any earlier time.
+    // If the timestamp is below the oldest remaining sample, the time at which it became final is unknown.
     return block > 0 || position > 0 || rows[0][1] == stamp.value ? rows[position][0] : nil
   }
 

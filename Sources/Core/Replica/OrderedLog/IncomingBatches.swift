@@ -6,7 +6,8 @@ import Primitives
 /// The batches that peers delivered in this turn (event-loop iteration). Their signatures are verified when the turn
 /// ends.
 struct IncomingBatches: Sendable {
-  /// The batches that one log received in this turn, the log's state before them, and the sender of the newest batch.
+  /// The batches that one log received in this event-loop iteration, and the sender of the newest batch. It also holds
+  /// the log's previous end, so that the batches can be removed if a signature is bad.
   struct Growth: Sendable {
     var origin: OriginIndex
     var headBefore: Head
@@ -49,15 +50,15 @@ extension Replica {
     if takeForRepair(sealed, header) { return }
     if header.firstSequence <= orderedLog[origin].held.sequence { compare(sealed, header, from: peer) }
     if origin == me, !receiveOwn(sealed, header, from: peer) { return }
-    // The batch is void: a view ended its author's log before this batch.
+    // Ignore the batch if a view change has ended its author's log at an earlier entry.
     if let end = orderedLog[origin].end, header.lastSequence > end { return }
     let held = orderedLog[origin].held.sequence
     if header.lastSequence <= held {
       incoming.duplicates += 1
       return gossip.receiveDuplicate(origin, through: header.lastSequence, from: peer)
     }
-    // One view may have truncated this log and a later view reopened it, both in this turn. The pending disk commit
-    // would then truncate this batch too. So ignore the batch now; repair fetches it again afterwards.
+    // One view change may have truncated this log and another reopened it, both in this event-loop iteration. The
+    // truncation is not on disk yet, and would remove this batch too. So ignore the batch; it is requested again later.
     guard !commits.cuts.contains(origin), takesForked(header) else { return }
     let source = BatchSource(peer: peer, origin: peers.origin(of: peer))
     if header.firstSequence > held + 1 {
@@ -74,7 +75,7 @@ extension Replica {
   }
 
   /// Decodes a batch that directly follows an origin's log, and appends it provisionally. `accept` verifies its
-  /// signature at the end of the turn. Returns false if the batch is invalid.
+  /// signature at the end of this event-loop iteration. Returns false if the batch is invalid.
   private mutating func extend(_ origin: OriginIndex, with sealed: SealedBatch, from source: BatchSource) -> Bool {
     // Read single fields only. Holding a copy of the log would make the append below copy all its batches
     // (copy-on-write).
@@ -118,22 +119,23 @@ extension Replica {
     return signatures.isValid(signature, of: message, by: author.publicKey)
   }
 
-  /// Verifies the batches that arrived in this turn, then stores the valid ones and offers them to peers.
+  /// Verifies the batches that arrived in this event-loop iteration, then stores the valid ones and offers them to
+  /// peers.
   ///
   /// A log is a hash chain, so the signature of its newest batch covers all earlier batches. One signature check per
-  /// origin and turn is therefore enough. No batch is stored, acked, applied or forwarded before this check.
+  /// log and iteration is therefore enough. No batch is stored, acked, applied or forwarded before this check.
   mutating func accept(_ grown: [IncomingBatches.Growth], _ actions: inout [GossipAction]) {
     for growth in grown {
       var batches = growth.batches
       if !isSigned(batches[batches.count - 1]) {
-        // The author may have forked its log, and batches of both branches may have arrived in this turn. Keep the
-        // batches before the first bad signature.
+        // The author may have signed two conflicting logs (a fork), and batches of both may have arrived together. Keep
+        // the batches before the first bad signature.
         batches.removeSubrange((batches.firstIndex { !isSigned($0) } ?? 0)...)
         let last = batches.last
         orderedLog[growth.origin].truncate(
           to: last?.head ?? growth.headBefore, stamp: last?.lastStamp ?? growth.stampBefore)
-        // The rejected batches may belong to another branch of this author's log. If a view is based on that branch,
-        // drop the branch that this node holds.
+        // If the author forked its log, the rejected batches may belong to the other branch. If the members have agreed
+        // on that branch in a view change, discard the branch that this node holds.
         if batches.isEmpty, awaitsMore(of: growth.origin), dropBranch(of: growth.origin) { continue }
         if !searchFork(of: growth.origin, with: growth.source.peer, isOnProbation: true) {
           refuse(growth.source.peer, badSignatureOf: growth.origin, reason: "batch with a bad signature")
@@ -151,19 +153,20 @@ extension Replica {
     isValid(batch.signature, view: batch.view, origin: batch.origin, head: batch.head)
   }
 
-  /// Makes all entries visible that are not quarantined. If a newly visible entry sorts before entries that are already
-  /// applied, rolls those entries back.
+  /// Releases received entries for execution, except those whose timestamps are too far in the future (quarantined). If
+  /// a released entry sorts before entries that are already applied, rolls those entries back.
   mutating func makeEntriesVisible() {
     var lowest: OrderKey?
     for index in orderedLog.live {
       let origin = OriginIndex(UInt32(index))
       let before = orderedLog[origin].visible
-      // Never quarantine this node's own entries, even if its clock has jumped back since it wrote them.
+      // Never hold back this node's own entries as being from the future, even if its clock has jumped back since it
+      // wrote them.
       let newest = orderedLog[origin].makeVisible(nowMilliseconds: origin == me ? .max : now.wallMilliseconds)
       updateQuarantine(origin)
       guard let newest else { continue }
-      // An entry from the future can be visible because it is in a view's base. Its timestamp must not advance the
-      // local clock.
+      // An entry with a timestamp far in the future is normally held back, but not if a view change has agreed to keep
+      // it. Such a timestamp must not advance the local clock.
       if origin == me || !clock.isTooFarAhead(newest) { clock.merge(newest) }
       acknowledge(origin)
       if before == orderedLog[origin].applied, let key = orderedLog[origin].nextKey {
@@ -175,8 +178,8 @@ extension Replica {
 
   // MARK: Quarantine
 
-  /// Updates an origin's quarantine state after an attempt to make its entries visible. Reports the start of each
-  /// quarantine episode.
+  /// Records whether an origin's entries are being held back (quarantined) because their timestamps are too far in the
+  /// future. Notifies the operator when such an episode begins.
   mutating func updateQuarantine(_ origin: OriginIndex) {
     guard orderedLog[origin].hasQuarantined else {
       if orderedLog[origin].quarantine.sinceMicroseconds != nil { orderedLog[origin].quarantine.clear() }
@@ -194,8 +197,8 @@ extension Replica {
   ///
   /// Returns no member if the local clock is probably the wrong one: when at least half of the members appear to be
   /// ahead, or when peers have had to correct the local clock. Also returns no member if this node's own latest
-  /// timestamp is too far ahead, because most clocks have then jumped back. A member of higher `rank` waits longer, so
-  /// that usually only one member makes the proposal.
+  /// timestamp is too far ahead of the current time, which means that most clocks have jumped back. A member of higher
+  /// `rank` waits longer, so that usually only one member makes the proposal.
   func membersTooFarAhead(rank: Int) -> [OriginIndex] {
     let micros = now.monotonicMicroseconds
     let timeout = Quarantine.timeoutMicroseconds + UInt64(rank) * Self.proposalStaggerMicroseconds
@@ -211,17 +214,21 @@ extension Replica {
 /// Tracks how long an origin's batches have been held back because their timestamps are too far ahead of the local
 /// time.
 struct Quarantine: Sendable {
-  /// A quarantine episode ends when no batch has been held back for this long. Each episode is reported only once.
+  /// Batches with timestamps too far in the future are held back, and each episode of this is reported only once. An
+  /// episode ends when no batch has been held back for this long.
   static let episodeMicroseconds: UInt64 = 10_000_000
-  /// If a member's batches are held back for longer than this, the node proposes to drop or remove that member.
+  /// If a member's batches are held back for longer than this because of their future timestamps, the node proposes to
+  /// drop or remove that member.
   static let timeoutMicroseconds: UInt64 = 1_000_000
 
-  /// Since when batches have been held back without interruption. Nil while no batch is held back.
+  /// Since when batches with future timestamps have been held back without interruption. Nil while no batch is held
+  /// back.
   private(set) var sinceMicroseconds: UInt64?
   private var lastMicroseconds: UInt64?
 
-  /// Records that batches are being held back now.
-  /// - Returns: whether this starts a new episode.
+  /// Records that batches are being held back now, because their timestamps are too far in the future.
+  /// - Returns: whether this starts a new episode, which means that no batch was held back in the last
+  ///   `episodeMicroseconds`.
   mutating func recordWaiting(nowMicroseconds now: UInt64) -> Bool {
     let isNew = lastMicroseconds.map { now >= $0 + Self.episodeMicroseconds } ?? true
     sinceMicroseconds = sinceMicroseconds ?? now

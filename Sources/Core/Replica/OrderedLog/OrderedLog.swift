@@ -4,10 +4,11 @@ import Primitives
 
 /// Merges the logs of all origins into one total order, and applies their entries to the order book in that order.
 ///
-/// Entries are ordered by their sort key (timestamp, origin). The book is the replay of all visible entries in this
-/// order, and depends on nothing else. If an entry arrives after later entries were applied, the later entries are
-/// rolled back and applied again. The applied entries that are not final yet form the `tail`, and only they can be
-/// rolled back. Their events, such as fills, stay in `tape` until the entries are final.
+/// Entries are ordered by their sort key (timestamp, origin). The book is the replay of the received entries in this
+/// order, and depends on nothing else. An entry whose timestamp is too far in the future is held back until the clock
+/// catches up. If an entry arrives after later entries were applied, the later entries are rolled back and applied
+/// again. The applied entries that are not final yet form the `tail`, and only they can be rolled back. Their events,
+/// such as fills, stay in `tape` until the entries are final.
 ///
 /// An origin is the author of one log. Each writer appends to its `OwnLog`, and receives the entries of other origins
 /// as `IncomingBatches`. This type holds one `OriginLog` for each origin. The module `EventLog` defines entries,
@@ -17,9 +18,9 @@ struct OrderedLog: ~Copyable {
   /// such as an order with many fills, counts as several.
   static let rollbackPauseMicroseconds: UInt64 = 20
   static let rollbackPauseMicrosecondsMax: UInt64 = 100_000
-  /// If more than this many entries wait to be applied, the node first waits until they are complete, which means that
-  /// no earlier entry can still arrive. The next two constants are the timeouts of that wait, in small and in large
-  /// views.
+  /// If more than this many entries wait to be applied, the node applies them only once no earlier entry can still
+  /// arrive, to avoid a large rollback. The next two constants are the timeouts of that wait, in small and in large
+  /// clusters.
   static let eagerUnappliedMax: UInt64 = 1_024
   static let completionMicroseconds: UInt64 = 50_000
   static let slowCompletionMicroseconds: UInt64 = 500_000
@@ -27,12 +28,13 @@ struct OrderedLog: ~Copyable {
   var engine = MatchingEngine()
   var logs: [OriginLog]
   /// Indices of the logs that may still grow or that hold entries which are not final, ascending. Hot loops iterate
-  /// over this list, and so skip the logs that were sealed long ago.
+  /// over this list, and so skip the logs that ended long ago.
   private(set) var live: [Int]
-  /// Indices of the logs that are not retired (see `retire`), ascending. The work for each view change, digest or tick
-  /// visits only these logs.
+  /// Indices of all logs except the retired ones, ascending. A retired log has ended, is entirely final, and was freed
+  /// from memory. Periodic work and view changes visit only the logs in this list.
   private(set) var active: [Int]
-  /// The last sequence number of each retired log. `retiredEntries` is the sum of these numbers.
+  /// The last sequence number of each retired log (one that has ended and was freed from memory). `retiredEntries` is
+  /// the sum of these numbers.
   private var retired = VersionVector()
   private var retiredEntries: UInt64 = 0
   /// The maximum number of final batches that stay in memory for each origin.
@@ -43,7 +45,7 @@ struct OrderedLog: ~Copyable {
   private(set) var effort = 0
   private(set) var finalKey = OrderKey.zero
   private(set) var counters = ApplicationCounts()
-  /// Final entries, with their events, that the node has not consumed yet.
+  /// Entries that have become final, with their events. They wait here until the node collects them for order history.
   var finalRun = AppliedRun()
   /// Whether final entries are added to `finalRun`. False if their consumer recomputes them from the log instead.
   var keepsFinalRun = true
@@ -54,9 +56,11 @@ struct OrderedLog: ~Copyable {
   private(set) var version: UInt64 = 0
 
   var hasRecovered = false
-  /// Until this time, in microseconds, the node applies only entries that are final or complete.
+  /// The end of the pause after a rollback, in microseconds. Until then the node applies an entry only if no earlier
+  /// entry can still arrive.
   private var tentativePausedUntil: UInt64 = 0
-  /// The last observed complete frontier (the timestamp up to which all entries have arrived), and when it last moved.
+  /// The timestamp up to which all entries had arrived at the last check, and when that timestamp last advanced. Used
+  /// to detect that it has stalled.
   private var completeSeen: (stamp: Stamp, microseconds: UInt64) = (.zero, 0)
 
   /// Scratch space for `rollBack`: the sequence number to which each origin's log is rewound, or `UInt64.max` if the
@@ -114,7 +118,7 @@ struct OrderedLog: ~Copyable {
     return vector
   }
 
-  /// The events of the tail entry at `index`. Use the result at once: it points into `tape`.
+  /// The events of the tentatively applied entry at `index` in `tail`. Use the result at once: it points into `tape`.
   func events(ofTail index: Int) -> EngineEvents {
     tape.run(from: tail[index].tapeStart, to: tapeEnd(ofTail: index))
   }
@@ -123,7 +127,7 @@ struct OrderedLog: ~Copyable {
     index + 1 < tail.count ? tail[index + 1].tapeStart : tape.end
   }
 
-  /// The total effort of the tail entries from `index` to the end.
+  /// The total estimated cost (`Effort`) of the tentatively applied entries from `index` to the end of `tail`.
   func effort(fromTailIndex index: Int) -> Int { index < tail.count ? effort - tail[index].effortStart : 0 }
 
   var appliedVector: VersionVector { vector { $0.applied } }
@@ -135,7 +139,7 @@ struct OrderedLog: ~Copyable {
     return oldestUnapplied
   }
 
-  /// The timestamp of the oldest visible entry that has not been applied yet.
+  /// The timestamp of the oldest entry that is ready to be applied and has not been applied yet.
   var oldestUnapplied: Stamp? {
     var oldest: Stamp?
     for index in live {
@@ -144,7 +148,8 @@ struct OrderedLog: ~Copyable {
     return oldest
   }
 
-  /// Appends a batch to its origin's log, and puts that log back into `live` if it had been removed.
+  /// Appends a batch to its origin's log, and puts that log back into `live` (the logs that the merge visits) if it had
+  /// been removed.
   /// - Precondition: the batch directly follows the log's last batch.
   mutating func append(_ batch: Batch) {
     logs[batch.origin.int].append(batch)
@@ -156,7 +161,8 @@ struct OrderedLog: ~Copyable {
     if position == live.count || live[position] != index { live.insert(index, at: position) }
   }
 
-  /// Removes from `live` every log whose entries are all final, except the logs of `members`.
+  /// Removes from `live` (the logs that the merge visits) every log whose entries are all final, except the logs of
+  /// `members`.
   mutating func pruneLive(keeping members: [OriginIndex]) {
     live.removeAll { index in
       logs[index].final == logs[index].held.sequence && !members.contains { $0.int == index }
@@ -180,9 +186,9 @@ struct OrderedLog: ~Copyable {
     return origins
   }
 
-  /// Applies, in sort-key order, at most `count` visible entries with timestamps up to `limit`. Stops early once the
+  /// Applies, in sort-key order, at most `count` pending entries with timestamps up to `limit`. Stops early once the
   /// entries have cost `effortMax`.
-  /// - Precondition: no unapplied visible entry sorts before an applied entry. If one does, call `rollBack` first.
+  /// - Precondition: no pending entry sorts before an applied entry. If one does, call `rollBack` first.
   /// - Returns: the number of entries applied.
   mutating func apply(through limit: Stamp, atMost count: Int, effortMax: Int = .max) -> Int {
     let effortEnd = effort + min(effortMax, .max - effort)
@@ -259,12 +265,12 @@ struct OrderedLog: ~Copyable {
     }
   }
 
-  /// The index of the first tail entry whose key is greater than `key`.
+  /// The index in `tail` of the first tentatively applied entry whose sort key is greater than `key`.
   func tailIndex(above key: OrderKey) -> Int {
     (0..<tail.count).firstInOrder { tail[$0].key > key }
   }
 
-  /// Rolls back the tail entries from `index` to the end.
+  /// Rolls back the tentatively applied entries from `index` to the end of `tail`.
   /// - Complexity: O(entries undone).
   mutating func rollBack(toTailIndex index: Int) {
     guard index < tail.count else { return }
@@ -296,12 +302,14 @@ struct OrderedLog: ~Copyable {
     tentativePausedUntil = max(tentativePausedUntil, now + pause)
   }
 
-  /// Whether the node may now apply entries above the complete frontier, where an earlier entry may still arrive.
+  /// Whether the node may now apply entries speculatively: those later than `complete`, the timestamp up to which all
+  /// entries have arrived.
   ///
-  /// Returns false during the pause after a rollback. Also returns false while the backlog is so large that most of it
-  /// would be rolled back, because the frontier will cover those entries shortly. If the frontier stalls beyond a
-  /// timeout, the entries are applied anyway.
-  /// - Parameter isPrompt: false in a large view, whose writers need longer to send their promises under such a load.
+  /// Returns false during the pause after a rollback. Also returns false while the backlog is so large that late
+  /// entries would roll most of it back; `complete` will soon pass those entries anyway. If `complete` stalls beyond a
+  /// timeout, the backlog is applied regardless.
+  /// - Parameter isPrompt: false in a large cluster, where `complete` advances less often under load. The timeout is
+  ///   then longer.
   mutating func mayApplyTentative(complete: Stamp, isPrompt: Bool, nowMicroseconds now: UInt64) -> Bool {
     guard now >= tentativePausedUntil else { return false }
     if complete != completeSeen.stamp { completeSeen = (complete, now) }
@@ -338,7 +346,7 @@ struct OrderedLog: ~Copyable {
   }
 
   /// Runs `body` on the book as of the last final entry: rolls back the tentative entries, calls `body`, and applies
-  /// them again. Afterwards only the two counters of checkpoint rollbacks have changed.
+  /// them again. The only lasting change is to the statistics `checkpointRollbacks` and `checkpointUndone`.
   /// - Complexity: O(tail), plus the cost of `body`.
   mutating func withFinalBook<Result>(_ body: (inout MatchingEngine) -> Result) -> Result {
     let depth = tail.count
@@ -346,7 +354,8 @@ struct OrderedLog: ~Copyable {
     let before = (counters: counters, version: version)
     rollBack(toTailIndex: 0)
     let result = body(&engine)
-    // All other unapplied entries sort after the former tail, so this applies exactly the entries that were undone.
+    // All other unapplied entries sort after the entries that were just undone, so this reapplies exactly the undone
+    // ones.
     let reapplied = apply(through: Stamp(UInt64.max), atMost: depth)
     precondition(reapplied == depth, "the tail is visible")
     (counters, version) = before
@@ -390,17 +399,17 @@ struct OrderedLog: ~Copyable {
   /// caller reads them again.
   private static let finalEntriesMax = 64
 
-  /// Finalises the next run of tail entries, starting at `index`, whose timestamps are not later than `stamp`. A run is
-  /// either consecutive packed entries of one batch, or a single entry that its batch stores separately. Returns nil if
-  /// the entry at `index` is later than `stamp` or does not exist.
+  /// Finalises the next run of tentatively applied entries, starting at `index` in `tail`, whose timestamps are not
+  /// later than `stamp`. A run is either consecutive fixed-size entries of one batch, or a single entry that does not
+  /// fit that size. Returns nil if the entry at `index` is later than `stamp` or does not exist.
   ///
   /// This is one step of `finalize`, for a caller that inspects each entry. Start at index 0, advance by the length of
   /// each run, and then call `releaseFinal`.
   mutating func finalizeNext(at index: Int, through stamp: Stamp) -> FinalEntries? {
     guard index < tail.count, tail[index].key.stamp <= stamp else { return nil }
     if index == 0, keepsFinalRun, finalRun.isEmpty {
-      // The history tables keep a long run together with its storage, so the next run starts with no capacity. Reserve
-      // it in one step.
+      // When order history collects a long `finalRun`, it keeps the buffer too, so the next `finalRun` starts with no
+      // capacity. Reserve the capacity in one step.
       finalRun.reserve(items: tailIndex(above: OrderKey(stamp: stamp, origin: OriginIndex(.max))))
     }
     let origin = tail[index].key.origin
@@ -452,7 +461,8 @@ struct OrderedLog: ~Copyable {
     tail.removeFirst(count)
     tape.trim(to: tapeEnd)
     for index in live { logs[index].evict(beyond: retainedBatchesMax) }
-    // A replay goes through the log of every origin that ever existed. Keep `live` short meanwhile.
+    // Replaying history touches every log that ever existed. Remove the finished logs from `live`, so that the loops
+    // over that list stay fast.
     if live.count > 2 * Limits.membersMax { pruneLive(keeping: []) }
   }
 }

@@ -21,12 +21,13 @@ struct OriginLog: Sendable {
   let chainStart: Hash256
   private(set) var held: Head
   private(set) var heldStamp: Stamp = .zero
-  /// The last sequence number that may be applied. Any later entries are quarantined, because their timestamps are too
-  /// far ahead.
+  /// The last sequence number that may be applied. Any later entries are held back (quarantined), because their
+  /// timestamps are too far in the future.
   private(set) var visible: UInt64 = 0
   /// The last sequence number that is on this node's disk.
   private(set) var durable: UInt64 = 0
-  /// The head that this node acks: the end of the newest batch that is both on disk and visible.
+  /// The position up to which this node acknowledges the log to its peers: the end of the newest batch that is on disk
+  /// and is not held back because of a future timestamp.
   private(set) var acked: Head
   private(set) var applied: UInt64 = 0
   private(set) var final: UInt64 = 0
@@ -35,17 +36,17 @@ struct OriginLog: Sendable {
   private var isFrozen = false
   /// Whether a fork of this log has already been reported.
   var isForkNoticed = false
-  /// The sequence number at which a view has ended this log. Nil while the log may grow.
+  /// The sequence number at which a view change has ended this log. Nil while the log may grow.
   var end: UInt64?
-  /// The origin is no longer a member, so `end` is permanent.
+  /// True if the log's author is no longer a member, so that the log can never be reopened after `end`.
   var isSealed = false
-  /// Entries up to this sequence number are never quarantined, whatever their timestamps. They are in a view's base,
-  /// the prefix of the log that the view guarantees.
+  /// The members have agreed in a view change to keep the log up to this sequence number. So these entries are never
+  /// held back, even if their timestamps are far in the future.
   private var trustedThrough: UInt64 = 0
-  /// The head that was on disk when the node started.
+  /// The end of the log on disk when the node started. The node may have acked that much before the restart.
   private var recovered: Head?
   var quarantine = Quarantine()
-  /// The log will never change again, and none of its batches is in memory.
+  /// True once the log has ended and was freed: it will never change again, and none of its batches is in memory.
   private(set) var isRetired = false
 
   /// The end of the prefix that is not in memory, because it was evicted or never loaded. That whole prefix is final.
@@ -108,7 +109,7 @@ struct OriginLog: Sendable {
     heldStamp = batch.lastStamp
   }
 
-  /// Removes the batches after `head`. They must have been appended only, and neither applied nor stored.
+  /// Removes the batches after `head`. None of them may have been applied or written to disk yet.
   mutating func truncate(to head: Head, stamp: Stamp) {
     precondition(head.sequence >= visible && head.sequence >= applied)
     while let last = batches.last, last.lastSequence > head.sequence {
@@ -119,12 +120,12 @@ struct OriginLog: Sendable {
     heldStamp = stamp
   }
 
-  /// Ends the log at `head`. All later entries become void (they have no effect), even if they are already on disk.
+  /// Ends the log at `head`, and discards (voids) all later entries, even if they are already on disk.
   /// - Precondition: no entry after `head` is applied.
-  /// - Returns: the void batches, in order.
+  /// - Returns: the discarded batches, in order.
   mutating func voidEntries(after head: Head) -> [Batch] {
     precondition(applied <= head.sequence && final <= head.sequence)
-    // Otherwise `everAcked` would keep reporting void entries that were on disk when the node started.
+    // Lower `recovered` too. Otherwise `everAcked` would keep counting the discarded entries as acked.
     if let start = recovered, start.sequence > head.sequence { recovered = head }
     orphans.removeAll()
     guard held.sequence > head.sequence else { return [] }
@@ -141,9 +142,9 @@ struct OriginLog: Sendable {
     return void.reversed()
   }
 
-  /// Makes batches visible, in order, as long as their timestamps are not too far ahead of the node's time or they are
-  /// in a view's base.
-  /// - Returns: the newest timestamp that became visible, or nil if no batch did.
+  /// Releases received batches for execution, in order. Stops at the first batch whose timestamp is too far ahead of
+  /// the node's time, unless a view change has agreed to keep that batch.
+  /// - Returns: the newest timestamp that was released, or nil if no batch was.
   mutating func makeVisible(nowMilliseconds: UInt64) -> Stamp? {
     guard visible < held.sequence else { return nil }
     var newest: Stamp?
@@ -162,11 +163,12 @@ struct OriginLog: Sendable {
     return newest
   }
 
-  /// Makes the entries up to `sequence` visible without checking their timestamps. Use it for entries that are known to
-  /// have been visible before. `sequence` may be in the middle of a batch.
+  /// Releases the entries up to `sequence` for execution, without checking whether their timestamps are too far in the
+  /// future. Use it for entries that are known to have passed that check before. `sequence` may be in the middle of a
+  /// batch.
   mutating func makeVisible(through sequence: UInt64) { visible = max(visible, min(sequence, held.sequence)) }
 
-  /// Whether any held entries are quarantined because their timestamps are too far ahead.
+  /// Whether any received entries are held back (quarantined) because their timestamps are too far in the future.
   var hasQuarantined: Bool { visible < held.sequence }
 
   mutating func becameDurable(through sequence: UInt64) {
@@ -175,14 +177,14 @@ struct OriginLog: Sendable {
     refreshAck()
   }
 
-  /// The end of the newest batch on disk, whether or not it is visible. This is never below any ack that the node has
-  /// sent. `acked` can be, because a batch that was visible before a restart may be quarantined again afterwards.
+  /// The end of the newest batch on disk, including batches that are held back because of future timestamps. It covers
+  /// every ack that this node has sent. `acked` may cover less, because a restart can hold back an acked batch again.
   var onDisk: Head { head(upTo: durable) }
 
   mutating func finishRecovery() { recovered = onDisk }
 
-  /// The highest head that this node may ever have acked, also before a restart. Acks are not stored, so every batch
-  /// that was on disk at startup counts as acked.
+  /// The furthest log position that this node may ever have acked, including before a restart. Acks are not stored, so
+  /// every batch that was on disk at startup counts as acked.
   var everAcked: Head { recovered.flatMap { $0.sequence > acked.sequence ? $0 : nil } ?? acked }
 
   mutating func trust(through sequence: UInt64) { trustedThrough = max(trustedThrough, sequence) }
@@ -262,7 +264,8 @@ struct OriginLog: Sendable {
     return hash(at: head.sequence) == head.hash
   }
 
-  /// The chain hash at the end of the batch that contains the last applied entry. Nil if no entry is applied.
+  /// The chain hash at the end of the batch that contains the last applied entry. It identifies which branch was
+  /// applied if the author has forked its log. Nil if no entry is applied.
   var appliedBranch: Hash256? {
     guard applied > 0 else { return nil }
     if applied <= memoryStart.head.sequence { return memoryStart.head.hash }
@@ -298,15 +301,15 @@ struct OriginLog: Sendable {
 
   // MARK: Applying
 
-  /// The sort key of the next entry to apply. Nil if all visible entries are applied.
+  /// The sort key of the next entry to apply. Nil if no entry is ready to be applied.
   @inline(__always) var nextKey: OrderKey? {
     guard applied < visible else { return nil }
     return OrderKey(stamp: batches[applyCursor.batch].entries.stamp(at: applyCursor.entry), origin: origin)
   }
 
   /// The batch that contains the next entry to apply, that entry's position in the batch, and how many of the batch's
-  /// entries are visible from there on.
-  /// - Precondition: a visible entry is waiting to be applied.
+  /// entries are ready to be applied from there on.
+  /// - Precondition: an entry is ready to be applied.
   var nextToApply: (batch: Batch, position: Int, count: Int) {
     let batch = batches[applyCursor.batch]
     return (batch, applyCursor.entry, min(batch.entries.count - applyCursor.entry, Int(visible - applied)))
@@ -350,7 +353,7 @@ struct OriginLog: Sendable {
   /// Whether the log has ended, and all of its entries are final and on disk.
   var isComplete: Bool { end == final && held.sequence == final && durable == final }
 
-  /// Frees all batches in memory, and marks the log as retired.
+  /// Frees all batches of a log that has ended, and marks the log as retired, so that periodic work skips it.
   /// - Precondition: `isComplete`.
   mutating func retire() {
     memoryStart = finalBase

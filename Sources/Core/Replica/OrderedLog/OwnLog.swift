@@ -7,24 +7,28 @@ import Primitives
 /// which the node has promised to log nothing more.
 struct OwnLog: Sendable {
   var open: BatchBuilder
-  /// The number of client entries in the open batch.
+  /// The number of clients' commands in the batch that is being filled.
   var openCount = 0
   /// The batches that were closed and signed in this event-loop iteration.
   var sealed: [Batch] = []
   /// The last promise that this node sent: it will write no further entry at or below that timestamp.
   var lastBeat: Beat? { didSet { hasSentBeat = hasSentBeat || lastBeat != nil } }
-  /// Whether this node has sent a `Beat` since it started. A beat is its promise to log nothing more at or below a
-  /// timestamp.
+  /// Whether this node has sent a `Beat` (a promise to log nothing more at or below a timestamp) since it started. A
+  /// node that loses its role as a writer before its first beat was merely down, and is not penalised as a slow node.
   private(set) var hasSentBeat = false
-  /// Resubmits this node's void entries: those that a view change truncated from its earlier logs.
+  /// Resubmits the commands that this node had logged, but that a view change discarded when it truncated the node's
+  /// log.
   var voidTails: Resubmitter
-  /// The time at which this node learnt of void entries. Once this timestamp is final here, the node has received
-  /// everything that the writers had sent by then.
+  /// The time at which this node learnt that a view change had discarded some of its entries. Clients may have retried
+  /// those commands on other nodes. So the node waits until all entries up to this time are final before it reports the
+  /// outcomes. Nil if it is not waiting.
   var catchUpStamp: Stamp?
   var revocations = Revocations()
-  /// The disk commit that stores `revocations`.
+  /// The number of the disk write that stores `revocations`, the accounts whose keys were recently revoked. Used to
+  /// check whether that list is durable yet.
   var revocationsCommit: CommitNumber = 0
-  /// Whether this node has compared the shared account keys with its peers. Nil if the node shares no account keys.
+  /// Whether this node has synchronised the accounts' API keys with its peers, and so knows which keys were revoked. It
+  /// must know that before it resubmits discarded orders. Nil if this node does not share keys with its peers.
   var areKeysCompared: Bool?
   var confirmation = DiskConfirmation()
   var term = Term.plain
@@ -45,7 +49,8 @@ struct OwnLog: Sendable {
 /// Tracks whether other members have confirmed that this node's disk holds the node's entire own log.
 ///
 /// The disk may have been restored from an older copy. The node would then sign different entries under sequence
-/// numbers that it has already used. So until enough members confirm, it accepts no orders and sends no promises.
+/// numbers that it has already used. So until enough members confirm, it accepts no orders and sends no promises
+/// (statements that it will log nothing more up to a timestamp).
 struct DiskConfirmation: Sendable {
   /// How long a member has to prove its claim that it holds more of this node's log than this node does.
   static let claimMicroseconds: UInt64 = 2_000_000
@@ -60,13 +65,16 @@ struct DiskConfirmation: Sendable {
   private(set) var confirmedBy: Set<OriginIndex> = []
   /// The members that hold more of this node's log than its disk does, each with the last sequence number it holds.
   private var holders: [(member: OriginIndex, sequence: UInt64)] = []
-  /// This node became a member after it started. Its log is new, and so needs no confirmation.
+  /// True if this node joined the cluster since the process started. Its log is then new, so peers need not confirm
+  /// that its disk has lost none of that log.
   private var hasJoined = false
-  /// This node has already acted on the confirmation. Members that join later need not confirm.
+  /// True once enough members have confirmed that this node's disk holds its entire log, and the node has acted on
+  /// that. Members that join later need not confirm it again.
   private var isSettled = false
   /// A member's pending claim that it holds more of this node's log than the local disk does.
   private(set) var claim: Claim?
-  /// The last claimed sequence number that was not proven in time. Later claims up to this number are ignored.
+  /// A peer may claim to hold more of this node's log than the local disk does. This is the sequence number of the last
+  /// such claim that was not proven in time. Later claims up to this number are ignored.
   private var unproven: UInt64 = 0
 
   mutating func markJoined() { hasJoined = true }
@@ -79,14 +87,15 @@ struct DiskConfirmation: Sendable {
     holders.append((member, sequence))
   }
 
-  /// Records that this node has recovered its log up to `sequence`. Members that hold no more than that now count as
-  /// having confirmed.
+  /// Records that this node has recovered its own log up to `sequence`. A member that holds no more than that now
+  /// counts as confirming that the local copy is complete.
   mutating func caughtUp(through sequence: UInt64) {
     for holder in holders where holder.sequence <= sequence { confirm(holder.member) }
     if let claimed = claim?.sequence, claimed <= sequence { claim = nil }
   }
 
-  /// Clears the confirmations and the pending claim. Called when this node stops being a member.
+  /// Forgets all that peers have reported about how much of this node's log they hold. Called when this node stops
+  /// being a member.
   mutating func reset() {
     confirmedBy.removeAll()
     holders.removeAll()
@@ -101,7 +110,8 @@ struct DiskConfirmation: Sendable {
     return true
   }
 
-  /// Removes and returns the pending claim if it was not proven in time, so that it no longer blocks this node.
+  /// Removes and returns a peer's claim to hold more of this node's log, if the peer has not proven it in time. The
+  /// claim then no longer stops this node from writing.
   mutating func expireClaim(nowMicroseconds now: UInt64) -> Claim? {
     guard let ended = claim, now >= ended.untilMicroseconds else { return nil }
     claim = nil
@@ -109,16 +119,16 @@ struct DiskConfirmation: Sendable {
     return ended
   }
 
-  /// Whether enough members have confirmed.
+  /// Whether enough members have confirmed that they hold no more of this node's log than its disk does.
   ///
   /// An entry is final once a majority has acked it, and this node may be part of that majority. Every such majority
   /// must contain a member that has confirmed. So the members that have not answered must be too few to form a majority
-  /// together with this node. A node that has lost its entire disk has also lost its store token, and is no longer a
-  /// member.
+  /// together with this node. A node that has lost its entire disk needs no such check: the disk's random id
+  /// (`StoreToken`) is gone too, so the node is no longer a member.
   ///
   /// From protocol version 2 on, unreachable members stay in the view, and any majority must still be able to continue.
   /// So confirmations from all other writers are enough as well. The writers, including this node, are a majority, and
-  /// an unreachable writer gets dropped.
+  /// an unreachable writer soon loses its role as a writer.
   func isComplete(in view: View, me: OriginIndex?) -> Bool {
     guard claim == nil else { return false }
     return hasJoined || isSettled || view.members.count == 1 || count(in: view) > view.members.count - view.majority
