@@ -30,8 +30,8 @@ public struct BookCapture: Sendable {
       books: image.books.map { Self.name($0.instrument, lastTradeTicks: $0.lastTradeTicks, image.queues, sha) })
   }
 
-  /// A book of which nothing but the open orders and the ledger is known, as tables have them.
-  /// - Parameter position: stands for the vector: of what the tables know.
+  /// Captures a book from only its open orders and its ledger, as the history tables store them.
+  /// - Parameter position: the sort key that the history tables have reached. It replaces the version vector.
   public init(
     orders open: [ComparedOrder], ledger image: LedgerImage = LedgerImage(listings: [], balances: [], transfers: []),
     id: UInt64, position: OrderKey
@@ -149,7 +149,8 @@ public struct BookSummary: Hashable, Sendable {
   public var stones: Hash256
   public var books: [BookName]
 
-  /// Whether the two hold the same, wherever it is kept. Of the ledgers it compares only the kept hashes.
+  /// Whether both summaries have the same contents, wherever those are stored. For the ledgers, it compares only the
+  /// cached hashes.
   public func isSame(as other: BookSummary) -> Bool {
     root == other.root && books == other.books && ids == other.ids && stones == other.stones
   }

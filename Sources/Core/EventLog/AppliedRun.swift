@@ -88,10 +88,10 @@ public struct AppliedRun: Sendable {
     items.append(Item(dot: dot, entry: entry, eventsEnd: words.count))
   }
 
-  /// The same for a replica's final entries, which are copied as they lie in their batch.
+  /// Appends a replica's final entries, copied directly from their batch.
   /// - Parameters:
-  ///   - tape: the events of all of them.
-  ///   - ends: for each of them, the word of `tape` before which its events end.
+  ///   - tape: the events of all these entries.
+  ///   - ends: for each entry, the index of the word in `tape` before which its events end.
   package mutating func append(
     _ entries: EntryList, at places: Range<Int>, tape: EngineEvents, ends: UnsafeBufferPointer<Int>
   ) {
@@ -130,7 +130,7 @@ public struct AppliedRun: Sendable {
 
   @inlinable @inline(__always) func eventsStart(_ index: Int) -> Int { index == 0 ? 0 : items[index - 1].eventsEnd }
 
-  /// Visits the fills with the stamps of their entries.
+  /// Visits the fills with the timestamps of their entries.
   package func forEachFill(_ visit: (Fill, Stamp) -> Void) {
     withEvents(of: items.indices) { all in
       var (events, place) = (all, 0)

@@ -24,12 +24,12 @@ public struct BatchBuilder: Sendable {
   private var prefix: [UInt8] = []
   private var protection = ProtectionPrefix()
   private var context = PayloadContext()
-  /// The last entry's stamp, and the second in which all entries lie.
+  /// The last entry's timestamp, and the second that contains all entries.
   private var lastStamp = Stamp.zero
   private var second: UInt64 = 0
-  /// An entry never needs more than this. The longest takes 142 bytes: an iceberg stop-limit order, good till date,
-  /// with a 36-byte client order id and a first dot, everything about it unlike the order before and every number at
-  /// its longest.
+  /// An upper bound on the size of an entry. The longest takes 142 bytes: a good-till-date iceberg stop-limit order
+  /// with a 36-byte client order id and a `firstDot`, in which every field differs from the previous order and every
+  /// number has its maximum length.
   public static let entryBytesMax = 256
 
   public init(origin: OriginIndex, firstSequence: UInt64) {
@@ -48,19 +48,19 @@ public struct BatchBuilder: Sendable {
     body.bytes = bytes
   }
 
-  /// Makes room for so many entries, and for a few attestations.
+  /// Reserves capacity for `count` entries and a few attestations.
   public mutating func reserve(_ count: Int) { entries.reserve(min(count + 2, Limits.batchEntriesMax)) }
 
-  /// Whether it has room for `count` more entries in the second of this stamp.
+  /// Whether the batch has room for `count` more entries in the second of this timestamp.
   public func canTake(stamp: Stamp, count: Int = 1) -> Bool {
     guard !entries.isEmpty else { return true }
     return entries.count + count <= Limits.batchEntriesMax && second == stamp.second
       && prefix.count + protection.count + body.count + count * Self.entryBytesMax <= Limits.batchBytesMax - 64
   }
 
-  /// Takes the entry in its canonical form: `entries` holds exactly what a reader of the bytes gets.
-  /// - Precondition: `canTake(stamp:)`, and the stamp is later than the entry's before it. All entries have the same
-  ///   author, and if there is one, their commands take it.
+  /// Appends the entry in its canonical form: `entries` holds exactly what a decoder of the bytes gets.
+  /// - Precondition: `canTake(stamp:)`, and the timestamp is later than the previous entry's. All entries have the same
+  ///   author, and if there is an author, their commands accept one.
   public mutating func append(_ entry: Entry) {
     if isEmpty, let author = entry.author { (entries.author, prefix) = (author, AuthorPrefix.bytes(of: author)) }
     precondition(entry.author == entries.author && (entry.author == nil || entry.payload.takesAuthor))
@@ -156,7 +156,7 @@ extension ByteCursor {
 }
 
 extension ByteWriter {
-  /// The stamp's distance from the one before, unless it is the first, and a command that is packed whole.
+  /// Writes the difference from the previous timestamp, except for the first entry, and then a fully packed command.
   fileprivate mutating func write(gap: UInt64, packed: UnsafePointer<PackedEntry>, _ context: inout CommandContext) {
     write(atMost: 10 + ByteCursor.orderBytesMax) { out in
       if gap > 0 { out.writeVarint(gap) }
@@ -239,10 +239,10 @@ extension BatchHeader {
 }
 
 extension Batch {
-  /// Decodes canonical bytes whose place in the chain is known.
+  /// Decodes canonical bytes whose position in the hash chain is known.
   ///
-  /// Checks form, limits, ascending stamps and the one-second rule; computes the chain hash. The signature is the
-  /// caller's to check.
+  /// Checks the format, the limits, ascending timestamps and the one-second rule, and computes the chain hash. The
+  /// caller must check the signature.
   /// - Parameter previous: hash of the chain before this batch.
   /// - Throws: `CodecError`; nothing is half-decoded.
   /// - Complexity: O(bytes).

@@ -61,16 +61,16 @@ public struct Checkpoint: Hashable, Sendable {
 
   // MARK: Boundaries
 
-  /// Number of the checkpoint whose interval a stamp lies in.
+  /// The number of the checkpoint whose interval contains a timestamp.
   @inlinable public static func number(closing stamp: Stamp) -> UInt64 { stamp.second + 1 }
 
-  /// The first stamp after the interval of checkpoint `number`; the largest there is, if that would be later.
+  /// The first timestamp after the interval of checkpoint `number`, capped at the largest timestamp.
   public static func boundary(_ number: UInt64) -> Stamp {
     let (value, overflow) = number.multipliedReportingOverflow(by: 1_000 << 16)
     return Stamp(overflow ? .max : value)
   }
 
-  /// The last stamp in the interval of checkpoint `number`: once everything up to it is final, the interval can close.
+  /// The last timestamp in the interval of checkpoint `number`. The interval can close once this timestamp is final.
   /// - Precondition: `number` is not 0.
   public static func lastStamp(_ number: UInt64) -> Stamp { Stamp(boundary(number).value - 1) }
 

@@ -59,7 +59,7 @@ public struct CheckpointInterval: ~Copyable {
     if logBuffer.count >= Self.bufferBytes { Self.drain(&logBuffer, into: log) }
   }
 
-  /// Takes everything that the last entry did. It counts only after the adoption of rules 5.
+  /// Records all events of the last entry. They count only after the adoption of protocol version 5.
   package mutating func take(_ events: EngineEvents, budgetsSince: Stamp?) {
     if let budgetsSince, budgetsSince < lastStamp { outcomes.take(events, ofEntry: entries) }
   }

@@ -45,8 +45,8 @@ public struct EntryList: RandomAccessCollection, Sendable {
 
   @inline(__always) @inlinable public func stamp(at index: Int) -> Stamp { packed[index].entryStamp }
 
-  /// All of them where they lie, the first one's place and how many they are, for use within `body`. Those that are
-  /// kept elsewhere `subscript` has.
+  /// Passes `body` a pointer to the packed entries and their count, valid only within `body`. Use `subscript` for the
+  /// entries whose data is stored elsewhere.
   @inline(__always) @inlinable public func withPacked<Value>(
     _ body: (UnsafePointer<PackedEntry>, Int) -> Value
   ) -> Value {
@@ -75,7 +75,7 @@ public struct EntryList: RandomAccessCollection, Sendable {
 }
 
 extension EntryList: Equatable {
-  /// The same stamps and payloads; where they stand in a log is not looked at.
+  /// Compares timestamps and payloads, but not the entries' positions in a log.
   public static func == (left: EntryList, right: EntryList) -> Bool { left.elementsEqual(right) }
 }
 

@@ -37,7 +37,8 @@ public struct LogRecovery<Source: LogSource> {
   private let source: Source
   private let own: OriginIndex?
   private let sha: SHA256
-  /// Sorted by descending key. Merging here spares the log an index on stamps, which would cost every commit a page.
+  /// Sorted by descending key. Merging here avoids an index on the log's timestamps, which would cost every commit a
+  /// page.
   private var cursors: [Cursor] = []
   /// The cursor that delivered the last batch. It rejoins `cursors` before the next one.
   private var delivered: Cursor?

@@ -22,18 +22,18 @@ public struct SnapshotInfo: Hashable, Sendable, ByteRecord {
     self.hash = hash
   }
 
-  /// Which of some snapshots are kept: the newest `Limits.snapshotGenerations`; and, if a restart could use none of
-  /// these since the audit tables lack some of what they stand for, the newest one that it could use.
+  /// Selects the snapshots to keep: the newest `Limits.snapshotGenerations`. If a restart could use none of these,
+  /// because the history tables lack entries that they cover, the newest usable snapshot is kept too.
   /// - Parameters:
   ///   - all: oldest first.
-  ///   - audited: final entries that the audit tables have, on disk.
+  ///   - audited: the number of final entries that the history tables have on disk.
   public static func kept(_ all: [SnapshotInfo], audited: UInt64) -> [SnapshotInfo] {
     let newest = all.suffix(Limits.snapshotGenerations)
     guard newest.allSatisfy({ $0.entries > audited }) else { return Array(newest) }
     return all.dropLast(newest.count).filter { $0.entries <= audited }.suffix(1) + newest
   }
 
-  /// The last stamp of which it speaks.
+  /// The last timestamp that the snapshot covers.
   public var lastStamp: Stamp { Checkpoint.lastStamp(number) }
 
   /// ```

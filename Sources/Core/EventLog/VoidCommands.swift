@@ -10,7 +10,7 @@ public struct VoidCommands: Hashable, Sendable, ByteCodable {
   public struct Item: Hashable, Sendable {
     /// When a node first took the command.
     public var stamp: Stamp
-    /// An order or a list entry with its first dot, a cancel, or a cancel-all with its first stamp.
+    /// An order or list entry with its original entry id, a cancel, or a cancel-all with its original timestamp.
     package var command: EngineCommand
 
     package init(stamp: Stamp, command: EngineCommand) { (self.stamp, self.command) = (stamp, command) }

@@ -9,7 +9,7 @@ package struct JournalCommit: Equatable, Sendable {
   package var ends: [(origin: OriginIndex, sequence: UInt64)]
   /// A key's newest value replaces the one before.
   package var records: [(key: String, value: [UInt8])]
-  /// Those that are kept from here on; nil leaves them as they are.
+  /// The checkpoints to keep from this commit on; nil leaves them unchanged.
   package var checkpoints: CheckpointList?
 
   package init(

@@ -10,7 +10,7 @@ package struct JournalScan {
   private var found: [JournalPlace] = []
   private let sha = SHA256()
 
-  /// - Parameter filed: the newest commit that the tables have.
+  /// - Parameter filed: the newest commit that the database tables contain.
   package init(id: UInt64, after filed: UInt64) {
     self.id = id
     self.filed = filed
@@ -36,12 +36,13 @@ package struct JournalScan {
     }
   }
 
-  /// Whether the journal reaches as far as the tables. The newest commit is never written over, so one that does not
-  /// was removed, cut short or replaced.
+  /// Whether the journal reaches as far as the database tables. The newest commit is never overwritten, so a journal
+  /// that ends earlier was removed, truncated or replaced.
   package var reachesTables: Bool { filed == 0 || !found.isEmpty }
 
-  /// After all segments were read.
-  /// - Returns: the commits that follow the tables without a gap; and the first lost one, if later ones are there.
+  /// Call this after reading all segments.
+  /// - Returns: the commits that follow those in the database tables without a gap; and the first lost commit, if later
+  ///   ones exist.
   package func finish() -> (places: [JournalPlace], lost: UInt64?) {
     var places: [JournalPlace] = []
     for place in found.sorted(by: { $0.number < $1.number }) {

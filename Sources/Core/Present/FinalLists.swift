@@ -19,7 +19,7 @@ struct FinalLists: ~Copyable {
 
   mutating func join(_ slot: UInt32) { rows[Int(slot)].orders += 1 }
 
-  /// Memory forgets one of the list's orders, which ended at this stamp.
+  /// Notes the eviction from memory of one of the list's orders, which closed at this timestamp.
   @inline(never) mutating func leave(_ slot: UInt32, ended stamp: Stamp) {
     let slot = Int(slot)
     let changed = max(rows[slot].list.changedStamp, stamp)

@@ -5,7 +5,7 @@ import Primitives
 /// An order's state after all final entries, with the totals of its fills.
 package struct FinalOrder: Equatable, Sendable {
   package var state: OrderState
-  /// Price × quantity, in ticks × lots. If the order has no stamp, both sums lack the fills before the snapshot.
+  /// Price × quantity, in ticks × lots. If the order has no timestamp, both sums lack the fills before the snapshot.
   package var filledValue: UInt128 = 0
   package var fillCount: UInt64 = 0
 
@@ -26,7 +26,7 @@ package struct FinalOrder: Equatable, Sendable {
 struct FinalOrders: ~Copyable {
   /// The fields needed to look up and evict an order. They take half a cache line, whereas the whole order takes five.
   struct Link {
-    /// The `slotKey` of the order's dot. Keys sort as dots do.
+    /// The `slotKey` of the order id. Keys sort as order ids do.
     let key: UInt64
     /// Number of the final entry that changed the order last.
     var changedEntry: UInt64
@@ -63,7 +63,7 @@ struct FinalOrders: ~Copyable {
   private var free = FreeSlots()
   /// Oldest first.
   private var ended: Deque<UInt32> = []
-  /// By followed owner: ended orders that had to leave `ended` before the tables had them, oldest first.
+  /// By followed owner: closed orders that were evicted from `ended` before the history tables had them, oldest first.
   private var spared: [UInt32: Deque<UInt32>] = [:]
 
   // MARK: Accounts
@@ -150,7 +150,7 @@ struct FinalOrders: ~Copyable {
   /// The order has just ended.
   @inline(__always) mutating func retire(_ slot: Int) { ended.append(UInt32(slot)) }
 
-  /// Forgets the ended orders that the tables have, or that are too many. Slots stay valid until this is called.
+  /// Evicts the closed orders that the history tables have, or that exceed the limit. Slots stay valid until this call.
   @inline(never) mutating func trim(to bounds: PresentState.Bounds) {
     let (least, most, share) = (bounds.endedOrdersMin, bounds.endedOrdersNow, bounds.ofFollowedNow)
     var (gone, count) = (0, ended.count)

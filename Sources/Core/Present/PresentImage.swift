@@ -10,9 +10,9 @@ package struct PresentImage: @unchecked Sendable {
 }
 
 extension PresentState {
-  /// Begins or continues a copy. The present may change between calls.
+  /// Begins or continues a copy. The read model may change between calls.
   /// - Parameter bytes: about how much memory this call may copy.
-  /// - Returns: nil until the copy is complete. Then it shows the present as it is at this last call.
+  /// - Returns: nil until the copy is complete. The copy then shows the read model as of this last call.
   package func continueImage(bytes: Int) -> PresentImage? {
     var bytes = bytes
     guard orders.continueCopy(bytes: &bytes), holdings.continueCopy(bytes: &bytes) else { return nil }

@@ -1,14 +1,14 @@
 import OrderBook
 import Primitives
 
-/// The order lists of the present: every open one, and those whose orders ended last.
+/// The order lists in the read model: all open lists, and the most recently closed ones.
 extension PresentState {
   package func list(_ dot: Dot) -> ListState? { listSlot(dot).map(list(at:)) }
 
   /// The client id of an order's list; none if memory has no such order or list.
   package func listClientID(of order: Dot) -> ClientOrderID { orders.slot(of: order).map(listClientID(at:)) ?? .none }
 
-  /// The account's first open lists after a dot, ascending.
+  /// The account's first open lists after an entry id, ascending.
   /// - Complexity: O(n log n) for the n orders of the account that are in memory.
   package func openLists(of account: AccountID, after: Dot, count: Int) -> [ListState] {
     let open = listSlots(of: account, changedAfter: nil) { !orders.records[$0].state.status.isTerminal }

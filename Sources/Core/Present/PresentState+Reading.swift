@@ -1,7 +1,7 @@
 import OrderBook
 import Primitives
 
-/// Queries of the present.
+/// Queries of the read model.
 extension PresentState {
   package func symbol(of instrument: Dot) -> Symbol? { market(instrument).map { markets[$0].symbol } }
 
@@ -37,7 +37,7 @@ extension PresentState {
     return open.map(\.slot)
   }
 
-  /// The account's first open orders after a dot, ascending, without those that have expired as of `stamp`.
+  /// The account's first open orders after an order id, ascending, without those that have expired as of `stamp`.
   /// - Complexity: O(n log `count`) for the n orders of the account that are in memory.
   package func openOrders(of account: AccountID, after: Dot, count: Int, asOf stamp: Stamp) -> [OrderState] {
     var page = LowestSlots(count: count)
@@ -67,7 +67,7 @@ extension PresentState {
     max(entriesSeeded, orders.owner(account).map { orders.owners[$0].forgottenEntry } ?? 0)
   }
 
-  /// The account placed no order before this stamp.
+  /// The account placed no order before this timestamp.
   package func earliestOrder(of account: AccountID) -> Stamp {
     beginning == nil ? orders.owner(account).flatMap { orders.owners[$0].firstStamp } ?? Stamp(.max) : .zero
   }
@@ -79,7 +79,7 @@ extension PresentState {
     (orders.owner(account).map { holdings.of($0) } ?? []).sorted { $0.instrument < $1.instrument }
   }
 
-  /// The instrument had no trade before this stamp.
+  /// The instrument had no trade before this timestamp.
   package func earliestTrade(of instrument: Dot) -> Stamp {
     beginning?.number ?? 0 == 0 ? market(instrument).flatMap { markets[$0].firstStamp } ?? Stamp(.max) : .zero
   }

@@ -12,16 +12,17 @@ import Primitives
 package final class PresentState {
   /// Limits on how much history the read model keeps in memory.
   package struct Bounds: Sendable {
-    /// How many entries and fills the tables have. Memory keeps only the very newest of those.
+    /// How many entries and fills the history tables have. Memory keeps only the very newest of those.
     package var stored: (entries: UInt64, fills: UInt64) = (0, 0)
     var endedOrders = 32_768
     var endedOrdersMin: Int { min(endedOrders, 512) }
-    /// Ended orders bridge the gap to the tables. While no number of them could, few are kept: they stay in the cache.
+    /// Closed orders in memory cover the lag of the history tables. While the lag is too large for that, only a few are
+    /// kept, so that they stay in the cache.
     package var areTablesNear = true
     var endedOrdersNow: Int { areTablesNear ? endedOrders : endedOrdersMin }
     var fillsNow: Int { areTablesNear ? fills : 0 }
-    /// An instrument keeps more than its last `fillsOfInstrument` trades while the tables lack them, and all together
-    /// are fewer than `fills`.
+    /// An instrument keeps more than its last `fillsOfInstrument` trades while the history tables lack them, provided
+    /// that the total stays below `fills`.
     var fillsOfInstrument = 1_024
     var fills = 32_768
     /// More ended orders, and more trades, of each followed account.
@@ -94,7 +95,7 @@ package final class PresentState {
     fileprivate var entryStart = 0
     /// By account, the place of its last change that was not among the first `changesSearched` of an entry.
     fileprivate var places: [AccountID: Int] = [:]
-    /// How many more changes and steps may be told before only followed accounts are.
+    /// How many more changes and steps may be reported. After that, only those of followed accounts are.
     fileprivate var room = 0
     /// How many entries were final before the run.
     package fileprivate(set) var entriesBefore: UInt64 = 0
@@ -185,7 +186,7 @@ package final class PresentState {
     }
     while true {
       if let (dot, lots) = events.nextRested() {
-        // It tells the owner nothing new, so it is no step.
+        // The event is no news to the owner, so it does not count as a step.
         if let slot = dot == cause.entry ? placed : orders.slot(of: dot) {
           _ = update(slot, by: .rested(order: dot, openLots: lots), cause, 0)
         }
@@ -299,7 +300,7 @@ package final class PresentState {
     if update(taker, by: event, cause, news.room) { tell(event, of: taker, cause, trade: trade, &news) }
   }
 
-  /// - Returns: whether the order has changed, and the news must tell that.
+  /// - Returns: whether the order has changed in a way that must be reported.
   @inline(__always) private func update(
     _ slot: Int, by event: EngineEvent, _ cause: OrderState.Cause, _ room: Int
   ) -> Bool {
@@ -387,7 +388,7 @@ package final class PresentState {
 
   // MARK: Following
 
-  /// From now on `take` tells the account's changes, and memory keeps more of its ended orders and trades.
+  /// From now on `take` reports the account's changes, and memory keeps more of its closed orders and trades.
   package func follow(_ account: AccountID) {
     let owner = orders.makeOwner(account)
     guard !orders.owners[owner].isFollowed else { return }

@@ -99,7 +99,7 @@ extension ByteReader {
     OriginIndex(UInt32(try readVarint(field, max: UInt64(UInt32.max))))
   }
 
-  /// A dot of any origin.
+  /// Reads an entry id with any origin.
   @inlinable package mutating func readDot(_ field: StaticName) throws(CodecError) -> Dot {
     let origin = try readOrigin(field)
     return Dot(origin: origin, sequence: try readVarint(field))
@@ -110,7 +110,7 @@ extension ByteReader {
     OriginIndex(UInt32(try readVarint(field, max: UInt64(Limits.originsMax - 1))))
   }
 
-  /// A dot of an origin that the register may have.
+  /// Reads an entry id whose origin is within the limits of the register.
   @inlinable package mutating func readPlacedDot(_ field: StaticName) throws(CodecError) -> Dot {
     Dot(origin: try readPlace(), sequence: try readVarint(field))
   }

@@ -82,7 +82,7 @@ public struct Stamp: Hashable, Comparable, Sendable, CustomStringConvertible {
   @inlinable public static var zero: Stamp { Stamp(0) }
   @inlinable public var milliseconds: UInt64 { value >> 16 }
   @inlinable public var counter: UInt16 { UInt16(truncatingIfNeeded: value) }
-  /// The second this stamp lies in; a batch never spans two.
+  /// The second that contains this timestamp; a batch never spans two seconds.
   @inlinable public var second: UInt64 { milliseconds / 1000 }
   public var description: String { "\(milliseconds).\(counter)" }
   @inlinable public static func < (left: Stamp, right: Stamp) -> Bool { left.value < right.value }

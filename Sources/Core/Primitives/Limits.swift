@@ -19,7 +19,8 @@ public enum Limits {
   public static let assetsMax = 8_192
   /// Transfer ids are kept for ever, in memory and in every snapshot. Deposits are refused from here on.
   public static let transfersMax = 6_000_000
-  /// Under rules 5, withdrawals continue up to here. `LedgerLimitTests` shows that so many fit a snapshot.
+  /// In protocol version 5, withdrawals continue up to this limit. `LedgerLimitTests` shows that this many fit a
+  /// snapshot.
   public static let transfersForWithdrawalsMax = 7_000_000
   /// Payments are refused from here on, so that no account can use up the ids that withdrawals need.
   public static let transfersForPaymentsMax = 5_000_000
@@ -32,11 +33,12 @@ public enum Limits {
   public static let batchBytesMax = 256 * 1024
   /// Entries that may be applied, or wait to be applied, above the final key; beyond it orders are refused.
   public static let tentativeEntriesMax = 1_000_000
-  /// Client order ids are remembered for this long, in stamp time.
+  /// Client order ids are remembered for this long, measured by entry timestamps.
   public static let clientOrderIDWindowMilliseconds: UInt64 = 600_000
   /// And at most this many of them.
   public static let clientOrderIDsMax = 1_000_000
-  /// Names of one order: its client order id, a dot that it had before, dots of repeats. Further ones lead nowhere.
+  /// The most ids that can refer to one order: its client order id, its original id, and the ids of duplicates. Further
+  /// ids do not resolve.
   public static let namesPerOrderMax = 16
 
   /// Entries of a void tail that are sent again in one turn, or in one frame.
@@ -49,8 +51,8 @@ public enum Limits {
   public static let publishedPerTurnMax = 4_096
   /// Derived fills that wait for their entries, of all homes; beyond it the oldest of a home are not compared any more.
   public static let unpublishedFillsMax = 1_000_000
-  /// Published fills of a home that are remembered, to tell a repetition from a mistake; and how far a fill may come
-  /// out of turn.
+  /// How many published fills of a home are remembered, to distinguish a duplicate from an error. It also limits how
+  /// far out of order a fill may arrive.
   public static let comparedFillsMax = 4_096
   /// Checkpoints that wait to be attested; beyond it the oldest are passed over, since a later one covers them.
   public static let unattestedCheckpointsMax = 256
@@ -62,11 +64,11 @@ public enum Limits {
   public static let snapshotBytesMax = 1 << 30
   /// How many a node keeps: should one be damaged, there is another.
   public static let snapshotGenerations = 2
-  /// And one more, while the audit tables lack what the others stand for.
+  /// One more snapshot is kept while the history tables lack entries that the other snapshots cover.
   public static let snapshotsMax = 3
 
   // Clocks
-  /// A stamp further ahead of the node's time than this is quarantined.
+  /// A timestamp further ahead of the node's time than this is quarantined.
   public static let stampAheadMillisecondsMax: UInt64 = 500
 
   // Frames

@@ -10,7 +10,7 @@ public typealias CommitNumber = UInt64
 
 /// An event that a replica handles.
 public enum Input: Sendable {
-  /// At start, the own log and the others', in ascending order of first stamps.
+  /// At start, the batches of this node's log and of the other logs, in ascending order of first timestamps.
   case recover(Batch)
   /// After the log: the void tails that `ViewRecords.resubmission` names, each in order. Missing and corrupted batches
   /// are left out.
@@ -73,7 +73,7 @@ public enum Input: Sendable {
 public enum DamageKind: Equatable, Sendable {
   /// One bit of the book in memory flips.
   case flipBookBit(seed: UInt64)
-  /// The next final fill is left out of what follows from it: ledger, checkpoint, audit tables.
+  /// Omits the next final fill from everything derived from it: ledger, checkpoint and history tables.
   case skipFill
   /// The next own batch with an order goes out in two versions, each signed.
   case equivocate
@@ -99,7 +99,7 @@ public struct Submission: Sendable {
   package var usesReserve = false
   /// For the host: the holder of the session, which may close while this waits.
   package var account: AccountID?
-  /// The admin who sends the commands. Under rules 4, the entries that take an author name this one.
+  /// The admin who sends the commands. In protocol version 4, the entries that can have an author record this one.
   package var author: Author?
 
   package init(
@@ -121,7 +121,7 @@ public enum RefusalReason: Equatable, Sendable {
   case notReady
   /// Too much is tentative: finality has stopped.
   case tailFull
-  /// The stamp to follow is further ahead of this node's time than is believed.
+  /// The timestamp that the command must follow is too far ahead of this node's time.
   case stampAhead
   /// Its book disagrees with its log or with the attestations. It serves nothing until it has rebuilt the book.
   case rebuilding
@@ -198,7 +198,7 @@ public indirect enum Notice: Equatable, Sendable, CustomStringConvertible {
   /// Which branch of a log that forks may be final is not known, or two are: no view can be chosen.
   case forkUndecided(origin: OriginIndex, isBroken: Bool)
   case quarantined(origin: OriginIndex, through: UInt64, aheadMilliseconds: UInt64)
-  /// A member's stamps have been too far ahead for over a second, so a view without it is proposed.
+  /// A member's timestamps have been too far ahead for over a second, so a view without it is proposed.
   case unbelieved(OriginIndex)
   case bookMismatch(peer: PeerIndex, mine: Hash256, theirs: Hash256, selfCheckPassed: Bool)
   case deepRollback(depth: Int)
@@ -228,8 +228,8 @@ public indirect enum Notice: Equatable, Sendable, CustomStringConvertible {
   case termOver(OriginIndex)
   /// The entries that an origin wrote after the end of its sealed log are void.
   case voided(OriginIndex, after: UInt64, entries: UInt64)
-  /// The void tail of this node's own log is done: so many entries were sent again, of others the clients were told why
-  /// not.
+  /// The void tail of this node's own log is processed: `again` entries were resubmitted, and for `told` entries the
+  /// clients were notified why they were not.
   case resubmitted(OriginIndex, again: UInt64, told: UInt64)
   /// Entries of a void tail are not on this node's disk any more and cannot be sent again.
   case voidTailLost(OriginIndex, entries: UInt64)

@@ -8,7 +8,7 @@ extension Replica {
   /// More entries than this may need several turns.
   private static let dozeTentativeMax: UInt64 = 64
 
-  /// Whether nothing is missing, tentative or under way.
+  /// Whether nothing is missing, tentative or in flight.
   /// - Complexity: O(origins).
   public var isAtEase: Bool { audit.checkpoints.interval.number == nil && !isBusy && isInOrder }
 

@@ -23,10 +23,10 @@ extension Replica {
     clock.merge(isOwn ? batch.lastStamp : min(batch.lastStamp, configuration.finalStamp))
   }
 
-  /// Applies one turn's worth of the entries that were final before the restart. A host that calls it ahead of each
-  /// input of the recovery can take the final entries in between, so that their events do not pile up.
-  /// - Parameter next: batches arrive by first stamp, so everything below it is here; nil after the last one.
-  /// - Returns: whether none is left.
+  /// Applies one turn's worth of the entries that were final before the restart. A host that calls this before each
+  /// input of the recovery can drain the final entries in between, so that their events do not pile up.
+  /// - Parameter next: batches arrive sorted by first timestamp, so all earlier entries are here; nil after the last.
+  /// - Returns: whether no such entry is left.
   package mutating func applyRecovered(before next: Batch?, now clocks: LogicalTime, _ effects: inout [Effect]) -> Bool
   {
     swap(&self.effects, &effects)
@@ -182,7 +182,7 @@ extension Replica {
     max(0, Self.applicationsPerStepMax - Int(orderedLog.counters.applications - start))
   }
 
-  /// The index in the tail of the first entry beyond a stamp.
+  /// The index in the tail of the first entry after a timestamp.
   private func tailIndex(after stamp: Stamp) -> Int {
     orderedLog.tailIndex(above: OrderKey(stamp: stamp, origin: OriginIndex(UInt32.max)))
   }

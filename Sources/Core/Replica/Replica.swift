@@ -59,7 +59,7 @@ public struct Replica: ~Copyable {
   public internal(set) var arrivals: ArrivalHistory
   /// Whether something has come since the last `flush` that is worth one at once; else the next tick will do.
   public internal(set) var isTurnDue = false
-  /// The effects of the present step, in order; empty between steps.
+  /// The effects of the current step, in order; empty between steps.
   var effects: [Effect] = []
   var spareActions = Spare<GossipAction>()
   var spareHeads = Spare<(origin: OriginIndex, head: Head)>()
@@ -176,7 +176,7 @@ public struct Replica: ~Copyable {
     }
   }
 
-  /// The time that this node goes by, in the present step.
+  /// The time that this node uses in the current step.
   var now: LogicalTime { clock.now }
 }
 

@@ -19,7 +19,7 @@ public struct ReplicaConfiguration: Sendable {
   public var writers = WriterConfiguration()
   /// With older rules the replica behaves like a program that knows no newer ones: for tests of upgrades.
   public var rulesMax = Rules.newest
-  /// The budget that this node logs when it adopts rules 5. Simulations use small ones.
+  /// The budget that this node logs when it adopts protocol version 5. Simulations use small ones.
   package var stepBudget = StepBudget.standard
   /// The version that this node names to its peers.
   var programVersion: Rules { rulesMax == .writers ? .idLimit : rulesMax }
@@ -41,14 +41,14 @@ public struct ReplicaConfiguration: Sendable {
   public var ahead: OriginIndex?
   /// Final frontier of the last run: recovered entries up to it are final at once.
   public var finalStamp = Stamp.zero
-  /// The stamp of the newest transfer that was final in the last run.
+  /// The timestamp of the newest transfer that was final in the last run.
   package var finalTransfer = Stamp.zero
   /// The newest checkpoint of the last run, if there was one: the same log must lead to it again.
   public var checkpoint: Checkpoint?
   /// Snapshots on disk, oldest first.
   public var snapshots: [SnapshotInfo] = []
-  /// Seconds of stamp time from one snapshot to the next; 0 makes none. All nodes MUST use the same, or none will ever
-  /// be in the hands of a majority.
+  /// Seconds between snapshots, measured by entry timestamps; 0 disables snapshots. All nodes MUST use the same value,
+  /// or a majority will never hold the same snapshot.
   public var snapshotSeconds: UInt64 = 60
   /// A node that is no member and lacks more entries than this starts from a snapshot rather than fetch them.
   public var snapshotBehindEntries: UInt64 = 10_000_000
@@ -80,7 +80,7 @@ public struct ReplicaConfiguration: Sendable {
 
 /// Keys under which a replica persists its own records.
 public enum RecordKey {
-  /// Eight bytes, little-endian: no promise above this stamp was ever sent.
+  /// Eight bytes, little-endian: no promise above this timestamp was ever sent.
   public static let clockCeiling = ViewRecord.Key.ceiling.rawValue
   /// The newest checkpoint, `Checkpoint.write(to:)`. It is derived from the log again at a start.
   public static let checkpoint = "checkpoint"

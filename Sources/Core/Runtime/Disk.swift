@@ -49,10 +49,10 @@ package protocol Disk: AnyObject {
   /// Up to where the history is written. It may be any number of entries behind the log.
   var historyKey: OrderKey { get }
   var historyEntries: UInt64 { get }
-  /// Reads the log as `LogRecovery` does, and cuts off what is damaged.
+  /// Reads the log as `LogRecovery` does, and truncates the damaged parts.
   /// - Parameters:
   ///   - own: damage in this origin's log is an error; nil for no origin.
-  ///   - willCut: called with the damage before it is cut off. Its writes become durable before the cut.
+  ///   - willCut: called with the damage before the truncation. Its writes become durable first.
   func recover(
     own: OriginIndex?, from bases: [LogBase], chainStart: (OriginIndex) -> Hash256,
     willCut: ([LogDamage]) throws -> Void, _ body: (Batch) throws -> Void

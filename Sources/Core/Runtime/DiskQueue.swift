@@ -78,7 +78,7 @@ struct DiskQueue {
     if milestones.last?.commit != commit { milestones.append(Milestone(commit: commit)) }
   }
 
-  /// The oldest job, unless the disk is busy. A commit is under way from here on.
+  /// The oldest job, unless the disk is busy. A commit counts as in flight from this call on.
   mutating func next() -> Job? {
     guard underWay == nil, !jobs.isEmpty else { return nil }
     let job = jobs.removeFirst()
@@ -86,7 +86,7 @@ struct DiskQueue {
     return job
   }
 
-  /// The commit that was under way is durable.
+  /// The commit that was in flight is durable.
   mutating func finish() -> CommitNumber {
     guard let number = underWay.take() else { preconditionFailure("a commit is under way") }
     while let first = milestones.first, first.commit <= number {

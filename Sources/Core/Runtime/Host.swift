@@ -10,7 +10,7 @@ package protocol Host: AnyObject {
   var disk: File { get }
   /// False once nothing more may be written or said.
   var isRunning: Bool { get }
-  /// One that no other store ever had.
+  /// Returns a token that no other store ever had.
   func newToken() -> StoreToken
   func now() -> LogicalTime
   /// Asks for `Runtime.read` in a moment, so that other work comes in between.

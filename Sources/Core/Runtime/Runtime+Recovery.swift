@@ -67,8 +67,8 @@ extension Runtime {
     if replica.checkpoints.newest != nil { try host.disk.restoreCheckpoints(replica.checkpoints) }
   }
 
-  /// The newest snapshot that is what was written and of which the history has everything. Those that are damaged are
-  /// dropped: the log below is read instead, or fetched.
+  /// The newest snapshot that is intact and whose entries are all in the order history. Damaged snapshots are dropped;
+  /// the log that they cover is read instead, or fetched.
   private func usableSnapshot(_ settings: ReplicaConfiguration) throws -> Snapshot? {
     var usable: Snapshot?
     let disk = host.disk

@@ -193,7 +193,7 @@ package final class Runtime<Machine: Host> {
   /// Has the next turn write the checkpoints that wait for a commit. An idle node would make none.
   package func storeCheckpoints() { if queue.write.checkpoints != nil { replica.requestCommit() } }
 
-  /// The write that was under way is durable. The host ends the turn next.
+  /// The write that was in flight is durable. The host ends the turn next.
   package func commitEnded() {
     let number = queue.finish()
     var ready = gate.open(through: number)

@@ -60,7 +60,7 @@ public struct AddressBook: Sendable {
 
   /// Ascending by origin; those of one origin in the order in which they came.
   public private(set) var all: [AddressRecord] = []
-  /// The reach of each record in `all`. Every new link is told the whole book, and parsing an address is slow.
+  /// The reach of each record in `all`. Every new link is sent the whole address book, and parsing an address is slow.
   private var reaches: [HostReach] = []
 
   /// Where this node itself is reached: its own address, if it has one for everybody, then those that links have shown.
@@ -69,7 +69,7 @@ public struct AddressBook: Sendable {
   public private(set) var ownMilliseconds: UInt64 = 0
 
   /// - Parameters:
-  ///   - own: the address that this node tells everybody; empty if links have to show it.
+  ///   - own: the address that this node advertises to all peers; empty if it must be learnt from the links.
   ///   - bootMilliseconds: wall-clock time at which this node started.
   public init(own: String = "", bootMilliseconds: UInt64 = 0) {
     if !own.isEmpty { self.own = [own] }
@@ -156,8 +156,8 @@ extension AddressRecord {
 
 /// The addresses at which the two ends of a connection can dial each other, as far as the connection reveals them.
 public struct LinkEnds: Equatable, Sendable {
-  /// `host:port` at which the other side can dial this node, which listens on several addresses; empty if it tells one
-  /// address to everybody.
+  /// The `host:port` at which the peer can dial this node, if the node listens on several addresses; empty if it
+  /// advertises one address to all peers.
   public var here: String
   /// `host:port` at which this node can dial the other side; empty if the connection does not show it.
   public var there: String

@@ -5,11 +5,11 @@ import Primitives
 public struct Dialer: Sendable {
   public static let backoffMicrosecondsMin: UInt64 = 50_000
   public static let backoffMicrosecondsMax: UInt64 = 2_000_000
-  /// An attempt that neither connects nor fails is given up after this.
+  /// The timeout of an attempt that neither connects nor fails.
   public static let attemptMicrosecondsMax: UInt64 = 3_000_000
   /// The member with the larger index leaves the other this long to dial first, so that two seldom dial each other.
   public static let courtesyMicroseconds: UInt64 = 150_000
-  /// A member that connects after so long a silence may be the first one after a partition.
+  /// A member that connects after a silence this long may be the first to do so after a partition.
   package static let outageMicroseconds: UInt64 = 500_000
   /// The seeds, and every address of every member.
   static let targetsMax = Limits.peerAddressesMax + Limits.membersMax * AddressBook.addressesMax
@@ -22,7 +22,7 @@ public struct Dialer: Sendable {
     var notBeforeMicroseconds: UInt64
     /// The last attempt met a host on which nobody listens there.
     var isRefused = false
-    /// It waits after a failure, and no attempt is under way.
+    /// The dialer is backing off after a failure, and no attempt is in progress.
     var isBackingOff = false
     var key: PublicKey?
   }

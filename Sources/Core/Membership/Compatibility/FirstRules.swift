@@ -36,12 +36,12 @@ extension ViewChange {
       }
   }
 
-  /// Those votes of which a certificate is made, once there are enough; else nil.
+  /// Builds a certificate once there are enough votes; until then, returns nil.
   ///
-  /// Members' votes do without the tie-breaker's: nodes of the first versions count no others.
+  /// The tie-breaker's vote is omitted if the members' votes suffice, because the earliest versions count only those.
   /// - Parameters:
-  ///   - needed: how many.
-  ///   - start: when they were asked for.
+  ///   - needed: the number of votes required.
+  ///   - start: when the votes were requested.
   func certified(_ votes: [Certificate.Vote], needed: Int, since start: UInt64) -> Certificate? {
     let ofMembers = votes.filter { view.contains($0.member) }
     if ofMembers.count >= needed { return Certificate(votes: ofMembers) }

@@ -4,7 +4,7 @@ import Primitives
 package enum WatchAction: Equatable, Sendable {
   case send(to: OriginIndex, DetectorMessage)
   case suspected(OriginIndex)
-  /// A suspect, or a member that had been given up, has shown that it lives.
+  /// A member that was suspected or declared unreachable has shown that it is alive.
   case heardAgain(OriginIndex)
   /// The verdict. It proposes; only a decided view changes membership.
   case gaveUp(OriginIndex, Silence)
@@ -35,14 +35,15 @@ package struct SilenceWatch: Sendable {
   static let refusedMicroseconds: UInt64 = 500_000
   /// Added for members that were not heard since this node became one: they may start later.
   static let graceMicroseconds: UInt64 = 5_000_000
-  /// A healthy member is never silent for so long.
+  /// A healthy member is never silent for this long.
   package static let unusualMicroseconds = timeoutMicrosecondsMin / 3
   /// Any further time between two ticks is a stall of this node.
   static let tickMicrosecondsMax: UInt64 = 100_000
-  /// Others may stall as this node has, or as a member has. The timeout grows by so many times the stall.
+  /// Other members may stall as this node or some member has. The timeout grows by this factor times the stall.
   static let ownStallFactor: UInt64 = 6
   static let memberStallFactor: UInt64 = 2
-  /// Between any two questions; between two about one member; between two about one that is given up.
+  /// The minimum intervals between any two probes, between two probes about one member, and between two probes about an
+  /// unreachable member.
   static let questionMicroseconds: UInt64 = 20_000
   static let repeatMicroseconds: UInt64 = 100_000
   static let goneMicroseconds: UInt64 = 1_000_000
@@ -66,7 +67,7 @@ package struct SilenceWatch: Sendable {
     var silentSinceMicroseconds: UInt64?
     var graceMicroseconds: UInt64 = 0
     var refusal: Refusal?
-    /// The member that last had news of it, and whether the next question goes there.
+    /// The peer that last had news of this member, and whether the next probe goes to that peer.
     var source: OriginIndex?
     var asksSource = false
     var askAtMicroseconds: UInt64 = 0
@@ -191,7 +192,7 @@ package struct SilenceWatch: Sendable {
       let member = members[place]
       let limit = member.refusedSinceMicroseconds == nil ? usual : Self.refusedMicroseconds
       guard member.silence(at: now) >= limit / 3, member.askAtMicroseconds <= now else { continue }
-      // The question that has waited longest goes first, but the dead must not crowd out the living.
+      // Send the probe that has waited longest first, but do not let unreachable members starve the live ones.
       let rank = member.askAtMicroseconds + (member.state == .gone ? now : 0)
       if rank < due?.rank ?? .max { due = (place, rank) }
     }
@@ -240,7 +241,7 @@ package struct SilenceWatch: Sendable {
 
   // MARK: Questions
 
-  /// Asks the source and a random member in turns, until one has news. The question's number is its time.
+  /// Probes the source and a random member alternately, until one has news. A probe's number is its send time.
   private mutating func ask(
     about place: Int, me: OriginIndex, now: UInt64, isLinked: (OriginIndex) -> Bool, _ actions: inout [WatchAction]
   ) {
@@ -265,7 +266,7 @@ package struct SilenceWatch: Sendable {
     return best?.origin
   }
 
-  /// Answers a member's question, or takes its answer.
+  /// Answers a member's probe, or processes its reply.
   package mutating func receive(
     _ message: DetectorMessage, from sender: OriginIndex, me: OriginIndex, nowMicroseconds now: UInt64,
     _ actions: inout [WatchAction]
@@ -279,7 +280,7 @@ package struct SilenceWatch: Sendable {
       actions.append(.send(to: sender, answer))
     case .ack(let asked, let subject, let age):
       guard let place = place(subject), let age, asked <= now else { return }
-      // The age counts from the question, so a sign of life never gets younger by being passed around.
+      // The age counts back from when the probe was sent, so relaying never makes a sign of life look more recent.
       let time = asked - min(asked, age * 1_000)
       guard time > members[place].aliveMicroseconds ?? 0 else { return }
       lived(place, atMicroseconds: time)

@@ -11,7 +11,7 @@ public struct MembershipRequest: Equatable, Sendable {
   public var drops: [OriginIndex]
   /// Members whose closed logs are to be opened again.
   public var resumptions: [OriginIndex]
-  /// Nil keeps the present ones.
+  /// Nil keeps the current protocol version.
   public var rules: Rules?
 
   public init(

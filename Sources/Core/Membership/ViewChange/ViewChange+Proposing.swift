@@ -40,7 +40,7 @@ extension ViewChange {
     guard isProposing, target == nil, !change.isEmpty, hearsMajority else { return }
     proposer.wish.merge(change)
     if let fence { proposer.fence = max(fence, proposer.fence ?? fence) }
-    // Another ballot is under way: it ends, or the wish comes with the ballot that ends it.
+    // If another ballot is in progress, this request waits for its end, or joins the ballot that ends it.
     if !isWedged { startBallot() }
   }
 

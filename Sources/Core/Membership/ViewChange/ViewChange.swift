@@ -243,7 +243,7 @@ public struct ViewChange: Sendable {
 
   var seam: Seam { configuration.seam }
 
-  /// Whether a proposed value is a valid successor of the present view.
+  /// Whether a proposed value is a valid successor of the current view.
   func canBeNext(_ next: ViewValue) -> Bool {
     next.number == view.number + 1 && next.rules <= configuration.rulesMax && seam(.successor, next.canFollow(value))
   }

@@ -91,8 +91,8 @@ struct NewcomerWatch: Sendable {
     }
   }
 
-  /// - Returns: members that have been silent for too long. They stay under watch: a change that is under way may end
-  ///   without their removal.
+  /// - Returns: members that have been silent for too long. They remain monitored, because a view change in progress
+  ///   may end without removing them.
   mutating func takeSilent(nowMicroseconds now: UInt64) -> [OriginIndex] {
     let silent = deadlines.filter { now >= $0.atMicroseconds }.map(\.member)
     let again = now + ViewLimits.wedgeMicroseconds

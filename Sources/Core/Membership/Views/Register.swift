@@ -55,7 +55,7 @@ public struct Register: Equatable, Sendable {
 
 public struct View: Equatable, Sendable {
   public let number: UInt64
-  /// Those who vote and ack, ascending.
+  /// The origins that vote and ack, ascending.
   public let members: [OriginIndex]
   /// The members whose logs are open, and whose promises finality waits for; ascending.
   public let writers: [OriginIndex]

@@ -19,9 +19,9 @@ public struct Restore: Hashable, Sendable {
   public let name: String
   /// The founder's first origin. All lower ones belong to earlier clusters, or are skipped.
   public let origin: OriginIndex
-  /// The earlier cluster's history is complete up to this stamp.
+  /// The earlier cluster's history is complete up to this timestamp.
   public let completeThrough: Stamp
-  /// The earlier cluster's entries have stamps up to this one, and the new cluster's have later ones.
+  /// The earlier cluster's entries have timestamps up to this one, and the new cluster's have later ones.
   public let floor: Stamp
 
   public init(publicKey: PublicKey, name: String, origin: OriginIndex, completeThrough: Stamp, floor: Stamp) {

@@ -20,7 +20,7 @@ public struct Rules: RawRepresentable, Hashable, Comparable, Sendable, CustomStr
   /// As `shares`. Logs may also hold the adoption of `BookRules.budgets`.
   public static let budgets = Rules(rawValue: 5)
   public static let newest = budgets
-  /// Those of a view on which no members have voted: view 0, and the view of a restore.
+  /// The protocol version of a view on which no members have voted: view 0, and the view of a restore.
   public static let assumed = writers
 
   /// The newest rules that a view may name for a program of this version.

@@ -137,8 +137,8 @@ public indirect enum ViewRecord: Equatable, Sendable {
   case view(Decision)
   case promise(PromiseRecord)
   case accepted(AcceptedRecord)
-  /// The clock ceiling of an origin that was just admitted: no stamp of it is at or below. A higher one that is on disk
-  /// already stays.
+  /// The clock ceiling of a newly admitted origin: all its timestamps are above this one. A higher ceiling that is
+  /// already on disk is kept.
   case ceiling(Stamp)
   /// The last round in which this node asked for the join mutex.
   case leaseRound(UInt64)

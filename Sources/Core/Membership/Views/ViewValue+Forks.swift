@@ -72,8 +72,8 @@ extension ViewValue {
       let free = silent - min(silent, max(0, view.majority - 1 - holders(final)))
       candidates = branches.filter { $0 == final || free > 0 && holders($0) + free + 1 >= view.majority }
     }
-    // All other members have reported their final branch. One that is final only at the author cannot override theirs,
-    // but if they have none, prefer it: then the author's clients were told the truth.
+    // All other members have reported their final branch. A branch that is final only at the author cannot override
+    // theirs. If they have none, prefer the author's, so that the results sent to its clients stay true.
     if candidates.count > 1, silent == 0 {
       let told = finalBranch(of: origin, promises, of: promisers)
       candidates = finals.isEmpty ? candidates.filter { $0 == told } : finals

@@ -39,7 +39,7 @@ extension ViewValue {
   /// The request, with as many of the offers as it takes for the writers to be a majority; nil if all are too few.
   public func completed(_ request: MembershipRequest, with offers: [WriterOffer]) -> MembershipRequest? {
     var request = request
-    // Those that use no origin come first.
+    // Prefer the offers that need no new origin.
     var offers = (offers.filter { $0.token == nil } + offers.filter { $0.token != nil })[...]
     while true {
       let (remaining, admitted) = (remainingMembers(request), newAdmissions(request).count)

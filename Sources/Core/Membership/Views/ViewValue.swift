@@ -44,7 +44,7 @@ public enum ViewLimits {
   /// to the next, at most this often.
   public static let leaseBackoffMicroseconds: UInt64 = 60_000
   public static let leaseBackoffDoublingsMax: UInt64 = 3
-  /// A joiner that was told for how long votes are lent is back at most so much later.
+  /// A joiner that knows the remaining time of the vote leases retries at most this long after they expire.
   public static let leaseReturnMicroseconds: UInt64 = 100_000
   /// A joiner repeats its request, to the next sponsor, after this.
   public static let joinResendMicroseconds: UInt64 = 250_000
@@ -63,8 +63,8 @@ public struct StoreToken: Hashable, Sendable, CustomStringConvertible, ByteRecor
   public init(_ value: UInt64) { self.value = value }
   /// Not known; no disk's own.
   public static let none = StoreToken(0)
-  /// The value of the record `identity` while its disk asks to join again under this token. It still tells that disk
-  /// from any other, and a restart does not take the token for one that was admitted.
+  /// The value of the record `identity` while its disk requests to rejoin under this token. It still identifies that
+  /// disk uniquely, and a restart does not mistake the token for an admitted one.
   var unadmitted: StoreToken { StoreToken(~value) }
   public var description: String { String(value, radix: 16) }
 
@@ -153,8 +153,8 @@ public struct ForkReport: Hashable, Sendable, ByteRecord {
 /// A member's state, as reported in a PROMISE. It must be read after the member has stopped sending heartbeats and
 /// acks.
 public struct ViewFacts: Hashable, Sendable, ByteRecord {
-  /// For each of the view's `listedOrigins`, how far its log is durable, contiguous and not beyond a cut. May be short
-  /// at the end.
+  /// For each of the view's `listedOrigins`, how far its log is durable, contiguous and not beyond a truncation point.
+  /// Trailing elements may be missing.
   public var acks: [Head]
   /// Durable; no beat that was sent is above it.
   public var ceiling: Stamp
@@ -280,9 +280,9 @@ public struct ViewValue: Hashable, Sendable {
     }
   }
 
-  /// The member that has a name already, if a node with another key asks for it.
+  /// The member that already has a name, if a node with a different key requests that name.
   ///
-  /// People and commands tell members apart by name. A node that had the name before keeps it, whatever it has lost.
+  /// People and commands identify members by name. A node that had the name before keeps it, whatever data it has lost.
   public func namesake(of name: String, key: PublicKey) -> OriginIndex? {
     let other = members.map(\.origin).first { origins[$0.int].name == name && origins[$0.int].publicKey != key }
     return other == nil || origins.contains { $0.publicKey == key && $0.name == name } ? nil : other

@@ -2,7 +2,7 @@ import Primitives
 
 /// Finds and counts the open orders of an account.
 extension MatchingEngine {
-  /// Starts the index of accounts. The first search does so, or else the adoption of rules 5.
+  /// Starts maintaining the account index. The first search triggers this, or else the adoption of protocol version 5.
   /// - Complexity: O(slots) the first time, then O(1).
   mutating func keepAccountIndex() {
     guard !accounts.isKept else { return }
@@ -17,7 +17,7 @@ extension MatchingEngine {
     if let ticket = ticket(of: slot), ticket != Turns.interrupted { accounts.setTicket(ticket, ofGroupOf: slot) }
   }
 
-  /// The account's open orders by dot, of one book or of all.
+  /// The account's open orders, sorted by order id, in one book or in all.
   /// - Complexity: O(k log k) for k orders found.
   mutating func slots(of account: UInt64, in book: UInt32?) -> [(dot: Dot, slot: UInt32)] {
     keepAccountIndex()

@@ -3,7 +3,8 @@ import Primitives
 /// An operator's controls of an account: its freeze, its cap on open orders and its own fees.
 /// - Source: `docs/controls.md`.
 extension MatchingEngine {
-  /// Only a cluster under rules 4 logs this entry, so it adopts them too. A lower cap ends no order.
+  /// Only a cluster on protocol version 4 logs this entry, so the entry also adopts that version. Lowering the cap
+  /// cancels no order.
   @inline(never) mutating func applyAccountChange(_ change: AccountChange, _ dot: Dot, _ tape: inout EventTape) {
     adoptShares()
     let (account, before) = (change.account, accountTable[change.account])
@@ -56,7 +57,7 @@ extension MatchingEngine {
     return false
   }
 
-  /// Why an account's terms forbid a command that may leave so many more orders open; nil if they allow it.
+  /// Why an account's terms forbid a command that may leave `count` more orders open; nil if they allow it.
   func controlRefusal(of account: AccountID, opening count: Int) -> RejectCause? {
     let row = controls[controls.find(account.value)]
     if row.isFrozen { return .frozen }

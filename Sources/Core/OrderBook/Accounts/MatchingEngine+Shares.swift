@@ -9,7 +9,8 @@ struct Adoption: Hashable {
 
 /// Rules 4, under which each account has a share of every table: their adoption, and each account's usage.
 extension MatchingEngine {
-  /// Whether an entry has adopted rules 4. Entries before it follow the earlier rules, so old logs keep their hashes.
+  /// Whether an entry has adopted protocol version 4. Entries before it follow the earlier version, so old logs keep
+  /// their hashes.
   package var hasShares: Bool { adoption != nil }
   package var sharesSince: Stamp? { adoption?.stamp }
 

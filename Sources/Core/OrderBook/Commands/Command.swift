@@ -12,7 +12,7 @@ import Primitives
   case transfer(Transfer)
   case change(InstrumentChange)
   case cancelAfter(CancelAfter)
-  /// Nothing but its stamp. A node logs one when something is due in an idle book; clients cannot.
+  /// Carries only a timestamp. A node logs a tick when something is due in an idle book; clients cannot send one.
   case tick
   /// Sets how many client order ids the cluster remembers.
   case rememberIDs(atMost: UInt64)
@@ -47,10 +47,10 @@ import Primitives
 
   package var isOfIncident: Bool { if case .reconcile = self { true } else { locksPayouts } }
 
-  /// Whether only a cluster under rules 5 may log it: version 0.4.0 cannot read it.
+  /// Whether only a cluster on protocol version 5 may log the command: release 0.4.0 cannot read it.
   package var needsBudgets: Bool { if case .adoptRules(.budgets) = self { true } else { isOfIncident } }
 
-  /// Whether only a cluster under rules 4 may log it: version 0.3.0 cannot read it.
+  /// Whether only a cluster on protocol version 4 may log the command: release 0.3.0 cannot read it.
   package var needsShares: Bool {
     switch self {
     case .adoptRules, .account, .list, .lockPayouts, .reconcile: true
@@ -124,7 +124,7 @@ public struct Order: Hashable, Sendable {
   public var stopPriceTicks: Int64
   /// `displayLots` or `quoteValue`. No order has both, and above 128 bytes every copy of a command is a library call.
   @usableFromInline var lotsOrValue: Int64
-  /// With `goodTillDate`, the stamp at which the order leaves; else zero.
+  /// With `goodTillDate`, the timestamp at which the order expires; else zero.
   public var expiry: Stamp
   public var clientOrderID: ClientOrderID
   @usableFromInline var ageLow: UInt16 = 0
@@ -177,11 +177,11 @@ public struct Order: Hashable, Sendable {
     set { if newValue != 0 || hasQuoteValue { (lotsOrValue, hasQuoteValue) = (newValue, newValue != 0) } }
   }
 
-  /// For an order that its node resubmits because the first one is void: the order's original dot, by which its client
-  /// knows it. Otherwise none.
+  /// The original order id, which the client knows, if the node resubmits this order because its first entry is void.
+  /// Otherwise none.
   ///
-  /// It is a name of the order, like its client order id and its own dot. A cancel of any of them cancels this order.
-  /// Two orders of an account that share a name are the same order, sent twice.
+  /// It identifies the order, as its client order id and its own id do. A cancel of any of these ids cancels this
+  /// order. Two orders of an account that share an id are the same order, sent twice.
   /// - Precondition of setting: none, or `Order.mayBeFirst`.
   @inlinable public var firstDot: Dot {
     get {
@@ -194,17 +194,17 @@ public struct Order: Hashable, Sendable {
     }
   }
 
-  /// Whether a dot may be a `firstDot`: its origin is below 2^20, its sequence from 1 to 2^44 - 1.
+  /// Whether an entry id may be a `firstDot`: its origin is below 2^20, and its sequence from 1 to 2^44 - 1.
   @inlinable public static func mayBeFirst(_ dot: Dot) -> Bool {
     !dot.isNone && dot.origin.value < 1 << 20 && dot.sequence <= firstSequenceMax
   }
 
   @usableFromInline static var firstSequenceMax: UInt64 { 1 << 44 - 1 }
 
-  /// For an order with a first dot: its entry's stamp minus the stamp of that first entry. With it the book decides
-  /// whether the order may still take effect. Zero in other orders, and where the order's node has decided that.
+  /// For an order with a `firstDot`: its entry's timestamp minus that of the original entry. The book uses it to decide
+  /// whether the order may still take effect. Zero in other orders, and if the order's node has already decided that.
   ///
-  /// Setting it keeps at most `voidAgeMax`, which stands for any greater or unknown age.
+  /// The setter caps it at `voidAgeMax`, which stands for any greater or unknown age.
   package var voidAge: UInt64 {
     get { UInt64(ageHigh) << 32 | UInt64(ageMiddle) << 16 | UInt64(ageLow) }
     set {
@@ -218,7 +218,7 @@ public struct Order: Hashable, Sendable {
   /// Over four hours.
   package static var voidAgeMax: UInt64 { 1 << 40 - 1 }
 
-  /// When the order was first taken, if its entry has this stamp.
+  /// When the order was first accepted, given the timestamp of its entry.
   package func firstStamp(at stamp: Stamp) -> Stamp { Stamp(stamp.value - min(stamp.value, voidAge)) }
 
   /// Whether it can still take effect after its entry became void: a limit order that may rest, and is in no list.
@@ -232,9 +232,10 @@ public struct Order: Hashable, Sendable {
 public struct Cancel: Hashable, Sendable {
   public var account: AccountID
   public var target: OrderReference
-  /// A stamp at or after the target's, if the sender knows one: then the target was applied before this cancel, and an
-  /// unknown target is rejected. Zero if it does not: an unknown target leaves a tombstone, and the order is cancelled
-  /// when it comes. So does an unknown dot in any case: what the sender knows of may be void, and come again.
+  /// A timestamp at or after the target's, if the sender knows one. The target was then applied before this cancel, so
+  /// an unknown target is rejected. Otherwise zero: an unknown target leaves a tombstone, which cancels the order on
+  /// arrival. An unknown order id always leaves one, because the order that the sender knows may be void and be
+  /// resubmitted.
   public var targetStamp: Stamp
   @inlinable public init(account: AccountID, target: OrderReference, targetStamp: Stamp = .zero) {
     self.account = account
@@ -259,10 +260,10 @@ public struct Amend: Hashable, Sendable {
   public var targetStamp: Stamp
   /// Nil keeps the price.
   public var priceTicks: Int64?
-  /// The order's client order id from this amend on; none keeps it. With one, the amend takes effect once while the
-  /// book remembers the id, normally for ten minutes. It needs rules 4.
+  /// The order's client order id from this amend on; none keeps the old id. With a new id, the amend is idempotent
+  /// while the book remembers that id, normally for ten minutes. It requires protocol version 4.
   ///
-  /// It lies where an `Order` has its id: `EngineCommand` keeps its tag in the spare bits of both.
+  /// It has the same offset as an `Order`'s id, because `EngineCommand` keeps its tag in the spare bits of both.
   public var newClientOrderID = ClientOrderID.none
   /// Nil keeps the quantity.
   public var quantityLots: Int64?
@@ -291,10 +292,10 @@ public struct Amend: Hashable, Sendable {
 public struct CancelAll: Hashable, Sendable {
   public var account: AccountID
   public var instrument: Dot
-  /// When a node first took it. If set, it also cancels the void orders that were taken before, when they come again.
+  /// When a node first accepted the command. If set, it also cancels earlier void orders when they are resubmitted.
   ///
-  /// If this is not its entry's stamp, the first entry is void. Then it cancels only those void orders, and is rejected
-  /// as `sealed`: the book cannot tell which open orders were placed since.
+  /// If this differs from its entry's timestamp, the original entry is void. The command then cancels only those void
+  /// orders, and is rejected as `sealed`, because the book cannot determine which open orders were placed since.
   package var firstStamp = Stamp.zero
 
   public init(account: AccountID, instrument: Dot = .none) {
@@ -307,7 +308,7 @@ public struct CancelAll: Hashable, Sendable {
 /// arrives first.
 public struct CancelAfter: Hashable, Sendable, ByteRecord {
   public var account: AccountID
-  /// From its entry's stamp; at most `Limits.cancelAfterMillisecondsMax`. 0 turns it off.
+  /// Counted from its entry's timestamp; at most `Limits.cancelAfterMillisecondsMax`. 0 turns the timer off.
   public var milliseconds: UInt64
 
   public init(account: AccountID, milliseconds: UInt64) { (self.account, self.milliseconds) = (account, milliseconds) }

@@ -14,7 +14,8 @@ import Primitives
   case change = 9
   case cancelAfter = 10
   case tick = 11
-  /// From here on only with `fixedFlags`, or as `0xC1`, `0xD1` and `0xD2` of rules 5. The other first bytes are free.
+  /// From here on, kinds occur only with `fixedFlags`, or as `0xC1`, `0xD1` and `0xD2` in protocol version 5. The other
+  /// first bytes are unused.
   case adoptRules = 12
   case rememberIDs = 13
   case account = 14
@@ -47,8 +48,8 @@ public struct CommandContext: Sendable {
 }
 
 extension Order {
-  /// Type, time-in-force, self-trade prevention, post-only; client order id kind, display, first dot, age, quote value,
-  /// protection: what two orders of one client usually share.
+  /// The properties that two orders of one client usually share: type, time-in-force, self-trade prevention, post-only;
+  /// client order id kind, display, `firstDot`, age, quote value and protection.
   @usableFromInline var shape: UInt16 {
     OrderFlags(self).shape | UInt16(clientOrderID.kind.rawValue) << 8 | (displayLots != 0 ? 1 << 10 : 0)
       | (firstWord == 0 ? 0 : voidAge == 0 ? 1 << 11 : 3 << 11) | (quoteValue != 0 ? 1 << 13 : 0)
@@ -103,7 +104,7 @@ extension EngineCommand {
 }
 
 extension OrderReference {
-  /// An empty client order id names nothing, and so does the dot that names nothing.
+  /// An empty client order id refers to no order, so it is equivalent to the empty order id.
   fileprivate var canonical: OrderReference { self == .client(.none) ? .dot(.none) : self }
 }
 

@@ -137,7 +137,7 @@ extension ByteReader {
     return true
   }
 
-  /// Whether a shape is valid, and that of an order without stop, date, display, first dot or quote value.
+  /// Whether a shape is valid, and describes an order without stop, expiry, display, `firstDot` or quote value.
   @inline(__always) private static func fitsPacked(_ shape: UInt16) -> Bool {
     shape & 2 == 0 && shape & 12 != 12 && shape &>> 4 & 7 <= SelfTradePrevention.decrement.rawValue
       && shape &>> 8 <= ClientOrderID.Kind.text.rawValue

@@ -1,11 +1,11 @@
 import CMemory
 import Primitives
 
-/// An entry of a log as the engine, the codec and the hashes read it fastest: plain words, which are used where they
-/// lie.
+/// A log entry in the form that the engine, the codec and the hashes read fastest: plain words, which are read in
+/// place.
 ///
-/// Most entries fit in it: every cancel, every amend without a new id, and every limit or market order that has no
-/// date, display, list or first dot. Any other data is kept beside it (`EntryBatch`).
+/// Most entries fit: every cancel, every amend without a new id, and every limit or market order that has no expiry,
+/// display, list or `firstDot`. Any other data is stored separately (`EntryBatch`).
 #if RIALTO_DEPENDENCY
   @available(*, deprecated, message: "internal to Rialto; use RialtoClient")
 #endif
@@ -33,7 +33,7 @@ public struct PackedEntry: Sendable {
   @usableFromInline var traits: UInt32
   /// For `other`: where it is kept. For a fill: the taker's origin; its sequence is in `account`.
   @usableFromInline var other: UInt32 = 0
-  /// An order's client time; the target stamp of a cancel or amend.
+  /// An order's client time; the target timestamp of a cancel or amend.
   @usableFromInline var time: UInt64 = 0
   /// An order's client order id. A cancel or amend that has one names its order by that, and not by `named`.
   @usableFromInline var name = ClientOrderID.none
@@ -64,7 +64,7 @@ public struct PackedEntry: Sendable {
   @inlinable @inline(__always) var dot: Dot { Dot(origin: OriginIndex(origin), sequence: sequence) }
   @inlinable @inline(__always) var namedDot: Dot { Dot(origin: OriginIndex(namedOrigin), sequence: named) }
 
-  /// The order that it cancels or amends by its dot; of anything else its own dot, where there is no order yet.
+  /// The order id that a cancel or amend targets. For any other entry, its own id, under which no order exists yet.
   @inline(__always) var target: Dot {
     let hasTarget = kind == .cancel || kind == .amend
     return Dot(origin: OriginIndex(hasTarget ? namedOrigin : origin), sequence: hasTarget ? named : sequence)
@@ -101,7 +101,7 @@ public struct PackedEntry: Sendable {
       traits: (UInt32(side.rawValue) | (isImmediate ? 4 : 0)) &<< 8)
   }
 
-  /// A cancel of an order by its dot.
+  /// A cancel by order id.
   /// - Parameters:
   ///   - targetStamp: as `Cancel.targetStamp`.
   ///   - nearTicks: has no effect.
@@ -112,8 +112,8 @@ public struct PackedEntry: Sendable {
     time = targetStamp.value
   }
 
-  /// An amend of an order by its dot, which takes it to the tail of the level of a price.
-  /// - Parameter openLots: its open quantity from here on.
+  /// An amend by order id, which moves the order to the tail of a price level.
+  /// - Parameter openLots: its new open quantity.
   @inlinable @inline(__always) public init(
     replaceOf target: Dot, account: AccountID, priceTicks: Int64, openLots: Int64, at dot: Dot, stamp: Stamp
   ) {
@@ -239,7 +239,7 @@ extension Order {
 }
 
 extension OrderReference {
-  /// An empty client order id would read as a dot.
+  /// An empty client order id would be read back as a reference by order id.
   @inline(__always) fileprivate var fitsPacked: Bool { if case .client(let id) = self { !id.isNone } else { true } }
 }
 

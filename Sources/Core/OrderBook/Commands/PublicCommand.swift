@@ -12,7 +12,7 @@ public enum Command: Hashable, Sendable {
   case transfer(Transfer)
   case change(InstrumentChange)
   case cancelAfter(CancelAfter)
-  /// Nothing but its stamp. A node logs one when something is due in an idle book; clients cannot.
+  /// Carries only a timestamp. A node logs a tick when something is due in an idle book; clients cannot send one.
   case tick
 
   /// The command as every reader of its bytes sees it: fields that have no meaning in it are cleared.

@@ -1,11 +1,11 @@
 import Primitives
 
-/// The nodes of the book hash before rules 5. They serve old logs, and clusters that have an older node.
+/// The nodes of the book hash before protocol version 5. They serve old logs, and clusters that have an older node.
 extension MatchingEngine {
   /// Rules 4 hash only checksums of the balances.
   var hashesChecksums: Bool { hasShares && !hasBudgets }
 
-  /// Before rules 4.
+  /// Used before protocol version 4.
   mutating func tombstonesHash() -> Hash256 {
     if lists.isDirty { hasher.cachedTombstonesHash = hasher.hash(tombstonesOf: lists) }
     lists.isDirty = false
@@ -14,7 +14,7 @@ extension MatchingEngine {
 }
 
 extension BookHasher {
-  /// The balances under rules 4.
+  /// Hashes the balances as protocol version 4 does.
   mutating func hash(_ assets: ContiguousArray<AssetSlot>, checksum: UInt64) -> Hash256 {
     input.put(HashTag.balanceSum)
     input.put(UInt32(assets.count))
@@ -26,8 +26,8 @@ extension BookHasher {
     return input.hash(with: sha)
   }
 
-  /// The lists under rules 4.
-  /// - Parameter isRaw: computes the checksums again.
+  /// Hashes the lists as protocol version 4 does.
+  /// - Parameter isRaw: recomputes the checksums.
   mutating func hash(checksumsOf lists: borrowing NameLists, _ lostBeforeSecond: UInt64, isRaw: Bool) -> Hash256 {
     input.put(HashTag.lists)
     for list in NameList.allCases {
@@ -38,7 +38,7 @@ extension BookHasher {
     return input.hash(with: sha)
   }
 
-  /// Before rules 4.
+  /// Used before protocol version 4.
   /// - Complexity: O(tombstones).
   mutating func hash(tombstonesOf lists: borrowing NameLists) -> Hash256 {
     let tombstones = lists[.tombstones]

@@ -1,5 +1,6 @@
 extension MatchingEngine {
-  /// Before rules 5, a release judges held orders like new ones. If it refuses one, all end.
+  /// Before protocol version 5, held orders are validated like new ones on release. If one is refused, all are
+  /// cancelled.
   func judgeAgain(_ members: inout [ListMember], in book: UInt32, _ tape: inout EventTape) {
     guard let cause = admit(&members[...], to: book) else { return }
     end(exchange(&members, with: []), cause == .insufficientFunds ? .releaseUnfunded : .releaseRefused, &tape)

@@ -1,6 +1,6 @@
 import Primitives
 
-/// Before rules 5, a reconciliation is a deposit of nothing. The book rejects it, and keeps its id.
+/// Before protocol version 5, a reconciliation is a deposit of zero. The book rejects it, and keeps its id.
 extension Transfer {
   private static let reconciliationPrefix = "reconciled-"
   private static let reconciliationAsset = "NONE"

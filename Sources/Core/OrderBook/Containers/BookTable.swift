@@ -21,7 +21,7 @@ struct Book {
   /// By side.
   var trails = InlineArray<2, Trail>(repeating: Trail())
   var turns = Turns()
-  /// `listing.hashValue` after its last change. The kept hash cannot tell, since every order outdates it.
+  /// `listing.hashValue` after its last change. The cached hash cannot serve, since every order invalidates it.
   var listingChecksum = 0
 
   var listing: Listing {
@@ -92,7 +92,7 @@ struct BookTable: ~Copyable {
     return nil
   }
 
-  /// Whether `find` leads to this book, and tells its rules.
+  /// Whether `find` returns this book, with the correct `hasRules`.
   func isFound(_ book: UInt32) -> Bool {
     let dot = books[book].dot
     return search(dot) == book && (!isRecent(dot) || recentBook == book && recentHasRules == books[book].hasRules)
@@ -117,7 +117,7 @@ struct BookTable: ~Copyable {
     if let funding = listing.instrument.funding { books[book].money.follow(funding) }
   }
 
-  /// - Precondition: neither dot nor symbol is in the table.
+  /// - Precondition: neither the id nor the symbol is in the table.
   mutating func append(_ dot: Dot, _ instrument: Instrument) -> UInt32 {
     if Int(count) * 2 >= mask { widen() }
     let book = count

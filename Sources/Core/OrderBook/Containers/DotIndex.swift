@@ -69,7 +69,7 @@ struct DotIndex: ~Copyable {
 
   @inline(__always) func slot(in cell: Int) -> UInt32 { cells[cell] }
 
-  /// The cell of `dot`, or another one if it has none: for look-ahead, which may be about anything, without questions.
+  /// The cell of `dot`, or an arbitrary cell if it has none. Look-ahead may pass any id, and needs no exact answer.
   @inline(__always) func likelyCell(of dot: Dot) -> Int {
     guard dot.origin.int < rows.capacity else { return 0 }
     let row = rows.address(dot.origin.int)
@@ -163,7 +163,7 @@ struct DotIndex: ~Copyable {
     set(cell, to: slot)
   }
 
-  /// - Precondition: `cell` is that of an applied dot, which has no slot.
+  /// - Precondition: `cell` belongs to the id of an applied entry, and holds no slot.
   @inline(__always) private func set(_ cell: Int, to slot: UInt32) {
     let place = cells.address(cell)
     precondition(place.pointee == noSlot, "an order is indexed once")
@@ -171,7 +171,7 @@ struct DotIndex: ~Copyable {
     children.address(covered: Int(UInt(bitPattern: cell) / UInt(Self.fanout))).pointee &+= 1
   }
 
-  /// The dot of a cell is another slot's now.
+  /// Points a cell's order id at another slot.
   @inline(__always) func replace(_ cell: Int, from slot: UInt32, to other: UInt32) {
     let place = cells.address(cell)
     precondition(place.pointee == slot, "the index names another order")

@@ -15,8 +15,8 @@ struct OrderSlot {
   var packed: UInt32 = 0
   /// Level in the pages of the price ladder; of the stop ladder while it waits.
   var level: UInt32 = noSlot
-  /// Neighbours in the level's queue; kept after removal until that is settled. Two words, read and written apart: who
-  /// tells a neighbour of its new one must not wait for what else is there.
+  /// Neighbours in the level's queue; kept until the order's removal is settled. They are two words, read and written
+  /// separately, so that relinking a neighbour does not have to wait for the rest of its data.
   var previous: UInt32 = noSlot
   var next: UInt32 = noSlot
   var clientRecord: UInt32 = noSlot
@@ -84,7 +84,7 @@ struct OrderTerms {
   var visibleLots: Int64 = 0
   /// Stamp at which the order leaves, or 0.
   var expiry: UInt64 = 0
-  /// Under rules 5, for a working or held order: the lots that amends and self-trade prevention have taken.
+  /// In protocol version 5, for a working or held order: the lots that amends and self-trade prevention have removed.
   var reducedLots: Int64 = 0
   /// While it waits: the fields of its `Trigger`.
   var stopPriceTicks: Int64 = 0

@@ -26,8 +26,8 @@ import Primitives
 
     func release() { rialto_memory_release(base, (mask + 1) * MemoryLayout<Cell>.stride) }
 
-    /// Fibonacci hashing spreads runs of eight keys evenly. The keys of a run stay neighbours, since orders come in the
-    /// order of their dots and would otherwise miss the cache one by one.
+    /// Fibonacci hashing spreads runs of eight keys evenly. The keys of a run stay adjacent, because orders arrive in
+    /// the order of their ids and would otherwise each miss the cache.
     @inlinable @inline(__always) func home(_ key: UInt64) -> Int {
       Int(truncatingIfNeeded: (((key &>> 3) &* 0x9E37_79B9_7F4A_7C15) &>> shift) &+ (key & 7)) & mask
     }
@@ -86,7 +86,7 @@ import Primitives
     return number == 0 ? nil : number &- 1
   }
 
-  /// Clients may name any dot; no entry has one that does not fit a key.
+  /// Clients may send any id, but the id of every real entry fits a key.
   @inlinable @inline(__always) package func slot(of dot: Dot) -> Int? {
     dot.sequence >> 48 == 0 && dot.origin.value >> 16 == 0 ? slot(of: dot.slotKey) : nil
   }

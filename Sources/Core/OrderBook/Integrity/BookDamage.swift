@@ -9,7 +9,7 @@ public struct BookDamage: Hashable, Sendable {
     case sum = 2
     /// A link leads nowhere, or its other end does not lead back.
     case links = 3
-    /// An order is not found by its dot.
+    /// An order cannot be found by its id.
     case index = 4
     /// The terms of an order or an account are damaged, or a cancel-after is.
     case terms = 5
@@ -36,7 +36,7 @@ public struct BookDamage: Hashable, Sendable {
   public var side: Side?
   /// For a stop, the trigger price; 0 if no level is meant.
   public var priceTicks: Int64
-  /// Those of the block that is damaged, or the one; at most 64. Dots are read from what may be damaged.
+  /// The orders of the damaged block, or the single damaged order; at most 64. The ids themselves may be corrupted.
   public var orders: [Dot]
   /// Names the item if `kind` does not, since that enum cannot grow.
   package var item = ""
@@ -70,14 +70,14 @@ public struct ScrubCursor: Hashable, Sendable {
   var generation: UInt64 = 0
   /// Blocks of the level so far: a chain that is longer than there are blocks goes in a circle.
   var steps: UInt32 = 0
-  /// The check of a long level's links and sums, while it is under way.
+  /// The check of a long level's links and sums, while it is in progress.
   var walk: LevelWalk?
   public internal(set) var units = 0
   public internal(set) var passes: UInt64 = 0
 
   public init() {}
 
-  /// Begins a new pass; what is done of the present one does not count.
+  /// Begins a new pass, and discards the progress of the current one.
   public mutating func restart() {
     part = 0
     enter(stage: 0)

@@ -37,7 +37,7 @@ enum ItemKind: UInt8, Sendable {
     }
   }
 
-  /// - Parameter key: an account, a place from 0, or the `slotKey` of a dot.
+  /// - Parameter key: an account, an index from 0, or the `slotKey` of an entry id.
   func name(of key: UInt64) -> String {
     let (dot, number) = (Dot(origin: OriginIndex(UInt32(key >> 48)), sequence: key & (1 << 48 - 1)), key &+ 1)
     return switch self {

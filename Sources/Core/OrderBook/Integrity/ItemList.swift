@@ -10,7 +10,7 @@ package struct StateItem: Hashable, Sendable, ByteCodable {
   private static var textBytesMax: Int { 256 }
 
   package var name: String
-  /// Those that are not zero.
+  /// The fields that are not zero.
   package var fields: [Field] = []
 
   init(name: String) { self.name = name }

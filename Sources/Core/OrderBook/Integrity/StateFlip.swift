@@ -5,7 +5,7 @@ import Primitives
 package enum StateFlip: UInt8, Hashable, Sendable, CaseIterable, ByteCodable {
   case instrument, stop, extreme, list, id, cancel, transfer, deadline, terms, rules
 
-  /// What the book needs for it.
+  /// The kind of item that the book must contain for this fault to be injected.
   package var target: String {
     switch self {
     case .instrument, .rules: "instrument"

@@ -1,7 +1,7 @@
 import Primitives
 
-/// The names of lists. A list's client id is a name like an order's, whose dot is that of the list's entry. The list's
-/// open orders keep its record.
+/// The ids of order lists. A list's client id is remembered like an order's, and refers to the list's entry id. The
+/// list's open orders keep that record alive.
 extension MatchingEngine {
   /// The list of which this one is a copy; nil if it is new.
   func original(of list: OrderList, _ entry: ListEntry) -> NamedOrder? {
@@ -17,11 +17,11 @@ extension MatchingEngine {
     {
       found = named
     }
-    // A client can forge a fingerprint. The dots of the orders must exist even then.
+    // A client can forge a fingerprint. The ids of the list's orders must exist even then.
     return found?.dot.sequence ?? 0 > list.orders.count ? found : nil
   }
 
-  /// Rejects a copy of a list. Its dots become names of the original, and a cancel that waited for them takes effect.
+  /// Rejects a duplicate list. Its entry ids become aliases of the original, and a pending cancel of them takes effect.
   mutating func repeats(
     _ first: NamedOrder, _ entry: ListEntry, _ parts: [ListPart], _ dot: Dot, _ isEntombed: Bool,
     _ tape: inout EventTape
@@ -45,7 +45,7 @@ extension MatchingEngine {
     if isCancelled, open != noSlot, orders[open].account == account { cancel(withList: open, .tombstone, &tape) }
   }
 
-  /// A void list takes its first dots as names, but no client id: its client may place it again.
+  /// A void list reserves its original entry ids, but not its client id: the client may place it again.
   mutating func rememberSealed(_ list: OrderList, _ entry: ListEntry, _ dot: Dot) {
     func remember(_ first: Dot, as dot: Dot, _ fingerprint: UInt64) {
       _ = liftTombstone(first, entry.account.value)
@@ -93,7 +93,7 @@ extension MatchingEngine {
     return found
   }
 
-  /// - Returns: whether a cancel waited for the dot.
+  /// - Returns: whether a cancel was waiting for this entry id.
   private mutating func liftTombstone(_ dot: Dot, _ account: UInt64) -> Bool {
     let stone = dot.isNone ? noSlot : lists.tombstone(dot, account: account)
     if stone != noSlot { lift(stone) }

@@ -8,7 +8,7 @@ struct ListPart: Hashable {
   var order: Order
   var dot: Dot
   var stamp: Stamp
-  /// A cancel has named its dot.
+  /// A cancel has targeted its order id.
   var isCancelled: Bool
 }
 

@@ -19,7 +19,7 @@ struct ListMember {
 /// Places lists, all orders or none.
 /// - Source: `docs/protection.md`.
 extension MatchingEngine {
-  /// - Parameter isEntombed: a cancel waited for the entry's own dot.
+  /// - Parameter isEntombed: a cancel was waiting for the entry's own id.
   @inline(never) mutating func applyList(_ entry: ListEntry, _ dot: Dot, _ isEntombed: Bool, _ tape: inout EventTape) {
     let parts = takeParts(of: dot.origin)
     func refuse(_ cause: RejectCause) {

@@ -1,14 +1,14 @@
 import Primitives
 
-/// How the orders of a placed list affect each other. A list has no record of its own: each order's dot and role lead
-/// to the others.
+/// How the orders of a placed list affect each other. A list has no record of its own: each order's id and role
+/// identify the other orders.
 /// - Source: `docs/protection.md`.
 extension MatchingEngine {
   @inline(__always) func protection(of slot: UInt32) -> Protection {
     orders[slot].terms == noSlot ? Protection() : orders.terms[orders[slot].terms].protection
   }
 
-  /// The slot of a list's first open order; none if it has none, or if the dot is no list's.
+  /// The slot of a list's first open order; none if it has none, or if the id is not that of a list.
   @inline(never) func firstOrder(ofList list: Dot) -> UInt32 {
     for distance in stride(from: 3 as UInt64, to: 0, by: -1) where list.sequence > distance {
       let slot = index.slot(of: Dot(origin: list.origin, sequence: list.sequence - distance))
@@ -23,7 +23,7 @@ extension MatchingEngine {
     return index.slot(of: role.otherLeg(of: orders[slot].dot))
   }
 
-  /// Cancels an order, and the other open orders of its list, by dot.
+  /// Cancels an order and the other open orders of its list, sorted by order id.
   mutating func cancel(withList slot: UInt32, _ cause: CancelCause, _ tape: inout EventTape) {
     let list = protection(of: slot).list(of: orders[slot].dot)
     guard !list.isNone, seam(.listCancel, true) else { return cancel(slot, cause, &tape) }
@@ -94,7 +94,7 @@ extension MatchingEngine {
     return need(of: orders.address(first), lots: 1) < need(of: orders.address(second), lots: 1) ? first : second
   }
 
-  /// Lets an open leg give up its lock, or take it back.
+  /// Makes an open leg release its lock on funds, or reacquire it.
   mutating func shareLock(_ slot: UInt32, _ shares: Bool) {
     setSharesLock(slot, shares)
     undoLog.push(UndoRecord(.lockShared, slot: slot, old: shares ? 0 : 1))

@@ -19,7 +19,7 @@ public struct EventTape: ~Copyable {
   /// Words of the longest that is written at once: a fill, or an order's amending and resting.
   @inline(__always) fileprivate static var longest: Int { 10 }
 
-  /// A larger tape shrinks to so many words, 16 MiB, once it is nearly empty.
+  /// A larger tape shrinks to this many words, 16 MiB, once it is nearly empty.
   static var keptMax: Int { 1 << 21 }
 
   public init() {
@@ -185,7 +185,7 @@ public enum EntryOutcome: UInt8, Sendable {
   /// The order rests, or is cancelled: what the entry asked for.
   case plain = 0
   case rejected = 1
-  /// Whatever else: the tape tells it.
+  /// Any other outcome: the tape has the details.
   case more = 2
 }
 

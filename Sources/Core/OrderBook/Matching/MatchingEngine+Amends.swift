@@ -21,7 +21,7 @@ extension MatchingEngine {
     let open = amend.openLots(openLots: order.openLots, filledLots: order.filledLots)
     if open <= 0 { return cancel(withList: slot, .requested, &tape) }
     let ticks = amend.priceTicks ?? ticksBefore
-    // Under rules 5 an amend may repeat a price or quantity that lies between steps.
+    // In protocol version 5, an amend may repeat a price or quantity that is not a multiple of the step.
     let newTicks = hasBudgets && ticks == ticksBefore ? nil : amend.priceTicks
     let newLots = hasBudgets && open == order.openLots ? nil : amend.quantityLots
     if let reason = books[book(of: slot)].terms.stepRefusal(ticks: newTicks ?? 0, lots: newLots ?? 0) {

@@ -20,7 +20,7 @@ extension MatchingEngine {
   package var budgetsSince: Stamp? { budgetsAdoption }
   package var hasBudgets: Bool { budgetsSince != nil }
 
-  /// Follows rules 5 without an entry that adopts them. The book hash changes only where it had a checksum.
+  /// Follows protocol version 5 without an entry that adopts it. The book hash changes only where it had a checksum.
   package mutating func assumeBudgets() { setBudget(.standard, since: .zero) }
 
   /// Rules that the book has already stay as they are.

@@ -47,12 +47,12 @@ extension MatchingEngine {
       let isStamped = cancel.targetStamp.value != 0
       let isNothing = cancel.target == .client(.none)
       if isStamped || isNothing { tape.refuse(dot, .unknownOrder, order) }
-      // A dot that its sender knows of and that is not here is void: the order may come again under another one.
+      // An order id that the sender knows but the book lacks is void: the order may be resubmitted under another id.
       if !isNothing, !isStamped || !order.isNone { layTombstone(cancel) }
     }
   }
 
-  /// Cancels the account's orders, in the order of their dots.
+  /// Cancels the account's orders, sorted by order id.
   /// - Complexity: as `orders(of:instrument:)`.
   mutating func applyCancelAll(_ all: CancelAll, _ dot: Dot, _ tape: inout EventTape) {
     var only: UInt32?

@@ -8,7 +8,7 @@ import Primitives
 /// entries, and what that finds in another sweep, they overlap. Only time depends on it: a hint that is wrong, or
 /// missing, changes nothing.
 extension MatchingEngine {
-  /// Up to so many resting orders looking ahead for them does not pay: the caches hold the book whole.
+  /// Up to this many resting orders, look-ahead does not pay, because the whole book fits the caches.
   private static var ordersInCaches: Int { 1 << 16 }
 
   /// Entries of a run: what they ask for fits into the smallest cache.

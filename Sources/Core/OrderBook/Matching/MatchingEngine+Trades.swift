@@ -144,7 +144,7 @@ extension MatchingEngine {
     makerEnded(slot, isFilled: false, &tape)
   }
 
-  /// Reduces both orders. One that falls below the minimum ends.
+  /// Reduces both orders. An order that falls below the minimum is cancelled.
   private mutating func decrement(
     _ slot: UInt32, _ lots: Int64, _ incoming: inout Incoming, _ tape: inout EventTape
   ) {

@@ -19,7 +19,8 @@ extension MatchingEngine {
     }
   }
 
-  /// Why a fill-or-kill order cannot trade whole; nil if it can. The steps of a failed trial count for the entry.
+  /// Why a fill-or-kill order cannot fill completely; nil if it can. The steps of a failed dry run are charged to the
+  /// entry.
   /// - Precondition: the order crosses the book.
   @inline(never) mutating func obstacle(toFilling incoming: borrowing Incoming) -> CancelCause? {
     let makers = incoming.side.opposite
@@ -46,7 +47,7 @@ extension MatchingEngine {
 
   /// Meets each order of a level, and then the icebergs again, as they would go to its tail.
   private mutating func tryLevel(_ level: UInt32, _ incoming: borrowing Incoming, _ trial: inout Trial) {
-    // Nothing bounds a look before rules 5, so it takes a level whole where it can.
+    // Before protocol version 5, no budget limits a dry run, so it consumes a whole level at once where it can.
     if !hasBudgets, !incoming.flags.preventsSelfTrade {
       trial.steps &+= 1
       return trial.take(min(Int64(clamping: ladder.pages[level].total), trial.wantedLots))
@@ -78,10 +79,10 @@ extension MatchingEngine {
     }
   }
 
-  /// The quantity of an order that names a quote value, hidden quantities included. If the book is too thin, or the
-  /// budget too small, the rest counts at the last price: it stays unfilled, which tells the client that the value was
-  /// not used up.
-  /// - Returns: 0 if it finds nobody to trade with; nil if the value is less than one lot at the best price.
+  /// The quantity of an order that specifies a quote value, counting hidden quantities. If the book is too thin or the
+  /// budget too small, the remainder is valued at the last price. It stays unfilled, which shows the client that the
+  /// value was not used up.
+  /// - Returns: 0 if there is no order to trade with; nil if the value is less than one lot at the best price.
   @inline(never) mutating func quantity(for value: Int64, _ incoming: borrowing Incoming) -> Int64? {
     let makers = incoming.side.opposite
     var (lots, left, last, met): (Int64, Int64, Int64, Int) = (0, value, 0, 0)

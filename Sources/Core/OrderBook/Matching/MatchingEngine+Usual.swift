@@ -2,14 +2,14 @@ import Primitives
 
 /// The fast path for most entries: it applies an entry completely or not at all.
 ///
-/// Nearly all that a market sends are limit orders, with a new client order id or none, and cancels and replaces of
-/// such orders, by that id or by their dots. Each function here first asks, reading only, whether its entry is of that
-/// kind and everything is in place for it: nothing expires, no clock advances. If so it does all that there is to do,
-/// with few undo records. If not, nothing has changed, and the entry goes the way that every entry can go
-/// (`applyUnusual`); both ways make their changes by the same functions.
+/// Nearly all order flow consists of limit orders, with a new client order id or none, and of cancels and replaces of
+/// such orders, by client order id or order id. Each function here first checks, read-only, that its entry is of that
+/// kind and that nothing else is due: no order expires, and no clock advances. If so, it applies the whole entry, with
+/// few undo records. If not, nothing has changed, and the entry takes the general path (`applyUnusual`). Both paths
+/// make their changes through the same functions.
 ///
-/// They are public for a caller who knows what the entry is: nobody can predict what a market sends next, so that it is
-/// best asked once.
+/// The functions are public for callers that already know the entry's kind. The kind is unpredictable, so it is best to
+/// branch on it only once.
 extension MatchingEngine {
   /// Quantities below this times any price stay below the limit of price × quantity.
   private static var lotsMax: UInt64 { 1 << 33 }
@@ -206,7 +206,7 @@ extension MatchingEngine {
     return .plain
   }
 
-  /// The dot that a cancel or amend names; nil for a client order id that is not remembered.
+  /// The order id that a cancel or amend targets; nil for a client order id that is not remembered.
   @inline(__always) private func target(of entry: UnsafePointer<PackedEntry>) -> Dot? {
     if entry.pointee.name.isNone { return entry.pointee.namedDot }
     return remembered(entry.pointee.account, entry.pointee.name)?.dot

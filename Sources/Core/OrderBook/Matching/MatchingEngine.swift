@@ -33,13 +33,13 @@ public struct MatchingEngine: ~Copyable {
   var hasher = BookHasher()
 
   var lastKey = OrderKey.zero
-  /// Second of the newest command's stamp: the clock by which client order ids are forgotten.
+  /// The second of the newest command's timestamp: the clock by which client order ids expire.
   var second: UInt64 = 0
   var secondStart: UInt64 = 0
   /// The clock's second, and the number of client order id records, at the end of what is settled.
   var settledSecond: UInt64 = 0
   var settledRecords: UInt64 = 0
-  /// What the entry being applied has triggered, in order; empty between entries. An item is the removed slot of a
+  /// The orders that the current entry has triggered, in order; empty between entries. An item is the removed slot of a
   /// stop, the slot of a list's first held order, or none for a leg that has lost to its other leg.
   var triggered = SlabList<UInt32>(capacity: 16)
   @Checked var restingCount = 0
@@ -54,7 +54,7 @@ public struct MatchingEngine: ~Copyable {
   /// otherwise copy 1.2 kB for a method that only reads, and spend half of its time on checking those methods.
   private let passedByAddress: (any Sendable)? = nil
   var bounds = Bounds()
-  /// Entries stamped before this find no expiry, deadline, list part or queued stop, and no clock to advance.
+  /// Entries with timestamps before this find no expiry, deadline, list part or queued stop, and no clock to advance.
   var quietEnd: UInt64 = 0
   /// Levels of instruments whose definition was rolled back, for `takeChangedLevels`.
   var vanishedLevels: ContiguousArray<LevelChange> = []
@@ -65,7 +65,7 @@ public struct MatchingEngine: ~Copyable {
   /// Scratch of `tryLevel`: the icebergs that would go to the level's tail.
   var refreshed = SlabList<(slot: UInt32, openLots: Int64)>(capacity: 64)
   @Checked var budget = StepBudget.unlimited
-  /// The stamp of the entry that adopted rules 5; nil before it.
+  /// The timestamp of the entry that adopted protocol version 5; nil before that entry.
   @Checked var budgetsAdoption: Stamp?
   var progress = EntryProgress()
   /// The part of `work` that left no undo record.
@@ -83,7 +83,7 @@ public struct MatchingEngine: ~Copyable {
   var formerListings = Pool<Listing>(capacity: 1)
   /// Likewise limits of client order ids, oldest first.
   var formerLimits: ContiguousArray<ClientIDLimit> = []
-  /// Nil before rules 4.
+  /// Nil before protocol version 4.
   @Checked var adoption: Adoption?
   var accountTable = AccountTable()
   var controls = AccountControls()
@@ -94,7 +94,7 @@ public struct MatchingEngine: ~Copyable {
   @Checked var listParts: ContiguousArray<ListPart> = []
   /// List parts from before the changes that may still be undone.
   var formerParts = Pool<ListPart>(capacity: 1)
-  /// By dot, the place in `triggered` of each leg whose other leg may still trade first.
+  /// By order id, the index in `triggered` of each leg whose other leg may still trade first.
   var undecidedLegs = SlotIndex()
   /// By slot, for each exit in `triggered`: its quantity in proportion to what its working order has filled.
   var dueExitLots: [UInt32: Int64] = [:]
@@ -119,13 +119,13 @@ public struct MatchingEngine: ~Copyable {
   ///
   /// - Parameters:
   ///   - command: nil for an entry that the book ignores: the origin's applied sequence advances, and orders expire.
-  ///   - dot: names the entry, and the order if it is one.
-  ///   - stamp: with the dot's origin, the entry's key.
-  ///   - tape: what happened is appended, in order.
-  /// - Precondition: `dot.sequence == appliedSequence(dot.origin) + 1`; the key lies above that of the entry before.
+  ///   - dot: the entry id, which is also the order id if the entry is an order.
+  ///   - stamp: the entry's timestamp. With the origin of `dot`, it forms the sort key.
+  ///   - tape: the events are appended to it, in order.
+  /// - Precondition: `dot.sequence == appliedSequence(dot.origin) + 1`; the sort key is above the previous entry's.
   /// - Complexity: O(1), plus fills; O(log n) for an order with an expiry. A price outside its book's window costs
-  ///   O(far pages), since sorted arrays are searched and their ends moved. A fill-or-kill order also looks at the
-  ///   orders that it would meet. Under rules 5, the `StepBudget` bounds fills and looks.
+  ///   O(far pages), since sorted arrays are searched and their ends moved. A fill-or-kill order also inspects the
+  ///   orders that it would match. In protocol version 5, the `StepBudget` bounds fills and inspections.
   package mutating func apply(_ command: EngineCommand?, at dot: Dot, stamp: Stamp, into tape: inout EventTape) {
     let entry = PackedEntry(command, at: dot, stamp: stamp, other: 0)
     if entry.kind == .other {
@@ -270,7 +270,7 @@ public struct MatchingEngine: ~Copyable {
     return isLast || !listParts.isEmpty || queuedOrders != 0 ? 0 : min(expiries.next, deadlines.next, secondEnd)
   }
 
-  /// The orders whose time is up leave, in the order of (expiry, dot).
+  /// Removes the expired orders, sorted by (expiry, order id).
   @inline(never) private mutating func expire(through stamp: UInt64, _ tape: inout EventTape) {
     while expiries.next <= stamp {
       let slot = expiries.first

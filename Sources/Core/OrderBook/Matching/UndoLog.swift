@@ -14,7 +14,7 @@ enum UndoKind: UInt8 {
   case identified = 4
   /// A record left one of the `NameLists`. slot: the record, whose links still name its neighbours.
   case lifted = 5
-  /// One entry was applied. payload: origin of the key before; old: stamp of the key before.
+  /// One entry was applied. payload: origin of the previous sort key; old: its timestamp.
   case applied = 6
   /// One entry was applied, and all it did was to put an order at the tail of a level. slot: the order; payload and
   /// old: as for `applied`.
@@ -113,7 +113,7 @@ struct UndoRecord {
   }
 
   @inline(__always) var kind: UndoKind {
-    // `init(rawValue:)` is a call with so many kinds. The cast is safe: the byte was a kind's raw value.
+    // With this many kinds, `init(rawValue:)` is a function call. The cast is safe: the byte was a kind's raw value.
     unsafeBitCast(UInt8(truncatingIfNeeded: tag), to: UndoKind.self)
   }
   @inline(__always) var payload: UInt32 { tag &>> 11 }

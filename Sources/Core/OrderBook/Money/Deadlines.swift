@@ -31,7 +31,7 @@ struct Deadlines: ~Copyable {
   private var queue = SortedSlots<UInt128>()
   /// Looked up, never iterated.
   private var byAccount: [AccountID: UInt32] = [:]
-  /// The earliest stamp; nothing is that late if there is none.
+  /// The earliest deadline; if there is none, a value that no timestamp reaches.
   var next = UInt64.max
 
   var count: Int { byAccount.count }

@@ -5,7 +5,7 @@
 package final class FundsScan {
   private enum Mark: UInt8 { case unseen, added, overdrawn }
 
-  /// An order costs as much time as so many balances.
+  /// Scanning an order takes as long as scanning this many balances.
   private static let orderUnits = 8
 
   /// By the asset's place in the ledger.
@@ -88,7 +88,7 @@ package final class FundsScan {
     audits[Int(balance.asset)].add(balance)
   }
 
-  /// The order in a slot needs so many more units; fewer if they are negated.
+  /// Records that the order in a slot needs `units` more; a negated value means fewer.
   fileprivate func noteChange(ofOrder slot: UInt32, by units: UInt128, asset: UInt32, balance: UInt32) {
     if orderSlots.contains(slot) { need(0 &- units, asset, balance) }
   }

@@ -22,7 +22,7 @@ struct BalanceSlot {
     return UInt32(truncatingIfNeeded: word ^ word &>> 32)
   }
 
-  /// For the self-check, and part of the book hash under rules 4.
+  /// Used by the self-check, and part of the book hash in protocol version 4.
   var contentMix: UInt64 {
     guard !isEmpty else { return 0 }
     var print = Fingerprint()
@@ -69,7 +69,7 @@ struct Ledger: ~Copyable {
   var assets: ContiguousArray<AssetSlot> = []
   /// Looked up, never iterated.
   private var places: [Asset: UInt32] = [:]
-  /// The audit that is under way. It sees each balance before that changes.
+  /// The audit in progress. It sees each balance before the balance changes.
   var scan: FundsScan?
 
   @inline(__always) subscript(slot: UInt32) -> BalanceSlot {
@@ -159,7 +159,7 @@ struct Ledger: ~Copyable {
     return slots[slot]
   }
 
-  /// Keeps the present totals readable until `thaw`.
+  /// Keeps the current totals readable until `thaw`.
   /// - Precondition: no balance is dirty.
   mutating func freeze() { formerTotals.reset(keeping: true) }
   mutating func thaw() { formerTotals.reset(keeping: false) }

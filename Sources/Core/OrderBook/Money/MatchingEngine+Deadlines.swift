@@ -1,6 +1,6 @@
 import Primitives
 
-/// Cancel-after: an account's orders are cancelled at a stamp, unless it renews that.
+/// Cancel-after: an account's orders are cancelled at a deadline, unless the account renews it.
 extension MatchingEngine {
   @inline(never) mutating func applyCancelAfter(_ after: CancelAfter, _ dot: Dot, _ tape: inout EventTape) {
     guard after.milliseconds <= Limits.cancelAfterMillisecondsMax else { return tape.refuse(dot, .invalidExpiry) }
@@ -18,10 +18,10 @@ extension MatchingEngine {
     tape.append(.done(entry: dot))
   }
 
-  /// Cancels the orders of each account whose deadline has come, by dot.
+  /// Cancels the orders of each account whose deadline has passed, sorted by order id.
   ///
-  /// Its void orders do not come again either, even those that a cut-off node took after the deadline: the account's
-  /// renewals there are void too, and their sender may be gone.
+  /// The account's void orders are not reinstated either, even those that a partitioned node accepted after the
+  /// deadline. The renewals at that node are void too, and their sender may be gone.
   @inline(never) mutating func cancelOverdue(through stamp: Stamp, _ tape: inout EventTape) {
     while deadlines.count > 0, deadlines.next <= stamp.value {
       let deadline = deadlines[deadlines.first]
@@ -46,7 +46,7 @@ extension MatchingEngine {
 
   package var deadlineCount: Int { deadlines.count }
 
-  /// From which stamp on any entry would cancel an account's orders, or perhaps free the money of an expired order.
+  /// The timestamp from which any entry would cancel an account's orders, or might free the funds of an expired order.
   public var nextDueStamp: Stamp? {
     let next = min(deadlines.next, ledger.assets.isEmpty ? .max : expiries.next)
     return next == .max ? nil : Stamp(next)
@@ -54,7 +54,7 @@ extension MatchingEngine {
 }
 
 extension Stamp {
-  /// Stays below the greatest stamp, which stands for "never".
+  /// Stays below the greatest timestamp, which stands for "never".
   fileprivate func later(byMilliseconds milliseconds: UInt64) -> Stamp {
     Stamp(value + min(Stamp(milliseconds: milliseconds).value, UInt64.max - 1 - min(value, .max - 1)))
   }

@@ -126,7 +126,7 @@ extension MatchingEngine {
     return overflow || units > available ? .insufficientFunds : nil
   }
 
-  /// Whether the minimum forbids reducing an order to so many lots, filled ones included.
+  /// Whether the minimum forbids reducing an order to this many lots, filled ones included.
   @inline(__always) func isReducedTooFar(_ book: UInt32, ticks: Int64, lots: Int64) -> Bool {
     hasShares && notional(ticks, lots) < books[book].money.valueMin
   }
@@ -146,7 +146,7 @@ extension MatchingEngine {
 
   // MARK: Locks
 
-  /// What so many lots of an open order lock.
+  /// The funds that this many lots of an open order lock.
   @inline(__always) func cost(of order: UnsafeMutablePointer<OrderSlot>, lots: Int64) -> UInt128 {
     if order.pointee.terms != noSlot, order.pointee.balance == noSlot || orders.terms[order.pointee.terms].sharesLock {
       return 0
@@ -154,7 +154,7 @@ extension MatchingEngine {
     return need(of: order, lots: lots)
   }
 
-  /// What so many lots of an order may cost, whether or not it locks that.
+  /// The most that this many lots of an order may cost, whether or not the order locks that amount.
   @inline(__always) func need(of order: UnsafeMutablePointer<OrderSlot>, lots: Int64) -> UInt128 {
     let level = order.pointee.level
     if order.pointee.isWaiting {

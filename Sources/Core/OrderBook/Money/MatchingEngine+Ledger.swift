@@ -1,6 +1,6 @@
 import Primitives
 
-/// Transfers, and questions about the ledger.
+/// Transfers, and queries of the ledger.
 extension MatchingEngine {
   @inline(never) mutating func applyTransfer(_ transfer: Transfer, _ dot: Dot, _ tape: inout EventTape) {
     guard !transfer.id.isNone else { return tape.refuse(dot, .invalidTransfer) }

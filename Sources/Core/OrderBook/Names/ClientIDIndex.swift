@@ -19,7 +19,7 @@ struct ClientIDRecord {
   var account: UInt64 = 0
   /// Mix of every field of the order but its client's time.
   var fingerprint: UInt64 = 0
-  /// Second of the entry's stamp.
+  /// The second of the entry's timestamp.
   var second: UInt64 = 0
   /// Place among all records ever made, from 0.
   var ordinal: UInt64 = 0
@@ -68,7 +68,7 @@ struct ClientIDIndex: ~Copyable {
   /// Ordinal of the oldest record in the ring, and the number of records ever made.
   private(set) var first: UInt64 = 0
   private(set) var total: UInt64 = 0
-  /// Records whose names are dots.
+  /// The number of records whose names are entry ids.
   @Checked var dotNames = 0
   /// Records with an ordinal below this are as they were when they were last hashed.
   var unchangedBelow: UInt64 = 0

@@ -44,7 +44,7 @@ extension MatchingEngine {
   /// Whether an operator has set the limit.
   package var hasSetIDLimit: Bool { ids.limit.setSecond != nil }
 
-  /// - Parameter stamp: the present time; an idle book's own clock stands still.
+  /// - Parameter stamp: the current time, since an idle book's own clock does not advance.
   /// - Complexity: O(log ids).
   package func rememberedIDs(asOf stamp: Stamp) -> RememberedIDs {
     let now = max(second, stamp.second)

@@ -6,16 +6,16 @@ struct NamedOrder {
   let fingerprint: UInt64
 }
 
-/// An order's names: its client order id, the first dot that it ever had, and its own dot.
+/// An order's names (the ids that refer to it): its client order id, its original order id, and its own order id.
 ///
-/// A name refers to the order that has it. If a new order brings a name that another order of its account has, it is
-/// that order, sent twice: it has no effect, and its names become further names of the other. Ids, first dots and the
-/// dots of repeats are records of `ClientIDIndex`; an order's own dot needs none.
+/// If a new order has a name that another order of its account already has, it is a duplicate of that order. It has no
+/// effect, and its names become aliases of the original. Client order ids, original order ids and the ids of duplicates
+/// are records of `ClientIDIndex`; an order's own id needs no record.
 /// - Source: Docs, "Sealing"; `Tests/Models/Spin/resubmission.pml`.
 extension MatchingEngine {
-  /// Remembers the names of an order; or rejects the order and returns none.
-  /// - Parameter isEntombed: a cancel waited for the order's own dot.
-  /// - Precondition: it has a client order id or a first dot.
+  /// Remembers the ids of an order, or rejects the order and returns none.
+  /// - Parameter isEntombed: a cancel was waiting for the order's own id.
+  /// - Precondition: the order has a client order id or a `firstDot`.
   @inline(never) mutating func takeNames(
     _ order: Order, _ dot: Dot, _ stamp: Stamp, _ isEntombed: Bool, _ tape: inout EventTape
   ) -> UInt32 {
@@ -49,9 +49,9 @@ extension MatchingEngine {
     return record
   }
 
-  /// An id is taken only if no order of that id can have been taken before and forgotten for its age since: a client's
-  /// time is at most `ahead` after its entry's stamp, so the refusal starts that much before the forgetting.
-  /// (Forgetting for lack of room is not covered.)
+  /// An id is accepted only if no earlier order with that id can have been accepted and since forgotten for its age. A
+  /// client's time is at most `ahead` after its entry's timestamp, so refusals start that long before the id expires.
+  /// (Eviction for lack of space is not covered.)
   @inline(__always) func untimely(_ clientTimeMilliseconds: UInt64, _ stamp: Stamp) -> RejectCause? {
     let latest = stamp.milliseconds &+ bounds.aheadMillisecondsMax
     if clientTimeMilliseconds > latest { return .clientTimeAhead }
@@ -85,15 +85,15 @@ extension MatchingEngine {
 
   @inline(__always) var hasDotNames: Bool { ids.dotNames | lists.dotNames != 0 }
 
-  /// The order that had another dot before, or that was sent again as `dot`.
+  /// The order whose original id was `dot`, or whose duplicate had the id `dot`.
   @inline(__always) func remembered(_ account: UInt64, _ dot: Dot) -> NamedOrder? {
     hasDotNames ? remembered(account, ClientOrderID(naming: dot)) : nil
   }
 
   // MARK: Repeats
 
-  /// Rejects an order whose first dot is known already.
-  /// - Returns: false if it is not.
+  /// Rejects an order whose original id (`firstDot`) is already known.
+  /// - Returns: false if the id is unknown.
   mutating func isKnown(
     _ order: Order, _ dot: Dot, _ isEntombed: Bool, _ tape: inout EventTape
   ) -> Bool {
@@ -121,20 +121,20 @@ extension MatchingEngine {
     if isCancelled { cancelEntombed(original, account, &tape) }
   }
 
-  /// The dot of a repeat, and its first dot if it has one, become names of the original.
+  /// Makes a duplicate's entry id, and its `firstDot` if it has one, aliases of the original order.
   mutating func alias(_ dot: Dot, orFirst firstDot: Dot, _ original: NamedOrder, _ account: UInt64) {
-    // The first dot of an order that is here is no name of another one, whatever its node says.
+    // The id of an applied entry never becomes an alias of another order, whatever the resubmitting node claims.
     if firstDot.sequence > index.applied(firstDot.origin) { alias(firstDot, original, account) }
     alias(dot, original, account)
   }
 
-  /// A dot is one more name of a record's order, unless it is somebody's name already.
+  /// Makes an entry id an alias of a record's order, unless the id already refers to an order.
   ///
-  /// No record may hide one that is remembered: an open order would lose its name.
+  /// No record may shadow a remembered one, or an open order would lose that id.
   private mutating func alias(_ dot: Dot, _ order: NamedOrder, _ account: UInt64) {
     if remembered(account, dot) != nil { return }
     let slot = index.slot(of: order.dot)
-    // An open order keeps its names. Those of one that has ended are forgotten one by one.
+    // An open order keeps its ids. Those of a closed order are forgotten one by one.
     let head = slot == noSlot ? noSlot : orders[slot].clientRecord
     if head != noSlot, ids.names(of: head) >= Limits.namesPerOrderMax { return }
     // An order can forge the fingerprint of an amend. A snapshot could not hold such a name.
@@ -162,16 +162,16 @@ extension MatchingEngine {
     cancel(withList: slot, .tombstone, &tape)
   }
 
-  /// The first copy of a void order may have left its id free. Under rules 4, a cancel of that id outlasts further
-  /// copies: it waits for the order that the client may place again.
+  /// The first copy of a void order may have left its client order id free. In protocol version 4, a cancel of that id
+  /// outlasts further copies: it waits for the order that the client may place again.
   private mutating func liftTombstones(ofRepeat order: Order) -> Bool {
     var names = order
     if hasShares, order.firstWord != 0, order.voidAge != 0 { names.clientOrderID = .none }
     return liftTombstones(of: names)
   }
 
-  /// A cancel that waited for one of the order's names, its own dot apart, has found it.
-  /// - Returns: true if there was one.
+  /// Resolves the cancels that were waiting for any of the order's ids, other than its own entry id.
+  /// - Returns: true if there was such a cancel.
   @inline(never) mutating func liftTombstones(of order: Order) -> Bool {
     guard lists.count != 0 else { return false }
     var found = false
@@ -203,8 +203,8 @@ extension MatchingEngine {
 
   // MARK: Asking
 
-  /// The order that goes by a dot which is not its own: one that it had before, or that of a repeat; nil if the name is
-  /// not remembered.
+  /// The order for which `dot` is an alias: its original id, or the id of a duplicate. Nil if the alias is not
+  /// remembered.
   /// - Complexity: O(1).
   public func order(account: AccountID, named dot: Dot) -> Dot? {
     dot.isNone ? nil : remembered(account.value, dot)?.dot
@@ -212,7 +212,7 @@ extension MatchingEngine {
 }
 
 extension ClientOrderID {
-  /// A dot as a name, told from everything that a client may write by its length, which no text has.
+  /// Encodes an entry id as a name. Its length is one that no text has, so no client order id can equal it.
   init(naming dot: Dot) {
     self.init(kind: .text)
     word0 = dot.sequence
@@ -227,7 +227,7 @@ extension ClientOrderID {
   }
 
   @inline(__always) var namesDot: Bool { length == .max }
-  /// It is a dot as a name, or the name of cancel-alls.
+  /// Whether this name encodes an entry id, or is the name under which cancel-alls are remembered.
   @inline(__always) var holdsDot: Bool { length >= .max - 1 }
   /// - Precondition: `holdsDot`.
   var namedDot: Dot { Dot(origin: OriginIndex(tail), sequence: word0) }

@@ -12,11 +12,11 @@ package struct OwnListLimits: Checksummed, Sendable {
   package init() {}
 }
 
-/// Each account's own share of names and tombstones.
+/// Each account's own quota of remembered ids and tombstones.
 ///
-/// All accounts share the ring of names and the list of tombstones, so one account can fill them. Under rules 4, a
-/// record that they drop before its time moves to its account's own list. There it gives way to records of the same
-/// account, and to others only at `OwnListLimits.inAll`.
+/// All accounts share the ring of ids and the list of tombstones, so one account can fill them. In protocol version 4,
+/// a record that they evict early moves to its account's own list. There, only records of the same account evict it,
+/// until all lists together reach `OwnListLimits.inAll`.
 extension MatchingEngine {
   var tombstones: NameLists.Ends { lists[.tombstones] }
   var tombstonesMax: Int { hasShares ? min(Int(ids.limit.recordsMax), ownLimits.inAll) : Int(ids.limit.recordsMax) }
@@ -85,7 +85,7 @@ extension MatchingEngine {
 
   // MARK: Losses
 
-  /// The own lists have nothing that was dropped before rules 4.
+  /// The accounts' own lists lack everything that was evicted before protocol version 4.
   mutating func beginOwnLists() {
     if let second = ringLossSecond { noteLoss(through: second) }
     if let second = tombstoneLossSecond { noteLoss(through: second) }
@@ -118,7 +118,8 @@ extension MatchingEngine {
     return ids.total > start && ids.total - start == ids.limit.recordsMax ? ids[ids.record(at: start)].second : nil
   }
 
-  /// Likewise for tombstones, before rules 4. Their number falls again as orders arrive, so half full counts as full.
+  /// Likewise for tombstones, before protocol version 4. Their number falls again as orders arrive, so half full counts
+  /// as full.
   private var tombstoneLossSecond: UInt64? {
     tombstones.count != 0 && 2 * UInt64(tombstones.count) >= ids.limit.recordsMax
       ? lists[tombstones.oldest].second : nil

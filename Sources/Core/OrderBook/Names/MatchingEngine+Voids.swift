@@ -6,8 +6,8 @@ import Primitives
 /// order takes effect only if no cancel of it and no later cancel-all has come, and none can have been forgotten.
 /// - Source: `Tests/Models/Spin/resubmission.pml`.
 extension MatchingEngine {
-  /// Ends an order that can no longer take effect. It takes its first dot as a name, but not its client order id: the
-  /// client may place it again.
+  /// Closes an order that can no longer take effect. The order reserves its original id, but not its client order id:
+  /// the client may place it again.
   /// - Returns: false if the order continues like any other.
   @inline(never) mutating func endsVoid(
     _ order: Order, _ dot: Dot, _ stamp: Stamp, _ isEntombed: Bool, _ tape: inout EventTape
@@ -41,7 +41,7 @@ extension MatchingEngine {
     return mayHaveLostRecord(of: order.account.value, since: since.second)
   }
 
-  /// Remembers the newest first stamp of the account's cancel-alls in this instrument, or in all.
+  /// Remembers the newest `firstStamp` of the account's cancel-alls in this instrument, or in all.
   mutating func remember(_ all: CancelAll, _ dot: Dot) {
     let (account, name) = (all.account.value, ClientOrderID(cancelAllIn: all.instrument))
     let before = remembered(account, name)?.fingerprint ?? 0
@@ -60,8 +60,8 @@ extension MatchingEngine {
 }
 
 extension Order {
-  /// The earliest stamp that a cancel of this order can have, given how far clocks may differ.
-  /// - Parameter stamp: of its entry.
+  /// The earliest timestamp that a cancel of this order can have, given the maximum clock skew.
+  /// - Parameter stamp: the timestamp of the order's entry.
   /// - Returns: nil if the book no longer remembers cancels that old.
   package func cancellableSince(at stamp: Stamp) -> Stamp? {
     var made = firstStamp(at: stamp).milliseconds

@@ -17,17 +17,18 @@ enum NameList: UInt8, CaseIterable {
 
 /// A record in one of the lists of `NameLists`.
 struct ListRecord {
-  /// None for a tombstone of a dot, and for a loss.
+  /// None for a tombstone of an order id, and for a loss record.
   var id = ClientOrderID.none
   var list = NameList.tombstones
   var isListed = false
-  /// One more than that of the newest record of its list when it was laid. It counts only under rules 5.
+  /// One more than the number of its list's newest record when this one was added. It matters only in protocol version
+  /// 5.
   var number: UInt64 = 0
   var account: UInt64 = 0
   var second: UInt64 = 0
   /// A name's fingerprint. For a loss, the second of the newest tombstone that is lost.
   var value: UInt64 = 0
-  /// The order's dot, if it is known.
+  /// The order id, if it is known.
   var sequence: UInt64 = 0
   var origin: UInt32 = 0
   /// Neighbours among the records of its hash.
@@ -42,14 +43,14 @@ struct ListRecord {
   var formerPlace: UInt32 = 0
   /// `contentMix` when it was laid.
   var mix: UInt64 = 0
-  /// That of its name then. The mix leaves out unused words, but a lookup compares them.
+  /// The parity of its name when it was added. The mix leaves out unused words, but a lookup compares them.
   var parity: UInt8 = 0
 
   var dot: Dot { Dot(origin: OriginIndex(origin), sequence: sequence) }
   var awaitsDot: Bool { id.isNone && sequence != 0 }
   var block: ListBlock { ListBlock(list: list, number: number / ListBlock.width) }
 
-  /// For the self-check, and part of the book hash under rules 4.
+  /// Used by the self-check, and part of the book hash in protocol version 4.
   var contentMix: UInt64 {
     var print = Fingerprint()
     print.take(second)
@@ -74,7 +75,7 @@ struct NameLists: ~Copyable {
     var oldest = noSlot
     var newest = noSlot
     var count = 0
-    /// The sum of `pairMix` over all neighbours. Only the book hash of rules 4 has it.
+    /// The sum of `pairMix` over all neighbours. Only the book hash of protocol version 4 includes it.
     var checksum: UInt64 = 0
   }
 
@@ -82,20 +83,20 @@ struct NameLists: ~Copyable {
   var records = Pool<ListRecord>(capacity: 16)
   /// Has the first record of each hash, which links to the others.
   private var chains = NameTable()
-  /// By account and dot, the tombstones of dots that are not first in their chains. All accounts may await one dot.
+  /// By account and order id, the tombstones that are not first in their chains. All accounts may await one order id.
   private var followers = NameTable()
   private let mixer = NameMixer()
   var ends = InlineArray<4, Ends>(repeating: Ends())
   private var owners = RecordOwners()
   /// Records in all lists.
   @Checked var count = 0
-  /// Tombstones that wait for a dot: any entry may be the one.
+  /// The number of tombstones that wait for an order id. Any entry may match one.
   @Checked var awaitedDots = 0
-  /// Names that are dots.
+  /// The number of names that are entry ids.
   @Checked var dotNames = 0
   /// Changed since the last `bookHash`.
   var isDirty = true
-  /// Set under rules 5.
+  /// Set in protocol version 5.
   var hasBlocks = false
   var changed = ChangedBlocks()
   private var formerNexts = FormerValues<UInt32>()
@@ -127,7 +128,7 @@ struct NameLists: ~Copyable {
     owners[owners.find(account, list: list.rawValue)]
   }
 
-  /// The tombstone of a dot laid by `account`, or by anybody if nil; none if there is none.
+  /// The tombstone that `account` left for an order id, or that any account left if nil; none if there is none.
   @inline(__always) func tombstone(_ dot: Dot, account: UInt64?) -> UInt32 {
     var slot = chains.likelyRecord(chain(mixer.mix(dot)))
     while slot != noSlot {
@@ -157,7 +158,7 @@ struct NameLists: ~Copyable {
       ? noSlot : find(account, id, isName: true, at: second)
   }
 
-  /// Only cancel-alls can share a name. The one with the latest first stamp counts.
+  /// Only cancel-alls can share a name. The one with the latest `firstStamp` counts.
   @inline(__always) private func find(_ account: UInt64, _ id: ClientOrderID, isName: Bool, at second: UInt64) -> UInt32
   {
     var (slot, found) = (chains.likelyRecord(chain(mixer.mix(account, id))), noSlot)
@@ -174,7 +175,7 @@ struct NameLists: ~Copyable {
 
   @inline(__always) private func chain(_ hash: UInt64) -> UInt32 { UInt32(truncatingIfNeeded: hash &>> 32) }
 
-  /// Tombstones of one dot share a chain. Each account has at most one of them.
+  /// Tombstones of one order id share a chain. Each account has at most one of them.
   @inline(__always) private func chain(of record: ListRecord) -> UInt32 {
     chain(record.awaitsDot ? mixer.mix(record.dot) : mixer.mix(record.account, record.id))
   }
@@ -283,7 +284,7 @@ struct NameLists: ~Copyable {
 
   // MARK: Snapshots
 
-  /// Keeps the present records and their order readable until `thaw`.
+  /// Keeps the current records and their order readable until `thaw`.
   mutating func freeze() {
     thaw()
     formerNexts.reset(keeping: true)

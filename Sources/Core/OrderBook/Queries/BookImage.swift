@@ -56,13 +56,13 @@ public struct BookImage: Sendable {
     fileprivate var orders: [LevelName: [RestingOrder]] = [:]
     /// Counts through all books.
     private var finishedQueues = 0
-    /// Those of the next queue, best first.
+    /// The levels of the next queue, best first.
     private var levels: [HashedLevel] = []
     private var ledger: LedgerImage?
     private var partsLeft = StateParts.all[...]
     private var cursor = ListCursor()
 
-    /// - Parameter namesMax: it copies client ids and waiting cancels if they are at most so many.
+    /// - Parameter namesMax: client ids and waiting cancels are copied only if there are at most this many.
     package init(isRaw: Bool, levels: [LevelName]?, namesMax: Int) {
       (self.isRaw, wanted, self.namesMax) = (isRaw, levels, namesMax)
     }

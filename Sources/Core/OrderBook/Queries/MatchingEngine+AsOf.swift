@@ -1,13 +1,13 @@
 import Primitives
 
-/// The book as it will be when an entry of a later stamp comes, whatever it says.
+/// The book as it will be when any entry with a later timestamp arrives.
 ///
-/// A good-till-date order leaves the book when an entry stamped at its date or later is applied: the book is a function
-/// of the entries alone. A reader who knows that every entry up to a stamp is applied also knows that orders due by
-/// then have ended. Queries as of that stamp leave out the orders that are due, and nothing else: the answers are those
-/// that the engine would give after an entry of that stamp which the book ignores. Book and hash stay as they are.
+/// The book is a function of the entries alone, so a good-till-date order is removed only when an entry at or after its
+/// expiry is applied. A reader who knows that every entry up to a timestamp is applied also knows that the orders due
+/// by then have expired. Queries as of that timestamp omit those orders, and nothing else. They answer as the engine
+/// would after a no-op entry with that timestamp. The book and its hash do not change.
 ///
-/// A stamp before the newest entry's gives the book as it is: what was due by then has left it.
+/// A timestamp before the newest entry's gives the current book, which has already removed the orders due by then.
 extension RestingOrder {
   /// Whether its date is not later than `stamp`.
   public func isDue(asOf stamp: Stamp) -> Bool { expiry != .zero && expiry <= stamp }
@@ -26,7 +26,7 @@ extension MatchingEngine {
   /// So many orders may be due before a tick is logged to remove them, since every query walks them.
   static var dueOrdersMax: Int { 256 }
 
-  /// As `nextDueStamp`, and under rules 4 also for unfunded orders, if too many are due.
+  /// As `nextDueStamp`. In protocol version 4 it also covers unfunded orders, if too many are due.
   package func nextTickStamp(asOf stamp: Stamp) -> Stamp? {
     guard hasShares, expiries.hasMore(than: Self.dueOrdersMax, through: stamp.value) else { return nextDueStamp }
     return Stamp(min(deadlines.next, expiries.next))
@@ -55,10 +55,10 @@ extension MatchingEngine {
     waitingStops - expiries.slots(after: 0, through: stamp.value).count { orders[$0].isWaiting }
   }
 
-  /// As `takeChangedLevels`, for someone whom the call before told the levels as of `before`: also the levels of orders
-  /// that have become due since.
+  /// As `takeChangedLevels`, for a caller whose previous call reported the levels as of `before`. It also returns the
+  /// levels of orders that have expired since.
   ///
-  /// A level that is told may be as it was: the entry that takes due orders out of the book marks their levels too.
+  /// A reported level may be unchanged: the entry that removes expired orders from the book marks their levels too.
   /// - Precondition: `before <= stamp`, and all calls since tracking began were of this kind.
   /// - Complexity: O(c log c + k) for c levels returned.
   public mutating func takeChangedLevels(since before: Stamp, asOf stamp: Stamp) -> [LevelChange] {

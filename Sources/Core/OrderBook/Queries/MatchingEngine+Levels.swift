@@ -19,7 +19,7 @@ public struct HashedLevel: Hashable, Sendable {
   public var priceTicks: Int64
   /// As they are counted there.
   public var orders: Int
-  /// The kept sum of their open quantities: readers are told this one.
+  /// The cached sum of the orders' open quantities, which is the value that queries return.
   public var sumLots: UInt128
   /// Over the orders.
   public var hash: Hash256

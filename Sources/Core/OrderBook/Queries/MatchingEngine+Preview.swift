@@ -24,13 +24,13 @@ package struct OrderVerdict: Hashable, Sendable, ByteRecord, ByteMessage {
 
 /// Judges an order with the code that would place it, and rolls everything back.
 extension MatchingEngine {
-  /// A preview meets at most so many resting orders, and ends at most so many whose date has come.
+  /// A preview matches at most this many resting orders, and expires at most this many.
   static var previewStepsMax: Int { 256 }
 
   /// Only a stop that replaces an order gets as far as matching. Any other order stops at its acceptance.
   /// - Parameter replaced: an order of the same account to cancel first, or none.
-  /// - Precondition: the order is canonical, is in no list, and has no first dot.
-  /// - Complexity: O(`previewStepsMax` + `estimatedStopsMax`), under any rules.
+  /// - Precondition: the order is canonical, is in no list, and has no `firstDot`.
+  /// - Complexity: O(`previewStepsMax` + `estimatedStopsMax`), in any protocol version.
   package mutating func preview(_ order: Order, replacing replaced: Dot, at time: Stamp) -> OrderVerdict {
     var verdict = OrderVerdict()
     guard hasShares || !EngineCommand.order(order).needsShares else {

@@ -114,7 +114,7 @@ extension MatchingEngine {
     return books[book].lastTradeTicks
   }
 
-  // As of a stamp, here and below: without the orders that are due by then (`MatchingEngine+AsOf.swift`).
+  // Here and below, `asOf` omits the orders that have expired by that timestamp (`MatchingEngine+AsOf.swift`).
 
   /// The best `limit` levels of one side, best first; none for an unknown instrument.
   /// - Complexity: O(limit), and O(k) for k orders due.
@@ -194,7 +194,7 @@ extension MatchingEngine {
     return (slots + unpricedOrders(side, in: book)).map { resting($0) }.filter { !$0.isDue(asOf: stamp) }
   }
 
-  /// The open orders of an account, by dot, in one instrument or (none) in all.
+  /// The open orders of an account, sorted by order id, in one instrument or (none) in all.
   /// - Complexity: O(k log k) for k orders found.
   public mutating func orders(
     of account: AccountID, instrument: Dot = .none, asOf stamp: Stamp = .zero
@@ -204,7 +204,7 @@ extension MatchingEngine {
     return slots(of: account.value, in: book).map { resting($0.slot) }.filter { !$0.isDue(asOf: stamp) }
   }
 
-  /// A page of the account's orders in all instruments: the first ones after a dot.
+  /// A page of the account's orders in all instruments: the first ones after an order id.
   package mutating func orders(of account: AccountID, after: Dot, count: Int, asOf stamp: Stamp) -> [RestingOrder] {
     keepAccountIndex()
     var page = LowestSlots(count: count)
@@ -247,7 +247,7 @@ extension MatchingEngine {
     guard !terms.protection.isNone else { return found }
     (found.protection, found.isHeld, found.isTracking) = (terms.protection, isHeld(slot), terms.group != noSlot)
     if found.isTracking { found.extremeTicks = extreme(of: slot) }
-    // No event tells of the queue, so a trailing stop counts as tracking until it enters.
+    // No event reports that a stop is queued, so a trailing stop counts as tracking until it enters.
     if terms.isQueued { found.isTracking = terms.protection.isTrailing && !terms.hasEntered }
     if terms.secondRecord != noSlot, !terms.isRenamed { found.listClientID = ids[terms.secondRecord].id }
     return found

@@ -1,6 +1,6 @@
 import Primitives
 
-/// The tombstones in a snapshot, and under rules 4 the accounts' own lists.
+/// The tombstones in a snapshot, and in protocol version 4 the accounts' own lists.
 extension MatchingEngine {
   var savedLists: [NameList] { hasShares ? NameList.allCases : [.tombstones] }
 

@@ -126,7 +126,7 @@ extension MatchingEngine {
 }
 
 extension ByteReader {
-  /// A client order id with its kind, or a dot.
+  /// A client order id with its kind, or an entry id.
   mutating func readName() throws(CodecError) -> ClientOrderID {
     let kind = try readByte("name kind")
     if kind == HashTag.cancelAllIDKind {

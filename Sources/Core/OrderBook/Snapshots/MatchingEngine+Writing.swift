@@ -8,9 +8,9 @@ import Primitives
 ///
 /// `docs/internals/formats.md` specifies the bytes.
 enum EngineFormat {
-  /// Sequences that the index of dots can hold.
+  /// The highest sequence number that the index of order ids can hold.
   static let sequenceMax = UInt64.max >> 2
-  /// A name with its second, account, fingerprint and dot.
+  /// A name with its second, account, fingerprint and order id.
   static var recordBytesMax: Int { 96 }
   static let namedOriginMax: UInt64 = 1 << 20 - 1
 }
@@ -129,7 +129,7 @@ extension ByteWriter {
 }
 
 extension ByteCursor {
-  /// A client order id with its kind, or a dot.
+  /// A client order id with its kind, or an entry id.
   @inline(__always) mutating func write(name: ClientOrderID) {
     if name.holdsDot {
       write(name.namesDot ? HashTag.dotIDKind : HashTag.cancelAllIDKind)

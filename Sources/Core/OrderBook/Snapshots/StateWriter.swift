@@ -12,7 +12,7 @@ package struct StateWriter {
     case terms(ArraySlice<AccountID>, AccountMap<AccountTerms>)
     /// `second` is that of the record before.
     case names(Range<UInt64>, second: UInt64)
-    /// Likewise `number`, which is nil before rules 5.
+    /// Likewise `number`, which is nil before protocol version 5.
     case list(slot: UInt32, second: UInt64, number: UInt64?)
     /// Writes nothing, but gives these slots to the sorter.
     case slots(Range<UInt32>)
@@ -21,7 +21,7 @@ package struct StateWriter {
     case transfers(Range<Int>)
   }
 
-  /// Copying so many bytes counts as one record.
+  /// Copying this many bytes counts as one record.
   private static var bytesPerRecord: Int { 256 }
   private static var runMax: Int { 65_536 }
 
@@ -55,7 +55,7 @@ package struct StateWriter {
     stretches.append(.bytes(writer.bytes))
   }
 
-  /// Writes about so many more records.
+  /// Writes about `recordsMax` more records.
   mutating func write(_ engine: borrowing MatchingEngine, recordsMax: Int, to out: inout PieceWriter) {
     var left = recordsMax
     while left > 0, let stretch = stretches.first {
@@ -158,7 +158,7 @@ extension MatchingEngine {
   package var savedRecords: Int { rememberedNames + transfers.count }
   var rememberedNames: Int { Int(ids.total - ids.windowStart(at: second)) + lists.count }
 
-  /// Starts to write the present state. An earlier writer MUST NOT be used any more.
+  /// Starts to write the current state. An earlier writer MUST NOT be used any more.
   ///
   /// A state that can still be rolled back is written at once.
   /// - Complexity: O(open orders that `books` has not encoded yet + cancel-afters).

@@ -9,7 +9,7 @@ struct Trail {
   var triggerKeyMax = PriceLadder.noKey
   /// The furthest price to which a trade has moved extremes since the last search; 0 if none has.
   var movedTicks: Int64 = 0
-  /// The sum of `Extremes.term` over its stops: their extremes, as the book hash of rules 4 has them.
+  /// The sum of `Extremes.term` over its stops: their extremes, as the book hash of protocol version 4 includes them.
   var checksum: UInt64 = 0
   /// The hashes of its `ExtremeLeaves`, by extreme.
   var trie = TrieRoot()

@@ -6,7 +6,8 @@ struct Trigger {
   var stopTicks: Int64
   /// 0 if it becomes a market order.
   var limitTicks: Int64
-  /// Key of the entry by which it waits. Of several stops that one trade triggers, the lowest enters first.
+  /// The sort key of the entry since which the stop waits. If one trade triggers several stops, the lowest key enters
+  /// first.
   var since: OrderKey
 }
 

@@ -16,7 +16,7 @@ struct Turns: Equatable {
   var newest = interrupted
   /// The highest ticket that has had a turn.
   var reached = interrupted
-  /// The stamp of the entry that began the queue, or served it last.
+  /// The timestamp of the entry that started the queue, or served it last.
   var served: UInt64 = 0
 
   /// As hash and snapshot have them.

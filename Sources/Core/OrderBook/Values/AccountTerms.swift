@@ -80,7 +80,7 @@ public struct AccountUsage: Hashable, Sendable, ByteRecord {
   public var terms = AccountTerms()
   public var openOrders = 0
   public var unbackedOrders = 0
-  /// Payments count from the cluster's change to rules 4.
+  /// Payments are counted from the cluster's upgrade to protocol version 4.
   public var payments = 0
   public var refusedPayments = 0
 

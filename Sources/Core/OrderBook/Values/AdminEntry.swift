@@ -5,7 +5,7 @@ public struct AdminEntry: Hashable, Sendable, ByteRecord {
   private static let actionBytesMax = 32
   private static let termsBytesMax = 640
 
-  /// From 1, without gaps, in the order of entries. The count begins when the cluster adopts rules 4.
+  /// From 1, without gaps, in the order of entries. The count begins when the cluster adopts protocol version 4.
   public var number: UInt64
   public var entry: Dot
   public var stamp: Stamp

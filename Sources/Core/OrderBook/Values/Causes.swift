@@ -30,7 +30,7 @@ public struct RejectCause: OpenEnum {
   public static let sealed = Self(rawValue: 17)
   /// The book never gives it. As a `RejectReason` it stands for a cause that this version does not know.
   public static let unsupported = Self(rawValue: 18)
-  /// The client's time is further ahead of the entry's stamp than clocks may differ.
+  /// The client's time is ahead of the entry's timestamp by more than the permitted clock skew.
   public static let clientTimeAhead = Self(rawValue: 19)
   /// Price × quantity is 2^96 or more: sums of such values over a book's life might not fit 128 bits.
   public static let notionalOverflow = Self(rawValue: 20)
@@ -116,8 +116,8 @@ public struct CancelCause: OpenEnum {
   public static let workingOrderEnded = Self(rawValue: 14)
   /// It was held, and the account's free balance did not cover it when it was released.
   public static let releaseUnfunded = Self(rawValue: 15)
-  /// It was held and post-only, and could not rest when it was released. Before rules 5, it also means that
-  /// the band or the minimum refused one of its list's held orders.
+  /// The order was held and post-only, and could not rest when it was released. Before protocol version 5, it also
+  /// means that one of its list's held orders violated the price band or the minimum.
   public static let releaseRefused = Self(rawValue: 16)
   /// Remainder of an order that has met as many resting orders as one order may; or a fill-or-kill that needs more.
   public static let tooManySteps = Self(rawValue: 17)

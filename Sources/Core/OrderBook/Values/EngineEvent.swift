@@ -61,7 +61,7 @@ public enum EntryState: UInt8, Hashable, Sendable, CaseIterable {
   case tracking(order: Dot)
   /// The order is accepted, and does nothing until the working order of its list is filled.
   case held(order: Dot)
-  /// A held order is placed now. What follows is what follows `accepted` for any other order.
+  /// A held order is now placed. The same events follow as after `accepted` for any other order.
   case released(order: Dot)
   /// The remainder rests in the book.
   case rested(order: Dot, openLots: Int64)

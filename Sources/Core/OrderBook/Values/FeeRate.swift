@@ -96,7 +96,7 @@ public struct FeeRate: Hashable, Comparable, Sendable, CustomStringConvertible, 
     return billions * UInt128(billionths) + fee(on: rest)
   }
 
-  /// The fee on so many received steps, in units of 10^-18. The ledger and all its readers compute it here.
+  /// The fee on this many received steps, in units of 10^-18. The ledger and all its readers compute it here.
   @inline(__always) package func units(onSteps steps: UInt128, of stepUnits: UInt128) -> UInt128 {
     guard isExact else { return fee(on: steps) &* stepUnits }
     // A usual step has at most nine decimals. Its fee is then whole, and needs no division of 128 bits.
@@ -133,7 +133,7 @@ public struct FeeRate: Hashable, Comparable, Sendable, CustomStringConvertible, 
     return FeeRate(unchecked: word & Self.exactBit | (taker.billionths == 0 ? 0 : taker.billionths | Self.negativeBit))
   }
 
-  /// The rebate for so many steps that the taker receives, rounded down to units of 10^-18.
+  /// The rebate for this many steps that the taker receives, rounded down to units of 10^-18.
   @inline(__always) package func rebateUnits(onSteps steps: UInt128, of stepUnits: UInt128) -> UInt128 {
     guard isNegative else { return 0 }
     // Rounding the rest up rounds the rebate down.

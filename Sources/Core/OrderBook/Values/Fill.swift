@@ -61,7 +61,7 @@ public struct StoredFill: Hashable, Sendable {
   public var priceTicks: Int64
   public var quantityLots: Int64
   public var takerSide: Side
-  /// The stamp of the entry that was being applied.
+  /// The timestamp of the entry that was being applied.
   public var stamp: Stamp
   /// The type's own bytes leave them out.
   public var fees = FillFees.none

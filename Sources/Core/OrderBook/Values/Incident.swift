@@ -4,7 +4,7 @@ import Primitives
 /// - Source: `docs/internals/views.md`, rule 41.
 @usableFromInline package struct Incident: Hashable, Sendable, ByteRecord, ByteMessage {
   package var since: Stamp
-  /// The stamp of a lost entry; after a restore, the floor of its view.
+  /// The timestamp of a lost entry; after a restore, the floor of the restore's view.
   package var evidence: Stamp
   package var through: Stamp
   /// The member that has that entry; nil after a restore.
@@ -34,7 +34,7 @@ import Primitives
 package struct IncidentRecord: Hashable, Sendable, ByteRecord {
   package static let countMax = 1_024
 
-  /// The stamp of its entry.
+  /// The timestamp of its entry.
   package var stamp: Stamp
   package var incident: Incident
   package var isReconciliation: Bool

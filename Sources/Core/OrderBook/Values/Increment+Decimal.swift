@@ -5,7 +5,7 @@ extension Increment {
     Self.decimal(count, times: UInt128(mantissa), decimals: Int(scale))
   }
 
-  /// `count × factor / 10^decimals`, with so many decimals: a price times a quantity, for example.
+  /// Formats `count × factor / 10^decimals` with `decimals` decimal places: a price times a quantity, for example.
   public static func decimal(_ count: UInt128, times factor: UInt128, decimals: Int) -> String {
     withDecimal(count, times: factor, decimals: decimals) { String(decoding: $0, as: UTF8.self) }
   }

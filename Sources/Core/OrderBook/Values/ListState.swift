@@ -7,13 +7,13 @@ package struct ListState: Hashable, Sendable {
   package static let ordersMax = 3
 
   package var dot: Dot
-  /// The stamp of the list's entry. Zero if a snapshot gave the list: then its ended orders lack their client ids.
+  /// The timestamp of the list's entry. Zero if the list came from a snapshot; its closed orders then lack client ids.
   package var stamp: Stamp
   package var account: AccountID
   package var instrument: Dot
   package var kind: ListKind
   package var clientID: ClientOrderID
-  /// The stamp of the entry that changed one of its orders last.
+  /// The timestamp of the entry that last changed one of its orders.
   package var changedStamp: Stamp
   package var isDone = false
   /// The client ids of its orders. They are no array, so that a list is a plain value.
@@ -60,7 +60,7 @@ package struct ListState: Hashable, Sendable {
     return lists
   }
 
-  /// The dots of its orders, ascending.
+  /// The ids of its orders, ascending.
   package var orders: [Dot] { kind.orders(of: dot) }
 
   /// - Parameter place: in `orders`.

@@ -55,7 +55,7 @@ public struct TradingStatus: OpenEnum {
 
   public var takesOrders: Bool { self == .trading || self == .postOnly }
 
-  /// As commands spell it. Admin entries store it, so a status keeps its word.
+  /// The status as commands spell it. Admin entries store this text, so it must not change.
   package var word: String { self == .cancelOnly ? "cancel-only" : self == .postOnly ? "post-only" : description }
 }
 

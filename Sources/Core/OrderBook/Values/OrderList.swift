@@ -78,7 +78,7 @@ package enum ListRole: UInt8, Hashable, Sendable, CaseIterable {
   package var clientID: ClientOrderID
   /// As `Order.clientTimeMilliseconds`.
   package var clientTimeMilliseconds: UInt64
-  /// As `Order.firstDot`: set when a node resubmits a void list, whose orders then have first dots too.
+  /// As `Order.firstDot`: set when a node resubmits a void list, whose orders then carry their original ids too.
   package var firstDot: Dot
 
   init(

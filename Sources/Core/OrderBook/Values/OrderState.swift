@@ -6,7 +6,7 @@ import Primitives
 /// tables all use it. The one exception is a new client order id: no event carries it, so it is taken from the amend.
 @usableFromInline package struct OrderState: Hashable, Sendable {
   @usableFromInline package var dot: Dot
-  /// The stamp of the order's entry. Zero if a snapshot gave the order: snapshots do not say when it came.
+  /// The timestamp of the order's entry. Zero if the order came from a snapshot, which does not record it.
   @usableFromInline package var stamp: Stamp
   /// The entry's order, with price and quantity as last amended or reduced, without client time and age.
   @usableFromInline package var order: Order
@@ -32,7 +32,7 @@ import Primitives
   @usableFromInline package var triggeredStamp = Stamp.zero
   /// Stamp of the entry with which a trailing stop began to track; zero if none has.
   @usableFromInline package var trackingStamp = Stamp.zero
-  /// The entry that changed the order last, and its stamp.
+  /// The entry that last changed the order, and its timestamp.
   @usableFromInline package var changedBy: Dot
   @usableFromInline package var changedStamp: Stamp
 
@@ -69,7 +69,7 @@ import Primitives
     keepOpen(openLots)
   }
 
-  /// The dot by which its client knows it: the first one, if its node had to send it again.
+  /// The order id that its client knows: the original one, if its node had to resubmit the order.
   @inlinable package var name: Dot { order.firstDot.isNone ? dot : order.firstDot }
   /// Raw value of the reason for its cancel or rejection; 0 for none.
   package var reason: UInt8 { cancelCause?.rawValue ?? rejectCause?.rawValue ?? 0 }

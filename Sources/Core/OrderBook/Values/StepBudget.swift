@@ -16,17 +16,18 @@ import Primitives
 /// A step is a fill, a self-trade prevention, a triggered stop that enters the book, or the release of a held order.
 /// - Source: `docs/reference/matching.md`.
 @usableFromInline package struct StepBudget: Hashable, Sendable {
-  /// After so many steps of an entry, an iceberg trades its hidden rest in one fill.
+  /// After this many steps of an entry, an iceberg trades its hidden remainder in one fill.
   package var slicedSteps: Int
-  /// An order may take so many steps of its own. After so many steps of an entry, no further stop enters.
+  /// An order may take this many steps of its own. After this many steps of an entry, no further stop enters.
   package var stepsMax: Int
 
-  /// The trades of one entry wake so many stalled stops. They may stall again, so each trade could cost as much.
+  /// The trades of one entry wake at most this many stalled stops. They may stall again, so each trade could cost as
+  /// much.
   var wokenStopsMax: Int { max(1, stepsMax / 10) }
 
-  /// That of every cluster. Tests and simulations adopt smaller ones.
+  /// The budget of every cluster. Tests and simulations adopt smaller ones.
   package static var standard: Self { Self(slicedSteps: 1_000, stepsMax: 10_000) }
-  /// Before rules 5.
+  /// The budget before protocol version 5.
   package static var unlimited: Self { Self(slicedSteps: .max / 2, stepsMax: .max / 2) }
 
   package init(slicedSteps: Int, stepsMax: Int) { (self.slicedSteps, self.stepsMax) = (slicedSteps, stepsMax) }

@@ -46,8 +46,8 @@ struct BookHashes: Sendable {
 
   func known(_ vector: Hash256) -> Hash256? { recent.last { $0.applied == vector }?.book }
 
-  /// Hash of the book at the present vector, remembered; nil if one was worked out a moment ago at another vector,
-  /// or if it needs more than these units.
+  /// Computes and caches the book hash at the current version vector. Returns nil if a hash was just computed at
+  /// another vector, or if it would take more than `units` of work.
   mutating func forDigest(
     _ vector: Hash256, of log: inout OrderedLog, canWait: Bool, units: Int, nowMicroseconds now: UInt64
   ) -> Hash256? {

@@ -5,7 +5,7 @@ import OrderBook
 ///
 /// No further entry becomes final meanwhile, so every slice of the work sees the same book.
 struct ClosingCheckpoint {
-  /// A slice of hashing grows by its first size within so many turns.
+  /// A slice of hashing grows by its initial size over this many turns.
   private static let slicesPerGrowth = 32
   /// A tail with more undo records is too long to be applied again within even the first slice.
   static let reappliedRecordsMax: UInt64 = 131_072

@@ -43,13 +43,13 @@ extension Replica {
 
   // MARK: Closing
 
-  /// Makes final what lies up to `stamp`, second by second, and closes each second that is over by then.
+  /// Finalises the entries up to `stamp`, second by second, and closes each second that has ended by then.
   ///
   /// A second's entries are applied before any later ones, so the hash rarely needs a rollback. Tentative entries
   /// beyond the boundary are rolled back for it and reapplied at once.
-  /// - Parameter stamp: everything at or before it that is not applied yet may be applied for good.
-  /// - Returns: false if there was too much for one step: then nothing beyond may be applied or made final before the
-  ///   next.
+  /// - Parameter stamp: all unapplied entries at or before it may be applied permanently.
+  /// - Returns: false if the work did not fit one step. No later entry may then be applied or finalised before the next
+  ///   step.
   mutating func closeCheckpoints(through stamp: Stamp) -> Bool {
     var closed = 0
     let applied = orderedLog.counters.applications
@@ -113,7 +113,7 @@ extension Replica {
     return true
   }
 
-  /// Leaves tentative entries with so many undo records to later turns.
+  /// Rolls back the tentative entries if they have more than `records` undo records. Later turns reapply them.
   mutating func rollBackTail(ifOver records: UInt64) {
     guard let first = orderedLog.tail.first, orderedLog.engine.undoMark - first.mark > records else { return }
     undoReports(fromTailIndex: 0)
@@ -130,7 +130,7 @@ extension Replica {
   /// Makes the next turn commit, even if only checkpoints wait for that.
   package mutating func requestCommit() { commits.isDue = true }
 
-  /// Hash of the book without the orders that are due at a boundary: as if an entry stamped there had come.
+  /// The book hash without the orders that have expired at a boundary, as if an entry with that timestamp had arrived.
   static func bookHash(at boundary: Stamp, of engine: inout MatchingEngine) -> Hash256 {
     guard engine.hasDueOrders(asOf: boundary) else { return engine.bookHash() }
     let mark = engine.undoMark

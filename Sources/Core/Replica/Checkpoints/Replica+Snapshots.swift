@@ -40,7 +40,7 @@ extension Replica {
       health.scrubbing.cursor.restart()
       making.passesMin = health.scrubbing.cursor.passes + 1
     }
-    // One that is not hashed yet is too old already.
+    // Replace any snapshot that is not hashed yet: it is already too old.
     snapshots.making = making
   }
 
@@ -250,7 +250,7 @@ extension Replica {
       }
       snapshot = Snapshot(info: info, bases: bases, pieces: pieces)
     } catch {
-      // The hash does not tell which peer sent the bad piece, so start again with the next one.
+      // The hash does not show which peer sent the bad piece, so start again with the next one.
       notify(.badSnapshot(number: snapshot.info.number, from: peer, error))
       if SHA256().hash(snapshot.bytes) == snapshot.info.hash { snapshots.refuse(snapshot.info.hash) }
       snapshots.offers.removeAll { $0.peer == peer }
@@ -259,7 +259,7 @@ extension Replica {
     }
     snapshots.endFetch()
     snapshots.isInstalling = true
-    // Write the commands of this turn first: their clients are told after the next commit.
+    // Write the commands of this turn first: their clients are notified after the next commit.
     sealOpenBatch()
     storeSealed()
     var ends: [(origin: OriginIndex, sequence: UInt64)] = []

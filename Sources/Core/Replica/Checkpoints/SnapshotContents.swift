@@ -32,7 +32,7 @@ public struct SnapshotContents: ~Copyable {
   /// By place in the register: what the snapshot stands for.
   public let bases: [LogBase]
   package internal(set) var engine: MatchingEngine
-  /// Those that are kept of all up to its own.
+  /// The checkpoints that are retained, up to the snapshot's own.
   public let checkpoints: CheckpointList
   let newestAttested: UInt64
   public let finalOrders: UInt64

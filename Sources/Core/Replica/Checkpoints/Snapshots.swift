@@ -7,7 +7,7 @@ import Primitives
 ///
 /// A replica fetches a snapshot when no node retains the entries that it is missing.
 struct Snapshots {
-  /// From one question to the members to the next, while a snapshot is needed.
+  /// The interval between queries to the members, while a snapshot is needed.
   static let queryMicroseconds: UInt64 = 250_000
   /// Somebody else may still have the entries that one has compacted: this long a snapshot is not thought of.
   static let graceMicroseconds: UInt64 = 300_000
@@ -17,7 +17,7 @@ struct Snapshots {
   static let recordsPerSlice = 4_096
   /// So many final entries earn another slice. That bounds what the book keeps for a snapshot, also between ticks.
   static let entriesPerSlice = 1_024
-  /// A book gets a second from one snapshot to the next for so many records, so that each one is finished in time.
+  /// The snapshot interval allows one second for this many records of the book, so that each snapshot finishes in time.
   static let recordsPerSecondMax = 250_000
   /// Pieces that are hashed in one tick.
   static let piecesPerTick = 4
@@ -34,7 +34,7 @@ struct Snapshots {
     var out: PieceWriter
     var entriesSinceSlice = 0
     var hashed = 0
-    /// It is not kept before the self-check has made so many passes.
+    /// The snapshot is not kept until the self-check has completed this many passes.
     var passesMin: UInt64 = 0
     let sha = SHA256()
   }
@@ -67,7 +67,7 @@ struct Snapshots {
 
   init(kept: [SnapshotInfo]) { self.kept = kept }
 
-  /// Doubles the interval until it is long enough for a book of so many records.
+  /// Doubles the interval until it is long enough for a book of this many records.
   static func seconds(atLeast configured: UInt64, records: Int) -> UInt64 {
     var seconds = max(1, configured)
     while seconds < records / recordsPerSecondMax { seconds *= 2 }

@@ -10,7 +10,8 @@ package struct AccountActivity: Sendable {
   /// The account of the newest command, and the last other one before it.
   package private(set) var newest: AccountID?
   package private(set) var other: AccountID?
-  /// What entries cost beyond an ordinary one, in plain commands. Work for other accounts is left out.
+  /// The cost of entries beyond that of an ordinary one, measured in plain commands. It excludes work for other
+  /// accounts.
   package private(set) var charges: [(account: AccountID, surplus: Int)] = []
   /// Stops are queued, so any order may have to spend a budget on them.
   package var hasQueuedOrders = false
@@ -42,7 +43,7 @@ package struct AccountActivity: Sendable {
 /// The result of a dry run: how many commands it applied, and their extra cost, measured in plain commands.
 package typealias Trial = (commands: Int, surplus: Int)
 
-/// What a host needs to know to let accounts take turns.
+/// The information that a host needs to serve accounts round robin.
 extension Replica {
   /// The activity since the last call.
   package mutating func takeActivity() -> AccountActivity {
@@ -50,16 +51,15 @@ extension Replica {
     return exchange(&clients.activity, with: AccountActivity())
   }
 
-  /// Whether this turn has effort left for a trial.
+  /// Whether this turn has budget left for a dry run.
   package var mayTry: Bool { budget.dryRuns > 0 }
 
   /// Applies commands to the book and rolls them back, to learn their cost before every node has to pay it.
   ///
-  /// The result is an estimate: other entries may come before them. The trial ends early with the turn's budget, or
-  /// once the commands and their surplus fill the room. It ends neither within a list nor after a cancel, whose
-  /// replacement may follow.
-  /// Work for other accounts' stops counts here, because it delays everybody just as much.
-  /// - Precondition: `isReady`; lists are whole.
+  /// The result is an estimate, since other entries may precede them. The dry run ends early when the turn's budget is
+  /// spent, or once the commands and their surplus fill `room`. It ends neither within a list nor after a cancel, whose
+  /// replacement may follow. Work for other accounts' stops counts here, because it delays everybody just as much.
+  /// - Precondition: `isReady`; lists are complete.
   package mutating func tryOut(_ runs: [ArraySlice<EngineCommand>], room: Int) -> Trial {
     guard let me, mayTry else { return (0, 0) }
     let (mark, work) = (orderedLog.engine.undoMark, orderedLog.engine.work)

@@ -18,14 +18,14 @@ struct Clients: ~Copyable {
   /// The request whose book is being copied. Nothing becomes final meanwhile.
   var copying: Replica.CaptureRequest?
   var captured: [Replica.CapturedBook] = []
-  /// The earliest expiry later than a stamp, of one version of the book.
+  /// The earliest expiry after a timestamp, cached for one version of the book.
   private var nextExpiry: (version: UInt64, stamp: Stamp, next: Stamp?)?
-  /// As of which version of the book, and which stamp, due orders are ended for those who follow them.
+  /// The book version and timestamp as of which expired orders have been closed for the clients that follow them.
   private var endedDue: (version: UInt64, stamp: Stamp) = (0, .zero)
-  /// As of which stamp the levels were that were last told.
+  /// The timestamp as of which the levels were last reported.
   private var changedLevelsStamp = Stamp.zero
 
-  /// The earliest date of an open order that is later than this stamp.
+  /// The earliest expiry of an open order after this timestamp.
   mutating func nextExpiry(after stamp: Stamp, in log: borrowing OrderedLog) -> Stamp? {
     if let known = nextExpiry, known.version == log.version, known.stamp == stamp { return known.next }
     let next = log.engine.nextExpiry(after: stamp)
@@ -33,11 +33,11 @@ struct Clients: ~Copyable {
     return next
   }
 
-  /// Ends the followed orders that are due: their clients are told, and it is the last that they are told of them.
+  /// Closes the followed orders that have expired. Their clients get one last report about them.
   mutating func endDueOrders(asOf stamp: Stamp, in log: borrowing OrderedLog) {
     let isSameBook = endedDue.version == log.version
     if orders.count == 0 || isSameBook && endedDue.stamp == stamp { return }
-    // A rollback may have brought back one that was due before, and of which an expiry was told that is undone.
+    // A rollback may have restored an order that expired earlier, and undone the expiry that was reported for it.
     let start = isSameBook ? endedDue.stamp : .zero
     for order in log.engine.dueOrders(after: start, asOf: stamp) { orders.expired(order.dot, openLots: order.openLots) }
     endedDue = (log.version, stamp)
@@ -58,7 +58,7 @@ struct Clients: ~Copyable {
   }
 }
 
-/// Client requests: new entries, and books at a stamp.
+/// Client requests: new entries, and books at a timestamp.
 extension Replica {
   // MARK: Orders
 
@@ -85,8 +85,8 @@ extension Replica {
     guard !clock.isTooFarAhead(latest) else { return refuse(.stampAhead) }
     clock.merge(latest)
     announceTerm()
-    // Released clients cannot check the signature of a batch that has an entry of rules 4. Orders and amends are too
-    // many to get a signature each.
+    // Released clients cannot check the signature of a batch that has an entry of protocol version 4. Orders and amends
+    // are too frequent to get a signature each.
     let standsAlone = count == 1 && submission.commands[0].needsShares && !submission.commands[0].isOrderOrAmend
     if standsAlone { sealOpenBatch() }
     var next = 0
@@ -103,7 +103,7 @@ extension Replica {
     var stamps: [Stamp] = []
     stamps.reserveCapacity(commands.count)
     if own.open.isEmpty { own.open.reserve(commands.count) }
-    // A restored log may follow rules 4 before its view does.
+    // A restored log may follow protocol version 4 before its view does.
     let author =
       submission.author != nil && (view.rules >= .shares || orderedLog.engine.hasShares) ? submission.author : nil
     var isAuthored = false
@@ -195,8 +195,8 @@ extension Replica {
 
   // MARK: Expiry
 
-  /// Views leave out the orders that are due as of this stamp: everything up to it is final, and applied here. It never
-  /// goes back.
+  /// Queries omit the orders that have expired as of this timestamp. Everything up to it is final, and applied here. It
+  /// never decreases.
   ///
   /// - Complexity: O(origins).
   public var viewStamp: Stamp {
@@ -239,7 +239,7 @@ extension EngineCommand {
 
   fileprivate var isOrderOrAmend: Bool { if case .amend = self { true } else { isOrder } }
 
-  /// A stamp that this command must be later than; zero if it names none.
+  /// A timestamp that this command must be later than; zero if it specifies none.
   var targetStamp: Stamp {
     switch self {
     case .cancel(let cancel): cancel.targetStamp
@@ -253,8 +253,8 @@ extension EngineCommand {
 }
 
 extension OrderedLog {
-  /// How far everything is applied, of what has stamps up to `frontier`. While entries below it wait to be applied, not
-  /// so far: one of them may fill an order before its date.
+  /// The timestamp up to which all entries are applied, at most `frontier`. It stops before the first unapplied entry,
+  /// because that entry may fill an order before it expires.
   func appliedReach(of frontier: Stamp) -> Stamp {
     guard let next = oldestUnapplied, next <= frontier else { return frontier }
     return Stamp(next.value - 1)

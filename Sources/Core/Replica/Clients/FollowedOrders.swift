@@ -18,7 +18,7 @@ public struct OrderReport: Equatable, Sendable {
   public var other = Dot.none
   public var openLots: Int64 = 0
   public var filledLots: Int64 = 0
-  /// How many of the fills told before still stand; the new ones come after them.
+  /// How many of the fills reported earlier are still valid; the new ones follow them.
   public var fillsStanding = 0
   public var newFills: [OrderFill] = []
   /// A rollback undid something that was reported before.
@@ -65,15 +65,15 @@ struct FollowedOrders: ~Copyable {
     let kind: Kind
     /// The quantity with which an order was placed.
     let lots: Int64
-    /// The sum of the events before `now`, under the dot that the client was told.
+    /// The sum of the events before `now`, under the order id that the client was given.
     var settled: OrderReport
     var now: [Happening] = []
-    /// As told; compared with `now` to find what changed.
+    /// The events as last reported; compared with `now` to find what changed.
     var told: [Happening] = []
     /// How many of `now`, from the first, are final; events become final in the order in which they happened.
     var finalCount = 0
     var isChanged = false
-    /// The latest stamp of an entry whose events a rollback took from `now`.
+    /// The latest timestamp of an entry whose events a rollback removed from `now`.
     var undoneThrough = Stamp.zero
 
     var isOrder: Bool { kind == .order }
@@ -112,7 +112,7 @@ struct FollowedOrders: ~Copyable {
   private var tracked = DotMap<Tracked>()
   /// In the order in which they changed.
   private var changed: [Dot] = []
-  /// Ended for good; dropped once told.
+  /// Orders that are permanently closed; dropped once they are reported.
   private var retiring: [Dot] = []
   /// An entry of a closed session is dropped when it next changes.
   private var sessions = FollowingSessions()
@@ -142,8 +142,8 @@ struct FollowedOrders: ~Copyable {
     if let entry = tracked.remove(dot) { sessions.remove(entry.session) }
   }
 
-  /// A void entry comes again under another dot. Its client still hears of it under the dot that it knows.
-  /// - Precondition: nothing of the void one is applied.
+  /// Notes that a void entry is resubmitted under another id. Reports to its client still use the original id.
+  /// - Precondition: no effect of the void entry is applied.
   mutating func rename(_ dot: Dot, to other: Dot) {
     guard let entry = tracked[dot] else { return }
     let isClosed = sessions.isClosed(entry.session)
@@ -250,8 +250,8 @@ struct FollowedOrders: ~Copyable {
     }
   }
 
-  /// The order has expired for good, although no entry has come yet that takes it out of the book: it is not followed
-  /// after the next reports, so that nothing is told of that entry, nor if it is undone.
+  /// The order has expired permanently, although no entry has removed it from the book yet. It is not followed after
+  /// the next reports, so neither that entry nor its rollback is reported.
   mutating func expired(_ order: Dot, openLots: Int64) {
     guard tracked.contains(order) else { return }
     edit(order) {
@@ -261,7 +261,7 @@ struct FollowedOrders: ~Copyable {
     retiring.append(order)
   }
 
-  /// An order is not followed any more if what was told of it is not how it stands.
+  /// Stops following an order if its reported state differs from its actual state.
   /// - Parameters:
   ///   - openLots: nil if it is not open.
   ///   - filledLots: likewise.
@@ -278,7 +278,7 @@ struct FollowedOrders: ~Copyable {
 
   mutating func close(_ session: SessionID) { sessions.close(session) }
 
-  /// - Parameter oldestUnapplied: the stamp of the next entry to apply, if there is one.
+  /// - Parameter oldestUnapplied: the timestamp of the next entry to apply, if there is one.
   mutating func takeReports(oldestUnapplied: Stamp?) -> [(SessionID, OrderReport)] {
     guard !changed.isEmpty || !retiring.isEmpty else { return [] }
     var reports: [(SessionID, OrderReport)] = []

@@ -2,7 +2,7 @@ import EventLog
 import OrderBook
 import Primitives
 
-/// Copies of the final book at a stamp, for comparisons. A large book takes several turns.
+/// Copies of the final book at a timestamp, for comparisons. A large book takes several turns.
 extension Replica {
   /// Books that are waited for at once.
   public static let capturesMax = 8
@@ -25,7 +25,7 @@ extension Replica {
 
   public enum CaptureOutcome: Sendable {
     indirect case ready(CapturedBook)
-    /// `takeCaptures` gives it when everything up to its stamp is final, and the book is copied.
+    /// `takeCaptures` returns the capture once its timestamp is final and the book is copied.
     case pending
     /// More than that is final already.
     case passed(Stamp)
@@ -35,7 +35,7 @@ extension Replica {
   /// Hash of the vector of final entries.
   public func finalVectorHash() -> Hash256 { orderedLog.vector { $0.final }.hash(sha) }
 
-  /// The newest stamp that a final entry has.
+  /// The newest timestamp of any final entry.
   public var newestFinalStamp: Stamp { orderedLog.finalKey.stamp }
 
   /// Everything up to here is final. After a start that is known of what had become final before it, though nobody else
@@ -45,10 +45,10 @@ extension Replica {
     return max(viewStamp, newest > .zero ? Stamp(newest.value - 1) : .zero)
   }
 
-  /// Asks for the final book, now or when it has come to a stamp.
+  /// Requests a copy of the final book, now or when it reaches a timestamp.
   /// - Parameters:
-  ///   - id: by which it is known; not one that waits.
-  ///   - stamp: nil for what is final now.
+  ///   - id: identifies the capture; must differ from those of pending captures.
+  ///   - stamp: nil for the book that is final now.
   /// - Complexity: a slice of `BookImage`, and O(tentative entries).
   public mutating func capture(
     _ id: UInt64, at stamp: Stamp?, isRaw: Bool, levels: [LevelName]?, namesMax: Int = 0
@@ -88,8 +88,8 @@ extension Replica {
     return exchange(&clients.captured, with: [])
   }
 
-  /// Makes final what is asked for, stamp by stamp, and holds it.
-  /// - Returns: false if there was too much for one step: then nothing beyond may become final before the next.
+  /// Finalises the entries up to each requested timestamp in order, and captures the book there.
+  /// - Returns: false if the work did not fit one step. No later entry may then become final before the next step.
   mutating func serveCaptures() -> Bool {
     if isCopyingBook { return false }
     while let place = clients.captures.indices.min(by: { clients.captures[$0].stamp < clients.captures[$1].stamp }) {

@@ -66,7 +66,7 @@ extension Replica {
   /// Everything up to here is final.
   public var finalStamp: Stamp { gossip.frontier.final }
 
-  /// The newest stamp this node has given or seen.
+  /// The newest timestamp that this node has assigned or seen.
   public var clockStamp: Stamp { clock.last }
   public var connectedPeers: [PeerIndex] { gossip.connectedPeers }
   /// The newest origin of the node at the other end of a link.
@@ -91,7 +91,7 @@ extension Replica {
   /// applied.
   public mutating func appliedHash() -> Hash256 { health.books.applied(of: orderedLog, sha) }
 
-  /// Final entries since the last call, with what they did; the source of audit tables.
+  /// The entries that became final since the last call, with their events; the input of the history tables.
   public mutating func takeFinalRun() -> AppliedRun { exchange(&orderedLog.finalRun, with: AppliedRun()) }
 
   /// Recycles a run that is no longer needed, so that the next one needs no new memory.
@@ -121,13 +121,13 @@ extension Replica {
   /// Reads the book as applied now. For views, ask it as of `viewStamp`.
   public func withBook<Result>(_ body: (borrowing MatchingEngine) -> Result) -> Result { body(orderedLog.engine) }
 
-  /// What the book as applied now would do with an order. The book stays as it is.
+  /// Previews an order against the currently applied book, without changing the book.
   package mutating func preview(_ order: Order, replacing replaced: Dot, _ clocks: LogicalTime) -> OrderVerdict {
     let stamp = max(clockStamp, Stamp(milliseconds: time(clocks).wallMilliseconds))
     return orderedLog.engine.preview(order, replacing: replaced, at: stamp)
   }
 
-  /// The account's first open orders after a dot, ascending, as of `viewStamp`.
+  /// The account's first open orders after an order id, ascending, as of `viewStamp`.
   package mutating func openOrders(of account: AccountID, after: Dot, count: Int) -> [RestingOrder] {
     let stamp = viewStamp
     return orderedLog.engine.orders(of: account, after: after, count: count, asOf: stamp)
@@ -152,7 +152,7 @@ extension Replica {
     return orderedLog.engine.continueAudit(scan, unitsMax: unitsMax)
   }
 
-  /// Trades that are not final, the newest first, with the stamps of the entries that caused them.
+  /// Trades that are not final, newest first, with the timestamps of the entries that caused them.
   /// - Parameter instrument: nil for all.
   /// - Complexity: O(tentative events) at worst.
   public func tentativeTrades(of instrument: Dot?, newest count: Int) -> [(fill: Fill, stamp: Stamp)] {
@@ -231,10 +231,14 @@ extension Replica {
   /// Whether orders are taken.
   public var isReady: Bool { mayLog && !upgrade.delaysStart }
 
-  /// Whether it may log entries: the log is read, the clock has passed what was promised before the restart (else each
-  /// restart would push stamps further ahead), others have said how far they hold this node's log and what time it is,
-  /// it is a writer that means to stay one, its book has what was there before it joined, and what it took as another
-  /// one before has been sent again.
+  /// Whether this node may log entries. All of these must hold:
+  /// - It has read its log.
+  /// - Its clock has passed its promises from before the restart (else each restart would push timestamps further
+  ///   ahead).
+  /// - Peers have reported their time, and how much of this node's log they hold.
+  /// - It is a writer and intends to remain one.
+  /// - Its book includes the entries from before it joined.
+  /// - It has resubmitted the commands that it accepted under a former origin.
   var mayLog: Bool {
     seam(.serving, health.state.serves) && mayWrite && clock.median.isSet
       && !membership.isLeaving && standby.stoppingSinceMicroseconds == nil && !membership.isApplyingBase
@@ -249,7 +253,7 @@ extension Replica {
   /// Whether enough others have said that they hold no more of this node's log than its disk.
   var isConfirmed: Bool { orderedLog.hasRecovered && own.confirmation.isComplete(in: view, me: me) }
 
-  /// The next stamp for which somebody waits to read what is final; nil if nobody does. Set by who keeps the reads.
+  /// The next timestamp that a read is waiting to become final; nil if no read waits. The owner of the reads sets it.
   public var awaitedStamp: Stamp? {
     get { clients.awaitedStamp }
     set { clients.awaitedStamp = newValue }

@@ -22,7 +22,7 @@ struct Resubmitter: Sendable {
 
   private var tails: [VoidTail]
   private var request: Request?
-  /// A stamp that has to be final here before the first tail is sent.
+  /// A timestamp that must be final here before the first tail is sent.
   var awaited: Stamp?
 
   init(_ record: ResubmissionRecord) { tails = record.tails.map { VoidTail($0) } }
@@ -30,7 +30,7 @@ struct Resubmitter: Sendable {
   /// Whether nothing is left to be sent again.
   var isDone: Bool { tails.isEmpty }
   var record: ResubmissionRecord { ResubmissionRecord(tails: tails.map(\.record)) }
-  /// The origin of the first tail, and the stamp of its first entry.
+  /// The origin of the first tail, and the timestamp of its first entry.
   var origin: OriginIndex? { tails.first?.record.origin }
   var firstStamp: Stamp { tails.first?.firstStamp ?? .zero }
   /// Entries that a restart has not found on disk any more, and that were not sent again.
@@ -38,8 +38,8 @@ struct Resubmitter: Sendable {
 
   // MARK: Tails
 
-  /// Takes the batches that were cut off this node's log.
-  /// - Returns: the oldest tail, if there are too many: it is given up.
+  /// Queues the batches that were truncated from this node's log.
+  /// - Returns: the oldest tail, if there are too many. That tail is abandoned.
   mutating func voided(_ batches: [Batch], isOwn: (OriginIndex) -> Bool) -> ResubmissionRecord.Tail? {
     guard let first = batches.first, let last = batches.last else { return nil }
     var tail = VoidTail(
@@ -77,8 +77,8 @@ struct Resubmitter: Sendable {
     return places.map { tails[0].items[$0] }
   }
 
-  /// The next commands, for another node's log. They count as done once a copy is final, and none follow before.
-  /// - Returns: nil while a request is under way, or if nothing is left. `attempt` counts requests in vain.
+  /// The next commands for another node's log. They are done once a copy is final, and no others are sent until then.
+  /// - Returns: nil while a request is in flight, or if nothing is left. `attempt` counts the failed requests.
   mutating func nextRequest(atMost count: Int, nowMicroseconds now: UInt64) -> (commands: VoidCommands, attempt: Int)? {
     guard !tails.isEmpty, !tails[0].isDone else { return nil }
     var attempt = 0
@@ -104,11 +104,13 @@ struct Resubmitter: Sendable {
   }
 }
 
-/// Entries past the base of a closed or sealed log are void. Their node puts its orders, lists, cancels and cancel-alls
-/// into a log again: into its own if it is a writer, before it takes any request, and otherwise into a writer's.
+/// Entries past the base of a closed or sealed log are void. Their node resubmits the orders, lists, cancels and
+/// cancel-alls among them. A writer logs them itself, before it accepts any request; any other node sends them to a
+/// writer.
 ///
-/// Every order comes again with its first dot and its age, and the book decides whether it takes effect. So every node
-/// learns how it ended. Under the first rules an entry has no age: its node decides, and logs only what takes effect.
+/// Every order is resubmitted with its original id and its age, and the book decides whether it takes effect, so every
+/// node learns the outcome. In protocol version 1 an entry has no age: its node decides, and logs only the commands
+/// that take effect.
 /// - Source: `Tests/Models/Spin/resubmission.pml`.
 extension Replica {
   /// A node sends nothing while it may have missed a copy this old: the book must still know a second copy for one.
@@ -203,7 +205,7 @@ extension Replica {
     guard clock.median.isSet else { return false }
     let (seen, limit) = (max(finalThrough, own.voidTails.firstStamp), Self.unseenCopyMillisecondsMax)
     let hasSeen = seen.milliseconds + limit >= now.wallMilliseconds
-    // An idle cluster makes a stamp final only if somebody waits for it.
+    // An idle cluster makes a timestamp final only if some node waits for it.
     own.voidTails.awaited = hasSeen ? nil : Stamp(milliseconds: now.wallMilliseconds / limit * limit)
     return hasSeen
   }
@@ -229,7 +231,7 @@ extension Replica {
   private mutating func log(copies: [VoidCommands.Item]) {
     for (place, item) in copies.enumerated() {
       if case let rest = item.command.followers, rest > 0 {
-        // The stamps of a list are consecutive only if none has to skip past its void one.
+        // The timestamps of a list are consecutive only if none has to skip past that of its void entry.
         for part in copies[place...place + rest] where !clock.isTooFarAhead(part.stamp) { clock.merge(part.stamp) }
         makeRoom(forEntries: 1 + rest)
       }
@@ -250,11 +252,11 @@ extension Replica {
     if case .cancel = command { clients.orders.rename(item.dot, to: dot) }
   }
 
-  /// A copy as this node would log it now, with its stamp.
+  /// A copy as this node would log it now, with its timestamp.
   private func stamped(_ item: VoidCommands.Item) -> (EngineCommand, Stamp) {
     let stamp = max(clock.proposal(after: item.stamp), clock.proposal(after: item.command.targetStamp))
     guard case .order(var order) = item.command else { return (item.command, stamp) }
-    // An order that was stamped far ahead has no known age.
+    // An order whose timestamp was far ahead has no known age.
     order.voidAge = item.stamp < stamp && item.stamp != .zero ? stamp.value - item.stamp.value : Order.voidAgeMax
     if !seam(.firstDot, true) { order.firstDot = .none }
     return (.order(order), stamp)

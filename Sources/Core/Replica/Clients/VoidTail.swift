@@ -9,7 +9,7 @@ import Primitives
 /// follow in log order.
 struct VoidTail: Sendable {
   struct Item: Sendable {
-    /// The dot of the void entry; for a list, that of its first order.
+    /// The id of the void entry; for a list, that of its first order.
     let dot: Dot
     let copy: VoidCommands.Item
     /// If `copy` is a list's entry, the copies of its orders.
@@ -172,7 +172,7 @@ struct VoidTail: Sendable {
       for place in left { finish(place) }
       return items[first].dot
     }
-    // Any later cancel of the same name does. A copy is later, unless the void stamp was too far ahead to follow.
+    // Any later cancel of the same id suffices. A copy is later, unless the void timestamp was too far ahead to follow.
     let void = items[first].copy.stamp
     guard stamp > void || wasSent && void.milliseconds > stamp.milliseconds + Limits.stampAheadMillisecondsMax else {
       return nil

@@ -72,7 +72,8 @@ struct MedianClock: Sendable {
   private var isSinking = false
   /// After a start, of three members two may show different times: the third is waited for as long as this.
   static let thirdMicroseconds: UInt64 = 500_000
-  /// A majority was heard since this node started: before, it neither promises nor stamps.
+  /// Whether this node has heard from a majority since it started. Until then, it neither promises nor assigns
+  /// timestamps.
   private(set) var isSet = false
 
   /// - Parameter promisedMilliseconds: what this node's time had come to when it ran last; 0 if it never did.

@@ -9,9 +9,9 @@ struct NodeClock: Sendable {
   private var stamps = HybridClock()
   /// The reading of this node's own clock.
   private(set) var ownMilliseconds: UInt64 = 0
-  /// The time that this node goes by, in the present step.
+  /// The time that this node uses in the current step.
   private(set) var now = LogicalTime(wallMilliseconds: 0, monotonicMicroseconds: 0)
-  /// No stamp up to here may be given after a restart: the last run may have promised as much.
+  /// After a restart, timestamps must be above this ceiling, because the previous run may have promised up to it.
   private let ceiling: Stamp
   private(set) var isPastCeiling = false
   private let seam: Seam
@@ -20,7 +20,7 @@ struct NodeClock: Sendable {
   init(ceiling: Stamp, seam: Seam) {
     self.seam = seam
     self.ceiling = ceiling
-    // It was that far ahead of what this node had stamped or promised, which follows its time closely.
+    // The ceiling was that far ahead of this node's timestamps and promises, which track its time closely.
     let promised = ceiling.milliseconds - min(ceiling.milliseconds, Commits.ceilingAheadMilliseconds)
     median = MedianClock(promisedMilliseconds: seam(.promisedTime, promised))
   }
@@ -56,36 +56,37 @@ struct NodeClock: Sendable {
 
   // MARK: Stamps
 
-  /// The newest stamp that this node has given, promised or seen.
+  /// The newest timestamp that this node has assigned, promised or seen.
   var last: Stamp { stamps.last }
 
-  /// A stamp later than every one before it.
+  /// Returns a timestamp later than all previous ones.
   mutating func next() -> Stamp { stamps.next(nowMilliseconds: now.wallMilliseconds) }
 
-  /// The stamp that would be given next, later than `target` unless that is too far ahead; `merge` it to give it.
+  /// The timestamp that would be assigned next, later than `target` unless that is too far ahead. `merge` it to assign
+  /// it.
   func proposal(after target: Stamp = .zero) -> Stamp {
     var next = stamps
     if !isTooFarAhead(target) { next.merge(target) }
     return next.next(nowMilliseconds: now.wallMilliseconds)
   }
 
-  /// No later stamp will be at or below the result.
+  /// No later timestamp will be at or below the result.
   mutating func promise() -> Stamp { stamps.advance(nowMilliseconds: now.wallMilliseconds) }
 
-  /// Whether a promise would reach as far as this stamp.
+  /// Whether a promise would reach this timestamp.
   func reaches(_ stamp: Stamp) -> Bool {
     var next = stamps
     return stamp <= next.advance(nowMilliseconds: now.wallMilliseconds)
   }
 
-  /// Makes the next stamp later than this one.
+  /// Makes the next timestamp later than this one.
   mutating func merge(_ stamp: Stamp) { stamps.merge(stamp) }
 
-  /// Whether a stamp is too far ahead of the time to be believed yet.
+  /// Whether a timestamp is too far ahead of this node's time to be accepted yet.
   func isTooFarAhead(_ stamp: Stamp) -> Bool {
     HybridClock.isQuarantined(stamp, nowMilliseconds: now.wallMilliseconds)
   }
 
-  /// A new name begins: stamps that nobody else believes are no beginning for it.
+  /// Resets the clock for a new origin, which must not start from timestamps that no other node accepts.
   mutating func dropUnbelieved() { if isTooFarAhead(last) { stamps = HybridClock() } }
 }

@@ -16,8 +16,8 @@ extension Replica {
     checkAcks()
   }
 
-  /// Asks for a view without the members that were given up, that lie or whose stamps nobody believes, and without
-  /// this one if it leaves. If there are none, asks for newer rules once all know them.
+  /// Proposes a view without the members that are unreachable, that lie or whose timestamps are too far ahead, and
+  /// without this node if it is leaving. If there are none, proposes a newer protocol version once all support it.
   mutating func proposeUnderFirstRules(_ me: OriginIndex, _ micros: UInt64) {
     guard !views.isWedged, !views.isBehind, let rank = view.members.firstIndex(of: me) else { return }
     let stagger = UInt64(rank) * Self.proposalStaggerMicroseconds

@@ -11,9 +11,9 @@ struct AuditTrail: ~Copyable {
   var closing: ClosingCheckpoint?
   var fills = FillLedger()
   var publisher = Publisher()
-  /// Second of the wrong fill that was told last.
+  /// The second of the wrong fill that was reported last.
   private var noticedFillSecond: UInt64?
-  /// The checkpoint that a proposed view contradicts, told last.
+  /// The most recently reported checkpoint that a proposed view contradicts.
   private var noticedCheckpoint: UInt64?
 
   init(cluster: Hash256) { checkpoints = CheckpointKeeper(cluster: cluster) }
@@ -29,7 +29,7 @@ struct AuditTrail: ~Copyable {
     checkpoints.list.recent(ViewLimits.checkpointsMax).map { CheckpointReport(number: $0.number, hash: $0.hash) }
   }
 
-  /// Whether a wrong fill has to be told. Once for each second: somebody who is wrong is so many times.
+  /// Whether to report a wrong fill. At most one is reported for each second, because a faulty node produces many.
   mutating func isNews(fillOf stamp: Stamp) -> Bool { exchange(&noticedFillSecond, with: stamp.second) != stamp.second }
 
   mutating func isNews(checkpoint number: UInt64) -> Bool { exchange(&noticedCheckpoint, with: number) != number }
@@ -51,7 +51,7 @@ struct Publisher: Sendable {
   /// what all wrote. This long is a turn, and this long at most a round, well below `FillLedger.missingMilliseconds`.
   static let turnMilliseconds: UInt64 = 200
   static let roundMillisecondsMax: UInt64 = 5_000
-  /// Beyond so many it does not rest.
+  /// With this many unpublished fills, the publisher no longer waits.
   static let restEntriesMax = 256
 
   /// Closed checkpoints that this node may still have to attest, oldest first.

@@ -19,7 +19,7 @@ struct FillLedger: Sendable {
     var isRegular = true
     /// The last that were compared.
     var compared: Deque<FillAttestation> = []
-    /// The highest sequence of a taker among the compared fills that it has forgotten under rules 4.
+    /// The highest sequence of a taker among the compared fills that it has forgotten in protocol version 4.
     var forgottenThrough: UInt64 = 0
     /// Derived fills were let go for lack of room: what is not found may have been one of them.
     var isTrimmed = false
@@ -114,7 +114,7 @@ struct FillLedger: Sendable {
     case wrong
   }
 
-  /// A fill that its home has not published for so long is missing.
+  /// A fill that its home has not published for this long is missing.
   static let missingMilliseconds: UInt64 = 10_000
   /// The most time that counts between two checks. Finality leaps when it resumes after a pause, before a home has had
   /// a chance to publish.
@@ -123,7 +123,8 @@ struct FillLedger: Sendable {
   /// At the first fill of a new home, the homes at least this many places before it forget their compared fills. Most
   /// are sealed, but the final log does not say which, and everything in a snapshot must follow from that log alone.
   static let rememberingHomesMax = 8
-  /// Before rules 4, only the home exactly this many places before it does. Snapshots must equal those of 0.3.0.
+  /// Before protocol version 4, only the home exactly this many positions earlier forgets them. Snapshots must equal
+  /// those of 0.3.0.
   static let oldRememberingHomesMax = 4_096
 
   /// By place in the register.
@@ -190,10 +191,11 @@ struct FillLedger: Sendable {
     waitingHomes.removeAll { [homes] in !homes[$0.int].isListed }
   }
 
-  /// A fill is final.
+  /// Records a final fill.
   /// - Parameters:
-  ///   - stamp: of the entry that has caused it.
-  ///   - sharesSince: when the book adopted rules 4. A book that is ahead of the fill may name a later stamp.
+  ///   - stamp: the timestamp of the entry that caused it.
+  ///   - sharesSince: when the book adopted protocol version 4. A book that is ahead of the fill may pass a later
+  ///     timestamp.
   /// - Complexity: O(1), except for a new home.
   mutating func derive(_ fill: FillAttestation, at stamp: Stamp, sharesSince: Stamp?) {
     let home = fill.taker.origin
@@ -295,8 +297,7 @@ struct FillLedger: Sendable {
 
   // MARK: Missing ones
 
-  /// The oldest fill of each home that has been waited for too long, in stamp time and in this node's own; each is told
-  /// once.
+  /// The oldest fill of each home that is overdue, both by timestamps and by this node's clock. Each is reported once.
   /// - Parameters:
   ///   - stamp: everything up to it is final and applied here.
   ///   - nowMicroseconds: monotonic.

@@ -14,7 +14,7 @@ package struct FinalExtent: Equatable, Sendable, ByteRecord, ByteMessage {
 
   /// Every entry up to here is final.
   package var through: Stamp
-  /// The stamp of the newest final entry.
+  /// The timestamp of the newest final entry.
   package var newest: Stamp
   /// The last final entry of each log.
   package var logs: ActiveLogs

@@ -9,7 +9,7 @@ import Primitives
 /// transfer's finality before it reports the transfer as final.
 /// - Source: `docs/internals/views.md`, rule 42.
 struct FinalTransfers: Sendable {
-  /// Those that no commit has yet.
+  /// The range of final transfers that no commit includes yet.
   fileprivate var unwritten: (oldest: Stamp, newest: Stamp)?
   /// One for each commit that is not durable, oldest first.
   fileprivate var written: [(commit: CommitNumber, oldest: Stamp)] = []
@@ -20,7 +20,7 @@ struct FinalTransfers: Sendable {
 }
 
 extension Replica {
-  /// A host MUST NOT tell a transfer with this stamp or a later one as final; nil if it may tell all.
+  /// A host MUST NOT report a transfer with this timestamp or a later one as final; nil if it may report all.
   package var oldestUnstoredTransfer: Stamp? {
     clients.transfers.written.first?.oldest ?? clients.transfers.unwritten?.oldest
   }

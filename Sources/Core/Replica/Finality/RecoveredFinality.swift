@@ -18,20 +18,21 @@ public struct RecoveredFinality: Sendable {
   public let finalStamp: Stamp
   private let auditPosition: OrderKey
   private let auditedEntries: UInt64
-  /// Entries in the log at or before the tables' position.
+  /// The number of entries in the log at or before the position of the history tables.
   private var foundEntries: UInt64 = 0
-  /// For each origin, the newest stamp that remains in its log.
+  /// For each origin, the newest timestamp that remains in its log.
   private var newest: [Stamp]
 
   /// - Parameters:
-  ///   - origins: how many the register has.
-  ///   - auditPosition: key of the last entry that the audit tables were given; zero if there was none.
-  ///   - auditedEntries: how many they were given.
-  ///   - base: by place, what a snapshot stands for, at or before that position; the log is read from there on.
+  ///   - origins: how many origins the register has.
+  ///   - auditPosition: the sort key of the last entry passed to the history tables; zero if there was none.
+  ///   - auditedEntries: how many entries were passed to them.
+  ///   - base: by origin index, the prefix that a snapshot covers, at or before that position. The log is read from
+  ///     there on.
   public init(origins: Int, auditPosition: OrderKey, auditedEntries: UInt64, base: [LogBase] = []) {
     self.auditPosition = auditPosition
     self.auditedEntries = auditedEntries
-    // Entries of other origins with the position's own stamp may be final or not.
+    // Entries of other origins with the same timestamp as the position may or may not be final.
     finalStamp = auditPosition.stamp > .zero ? Stamp(auditPosition.stamp.value - 1) : .zero
     newest = Array(repeating: .zero, count: origins)
     for (place, base) in base.enumerated() where place < origins {
@@ -51,8 +52,9 @@ public struct RecoveredFinality: Sendable {
         : batch.entries.prefix { OrderKey(stamp: $0.stamp, origin: batch.origin) <= auditPosition }.count)
   }
 
-  /// When the whole log has been read: nil if it has everything that the audit tables know. Else what may be taken for
-  /// final when it is read again; whatever an origin has lost came after what it has left.
+  /// Valid once the whole log is read. Nil if the log has every entry of the history tables. Otherwise, the timestamp
+  /// that may count as final when the log is read again: an origin's lost entries are all later than its remaining
+  /// ones.
   public var loweredFinalStamp: Stamp? {
     foundEntries < auditedEntries ? min(finalStamp, newest.min() ?? .zero) : nil
   }

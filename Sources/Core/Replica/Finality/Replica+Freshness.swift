@@ -2,7 +2,7 @@ import Gossip
 import Membership
 import Primitives
 
-/// What this node can tell about finality at the other nodes.
+/// Bounds that this node can infer about finality at the other nodes.
 extension Replica {
   /// The newest monotonic time since which a majority has sent heartbeats in this view; nil unless all the entries
   /// that they name are final here. An entry that is final elsewhere has the ack of one of them.
@@ -13,7 +13,8 @@ extension Replica {
     return gossip.majorityHeardMicroseconds(now: clocks.monotonicMicroseconds)
   }
 
-  /// A stamp that no node has made final yet. Once it is final here, this node has all that is final anywhere now.
+  /// A timestamp that no node has made final yet. Once it is final here, this node has everything that is now final
+  /// anywhere.
   package func stampBeyondAllFinal(_ clocks: LogicalTime) -> Stamp {
     let time = time(clocks).wallMilliseconds
     let fastest = time + 2 * UInt64(MedianClock.reachMilliseconds)

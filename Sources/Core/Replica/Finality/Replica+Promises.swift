@@ -67,8 +67,8 @@ extension Replica {
     return acks[..<first] + acks[(first + 1)...].filter { check($0, from: peer) }
   }
 
-  /// A beat covers the own log up to its last durable batch: with entries beyond that, nothing above their stamps may
-  /// be promised yet.
+  /// A promise covers this node's log up to its last durable batch. If there are later entries, it must not yet exceed
+  /// their timestamps.
   /// - Parameter isHurried: a promise that needs a new ceiling can wait.
   mutating func promise(isHurried: Bool = false) -> Beat? {
     guard let me, mayWrite, clock.median.isSet, !hasPromisedToChange else { return nil }
@@ -101,8 +101,8 @@ extension Replica {
     raiseCeiling(for: wanted, atLeastAheadMilliseconds: Commits.ceilingAheadMilliseconds * 3 / 4)
   }
 
-  /// While little is under way in a small view, authors get a promise before their batches are synced here. So an order
-  /// is final when its author and the fastest of the others have it on disk.
+  /// While little is in flight in a small view, authors get a promise before their batches are synced here. An order is
+  /// then final once its author and the fastest other member have it on disk.
   mutating func promiseEarly(toAuthorsOf grown: [IncomingBatches.Growth], _ actions: inout [GossipAction]) {
     guard grown.contains(where: { $0.author != nil }), gossip.isPrompt, gossip.authorReachesAll,
       orderedLog.tentative <= Self.tentativeEntriesEager, let beat = promise(isHurried: true)
@@ -113,7 +113,7 @@ extension Replica {
 
   // MARK: Stamps that somebody waits for
 
-  /// The next stamp that is waited for, here or by others, and not final.
+  /// The next timestamp that is not final and that this node or a peer waits for.
   private var awaited: Stamp? {
     let final = viewStamp
     let others = gossip.awaitedByOthers(beyond: final)
@@ -123,7 +123,8 @@ extension Replica {
     return (stamps.compactMap(\.self) + clients.captures.map(\.stamp)).filter { $0 > final }.min()
   }
 
-  /// The awaited stamp that heartbeats carry; zero for none. While something is tentative, everybody promises anyway.
+  /// The awaited timestamp that heartbeats carry; zero for none. While any entry is tentative, all writers promise
+  /// anyway.
   var awaitedEverywhere: Stamp { orderedLog.tentative == 0 ? awaited ?? .zero : .zero }
 
   /// Whether somebody waits for a promise of this node that its clock allows. Promises then continue as if something

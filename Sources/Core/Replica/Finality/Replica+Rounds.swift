@@ -2,7 +2,7 @@ import Primitives
 
 /// The writers' progress on the batches that are not final yet. The host uses it to time its next batch and commit.
 package struct RoundState: Equatable, Sendable {
-  /// The stamp of this node's newest entry.
+  /// The timestamp of this node's newest entry.
   package var newest = Stamp.zero
   /// Everything up to here is final.
   package var final = Stamp.zero

@@ -123,7 +123,7 @@ extension Replica {
     guard isSigned(sealed, origin: origin, previous: before.hash) else { return }
     let proof = Equivocation(
       origin: origin, sequence: header.firstSequence, before: before.hash, own.sealed, sealed, sha)
-    // The sender does not know yet that there are two, and the author may need the proof to give up its own.
+    // The sender does not know of the fork yet, and the author may need the proof to abandon its own branch.
     learn(proof, from: nil)
   }
 

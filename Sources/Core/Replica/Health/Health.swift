@@ -79,7 +79,7 @@ public struct Finding: Equatable, Sendable {
   public var damage: BookDamage.Kind?
   /// Names the damaged item if `damage` does not.
   public var item = ""
-  /// Place in the book: the instrument's dot, side and price; none, nil and 0 if no such place is known.
+  /// The location in the book: the instrument's id, side and price; none, nil and 0 if no location is known.
   public var instrument = Dot.none
   public var side: Side?
   public var priceTicks: Int64 = 0
@@ -128,11 +128,11 @@ extension Finding {
 extension Finding: CustomStringConvertible {
   public var description: String { text() }
 
-  /// In words.
+  /// A description for people.
   /// - Parameters:
-  ///   - member: the name of `origin`, if it is known; else its place is told.
-  ///   - place: of the book, as people know it; else in ticks.
-  ///   - missed: `fill`, as people know it; else in ticks and lots.
+  ///   - member: the name of `origin`, if it is known; else the text gives its index.
+  ///   - place: the location in the book, formatted for people; else the text gives it in ticks.
+  ///   - missed: `fill`, formatted for people; else the text gives it in ticks and lots.
   public func text(member: String? = nil, place: String? = nil, missed: String? = nil) -> String {
     let accused = origin.map { origin in member.map { "\($0) (member \(origin))" } ?? "member \(origin)" }
     let who = accused ?? "this node"
@@ -247,7 +247,7 @@ public struct FindingLog: Equatable, Sendable {
 
   public var open: Int { findings.count { $0.state.isOpen } }
 
-  /// The repair of the book that has not ended. Until it has, the tables may hold false rows.
+  /// The unfinished repair of the book, if any. Until it ends, the history tables may hold wrong rows.
   package var openOfBook: Finding? { findings.last { $0.state.isOpen && $0.cause.isOfBook } }
 
   mutating func add(_ finding: Finding) {
@@ -353,7 +353,7 @@ extension Finding {
     writer.writeVarint(lastSequence)
   }
 
-  /// 1 for an order, and 4 more for a protective one. Only rules 4 have those, so the record keeps its version.
+  /// 1 for an order, plus 4 for a protective one. Only protocol version 4 has those, so the record keeps its version.
   private static func flags(of order: RestingOrder?) -> UInt8 { order.map { $0.protection.isNone ? 1 : 5 } ?? 0 }
 
   init(from reader: inout ByteReader, version: UInt8) throws(CodecError) {

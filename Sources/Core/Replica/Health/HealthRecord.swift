@@ -76,16 +76,16 @@ struct Disputes: Sendable {
     var origin: OriginIndex?
     var mine: Hash256
     var theirs: Hash256
-    /// All entries applied at that time lie below this stamp.
+    /// All entries applied at that time are below this timestamp.
     var stamp: Stamp
-    /// After so many passes of the scrubber, the whole book has been looked at since.
+    /// Once the scrubber has completed this many passes, it has checked the whole book since then.
     var afterPasses: UInt64
   }
 
   static let contrariesMax = 256
-  /// Others may attest the same a moment later: so long nobody is judged but by a majority.
+  /// Other members may attest the same hash a moment later. For this long, only a majority can prove a node wrong.
   static let patienceMicroseconds: UInt64 = 2_000_000
-  /// The word of a member that was accused before is kept for so long, for others to join it.
+  /// The attestation of a previously accused member is kept for this long, in case other members confirm it.
   static let accusedMicroseconds: UInt64 = 10_000_000
   /// From one replay of the own log on somebody's word to the next; then twice that, and so on.
   static let checkPauseMicroseconds: UInt64 = 10_000_000
@@ -108,7 +108,7 @@ struct Disputes: Sendable {
     }
   }
 
-  /// All entries that had been applied when the newest wrong digest arrived lie below this stamp.
+  /// All entries that had been applied when the newest wrong digest arrived are below this timestamp.
   var newestWrongDigest: Stamp? { wrongDigests.map(\.stamp).max() }
 
   /// Whether a member attests otherwise that was not found wrong.
@@ -177,7 +177,7 @@ struct BookRepair: ~Copyable {
   var provenNumber: UInt64 = 0
   var provenPasses: UInt64 = 0
 
-  /// The book that is here is given up.
+  /// Starts a repair, which abandons the current book.
   mutating func begin(isComparable: Bool, lastGood: UInt64) {
     made = nil
     isReading = false

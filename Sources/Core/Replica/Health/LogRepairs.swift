@@ -30,7 +30,7 @@ struct LogRepairs: Sendable {
 struct LogRepair: Sendable {
   /// The interval between requests. Each goes to a different peer.
   static let askMicroseconds: UInt64 = 300_000
-  /// After this many unanswered requests, the operator is told.
+  /// After this many unanswered requests, the operator is notified.
   static let fruitlessMax: UInt64 = 20
   /// The interval after that: a peer that has the batches may come back at any time.
   static let patientMicroseconds: UInt64 = 5_000_000
@@ -40,7 +40,7 @@ struct LogRepair: Sendable {
   private(set) var filler: HoleFiller
   let finding: UInt64
   private var bytes = 0
-  /// Bytes that have come since the last question.
+  /// Bytes received since the last request.
   private var answeredBytes = 0
   private var questions: UInt64 = 0
   private(set) var fruitless: UInt64 = 0
@@ -166,7 +166,7 @@ extension Replica {
     return finding.number
   }
 
-  /// Open, with no repair under way: from before a restart, or what the start itself has found.
+  /// Whether a finding is open with no repair in progress: it predates a restart, or was detected during startup.
   private func isAbandoned(_ finding: Finding) -> Bool {
     finding.cause == .logDamage && finding.state.isOpen
       && !health.logRepairs.list.contains { $0.finding == finding.number }

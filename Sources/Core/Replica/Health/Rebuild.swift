@@ -26,7 +26,7 @@ final class Rebuild {
   let purpose: Purpose
   /// By place in the register: the replica's final prefix when it began.
   let target: [UInt64]
-  /// And through which stamp its checkpoints were closed.
+  /// The timestamp through which the replica's checkpoints were closed when the rebuild began.
   let closedThrough: Stamp
   var orderedLog: OrderedLog
   var history: FinalHistory
@@ -48,7 +48,7 @@ final class Rebuild {
   private var isMirrored = false
   private(set) var isEnd = false
   private(set) var damages: [LogDamage] = []
-  /// Everything with a stamp up to this has been read.
+  /// All entries up to this timestamp have been read.
   private var floor = Stamp.zero
   private let sha: SHA256
 
@@ -181,9 +181,9 @@ public struct LogReading: Equatable, Sendable {
   public var rebuild: UInt64
   /// If true, start from the first readable one of `snapshots`, or from the beginning of the log. If false, continue.
   public var isStart: Bool
-  /// Those that may be begun with, the best first.
+  /// The snapshots from which the rebuild may start, best first.
   public var snapshots: [SnapshotInfo]
-  /// Read no further once so many entries are there; 0 asks for nothing but to be called again.
+  /// Stop reading after this many entries; 0 only requests another call.
   public var entriesMax: Int
 }
 
@@ -192,7 +192,7 @@ public struct LogPiece: Sendable {
   public var rebuild: UInt64
   /// The snapshot that was begun with; nil if the log begins at its start, and in all answers but the first.
   public var base: StateBox?
-  /// In ascending order of (first stamp, origin), each checked against its chain.
+  /// In ascending order of (first timestamp, origin), each checked against its chain.
   public var batches: [Batch]
   /// The damage found so far.
   public var damages: [LogDamage]

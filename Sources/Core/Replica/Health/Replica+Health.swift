@@ -20,7 +20,7 @@ extension Replica {
     return (perMille, cursor.passes, health.scrubbing.passEndedMilliseconds)
   }
 
-  /// Whether it was told to leave damage as it is for a while.
+  /// Whether the node was instructed to leave damage unrepaired for a while.
   public func isPaused(at now: LogicalTime) -> Bool {
     now.monotonicMicroseconds < health.damage.pausedUntilMicroseconds
   }
@@ -28,7 +28,7 @@ extension Replica {
   // MARK: Ticks
 
   /// Resumes the findings that were open before the restart. The book has just been rebuilt from the log, so only the
-  /// proof and the tables are missing.
+  /// proof and the history tables are missing.
   mutating func resumeHealth() {
     if health.findings.openOfBook == nil { checkLastRun() }
     guard let open = health.findings.openOfBook else { return }
@@ -169,7 +169,8 @@ extension Replica {
         accuse(contrary)
         continue
       }
-      // A member that was wrong before may be right now: its word counts towards a majority, but causes no replay.
+      // A member that was wrong before may be right now: its attestation counts towards a majority, but causes no
+      // replay.
       if health.disputes.accused.contains(contrary.origin) {
         if micros < since + Disputes.accusedMicroseconds { kept.append(contrary) }
         continue
@@ -193,8 +194,8 @@ extension Replica {
 
   private mutating func accuseDigests() {
     for mismatch in health.disputes.wrongDigests {
-      // Damage may be gone again, with its order, before it is in any checkpoint: then nobody is wrong any more. Who
-      // differs again is.
+      // Corruption may vanish with its order before any checkpoint includes it, and then no node is wrong any more. So
+      // accuse a member only on its second mismatch.
       guard health.disputes.warned.contains(mismatch.origin) else {
         health.disputes.warned.append(mismatch.origin)
         continue
@@ -298,7 +299,7 @@ extension Replica {
 }
 
 extension Finding.Cause {
-  /// The node's own book is in question.
+  /// Whether this node's own book is suspect.
   var isOfBook: Bool {
     switch self {
     case .bookDamage, .contradicted, .replayDiffers: true

@@ -294,7 +294,7 @@ extension Replica {
     return true
   }
 
-  /// Also removes the skipped fill from the input of the audit tables.
+  /// Also removes the skipped fill from the input of the history tables.
   mutating func leaveOutSkippedFill() {
     guard let (entry, fill) = health.damage.skipped else { return }
     health.damage.skipped = nil

@@ -4,10 +4,10 @@ import Primitives
 
 /// The addresses at which members can be reached, and which of them this node dials.
 struct MemberAddresses: Sendable {
-  /// Addresses are told again once in so many digests.
+  /// Addresses are resent once in this many digests.
   private static let roundsPerTelling: UInt64 = 16
   private static let correctionsMax = 16
-  /// Peers to which a node passes on a new address. All others do the same, and the owner tells each of its links.
+  /// The number of peers to which a node forwards a new address. All nodes do so, and the owner sends it on every link.
   static let fanout = 6
 
   var book: AddressBook
@@ -190,7 +190,7 @@ extension Replica {
   mutating func receive(addresses records: [AddressRecord], from peer: PeerIndex?) {
     var news: [AddressRecord] = []
     if let me, let record = records.first(where: { $0.origin == me }) { correct(record) }
-    // Nodes of earlier versions pass on whatever they are told.
+    // Nodes of earlier versions forward every address that they receive.
     let isSameHost = peer.map { peers.ends(of: $0).isSameHost } ?? true
     for record in records
     where record.origin != me && addresses.book.isNews(record) && record.leads(onSameHost: isSameHost) {

@@ -20,12 +20,12 @@ struct MembershipState: Sendable {
   private var durable: PersistNumber = 0
   /// Values whose base is not here yet.
   var bases: [(value: ViewValue, hash: Hash256)] = []
-  /// Everything up to the base of the present view is on disk here. A disk may have lost some of it since the view was
-  /// entered: then nothing is said and nothing becomes final before it is back.
+  /// Whether everything up to the base of the current view is on disk here. The disk may have lost some of it since the
+  /// view was entered. The node then reports nothing and finalises nothing until the data is back.
   var holdsBase = true
   /// This node has just become a member, and its book lacks entries on which its view rests.
   var isApplyingBase = false
-  /// Members that the `SilenceWatch` has given up, and since when.
+  /// Members that the `SilenceWatch` has declared unreachable, and since when.
   var silent: [(member: OriginIndex, sinceMicroseconds: UInt64)] = []
   /// Origins that have left or were expelled, as the host says.
   var departed: Set<OriginIndex> = []

@@ -17,7 +17,8 @@ struct PeerDirectory: Sendable {
     var linkedMicroseconds: UInt64
     /// The newest rules that its program knows; nil while it has said nothing.
     var rules: Rules?
-    /// When it was last told this node's version; whether it has answered; whether it was reported that it cannot.
+    /// When the peer was last sent this node's version; whether it has answered; whether its failure to answer was
+    /// reported.
     var versionMicroseconds: UInt64?
     var hasAnswered = false
     var isReported = false
@@ -97,7 +98,7 @@ struct PeerDirectory: Sendable {
     if isAnswer { peers[index.int]?.hasAnswered = true }
   }
 
-  /// Whether it is to be told this node's version now; then it counts as told.
+  /// Whether to send the peer this node's version now. If so, the version counts as sent.
   mutating func isVersionDue(_ index: PeerIndex, nowMicroseconds now: UInt64, pause: UInt64) -> Bool {
     guard let peer = peer(index), !peer.hasAnswered else { return false }
     if let last = peer.versionMicroseconds, now < last + pause { return false }
@@ -105,8 +106,8 @@ struct PeerDirectory: Sendable {
     return true
   }
 
-  /// True once for a peer whose program is too old. One that knows only the first rules cannot say so, and may just be
-  /// slow: its link must be of before `time`.
+  /// Returns true once for a peer whose binary is too old. A peer that supports only protocol version 1 cannot say so,
+  /// and may just be slow, so its link must date from before `time`.
   mutating func takeOlderProgram(_ index: PeerIndex, than needed: Rules, linkedBefore time: UInt64) -> Bool {
     guard let peer = peer(index), let rules = peer.rules, rules < needed, !peer.isReported,
       rules > .first || peer.linkedMicroseconds < time

@@ -9,7 +9,7 @@ import Primitives
 /// batches leave memory, and views, vectors, digests and ticks skip it.
 /// - Source: `docs/internals/formats.md`.
 extension Replica {
-  /// A recovery retires logs once in so many origins.
+  /// A recovery retires logs once in this many origins.
   static let recoveredOriginsPerRetirement = 256
 
   // MARK: The archive

@@ -68,8 +68,8 @@ extension Replica {
     if writers.lag.round != nil { timeMembers() }
   }
 
-  /// An ack tells a hash: if it is not beyond what is held here, it must be that of a batch end.
-  /// - Returns: false if it is of another log than the one held here.
+  /// An ack carries a hash. Unless the ack is beyond the log held here, that hash must match the end of a batch.
+  /// - Returns: false if the ack belongs to a different log than the one held here.
   mutating func check(_ ack: Ack, from peer: PeerIndex) -> Bool {
     guard orderedLog.isKnown(ack.origin) else { return false }
     if ack.head.sequence <= orderedLog[ack.origin].held.sequence, !orderedLog[ack.origin].contains(ack.head) {
@@ -81,9 +81,9 @@ extension Replica {
     return true
   }
 
-  /// Two logs under one name. If the name is this node's own, what it writes from here on may contradict what it has
-  /// said: it stops, once so many members say so that not all of them can lie, or its own signature proves it.
-  /// - Parameter peer: who holds the other one; nil if a view's base names it.
+  /// Handles a fork: two logs of one origin. If the origin is this node's, its further entries may contradict earlier
+  /// ones. The node stops once more members report the fork than can be lying, or its own signature proves it.
+  /// - Parameter peer: the holder of the other log; nil if a view's base refers to it.
   mutating func noticeFork(_ origin: OriginIndex, _ sequence: UInt64, from peer: PeerIndex?) {
     if !orderedLog[origin].isForkNoticed { notify(.fork(origin: origin, sequence: sequence, from: peer)) }
     orderedLog[origin].isForkNoticed = true

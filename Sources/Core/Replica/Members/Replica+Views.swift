@@ -182,7 +182,7 @@ extension Replica {
     return false
   }
 
-  /// After the log has been read: is what the present view rests on still there?
+  /// After the log has been read, checks that it still contains the base of the current view.
   mutating func checkPresentBase() {
     membership.holdsBase = true
     let base = views.value.base
@@ -192,12 +192,12 @@ extension Replica {
     }
   }
 
-  /// Whether the book has every entry up to the base of the present view.
+  /// Whether the book has every entry up to the base of the current view.
   var hasAppliedBase: Bool {
     activeOrigins(of: views.value).allSatisfy { orderedLog[$0].applied >= views.value.base[$0.int].sequence }
   }
 
-  /// Whether every entry up to the base of the present view is final here.
+  /// Whether every entry up to the base of the current view is final here.
   var isBaseFinal: Bool {
     let base = views.value.base
     return orderedLog.active.allSatisfy { $0 >= base.count || orderedLog.logs[$0].final >= base[$0].sequence }
@@ -278,7 +278,7 @@ extension Replica {
     commits.isDue = true
     commits.close()
     notify(.voided(origin, after: head.sequence, entries: before - head.sequence))
-    // If the author has signed two logs, nobody knows what its clients were told, so neither is resubmitted.
+    // If the author has signed two logs, the results sent to its clients are unknown, so neither log is resubmitted.
     if isOwn(origin), equivocations[origin] == nil { wasVoided(batches) }
   }
 
@@ -326,7 +326,7 @@ extension Replica {
     checkAcks()
     acknowledgeAll()
     acceptStrangers()
-    // The view is durable, so everything may be told at once. Finality waits for the first promise.
+    // The view is durable, so everything may be sent at once. Finality waits for the first promise.
     heartbeat(force: true)
   }
 

@@ -14,7 +14,7 @@ struct RulesUpgrade: Sendable {
   /// Since when this writer could have logged the entry in this view, and whether it has.
   fileprivate var dueMicroseconds: UInt64?
   fileprivate var hasLogged = false
-  /// The newest rules that both the view and the final book follow. Those before `shares` need no entry.
+  /// The newest protocol version that both the view and the final book follow. Versions before `shares` need no entry.
   fileprivate(set) var adopted = Rules.assumed
   /// A new cluster takes no orders until it has adopted the rules, or cannot soon. Once cleared, it stays so.
   fileprivate(set) var delaysStart: Bool
@@ -33,7 +33,7 @@ extension Replica {
   private static let versionMicroseconds: UInt64 = 200_000
   /// A peer that has named none after this has an older program.
   private static let olderProgramMicroseconds: UInt64 = 1_000_000
-  /// No view lists observers. One that runs has dialled again within this.
+  /// No view lists observers. A running observer redials within this time.
   static let redialMicroseconds = Dialer.backoffMicrosecondsMax * 3 / 2 + 200_000
   /// Each writer waits this much longer than the one after it, so that one entry is usually enough.
   private static let adoptionStaggerMicroseconds: UInt64 = 500_000
@@ -87,7 +87,7 @@ extension Replica {
 
   private func isAway(_ member: OriginIndex) -> Bool { member != me && peer(of: member) == nil }
 
-  /// The rules for the next view, once all nodes have known them for this long; nil keeps the present ones.
+  /// The protocol version for the next view, once all nodes have supported it for `wait`; nil keeps the current one.
   func rulesToPropose(_ micros: UInt64, after wait: UInt64) -> Rules? {
     guard view.rules < configuration.rulesMax else { return nil }
     // A restored log may have the entry already. No older program can read that log, so none is waited for.
@@ -101,14 +101,14 @@ extension Replica {
   private var isNewCluster: Bool { orderedLog.finalEntries == 0 }
   private var hasRestoredRules: Bool { view.members.count == 1 && bookRules() > max(view.rules, .assumed) }
 
-  /// The newest rules that the book has adopted by this stamp.
+  /// The newest protocol version that the book has adopted by this timestamp.
   private func bookRules(through stamp: Stamp = Stamp(.max)) -> Rules {
     if let since = orderedLog.engine.budgetsSince, since <= stamp { return .budgets }
     if let since = orderedLog.engine.sharesSince, since <= stamp { return .shares }
     return .assumed
   }
 
-  /// Whether rules 4 should be adopted in a moment. An absent writer arrives or is dropped within seconds.
+  /// Whether protocol version 4 should be adopted shortly. An absent writer arrives or is dropped within seconds.
   var expectsShares: Bool {
     if view.rules >= .shares || hasRestoredRules { return true }
     return configuration.rulesMax >= .shares && views.tieBreaker == nil

@@ -7,9 +7,9 @@ import Primitives
 /// late.
 /// - Source: `docs/internals/views.md`.
 struct LagWatch: Sendable {
-  /// A member is late after so many times as long as a majority needs.
+  /// A member is late after this factor times the time that a majority needs.
   static let factor: UInt64 = 10
-  /// The usual time is the mean of the first so many rounds, and a moving average from then on.
+  /// The usual time is the mean of the first rounds, up to this many, and a moving average from then on.
   static let smoothedRoundsMax: UInt64 = 8
   /// A longer time between two looks means that this node itself stood still. It does not count against others.
   static let lookMicrosecondsMax: UInt64 = 30_000
@@ -19,7 +19,7 @@ struct LagWatch: Sendable {
   static let stallHalfLifeMicroseconds: UInt64 = 1_000_000
   /// And time for each entry that was waiting before the batch.
   static let backlogMicrosecondsPerEntry: UInt64 = 20
-  /// What a node spends on a word of the book's events once they are final. A fill has ten words.
+  /// The time that a node spends on a word of the book's events once they are final. A fill has ten words.
   static let finalizingNanosecondsPerWord: UInt64 = 250
 
   /// The batch that is being timed.
@@ -35,7 +35,7 @@ struct LagWatch: Sendable {
   }
 
   private(set) var round: Round?
-  /// How long the present wait lasted in earlier views, after a majority had answered.
+  /// How long the current wait lasted in earlier views, after a majority had answered.
   private(set) var carriedMicroseconds: UInt64 = 0
   /// Members that had not acked a batch when its round ended, and for how long since.
   private var overdue: [(member: OriginIndex, sequence: UInt64, microseconds: UInt64)] = []
@@ -91,8 +91,8 @@ struct LagWatch: Sendable {
     }
   }
 
-  /// This node has applied entries with so many words of events. If those are very many, each member will stall when
-  /// it makes them final, and some before this node does. That counts like a stall of its own.
+  /// Notes that this node has applied entries with this many words of events. If there are very many, each member will
+  /// stall when it finalises them, some before this node does. That counts like a stall of this node.
   mutating func expectStall(forWords words: UInt64) {
     let stall = words * Self.finalizingNanosecondsPerWord / 1_000
     if stall > max(Self.lookMicrosecondsMax, recentStall) { self.stall = (stall, lookedMicroseconds ?? 0) }
@@ -107,7 +107,7 @@ struct LagWatch: Sendable {
     usualMicroseconds = ((smoothedRounds - 1) * usualMicroseconds + round.elapsedMicroseconds) / smoothedRounds
   }
 
-  /// After how long in the present round a member is late; nil until a majority has answered.
+  /// The time after which a member is late in the current round; nil until a majority has answered.
   func patience(atLeast least: UInt64) -> UInt64? {
     guard let round, let majority = round.majorityMicroseconds else { return nil }
     let measured = Self.factor * max(majority, usualMicroseconds) + round.backlog * Self.backlogMicrosecondsPerEntry

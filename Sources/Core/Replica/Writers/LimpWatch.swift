@@ -8,10 +8,10 @@ import Primitives
 /// false alarms: on a busy machine all writers get strikes, and a distant writer never answers quickly.
 /// - Source: `docs/internals/views.md`.
 struct LimpWatch: Sendable {
-  /// A writer limps with so many strikes, plus this factor times the `usualStrikes`.
+  /// A writer counts as degraded with this many strikes, plus this factor times the `usualStrikes`.
   static let strikesMin = 6
   static let usualFactor = 4
-  /// Strikes count for this long, and at most so many of one writer.
+  /// How long strikes count, and the maximum number that count for one writer.
   static let memoryMicroseconds: UInt64 = 15_000_000
   static let strikesMax = 32
   /// A longer time between two looks means that this node itself stood still.

@@ -3,7 +3,8 @@ import Primitives
 
 /// Decides when to log the next tick entry, which gives queued orders (such as triggered stops) a new matching budget.
 struct QueuePace {
-  /// The pause after a budget is so many times as long as that took to become final. It leaves room for other orders.
+  /// The pause after a budget is this factor times the time that the budget took to become final. It leaves room for
+  /// other orders.
   static let pauseFactor: UInt64 = 2
   static let pauseMillisecondsMax: UInt64 = 200
 

@@ -8,7 +8,7 @@ struct Standby: Sendable {
   static let offerMicroseconds: UInt64 = 100_000
   /// A writer that is dropped within this, or within its probation, was dropped again soon.
   static let soonMicroseconds: UInt64 = 30_000_000
-  /// A member has to keep up without a break for at most so many times its first probation.
+  /// A member has to keep up continuously for at most this factor times its first probation.
   static let proofFactorMax: UInt64 = 4
   /// A node that stops waits this long for its entries to become final, and twice as long in all.
   static let handOverMicroseconds: UInt64 = 500_000
@@ -87,7 +87,8 @@ extension Replica {
     guard !view.isWriter(me), views.mayVote, !views.isBehind, membership.holdsBase, clock.median.isSet,
       standby.stoppingSinceMicroseconds == nil, !membership.isLeaving, seam(.offer, true)
     else { return }
-    // Its own promises would make it stamp where nobody believes it. A new origin is bound by the floor only.
+    // This origin's promises would force timestamps that peers reject as too far ahead. Only the floor binds a new
+    // origin.
     if !own.term.isOver, clock.isTooFarAhead(clock.last), clock.last > views.value.floor { spendOrigin(me) }
     var token: StoreToken?
     if own.term.isOver {

@@ -103,8 +103,8 @@ extension Replica {
     return true
   }
 
-  /// Asks for a view in which a new origin replaces this one. Entries that the others hold by then keep their dots.
-  /// Also while it is wedged: where ballots compete, whichever wins should renew somebody.
+  /// Requests a view in which a new origin replaces this one. Entries that the other members hold by then keep their
+  /// ids. A wedged node requests it too: when ballots compete, the winning one should renew some origin.
   mutating func renewTerm() {
     let micros = now.monotonicMicroseconds
     guard case .over(let isWhole, let confirmed) = own.term, let me, isWriter, isConfirmed, !membership.isLeaving,
