@@ -20,7 +20,7 @@ extension Int {
 }
 
 extension TextCursor {
-  /// Writes exactly so many digits.
+  /// Writes exactly `width` digits.
   @inline(__always) mutating func write(_ number: UInt64, width: Int) {
     var unit = (1..<width).reduce(UInt64(1)) { unit, _ in unit * 10 }
     for _ in 0..<width {

@@ -6,7 +6,8 @@ struct FIXLayout: Sendable {
     805,
     336, 625, 871, 872,
   ]
-  /// Tags beside Symbol (55) that fit a spot instrument. Those of derivatives, bonds and repos name another one.
+  /// Tags besides Symbol (55) that fit a spot instrument. The tags of derivatives, bonds and repos would describe a
+  /// different instrument.
   private static let instrument: [Int32] = [
     48, 22, 65, 454, 460, 461, 167, 762, 225, 228, 231, 255, 543, 470, 471, 472, 207, 106, 348, 349, 107, 350, 351, 864,
     711, 555,

@@ -33,6 +33,6 @@ package enum FIXMessageType: String, Sendable {
     }
   }
 
-  /// Whether a ResendRequest gets it again. Old market data would pass for the present.
+  /// Whether a ResendRequest resends this type of message. Old market data would be mistaken for current data.
   var isResent: Bool { !belongsToSession && self != .marketDataSnapshot && self != .marketDataIncrement }
 }

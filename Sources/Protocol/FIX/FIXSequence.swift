@@ -6,7 +6,7 @@ struct FIXSequence: Sendable {
   /// Ascending by number.
   private var early: Deque<(number: Int, message: FIXMessage)> = []
   private var earlyBytes = 0
-  /// A ResendRequest is under way for the messages below this number.
+  /// A ResendRequest is in flight for the messages below this number.
   private var requestedBelow = 0
 
   var hasGap: Bool { !early.isEmpty }

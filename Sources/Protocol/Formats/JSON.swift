@@ -207,7 +207,7 @@ package struct JSON: Hashable, Sendable {
 
   private mutating func begin(_ name: StaticString?) { write(name, bytesMax: 0) { _ in } }
 
-  /// Writes the comma, the name and a value of at most so many bytes.
+  /// Writes the comma, the name and a value of at most `bytesMax` bytes.
   @inline(__always) private mutating func write(
     _ name: StaticString?, bytesMax: Int, _ value: (inout TextCursor) -> Void
   ) {

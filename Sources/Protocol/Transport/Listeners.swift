@@ -77,8 +77,8 @@ public struct Listeners: Sendable {
 
 /// Finds this host's network address.
 public enum HostAddress {
-  /// That of the interface over which everything goes for which there is no better one, else of the only one there is;
-  /// nil if it cannot be told.
+  /// The address of the default route's interface or, without a default route, of the only interface; nil if it cannot
+  /// be determined.
   public static func find() -> IPAddress? {
     let devices = (try? System.enumerateDevices()) ?? []
     let found = devices.compactMap { device -> (name: String, ip: IPAddress)? in

@@ -18,23 +18,23 @@ package struct Features: OptionSet, Hashable, Sendable, ByteMessage {
   /// The node serves the history and the final updates of an account, and the tape.
   package static let accounts = Features(rawValue: 1 << 4)
   package static let briefStatus = Features(rawValue: 1 << 5)
-  /// The node lists an account's orders from a stamp on.
+  /// The node lists an account's orders from a timestamp on.
   package static let ordersByTime = Features(rawValue: 1 << 6)
   package static let candles = Features(rawValue: 1 << 7)
   /// The node knows requests about the cluster's account keys.
   package static let sharedKeys = Features(rawValue: 1 << 8)
   /// The node serves many accounts on one connection, and resumes their streams.
   package static let lanes = Features(rawValue: 1 << 9)
-  /// It knows the entries, reasons and exact fee rates of rules 4.
+  /// The sender supports the entries, reasons and exact fee rates of protocol version 4.
   package static let shares = Features(rawValue: 1 << 10)
   /// The node judges whether its state is current, and denies a transfer only with a majority behind it.
   package static let freshness = Features(rawValue: 1 << 11)
   package static let progress = Features(rawValue: 1 << 12)
   /// It knows take-profits, trailing stops, order lists and amends with a new client order id.
   package static let lists = Features(rawValue: 1 << 13)
-  /// It knows the entry, the reasons and the queued orders of rules 5.
+  /// The sender supports the entry, the reasons and the queued orders of protocol version 5.
   package static let budgets = Features(rawValue: 1 << 14)
-  /// The node tells what its book would do with an order.
+  /// The node previews what its book would do with an order.
   package static let previews = Features(rawValue: 1 << 15)
 
   /// Every client of this program names these.

@@ -30,7 +30,7 @@ import Primitives
 }
 
 extension Hash256 {
-  /// Compares all words, wherever the first difference is: the time that it takes tells nothing of a secret.
+  /// Compares all words, wherever the first difference is, so that the time taken reveals nothing about a secret.
   package func equalsInConstantTime(_ other: Hash256) -> Bool {
     (word0 ^ other.word0) | (word1 ^ other.word1) | (word2 ^ other.word2) | (word3 ^ other.word3) == 0
   }

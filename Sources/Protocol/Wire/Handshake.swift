@@ -19,7 +19,7 @@ import Primitives
 /// That binds the connection to a node id at its start: nobody can pass for a member without its key, nor replay an old
 /// proof, since the verifier's nonce is fresh. Nor can a proof that a node gave as responder serve an impostor as
 /// initiator elsewhere: each of the impostor's two hellos would have to hold the nonce that only the answer to the
-/// other one tells.
+/// other one reveals.
 ///
 /// Over TLS a proof also signs the session's binding, so a relay between the two cannot let it pass. There both sides
 /// add evidence to it, a client sends a proof frame of evidence alone, and the welcome begins with a reply to that: see

@@ -39,8 +39,8 @@ public struct Hello: Equatable, Sendable {
 
   /// The identity of a hello's sender: a node or a client.
   public enum Sender: Equatable, Sendable {
-    /// A node of the cluster, whether or not it is a member of the present view.
-    /// - `boot`: random per process start, so that a restart is told from a second connection.
+    /// A node of the cluster, whether or not it is a member of the current view.
+    /// - `boot`: random per process start, to distinguish a restart from a second connection.
     /// - `listenAddress`: `host:port` where others reach this node; empty if nowhere.
     case member(publicKey: PublicKey, boot: UInt64, listenAddress: String)
     /// - `name`: for logs only, at most `Limits.nameBytesMax` bytes.

@@ -2,7 +2,7 @@ import NIOCore
 
 /// Reuses one buffer for a channel's small writes, as long as the channel sends each write immediately.
 package struct ReusedBuffer {
-  /// A short write may wait in so much memory, and limits on queues count only its bytes.
+  /// A short write may occupy this much memory while it waits, yet queue limits count only its bytes.
   package static let bytesMax = 4_096
 
   private var last = ByteBuffer()
