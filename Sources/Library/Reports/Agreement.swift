@@ -27,7 +27,7 @@ package struct Agreement: Sendable {
     }
   }
 
-  /// Nodes close a checkpoint within milliseconds of each other. One that lacks more seconds than these is behind.
+  /// Nodes close a checkpoint within milliseconds of each other. A node that lacks more seconds than this is behind.
   private static let slackSeconds: UInt64 = 2
 
   /// In the order of the readings.

@@ -4,8 +4,8 @@ extension Agreement {
   /// For each of `nodes`, the number of the book that it follows; nil if it cannot trust its own. Book 0 has the most
   /// nodes.
   ///
-  /// Neither hash alone would do. Present hashes differ whenever orders arrive between two readings. Checkpoints stay
-  /// equal across a cut that leaves no majority.
+  /// Neither hash alone suffices. Current book hashes differ whenever orders arrive between two readings. Checkpoints
+  /// stay equal across a partition that leaves no majority.
   var bookGroups: [Int?] {
     var rest = nodes.indices.filter { nodes[$0].bookHash != nil }
     var groups: [[Int]] = []

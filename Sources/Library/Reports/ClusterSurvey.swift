@@ -19,9 +19,9 @@ package actor ClusterSurvey {
     let address: Address
     var name: String?
     var client: RialtoClient?
-    /// Nil if the last question had no answer.
+    /// Nil if the last query got no answer.
     var reading: NodeReading?
-    /// When the last question ended, with or without an answer.
+    /// When the last query ended, with or without an answer.
     var asked: ContinuousClock.Instant?
     var isAsking = false
   }
@@ -137,7 +137,7 @@ package actor ClusterSurvey {
   private func hasLeft(_ name: String?) -> Bool {
     let statuses = targets.compactMap(\.reading?.status)
     let isKnown = statuses.contains { $0.name == name || $0.knownNodes.contains { $0.name == name } }
-    // Earlier versions cannot tell a node that has left from one that has died.
+    // Earlier versions cannot distinguish a node that has left from one that has crashed.
     return name != nil && !isKnown && statuses.contains { $0.dropped != nil }
   }
 

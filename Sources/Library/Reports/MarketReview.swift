@@ -11,7 +11,7 @@ package struct MarketReview {
   /// 0 before the first trade.
   var lastTradeTicks: Int64 = 0
   var best: (bid: Int64?, ask: Int64?)
-  /// What all accounts hold together; 0 if that is not known.
+  /// The total holdings of all accounts; 0 if unknown.
   var supply = (base: Amount.zero, quote: Amount.zero)
   private let name: @Sendable (PriceBound) -> String
 

@@ -3,7 +3,7 @@ import RialtoClient
 /// One node's answers to a status query: its status, checkpoints and findings.
 package struct NodeReading: Sendable {
   package var status: NodeStatus
-  /// Ascending: its newest ones, and those at which other nodes end. Nil if it does not tell them.
+  /// The node's newest checkpoints, and those at which other nodes end, ascending. Nil if it does not report them.
   package var checkpoints: [CheckpointHashes]?
   package var findings: [NodeFinding] = []
 

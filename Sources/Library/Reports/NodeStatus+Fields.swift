@@ -105,7 +105,7 @@ extension NodeStatus {
 
   private var payoutFields: [StatusField] { [Row("payout_lock", cluster.payoutLock)] }
 
-  /// An earlier version tells none of these, and follows rules 1.
+  /// An earlier version reports none of these, and follows protocol version 1.
   private var writerFields: [StatusField] {
     [
       Row("writer", writes, gauge: "rialto_writer", "Whether the node is a writer of its view."),
@@ -123,7 +123,7 @@ extension NodeStatus {
     ]
   }
 
-  /// A node that keeps no money tells none of these.
+  /// A node that keeps no money reports none of these.
   private var moneyFields: [StatusField] {
     let limits = history.transfersMax.map { _ in (assets: Limits.assetsMax, cancelAfters: Limits.cancelAftersMax) }
     return [

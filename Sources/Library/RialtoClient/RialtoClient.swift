@@ -193,7 +193,7 @@ extension RialtoClient {
     try await call { .query(query, $0) }
   }
 
-  /// - Parameter pick: what the answer says; nil if it is one to another question.
+  /// - Parameter pick: extracts the value from the answer; returns nil if the answer belongs to another kind of query.
   private func ask<Value>(
     _ query: Query, _ pick: (QueryAnswer) -> Value?
   ) async throws(ClientError) -> Value {
@@ -290,7 +290,7 @@ extension RialtoClient {
       let asked = link
       let final = try await finalStamp(level: .atLeast(acceptance.stamp, waitMilliseconds: wait))
       let end = try await log(of: acceptance.dot.origin, from: Query.endOfLog, through: Query.endOfLog).held
-      // Only a node at which the stamp is final knows whether the entry is in the log.
+      // Only a node at which the timestamp is final knows whether the entry is in the log.
       guard link === asked else { continue }
       guard end >= acceptance.dot.sequence else { throw .void(acceptance.dot) }
       return final
@@ -417,11 +417,12 @@ extension RialtoClient {
     return id
   }
 
-  /// Takes the levels of one book or all on the event loop, as `subscribe` yields them; `tell` must not block.
+  /// Passes the levels of one book or all to `tell` on the event loop, as `subscribe` yields them; `tell` must not
+  /// block.
   ///
-  /// They come in order with the answers to everything else that is asked of this connection: once a `ping` has been
-  /// answered, all that had changed when it reached the node has been told. After a failure no more comes.
-  /// - Returns: by what it is ended.
+  /// They arrive in order with all other answers on this connection. Once a `ping` is answered, every change from
+  /// before it reached the node has been delivered. Nothing follows a failure.
+  /// - Returns: the id with which to end the subscription.
   package func followLevels(
     of symbol: Symbol? = nil, _ tell: @escaping @Sendable (Result<MarketEvent, ClientError>) -> Void
   ) async throws(ClientError) -> UInt64 {

@@ -1,6 +1,6 @@
 // Serves programs written against 0.1.0 and 0.3.0. These enums are frozen. `Query` and `QueryAnswer` have the codecs.
 
-/// A question to a node, as 0.3.0 knows it.
+/// A query to a node, as 0.3.0 defines it.
 #if RIALTO_DEPENDENCY
   @available(*, deprecated, message: "internal to Rialto; use RialtoClient")
 #endif

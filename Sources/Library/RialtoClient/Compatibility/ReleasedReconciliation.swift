@@ -1,6 +1,6 @@
 import OrderBook
 
-// Serves nodes before 0.5.0 and clusters before rules 5, where a reconciliation is a rejected transfer.
+// Serves nodes before 0.5.0 and clusters before protocol version 5, where a reconciliation is a rejected transfer.
 
 extension RialtoClient {
   var releasedReconciliation: EngineCommand { .transfer(Transfer(reconciling: clusterID)) }

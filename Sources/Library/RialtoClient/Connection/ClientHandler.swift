@@ -21,7 +21,7 @@ final class ClientHandler: ChannelInboundHandler {
   private var phase: Phase
   private var lastLane: UInt64 = 0
   private var isFlushScheduled = false
-  /// That of `ClientLanes`, also after the end.
+  /// `ClientLanes.toldPosition`, which stays available after the connection ends.
   var toldPosition: FeedPosition? { if case .ready(let lanes) = phase { lanes.toldPosition } else { lastPosition } }
   private var lastPosition: FeedPosition?
   private var splitter = FrameSplitter()

@@ -18,16 +18,16 @@ final class ClientLanes {
   }
 
   private var lanes: [UInt64: Lane]
-  /// Those that may have something to write.
+  /// The lanes that may have something to write.
   private var active: [Lane] = []
-  /// Those that may have a call that can time out. A tick skips the others, of which there may be thousands.
+  /// The lanes that may have a call that can time out. A tick skips the other lanes, of which there may be thousands.
   private var timed: [Lane] = []
   private var spareLanes = Spare<Lane>()
   /// Nil if that lane has ended.
   private var reading: Lane?
   private var writing: UInt64 = 0
   private var output = ByteWriter()
-  /// The node has told every lane's account everything up to here.
+  /// The node has sent every lane's account all updates up to this position.
   private(set) var toldPosition: FeedPosition?
 
   init(first: Lane) { (lanes, reading) = ([0: first], first) }
@@ -66,9 +66,9 @@ final class ClientLanes {
     try first.session.tick(nowMilliseconds: now)
   }
 
-  /// Takes the calls of all lanes, and collects their frames.
-  /// - Parameter hasRoom: whether commands and questions may be sent.
-  /// - Returns: nil if there are none.
+  /// Dequeues the calls of all lanes, and collects their frames.
+  /// - Parameter hasRoom: whether commands and queries may be sent.
+  /// - Returns: nil if there are no frames.
   func takeOutput<Buffer>(hasRoom: Bool, nowMilliseconds now: UInt64, as copy: ([UInt8]) -> Buffer) -> Buffer? {
     var due = exchange(&active, with: spareLanes.take())
     defer { spareLanes.keep(&due) }
@@ -93,7 +93,7 @@ final class ClientLanes {
     return copy(output.bytes)
   }
 
-  /// Fails everything that waits for a lane, and tells the node.
+  /// Fails everything that waits for a lane, and notifies the node.
   func end(_ id: UInt64, _ error: ClientError) {
     guard let lane = lanes.removeValue(forKey: id) else { return }
     if reading === lane { reading = nil }

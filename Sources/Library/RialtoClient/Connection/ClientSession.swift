@@ -49,7 +49,7 @@ final class ClientSession {
       }
     }
 
-    /// - Returns: how many commands and questions no longer wait.
+    /// - Returns: how many commands and queries no longer wait.
     func fail(_ error: ClientError) -> Int {
       switch self {
       case .batch(let batch):
@@ -69,7 +69,7 @@ final class ClientSession {
 
   /// Frames to be sent.
   var output = ByteWriter()
-  /// Commands and questions that no longer wait; the outbox is told.
+  /// The number of commands and queries that no longer wait, to be reported to the outbox.
   var released = 0
   private let requestTimeoutMilliseconds: UInt64
   private let onUpdates: ([OrderUpdate]) -> Void
@@ -131,7 +131,7 @@ extension ClientSession {
           .batch(
             SubmitBatch(commands: commands, after: after, caller: caller, deadlineMilliseconds: deadline, sink: sink)))
       case .query(let query, let reply):
-        // One that waits at the node has that long more.
+        // A query that waits at the node has its timeout extended by that wait.
         var patience: UInt64 = 0
         if case .atLeast(_, let wait)? = query.level { patience = wait }
         waiting.append(

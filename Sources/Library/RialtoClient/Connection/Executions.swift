@@ -57,7 +57,7 @@ final class Executions: Sendable {
     state.withLock { state in
       guard !state.idByEntry.isEmpty else { return }
       for update in updates where update.flags.contains(.final) {
-        // A state of a later version does not tell whether the command took effect, so the call times out.
+        // A state from a later version does not show whether the command took effect, so the call times out.
         guard EntryState(rawValue: update.stateByte) != nil else { continue }
         guard let id = state.idByEntry[update.entry], let acceptance = state.calls[id]?.acceptance else { continue }
         var outcome = FinalOutcome(acceptance: acceptance, rejection: update.rejectCause)

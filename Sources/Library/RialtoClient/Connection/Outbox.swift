@@ -54,7 +54,7 @@ final class Outbox: Sendable {
   private struct State {
     var calls: [ClientCall] = []
     var isScheduled = false
-    /// Commands and questions that wait here or for room in flight.
+    /// The number of commands and queries that wait here, or for room among the requests in flight.
     var waiting = 0
     var end: ClientError?
     /// Nil after the end, so it may hold the outbox's owner.
@@ -102,7 +102,7 @@ final class Outbox: Sendable {
   /// On the event loop: gives back what `take` has returned.
   func reuse(_ calls: inout [ClientCall]) { if !calls.isEmpty { state.withLock { $0.spare.keep(&calls) } } }
 
-  /// On the event loop: `count` of what waited was sent or given up.
+  /// Called on the event loop: `count` waiting requests were sent or abandoned.
   func release(_ count: Int) {
     if count > 0 { state.withLock { $0.waiting -= count } }
   }

@@ -87,7 +87,7 @@ struct SubmitTable {
 
   /// Ascending by number, without overlap.
   private var segments: Deque<Segment> = []
-  /// Requests sent and neither answered nor given up.
+  /// Requests that were sent and are neither answered nor abandoned.
   private(set) var inFlight = 0
 
   /// - Precondition: `firstRequest` is above every number before.
@@ -97,8 +97,8 @@ struct SubmitTable {
     inFlight += count
   }
 
-  /// Gives `count` consecutive requests their outcomes. Numbers that are not waited for (given up) are passed over.
-  /// - Returns: false if one of them was answered before.
+  /// Delivers the outcomes of `count` consecutive requests. Skips the numbers of abandoned requests.
+  /// - Returns: false if one of them was already answered.
   mutating func answer(firstRequest: UInt64, count: Int, _ outcome: (Int) -> Outcome) -> Bool {
     // The last segment that starts at or before the first request.
     var position = max(0, segments.indices.firstInOrder { segments[$0].firstRequest > firstRequest } - 1)

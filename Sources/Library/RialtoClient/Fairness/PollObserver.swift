@@ -21,7 +21,7 @@ private final class WaitingSlices: @unchecked Sendable {
   static let ofThread = ThreadSpecificVariable<WaitingSlices>()
 
   private var slices: [Slice] = []
-  /// The loop has polled since so many of the first slices were added.
+  /// The number of slices, from the first, that were added before the event loop last polled.
   private var due = 0
   private var isScheduled = false
 

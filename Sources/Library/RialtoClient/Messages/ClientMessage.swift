@@ -1,7 +1,7 @@
 // The native protocol between a client and a node. docs/internals/wire.md lists its frames and its rules.
 //
-// In the layouts, an integer is a varint unless it is called `u8` or `u64`. A dot is its origin, then its sequence, and
-// none is `0 0`. A text or a symbol is a length and UTF-8. A list is a count and its elements.
+// In the layouts, an integer is a varint unless it is called `u8` or `u64`. An entry id (`dot`) is its origin, then its
+// sequence, and none is `0 0`. A text or a symbol is a length and UTF-8. A list is a count and its elements.
 
 /// A message from a client to a node.
 ///
@@ -19,7 +19,7 @@ package enum Request: Equatable, Sendable {
   case submit(SubmitRequest)
   case query(request: UInt64, Query)
   case subscribe(SubscribeRequest)
-  /// Messages that are under way may still arrive.
+  /// Messages in flight may still arrive.
   case unsubscribe(subscription: UInt64)
   /// The pong comes after all market changes up to then.
   case ping(nonce: UInt64)
@@ -115,8 +115,8 @@ package enum Response: Equatable, Sendable {
   case goodbye(String)
   /// The following frames are of this lane.
   case lane(UInt64)
-  /// A `followAccount` has been told everything up to here; subscription 0 means those of all lanes. Nil says that what
-  /// it was told may be wrong.
+  /// A `followAccount` has been sent all updates up to this position; subscription 0 means those of all lanes. Nil
+  /// means that the updates sent so far may be wrong.
   case position(subscription: UInt64, FeedPosition?)
   /// A frame of a later program. A client skips it.
   case unknown(type: UInt8, [UInt8])

@@ -75,7 +75,8 @@ public struct HistoryWindow: Hashable, Sendable, ByteRecord {
   public var until: UInt64
   /// The maximum number of rows to return, 1 to `countMax`.
   public var count: Int
-  /// Only for orders and lists: they come by time from this stamp, and `first` only leaves out lower numbers.
+  /// Only for orders and lists: they are returned in time order from this timestamp, and `first` only filters out lower
+  /// numbers.
   package var start: Stamp?
 
   public init(first: UInt64 = 0, since: UInt64 = 0, until: UInt64 = Self.timeMax, count: Int = 500) {

@@ -1,7 +1,7 @@
 // The limits of the client protocol on fields that several messages share.
 
 extension FieldCoder {
-  /// A dot that names an entry.
+  /// An entry id that is not none.
   mutating func entry(_ get: (Record) -> Dot, _ name: StaticName) throws(CodecError) -> Dot {
     try isReading ? reader.readSomeEntry(name) : write(get)
   }
@@ -17,7 +17,7 @@ extension ByteWriter {
 }
 
 extension ByteReader {
-  /// A dot, or none, which has the one form `0 0`.
+  /// Reads an entry id, or none, whose only encoding is `0 0`.
   mutating func readEntry(_ field: StaticName) throws(CodecError) -> Dot {
     let origin = try readVarint(field, max: UInt64(Limits.originsMax))
     let sequence = try readVarint(field)
@@ -25,7 +25,7 @@ extension ByteReader {
     return Dot(origin: OriginIndex(UInt32(origin)), sequence: sequence)
   }
 
-  /// A dot that names something.
+  /// Reads an entry id that is not none.
   mutating func readSomeEntry(_ field: StaticName) throws(CodecError) -> Dot {
     let dot = try readEntry(field)
     guard !dot.isNone else { throw .invalid(field: field) }

@@ -53,7 +53,7 @@ package struct CandlePage: Equatable, Sendable, ByteRecord, ByteMessage {
   /// When the instrument first traded; zero if it never did, or the node does not know it.
   package var firstStamp: Stamp
   package var older: Older
-  /// Those with trades, oldest first.
+  /// The candles that have trades, oldest first.
   package var candles: [Candle]
 
   package init(through: UInt64, firstStamp: Stamp, older: Older, candles: [Candle]) {

@@ -113,7 +113,7 @@ package indirect enum Query: Equatable, Sendable, ByteMessage {
   /// A `log` from this sequence asks only where the log ends, whatever the node's disk has stored so far.
   package static let endOfLog: UInt64 = .max >> 1
 
-  /// Nil for questions that have none.
+  /// Nil for queries that have no read level.
   package var level: ReadLevel? {
     switch self {
     case .book(_, _, let level), .order(_, let level), .openOrders(_, let level), .trades(_, _, let level),

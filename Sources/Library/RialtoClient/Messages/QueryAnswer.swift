@@ -24,7 +24,7 @@
 package enum QueryAnswer: Equatable, Sendable, ByteMessage {
   indirect case book(BookAnswer)
   indirect case order(OrderDetail)
-  /// Fills are not told in a list, only how many there are (`fillsOmitted`).
+  /// A list of orders omits the fills, and gives only their number (`fillsOmitted`).
   case orders([OrderDetail], isTruncated: Bool)
   case trades([MarketTrade])
   case status(json: String)

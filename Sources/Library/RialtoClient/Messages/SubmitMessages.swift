@@ -49,7 +49,7 @@ public struct SubmitRequest: Equatable, Sendable {
     for _ in 0..<count {
       let head = try reader.readByte("command")
       guard let command = try reader.readCommand(head: head, &context) else { throw .invalid(field: "command kind") }
-      // Only a node that sends again what it took once names a dot besides the order's own.
+      // Only a node that resubmits an order may set an original order id.
       if case .order(let order) = command, !order.firstDot.isNone { throw .invalid(field: "first dot") }
       if case .list(let list) = command, !list.firstDot.isNone { throw .invalid(field: "first dot") }
       if case .cancelAll(let all) = command, all.firstStamp != .zero { throw .invalid(field: "cancel-all flags") }

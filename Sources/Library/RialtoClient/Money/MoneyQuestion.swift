@@ -82,7 +82,7 @@ package indirect enum MoneyAnswer: Equatable, Sendable, ByteMessage {
   case totals(LedgerTotals)
   case movements(MovementPage)
   case externalTransfers([TransferRecord], total: UInt64)
-  /// Tells a member that this node has only the movements after a stamp. Those after `lasting` stay for a while.
+  /// Notifies a member that this node has only the movements after a timestamp. Those after `lasting` stay for a while.
   case historyBegins(Stamp, lasting: Stamp)
 
   package func write(to writer: inout ByteWriter) {

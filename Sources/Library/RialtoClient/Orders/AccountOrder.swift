@@ -40,7 +40,7 @@ public struct AccountOrder: Hashable, Sendable, ByteRecord {
   /// Encodes the value without a `FieldCoder`, for speed, as `OrderDetail` does.
   public func write(to writer: inout ByteWriter) {
     detail.write(to: &writer)
-    // Five varints and a dot.
+    // Five varints and an entry id.
     writer.write(atMost: 50 + ByteCursor.dotBytesMax) { cursor in
       cursor.writeQuantity(filledValue)
       cursor.writeVarint(UInt64(preventedLots))

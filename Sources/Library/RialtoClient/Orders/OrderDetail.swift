@@ -124,7 +124,7 @@ public struct OrderDetail: Hashable, Sendable, ByteRecord {
   /// Writes the same bytes as `init(coding:)`, but faster: the coder checks capacity for each field, and a node calls
   /// this for every event of a subscribed account.
   public func write(to writer: inout ByteWriter) {
-    // Two dots, two texts, eleven varints and four bytes.
+    // Two entry ids, two texts, eleven varints and four bytes.
     let texts = 2 + Limits.clientOrderIDBytesMax + Limits.symbolBytesMax
     writer.write(atMost: 2 * ByteCursor.dotBytesMax + texts + 114) { cursor in
       cursor.write(dot)

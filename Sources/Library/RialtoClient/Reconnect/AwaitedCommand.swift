@@ -26,7 +26,7 @@ final class AwaitedCommand: RoutedCall, @unchecked Sendable {
   private let router: CallRouter
   /// Once it is `unknown`, only an acceptance replaces it.
   private var outcome: Outcome?
-  /// The stamp of an accepted command that must not take effect twice, and may not be void.
+  /// The timestamp of an accepted command that must not take effect twice, and might not be void.
   private var unsettled: Stamp?
 
   init(

@@ -21,11 +21,11 @@ protocol RoutedCall: AnyObject {
 final class CallRouter: @unchecked Sendable {
   /// Commands that the current connection has not answered yet.
   var commandsInFlight = 0
-  /// The ticket of the newest command that a node has accepted, and the highest stamp that one has got.
+  /// The ticket of the newest command that a node has accepted, and the highest timestamp of any accepted command.
   var accepted = (ticket: UInt64(0), stamp: Stamp.zero)
-  /// Commands get later stamps than those that earlier nodes accepted, so that a move keeps their order.
+  /// Commands get later timestamps than those that earlier nodes accepted, so that a failover keeps their order.
   private(set) var stampFloor = Stamp.zero
-  /// The newest stamp that a node has told as final.
+  /// The newest timestamp that a node has reported as final.
   var toldStamp = Stamp.zero
   /// By id, the market subscriptions that every connection must have.
   var markets: [UInt64: RoutedMarket] = [:]
@@ -40,7 +40,7 @@ final class CallRouter: @unchecked Sendable {
   private var lane: RialtoClient?
   private var isOpeningLane = false
   private var queue: [any RoutedCall] = []
-  /// Those that a `FinalityWaiter` may still wait for.
+  /// The commands that a `FinalityWaiter` may still wait for.
   private var awaited: Deque<AwaitedCommand> = []
   /// New commands join the queue, so that they overtake none that waits there.
   private var holdsCommands = false {

@@ -8,7 +8,7 @@ actor ConnectionSupervisor {
   private static let drainMillisecondsMax: Int64 = 4_000
   /// After this many rounds of refusals, a node is left although its status says that it is ready.
   private static let refusedRoundsMax = 2
-  /// The pauses of a shared connection stop growing after so many attempts, at 320 ms.
+  /// The backoff of a shared connection stops growing after this many attempts, at 320 ms.
   private static let sharedAttemptsMax = 4
 
   private let connection: MovingConnection

@@ -16,7 +16,7 @@ actor FreshnessLease {
     (self.connection, self.supervisor) = (connection, supervisor)
   }
 
-  /// Sets the connection's `currentUntil`, at a better node if one is needed. Calls that overlap share one question.
+  /// Sets the connection's `currentUntil`, at a better node if one is needed. Overlapping calls share one query.
   /// - Returns: the node's name and why it is stale; nil if it is current, or if no node is connected.
   func renew() async -> String? {
     let task = renewal ?? Task { await askAndMove() }

@@ -148,7 +148,7 @@ final class MovingConnection: @unchecked Sendable {
     routers.values.count { !$0.holdCommands(untilFinal: untilFinal) } == 0
   }
 
-  /// - Returns: the newest stamp that any node has given or told.
+  /// - Returns: the newest timestamp that any node has assigned or reported.
   func leave(because reason: String) -> Stamp {
     if let link = node?.link {
       link.end(.connectionLost(reason: "the client left \(link.welcome.nodeName) (\(reason))"))

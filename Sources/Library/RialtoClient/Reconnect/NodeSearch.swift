@@ -5,7 +5,7 @@ import Synchronization
 /// How suitable a node is for a client. The cases are ordered from worst to best.
 enum NodeFitness: Comparable, Sendable {
   case silent
-  /// It only tells its status.
+  /// The node only reports its status.
   case answers
   /// Its answers may be out of date.
   case stale
@@ -44,7 +44,7 @@ final class NodeCondition: Sendable {
     }
   }
 
-  /// Asks the node. One that answers a ping but withholds its status counts as ready.
+  /// Queries the node. A node that answers a ping but withholds its status counts as ready.
   static func of(_ client: RialtoClient, timeoutMilliseconds: Int64) async -> NodeCondition {
     // The status may wait behind this client's own requests. A ping does not.
     let ping = Task { try await client.ping() }
@@ -82,7 +82,7 @@ package struct NodeSearch: Sendable {
     /// In the order of their answers.
     var candidates: [Candidate] = []
     var failures: [(position: Int, error: ClientError)] = []
-    /// By position in the list, the lookups and attempts that are under way.
+    /// By position in the list, the lookups and attempts that are in progress.
     var running: [Int]
 
     var isComplete: Bool { running.allSatisfy { $0 == 0 } }

@@ -4,7 +4,7 @@ import NIOCore
 package struct FeedPosition: Equatable, Sendable, ByteRecord {
   /// How many entries are final up to here.
   package var entries: UInt64
-  /// That of the last one.
+  /// The timestamp of the last of those entries.
   package var stamp: Stamp
 
   package init(entries: UInt64, stamp: Stamp) { (self.entries, self.stamp) = (entries, stamp) }
@@ -24,7 +24,7 @@ package enum AccountFeedEvent: Equatable, Sendable {
   case moreEntries([[UInt8]])
   /// The connection is moving. `resumed`, `opened` or `ended` follows.
   case interrupted
-  /// The entries since the interruption have been told, each once.
+  /// The entries since the interruption have been delivered, each once.
   case resumed
   case ended(ClientError)
 }
@@ -38,7 +38,7 @@ struct AccountFeed {
 
   /// The reader has everything up to here; nil if it must begin again.
   private(set) var position: FeedPosition?
-  /// The current subscription has told its first position.
+  /// The current subscription has reported its first position.
   private(set) var isLive = false
   private var opening: (orders: [AccountOrder], through: Stamp)?
   private var held: [AccountEntry] = []
@@ -79,10 +79,10 @@ struct AccountFeed {
     if !wasLive { events.append(.resumed) }
   }
 
-  /// The node has withdrawn what it told, so nothing can be joined to that.
+  /// The node has retracted its updates, so the feed cannot resume from their position.
   mutating func distrust() { position = nil }
 
-  /// - Parameter told: the last position that the node named for all lanes of the connection.
+  /// - Parameter told: the last position that the node reported for all lanes of the connection.
   mutating func interrupt(told: FeedPosition?) -> [AccountFeedEvent] {
     if isLive, let told, told.entries > position?.entries ?? .max { position = told }
     (opening, held, decodedUpdates, encoded) = (nil, [], 0, [])

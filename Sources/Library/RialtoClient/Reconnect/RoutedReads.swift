@@ -14,7 +14,7 @@ final class RoutedRead<Value: Sendable>: RoutedCall, @unchecked Sendable {
   init(_ reply: Reply<Value>, _ make: @escaping (Reply<Value>) -> ClientCall, _ router: CallRouter) {
     (self.reply, self.make, self.router) = (reply, make, router)
     ticket = router.takeTickets(1)
-    // One that waits at the node has that long more.
+    // A query that waits at the node has its timeout extended by that wait.
     var patience: UInt64 = 0
     if case .query(let query, _) = make(reply), case .atLeast(_, let wait)? = query.level { patience = wait }
     deadline = router.deadline + .milliseconds(Int64(clamping: patience))

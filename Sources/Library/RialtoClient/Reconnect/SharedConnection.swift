@@ -75,10 +75,10 @@ package final class SharedConnection: @unchecked Sendable {
   /// How many accounts the node serves at once.
   package var accountsMax: Int { connection.latestLink?.lanesMax ?? 0 }
 
-  /// The connection's own lane, for questions about the node. If there is no node, it searches once.
+  /// The connection's own lane, for queries about the node. If no node is connected, it searches once.
   @discardableResult
   package nonisolated(nonsending) func node() async throws(ClientError) -> RialtoClient {
-    // A review that is under way may have begun before the loss.
+    // A review that is in progress may have begun before the connection was lost.
     for _ in 0..<2 where connection.node?.isClosed ?? true {
       await supervisor.review()
       if connection.lastFailure != nil { break }

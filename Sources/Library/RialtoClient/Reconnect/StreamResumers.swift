@@ -189,7 +189,7 @@ struct FundsResumer: StreamResumer {
     var now = balances.mapValues { Balance(account: $0.account, asset: $0.asset, free: .zero, locked: .zero) }
     for balance in first.flatMap(\.balances) { now[balance.asset] = balance }
     let changed = now.values.filter { balances[$0.asset] != $0 }.sorted(on: \.asset)
-    // The nodes of an idle cluster may rest at different stamps, with the same entries.
+    // The nodes of an idle cluster may stay at different timestamps, with the same entries.
     guard stamp >= told else { return changed.isEmpty && stamp >= lastTransfer ? [] : nil }
     var missed: [TransferRecord] = []
     var before: UInt64?

@@ -7,7 +7,7 @@ public struct AccountStatement: AsyncSequence, Sendable {
   /// Sends a query to a node. Successive queries may go to different nodes.
   package typealias Source = @Sendable (MoneyQuestion) async throws(ClientError) -> MoneyAnswer
 
-  /// The check of the opening balances gives up beyond so many earlier movements.
+  /// The check of the opening balances is abandoned beyond this many earlier movements.
   static let checkedMovementsMax = 2_000_000
 
   public let account: AccountID
@@ -27,7 +27,7 @@ public struct AccountStatement: AsyncSequence, Sendable {
   public let isVerified: Bool
   private let pages: MovementPages
 
-  /// Takes the balances from the book, and adds up the movements from the tables.
+  /// Reads the balances from the book, and adds up the movements from the history tables.
   package init(
     of account: AccountID, since: UInt64, until: UInt64?, from source: @escaping Source
   )
@@ -134,7 +134,7 @@ private struct MovementPages: Sendable {
     }
   }
 
-  /// - Parameter countMax: it stops after the page that exceeds so many movements.
+  /// - Parameter countMax: summing stops after the page that exceeds this many movements.
   func sums(countMax: Int = .max) async throws(ClientError) -> AssetSums {
     var (pages, sums) = (self, AssetSums([]))
     while sums.count <= countMax, let page = try await pages.next() { sums.add(page) }
@@ -157,7 +157,7 @@ private struct MovementPages: Sendable {
 /// `Amount.max`.
 private struct AssetSums {
   var units: [Asset: UInt128] = [:]
-  /// Of the movements that were added.
+  /// The number of movements that were added.
   private(set) var count = 0
 
   init(_ totals: [AccountStatement.Total]) { for total in totals { units[total.asset] = total.amount.units } }
@@ -205,7 +205,7 @@ extension RialtoClient {
     }
   }
 
-  /// For the questions `totals`, `movements` and `externalTransfers`.
+  /// For the queries `totals`, `movements` and `externalTransfers`.
   package func askAboutMovements(_ question: MoneyQuestion) async throws(ClientError) -> MoneyAnswer {
     guard features.contains(.shares) else {
       throw .requestRefused(

@@ -1,6 +1,6 @@
 /// A point in the final history. It means the same at every node.
 package struct LedgerPoint: Equatable, Sendable, ByteRecord {
-  /// Of the last entry.
+  /// The sort key of the last entry.
   package var key: OrderKey
   package var entries: UInt64
   package var fills: UInt64
@@ -18,7 +18,7 @@ package struct LedgerPoint: Equatable, Sendable, ByteRecord {
 /// An account's total balances in the book's own ledger, at an exact `LedgerPoint`.
 package struct LedgerTotals: Equatable, Sendable, ByteRecord {
   var point: LedgerPoint
-  /// No entry up to this stamp comes after the point.
+  /// No entry up to this timestamp comes after the point.
   var finalThrough: Stamp
   var totals: [AccountStatement.Total]
 
@@ -49,7 +49,7 @@ package struct MovementPlace: Comparable, Sendable, ByteRecord {
   /// The row's primary key.
   package var row: UInt64
 
-  /// With the defaults, it precedes every movement of the stamp.
+  /// With the defaults, it precedes every movement at that timestamp.
   package init(_ stamp: Stamp, _ rank: Rank = .deposit, row: UInt64 = 0) {
     (self.stamp, self.rank, self.row) = (stamp, rank, row)
   }

@@ -4,7 +4,7 @@ import Primitives
 /// answer.
 package struct NodeProgress: Equatable, Sendable, ByteRecord, ByteMessage {
   package var finalEntries: UInt64
-  /// Final entries that are not in the tables yet.
+  /// The number of final entries that are not in the history tables yet.
   package var behindEntries: UInt64
   package var restingOrders: UInt64
   /// Another program keeps the node from writing its tables.

@@ -1,6 +1,6 @@
-/// Writers and origins, also of a node whose version does not tell them.
+/// Writers and origins, also for a node whose version does not report them.
 extension NodeStatus {
-  /// The limit of a cluster under rules 1.
+  /// The limit of a cluster on protocol version 1.
   private static let firstOriginsMax = 4_096
   /// A member that does not write yet counts as starting for this long.
   private static let startSeconds: UInt64 = 5

@@ -243,7 +243,7 @@ extension NodeStatus {
     /// Bytes sent to other members.
     public var bytesSent: UInt64 = 0
     public var messagesSent: UInt64 = 0
-    /// The same by the kind of frame. Earlier versions do not tell them.
+    /// The same counts by kind of frame. Earlier versions do not report them.
     package var bytesByKind: [String: UInt64]?
     package var framesByKind: [String: UInt64]?
     /// Batches that were received more than once.
@@ -256,7 +256,7 @@ extension NodeStatus {
     public var ready = false
     /// Why an order could not become final at this node. Earlier versions do not report it, so use `notReadyReason`.
     public var obstacle: String?
-    /// Why its answers may be out of date. Earlier versions do not tell it: ask `RialtoClient.staleness`.
+    /// Why the node's answers may be out of date. Earlier versions do not report it: use `RialtoClient.staleness`.
     package var staleness: String?
     /// `sound`, `suspect`, `rebuilding`, `unreconciled`, or the value of `diskFull`. While it is `rebuilding` or
     /// `unreconciled`, the node serves only its status.

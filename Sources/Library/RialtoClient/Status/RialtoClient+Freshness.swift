@@ -3,7 +3,7 @@ package enum FreshnessAnswer: Equatable, Sendable, ByteMessage {
   /// How long a node waits for a majority before it answers.
   package static let waitMilliseconds: UInt64 = 2_000
 
-  /// The client need not ask again for so long, counted from its question.
+  /// The client need not check again for this long, counted from its request.
   case current(forMilliseconds: UInt64)
   case stale(String)
 
