@@ -17,11 +17,11 @@ package enum Backup {
   /// Afterwards `directory` has `node.sqlite` under that node's identity and without a journal, `genesis.json`, and
   /// `secure` and `accounts` where they apply. After an error the caller must discard the directory.
   /// - Parameters:
-  ///   - source: a backup, `-` for stdin, or the directory of a stopped node. Of a directory it takes all stored
-  ///     batches, also those in the journal.
-  ///   - directory: is made if it does not exist.
+  ///   - source: a backup, `-` for stdin, or the directory of a stopped node. From a directory, all stored batches are
+  ///     copied, including those in the journal.
+  ///   - directory: is created if it does not exist.
   ///   - genesis: the member list, for a source directory that has none.
-  /// - Throws: `BackupError` if the source is damaged or cut short; `StoreError`.
+  /// - Throws: `BackupError` if the source is damaged or truncated; `StoreError`.
   /// - Complexity: O(bytes), and a sort of each index; constant memory.
   package static func unpack(
     _ source: String, into directory: String, genesis: Genesis? = nil, progress: (BackupProgress) -> Void = { _ in }

@@ -72,7 +72,7 @@ package final class BackupSource {
   private var logEnd: Stamp { summary.isCut ? summary.finalStamp : Stamp(.max) }
 
   /// Ends the log at the newest checkpoint, if nothing else in the file is ahead of it. Call it before `next`.
-  /// - Parameter stamp: the checkpoint must cover it.
+  /// - Parameter stamp: a timestamp that the checkpoint must cover.
   /// - Returns: false if the backup will hold all stored batches instead.
   package func cut(covering stamp: Stamp) throws -> Bool {
     let number = summary.checkpointNumber

@@ -27,7 +27,7 @@ package struct BackupSummary: Equatable, Sendable {
   package var orders: UInt64 = 0
   package var fills: UInt64 = 0
   package var transfers: UInt64 = 0
-  /// Ended orders and fills up to this stamp are missing; nil if the history is whole.
+  /// Closed orders and fills up to this timestamp are missing; nil if the history is complete.
   package var historyBegins: Stamp?
   /// Other data that may be missing.
   package var notes: [String] = []

@@ -5,7 +5,8 @@ import Primitives
 package struct ExportLineage: Sendable {
   /// Oldest first. The rows after `after` carry the tag, up to the next restore.
   let restores: [(after: Stamp, tag: String)]
-  /// The first cluster's tag. Only rows after the adoption of rules 4 carry it, since an exported row never changes.
+  /// The first cluster's tag. Only rows after the upgrade to protocol version 4 carry it, since an exported row never
+  /// changes.
   private var first: (after: Stamp?, tag: String) = (nil, "")
 
   init(restores: [(after: Stamp, tag: String)]) { self.restores = restores }
@@ -34,21 +35,21 @@ package struct ExportLineage: Sendable {
     return ExportCursor(number: number, tag: restores.last { $0.after < stamp }?.tag ?? firstTag)
   }
 
-  /// Checks a cursor against the stamp that its row has here.
-  /// - Parameter isExact: false if the row may be older than the stamp.
-  /// - Returns: nil if the cursor names this row.
+  /// Checks a cursor against the timestamp that its row has on this node.
+  /// - Parameter isExact: false if the row may be older than that timestamp.
+  /// - Returns: nil if the cursor refers to this row.
   func divergence(of given: ExportCursor, at stamp: Stamp, isExact: Bool) -> ExportAnswer? {
     if given.number == 0 || place(of: given) == place(of: cursor(given.number, at: stamp)) { return nil }
     guard let end = end(of: given), end < stamp else { return .diverged(nil) }
     return isExact ? .diverged(end) : nil
   }
 
-  /// The same for a cursor beyond the last row. Only the present cluster can still write that row.
+  /// Checks a cursor that is beyond the last row. Only the current cluster can still write that row.
   func divergence(ofFuture given: ExportCursor) -> ExportAnswer? {
     place(of: given) == restores.count ? nil : .diverged(end(of: given))
   }
 
-  /// The last stamp that is kept of the cursor's cluster; nil for the present one and for strangers.
+  /// The last timestamp that is kept from the cursor's cluster; nil for the current cluster and for unknown clusters.
   private func end(of cursor: ExportCursor) -> Stamp? {
     guard let place = place(of: cursor) else { return nil }
     return restores[place...].map(\.after).min()

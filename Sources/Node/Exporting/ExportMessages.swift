@@ -106,14 +106,14 @@ package struct ExportPage: Hashable, Sendable, ByteRecord {
 
   /// Whole lines.
   package var text = ""
-  /// The cursor and the mark for the next question.
+  /// The cursor and the mark for the next request.
   package var last: ExportCursor
   package var mark: ExportMark?
   /// Whether the node has further rows ready.
   package var hasMore = false
-  /// No further row has a stamp at or below this one.
+  /// No further row has a timestamp at or below this one.
   package var completeThrough = Stamp.zero
-  /// The stamp of the node's newest final entry.
+  /// The timestamp of the node's newest final entry.
   package var finalStamp = Stamp.zero
   /// Why the cluster may be ahead of this node for long; empty if the node keeps up.
   package var stall = ""
@@ -145,11 +145,12 @@ package enum ExportAnswer: Hashable, Sendable, ByteMessage {
   case behind
   /// The cursor is beyond the node's last row.
   case beyond(rows: UInt64)
-  /// The node lacks the next row. It has those after this cursor and stamp.
+  /// The node does not have the next row. It has the rows after this cursor and timestamp.
   case begins(after: ExportCursor, Stamp)
   /// The node knows the next order only from a snapshot.
   case incomplete(Dot)
-  /// The cursor is not of this cluster's history. The two agree through this stamp; nil if the tag is unknown.
+  /// The cursor belongs to another history than this cluster's. The two histories agree through this timestamp, which
+  /// is nil if the cursor's tag is unknown.
   case diverged(Stamp?)
 
   package func write(to writer: inout ByteWriter) {

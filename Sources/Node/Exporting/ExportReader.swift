@@ -20,7 +20,7 @@ package struct ExportReader: Sendable {
   private var lineage: ExportLineage
   /// Later rows are held back.
   private let releasedThrough: Stamp
-  /// Tables with so many entries are complete through this stamp.
+  /// Once the history tables hold this many entries, they are complete through this timestamp.
   private let final: (entries: UInt64, stamp: Stamp)
 
   package init(_ lineage: ExportLineage, releasedThrough: Stamp, final: (entries: UInt64, stamp: Stamp)) {
@@ -160,7 +160,7 @@ package struct ExportReader: Sendable {
     }
     page.text = text.takeText()
     page.finalStamp = final.stamp
-    // The first row that is left, or else the last of a full read: others may share its stamp.
+    // Take the first row that is left over, or else the last row of a full read: other rows may share its timestamp.
     if let next = rows.dropFirst(taken).first ?? (rows.count == rowsMax ? rows.last : nil) {
       (page.completeThrough, page.hasMore) = (stamp(next).previous, stamp(next) <= releasedThrough)
     } else if let span {
@@ -174,8 +174,8 @@ package struct ExportReader: Sendable {
 
   // MARK: Cursors
 
-  /// The mark of the question's cursor.
-  /// - Parameter floor: the tables have all rows with later stamps, or those up to the end of `span`.
+  /// Finds the mark that corresponds to the request's cursor.
+  /// - Parameter floor: the history tables have all rows with later timestamps, or those up to the end of `span`.
   private func find(
     _ question: ExportQuestion, in rows: KeyedRows, floor: Stamp, span: HistorySpan? = nil, _ store: StoreReader
   ) throws -> ExportMark {
@@ -206,7 +206,7 @@ package struct ExportReader: Sendable {
     if let answer = lineage.divergence(of: cursor, at: stamp, isExact: isExact) { throw Detour(answer) }
     let whole = lineage.cursor(cursor.number, at: stamp)
     guard isExact, cursor.number > 0, cursor.tag.isEmpty, whole != cursor else { return }
-    // A bare number is taken for this cluster's. A page without rows tells the client what it was taken for.
+    // A cursor without a tag is assumed to be from this cluster. An empty page sends the client the full cursor.
     var page = ExportPage(last: whole, mark: mark)
     (page.hasMore, page.finalStamp) = (true, final.stamp)
     throw Detour(.page(page))

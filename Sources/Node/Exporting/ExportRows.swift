@@ -73,8 +73,8 @@ extension RowWriter {
   }
 
   /// - Parameters:
-  ///   - instrument: nil if the order named none that existed. Its ticks and lots then have no meaning.
-  ///   - list: nil unless the book took the order's list, and the question asks for it.
+  ///   - instrument: nil if the order's instrument did not exist. Its ticks and lots then have no meaning.
+  ///   - list: nil unless the book accepted the order's list, and the request asks for it.
   mutating func add(
     _ state: OrderState, _ cursor: ExportCursor, _ instrument: Instrument?, _ list: ListState?, addsProtection: Bool
   ) {

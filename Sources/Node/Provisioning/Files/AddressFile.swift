@@ -34,7 +34,7 @@ package struct AddressFile: Codable, Equatable, Sendable {
     }
   }
 
-  /// Waits a moment for a write that is under way, before the process ends.
+  /// Waits briefly for a write in progress, before the process exits.
   package static func flush() {
     let done = DispatchSemaphore(value: 0)
     writer.async { done.signal() }

@@ -27,7 +27,7 @@ struct Founding {
 
   enum Step: Equatable {
     case wait(FoundingObstacle)
-    /// `own` has changed. It MUST be on disk before another node is told.
+    /// `own` has changed. It MUST be on disk before it is sent to another node.
     case persist
     /// Run as a founder of this cluster.
     case start(Genesis)

@@ -81,7 +81,7 @@ final class BackupSender {
     }
   }
 
-  /// How far the tables and the saved present may advance.
+  /// How far the history tables and the saved read model may advance.
   func limit(_ stored: FinalPosition) -> FinalPosition {
     guard awaitsCheckpoint else { return stored }
     if stored.key.stamp.second <= covered.second { tablesLimit = stored }
@@ -181,7 +181,7 @@ final class BackupSender {
 
   // MARK: The end
 
-  /// Gives the backup up, if it is under way, and releases the file.
+  /// Aborts the backup, if it is in progress, and releases the file.
   func end(_ code: RefusalCause, _ reason: String) { end(RequestRefusal(code, reason)) }
 
   private func end(_ refusal: RequestRefusal?) {

@@ -59,7 +59,8 @@ final class BackupService: NodePart {
     return phase.isStopping ? RequestRefusal(.shuttingDown, "this node is stopping") : nil
   }
 
-  /// The earliest stamp that a read or a backup waits for. An idle cluster closes its last second only if a node asks.
+  /// The earliest timestamp that a read or a backup waits for. An idle cluster closes the checkpoint of its last second
+  /// only if a node requests that.
   func stampAwaited(byReads stamp: Stamp?) -> Stamp? {
     guard backup?.awaitsCheckpoint == true else { return stamp }
     let boundary = Checkpoint.boundary(Checkpoint.number(closing: replica.finalKey.stamp))

@@ -16,13 +16,14 @@ struct AccountQueues {
   /// The share beside other accounts takes a few milliseconds. It grows with the time that finality needs anyway.
   static let shareMin = 256
   static let sharePerMillisecond = 64
-  /// An account hardly adds to the delay while others have so many times its commands under way.
+  /// An account hardly adds to the delay while other accounts have this many times as many commands in flight.
   static let crowdFactor = 16
-  /// An account is alone once no command of another has become final for so long.
+  /// An account counts as alone once no command of another account has become final for this long.
   static let companyTime = TimeAmount.seconds(5)
   /// Beside others, an account rests after expensive commands, a few times as long as the cluster has worked.
   static let restPerCommand = TimeAmount.microseconds(50)
-  /// Plain commands earn a rest too, if they have taken longer than the fastest batch: so many times that delay.
+  /// An account is also throttled for plain commands that took longer than the fastest batch, for this multiple of the
+  /// extra delay.
   static let restPerDelay = 4
   static let restPerPlainCommandMax = TimeAmount.microseconds(100)
   /// After this wait an account gets a wider share, and rests only for expensive commands. So plain commands are
@@ -30,14 +31,14 @@ struct AccountQueues {
   static let overdueTime = TimeAmount.seconds(6)
   static let overdueShare = 4_096
   static let restMax = TimeAmount.seconds(2)
-  /// An entry worth so many commands earns the longest rest if it leaves stops queued. Ticks then do its remaining
-  /// work, and no account rests for a tick.
+  /// An entry that costs as much as this many commands causes the longest throttling if it leaves stops queued. Ticks
+  /// then do its remaining work, and no account is throttled for a tick.
   static let unfinishedSurplusMin = 2_000
   /// A shorter rest is only remembered.
   static let restMin = TimeAmount.milliseconds(5)
-  /// For so long after it has earned a rest, all commands of an account get a trial.
+  /// For this long after expensive commands have caused throttling, all commands of the account get a dry run.
   static let expensiveTime = TimeAmount.seconds(60)
-  /// A request of so few commands is not divided between batches, unless a trial ends within it.
+  /// A request of at most this many commands is not split between batches, unless a dry run ends within it.
   static let undividedCommandsMax = 16
   /// Clients wait ten seconds for an answer. After that, the commands of a client that has gone are dropped.
   static let abandonedTime = TimeAmount.seconds(10)
@@ -72,7 +73,7 @@ struct AccountQueues {
       isBulk || requests.first.map { $0.arrived + overdueTime < now } ?? false
     }
 
-    /// The first commands: so many, and the rest of a small request or a list.
+    /// The first `count` commands, plus the remainder of a small request or of an order list.
     func runs(of count: Int) -> [ArraySlice<EngineCommand>] {
       var (runs, left): ([ArraySlice<EngineCommand>], Int) = ([], count)
       for request in requests {
@@ -98,7 +99,7 @@ struct AccountQueues {
   private var queues: [AccountID?: Queue] = [:]
   /// The queues that are not empty.
   private var line: [Queue] = []
-  /// Commands of this turn, which have no stamps yet.
+  /// Commands of this event-loop iteration, which have no timestamps yet.
   private var leaving: [(queue: Queue, load: Trial)] = []
   /// Commands that are logged and not final.
   private var flights: Deque<(queue: Queue, load: Trial, stamp: Stamp, left: NIODeadline)> = []
@@ -107,7 +108,7 @@ struct AccountQueues {
   private var commandsUnderWay = 0
   private var share = shareMin
   private var isStalled = false
-  /// An account with more commands that wait or are under way gets a trial.
+  /// An account gets a dry run if more than this many of its commands are queued or in flight.
   private var untriedMax = shareMin
   /// The account of the newest final command; and until when it, and any other one, counts as company.
   private var company: (account: AccountID?, until: NIODeadline, otherUntil: NIODeadline) = (
@@ -193,7 +194,7 @@ struct AccountQueues {
     for (queue, load) in leaving {
       // The replica has refused them all if its log has not grown.
       let isLogged = round.newest != newest
-      // The trial of refused commands has still cost time.
+      // The dry run cost time even though the commands were refused.
       if exchange(&queue.wasRefused, with: false) || !isLogged {
         rest(queue, for: Self.restPerCommand * load.surplus, at: now)
       }
@@ -204,7 +205,7 @@ struct AccountQueues {
     }
     leaving.removeAll(keepingCapacity: true)
     newest = round.newest
-    // A stamp beyond the own log is void.
+    // A timestamp beyond the end of this node's log means that the commands are void.
     while let (queue, load, stamp, left) = flights.first, stamp <= round.applied || stamp > round.newest {
       queue.underWay = (queue.underWay.commands - load.commands, queue.underWay.surplus - load.surplus)
       flights.removeFirst()
@@ -269,7 +270,7 @@ struct AccountQueues {
       leaving.append((queue, load))
       left -= load.commands
     }
-    // A turn's trials may not reach all accounts.
+    // The dry runs of one event-loop iteration may not reach all accounts, so the skipped accounts go first next time.
     line.removeAll(keepingCapacity: true)
     line += passed
     line += leaving[firstServed...].lazy.map(\.queue)
@@ -301,7 +302,7 @@ struct AccountQueues {
     }
   }
 
-  /// A trial doubles the engine's work here. So the many small accounts of a busy market get none.
+  /// A dry run doubles the engine's work on this node, so the many small accounts of a busy market get none.
   private func load(ofFirst count: Int, in queue: Queue, at now: NIODeadline, _ tryOut: TryOut) -> Trial {
     guard count > 0 else { return (0, 0) }
     let isLarge =

@@ -18,9 +18,10 @@ import Replica
 /// Rounds help only while the latency to the other writers is low, so that finality takes about as long as a node's own
 /// work for it. With distant or degraded writers, batches overlap and no commit is delayed.
 struct BatchPace {
-  /// Writers are near while a batch is final within so many times the turn that commits it.
+  /// Writers count as near while a batch becomes final within this many times the duration of the event-loop iteration
+  /// that commits it.
   static let nearTurns: Int64 = 6
-  /// Otherwise the next batch leaves after so many.
+  /// If the writers are not near, the next batch is sent after this many such durations.
   static let farTurns: Int64 = 3
   /// The longest wait for other writers.
   static let waitMax = TimeAmount.milliseconds(10)
@@ -66,8 +67,8 @@ struct BatchPace {
     return now < end ? end : nil
   }
 
-  /// The orders that waited have left.
-  /// - Parameter isFull: there were so many that a round gains nothing.
+  /// Records that the waiting orders were sent as a batch.
+  /// - Parameter isFull: the batch was large enough that joining a round gains nothing.
   mutating func noteBatch(requests: Int, isFull: Bool, at now: NIODeadline) {
     isInRound = (exchange(&hasWaited, with: false) || requests > 1) && !isFull
     (lastBatch, gathersUntil) = (now, requests > 1 ? now + gathering : now)

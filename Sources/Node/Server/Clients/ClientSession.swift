@@ -53,8 +53,9 @@ final class ClientSession {
 
   var connection: Connection { link.connection }
   var name: String { link.name }
-  /// Whether it asks for a majority by itself before it denies an order or a list. A gateway does so, once for all
-  /// names of the item, and so does a node that forwards a query. Of this version's clients, only gateways reroute.
+  /// Whether the client itself checks with a quorum before it reports an order or a list as not found. A gateway does
+  /// so, once for all ids of the item, and so does a node that forwards a query. Among this version's clients, only
+  /// gateways reroute.
   var confirmsDenials: Bool { features.contains(.reroutes) || name == ClientSession.peerName }
   /// The account whose share of the node's queues it uses. A key gains nothing by naming another account.
   var holder: AccountID { confinement ?? account }

@@ -30,10 +30,10 @@ struct Arrivals {
 struct CommandTimes {
   private(set) var accepted = DurationCounts()
   private(set) var final = DurationCounts()
-  /// Ascending by stamp. The replica bounds how many entries are tentative.
+  /// Ascending by timestamp. The replica bounds how many entries are tentative.
   private var tentative = CircularBuffer<(stamp: Stamp, arrived: NIODeadline, count: Int)>()
 
-  /// - Parameter stamp: of the last of them.
+  /// - Parameter stamp: the timestamp of the last of these commands.
   mutating func accept(_ count: Int, through stamp: Stamp, arrived: NIODeadline, now: NIODeadline) {
     accepted.add(microseconds: Self.microseconds(now - arrived), times: count)
     tentative.append((stamp, arrived, count))

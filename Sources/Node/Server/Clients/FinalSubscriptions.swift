@@ -32,7 +32,7 @@ final class FinalSubscriptions {
   var awaitsLedger: Bool { !stale.isEmpty }
   /// Whether updates wait for `sendWaiting`.
   var hasWaiting: Bool { !turns.isEmpty }
-  /// For the present's next run.
+  /// How many events may be kept from the read model's next run of entries.
   var room: Int { recent.room }
 
   private var position: FeedPosition {
@@ -104,7 +104,7 @@ final class FinalSubscriptions {
     if follower.subscriptions.isEmpty { followers.removeValue(forKey: session.id)?.discard() }
   }
 
-  /// Called when the present is wrong, or is about to be replaced.
+  /// Called when the read model is wrong, or is about to be replaced.
   /// - Returns: the sessions that had subscribed.
   @discardableResult
   func removeAll() -> [ClientSession] {

@@ -28,7 +28,7 @@ final class Follower {
       if content == .catalog { catalog = CatalogFeed() }
     }
 
-    /// Whether it needs its account's changes from the present.
+    /// Whether the subscriber needs its account's changes from the read model.
     var isOfAccount: Bool { content == .accountOrders || content == .funds }
   }
 
@@ -111,7 +111,7 @@ final class Follower {
 
   func discard() { (waiting, weight) = ([], 0) }
 
-  /// Keeps the client from resuming what this node has told it.
+  /// Prevents the client from resuming at a position that this node has sent it.
   func withdrawPositions() {
     for subscription in subscriptions where subscription.isResumable {
       session.send(.position(subscription: subscription.call.number, nil))

@@ -9,7 +9,7 @@ final class OrderIntake {
   static let heldCommandsMax = 16_384
   /// An account's share of the held commands.
   static let commandsShare = 256
-  /// With so many commands, the cost of their batch does not matter any more.
+  /// With this many commands, the fixed cost of their batch no longer matters.
   static let gatheredCommandsMax = 2_048
   /// With more waiting commands, an account's own connections are not read. The client library never sends more.
   static let unpausedCommandsMax = Limits.clientRequestsInFlightMax

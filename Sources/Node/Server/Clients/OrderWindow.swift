@@ -12,28 +12,28 @@ import Replica
 struct OrderWindow {
   /// The time to finality at a full load, unless the nodes are too far apart for it.
   static let target = TimeAmount.milliseconds(400)
-  /// The windows of all writers together hold at least so many commands.
+  /// The windows of all writers together hold at least this many commands.
   static let commandsMin = 6_144
   /// A window holds at least this part of the waiting commands, which bounds their wait.
   static let queueParts = 8
   /// So many commands are worth a batch of their own.
   static let worthwhileCommands = 256
-  /// Beyond so many, commands do not wait. The limit of tentative entries then bounds them.
+  /// At most this many commands wait. Further commands are bounded by the limit on tentative entries instead.
   static let waitingMax = 16_384
-  /// If finality stands still for so long, the node takes orders as they come: it may be cut off.
+  /// If finality stalls for this long, the node accepts orders without flow control, because it may be partitioned.
   static let stall = TimeAmount.seconds(2)
 
   private struct Flight {
     let stamp: Stamp
     let commands: Int
-    /// With those that were under way before it.
+    /// These commands plus those that were already in flight.
     let total: Int
     let left: NIODeadline
   }
 
   private var flights: Deque<Flight> = []
   private var underWay = 0
-  /// Commands of this turn, which have no stamps yet.
+  /// Commands of this event-loop iteration, which have no timestamps yet.
   private var taken = 0
   private var size = 0
   /// Nil in a small cluster.

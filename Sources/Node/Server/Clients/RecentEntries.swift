@@ -29,12 +29,12 @@ struct RecentEntries<Entry> {
   private var newest: [AccountID: Int] = [:]
   /// Nothing is lacking after the final entry with this number; nil while nothing is kept.
   private var start: UInt64?
-  /// The current second of stamp time, and the final entries in it and in the second before.
+  /// The current second by entry timestamps, and the number of final entries in it and in the second before.
   private var load = (second: UInt64(0), entries: UInt64(0), before: UInt64(0))
 
   init(eventsMax: Int = ControlGroup.own.fit(65_536, unitBytes: 512, parts: 32)) { self.eventsMax = eventsMax }
 
-  /// The `room` for the present's next run.
+  /// The `room` for the read model's next run of entries.
   var room: Int { max(load.entries, load.before) > Self.entriesPerSecondMax ? 0 : eventsMax }
 
   /// Begins a run of final entries.

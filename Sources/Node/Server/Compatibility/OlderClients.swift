@@ -1,15 +1,17 @@
 import RialtoClient
 
-// Serves clients of 0.1.0 and 0.3.0, which end their connection at a reason, rate or field that they cannot decode.
-// They get the nearest reason that they know, and 0.1.0 gets no field of money.
+// Serves clients of 0.1.0 and 0.3.0, which close their connection at a reason, rate or field that they cannot decode.
+// They get the nearest reason that they know, and 0.1.0 gets no money fields.
 //
-// Of an exact rate 0.3.0 gets the number. A fee that it computes from that is too high by less than a step, so it never
-// counts on money that the account lacks. For the same reason it gets a negative rate as 0. It sees no steps or bands.
+// For an exact fee rate, 0.3.0 gets only the number. A fee that it computes from that is too high by less than a step,
+// so it never counts on money that the account lacks. For the same reason it gets a negative rate as 0. It sees no
+// steps or bands.
 //
-// A take-profit or a trailing stop is a stop to them, and an order of a list is an order of its own. A held order waits
-// like a stop, and its release is its trigger.
+// These clients see a take-profit or a trailing stop as a stop, and an order of a list as a standalone order. A held
+// order waits like a stop, and its release appears as its trigger.
 //
-// Clients of 0.4.0 lack only the cancel reasons of rules 5. They would take an unknown one for a cancel-all.
+// Clients of 0.4.0 lack only the cancel reasons of protocol version 5. They would mistake an unknown reason for a
+// cancel-all.
 
 extension RejectReason {
   var withoutMoney: RejectReason {

@@ -1,6 +1,7 @@
 import RialtoClient
 
-// Serves clusters before rules 5 and `funds reconcile` before 0.5.0. For both, a reconciliation is a transfer.
+// Serves clusters before protocol version 5, and `funds reconcile` before 0.5.0. For both, a reconciliation is a
+// transfer.
 
 extension Incident {
   fileprivate func reconcilingTransfer(in cluster: Hash256) -> Transfer {

@@ -27,17 +27,17 @@ final class JournalSyncer {
   private(set) var times = CommitTimes()
   private let commit = Commit()
   private let job: SyncThread.Job<Outcome>
-  /// Nil unless a commit is under way.
+  /// Nil unless a commit is in progress.
   private var began: NIODeadline?
 
   init() { job = SyncThread.Job { [commit] in commit.run() } }
 
   var isBusy: Bool { began != nil }
 
-  /// Whether the present commit or the last one has taken far longer than a healthy disk needs.
+  /// Whether the current commit or the last one has taken far longer than a healthy disk needs.
   var isSlow: Bool { max(busyMilliseconds, times.lastMicroseconds / 1_000) >= SyncThread.stalledMilliseconds }
 
-  /// How long the commit that is under way has lasted; 0 if there is none.
+  /// How long the commit in progress has lasted; 0 if there is none.
   var busyMilliseconds: UInt64 {
     began.map { UInt64((NIODeadline.now() - $0).nanoseconds / 1_000_000) } ?? 0
   }

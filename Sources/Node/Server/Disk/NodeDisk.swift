@@ -18,10 +18,10 @@ import StoredReplica
 final class NodeDisk {
   /// Batches that are dropped from the log at once.
   private static let compactionBatches = 128
-  /// If the tables lack more of the journal, the node is read-only until they have caught up.
+  /// If the database lags further behind the journal than this, the node is read-only until it has caught up.
   private static let journalBytesMax = 4 << 30
   private static let unfiledBatchesMax = 2_000_000
-  /// How long a node waits for a small file, and for its files to close, unless a commit is under way.
+  /// How long a node waits for a small file, and for its files to close, unless a commit is in progress.
   private static let smallFileMilliseconds = 250
   private static let closeMilliseconds = 10_000
 
@@ -43,7 +43,7 @@ final class NodeDisk {
   private var isCutting: () -> Bool = { false }
   private var isReadOnly: () -> Bool = { false }
   private var onFailure: (String, any Error) -> Void = { _, _ in }
-  /// Gives nil while the present is still being copied.
+  /// Returns nil while the read model is still being copied.
   private var present: () -> PresentImage? = { nil }
   private var logger: Logger { configuration.logger }
 
@@ -68,9 +68,9 @@ final class NodeDisk {
   }
 
   /// - Parameters:
-  ///   - present: the node's present, which is saved with each snapshot.
-  ///   - isCutting: whether the replica has cut a log that is still whole in the journal.
-  ///   - onFailure: called for every failed write, except those of the tables' thread.
+  ///   - present: the node's read model, which is saved with each snapshot.
+  ///   - isCutting: whether the replica has truncated a log that is still complete in the journal.
+  ///   - onFailure: called for every failed write, except those of the history thread.
   func connect(
     present: @escaping () -> PresentImage?, isCutting: @escaping () -> Bool, isReadOnly: @escaping () -> Bool,
     onFailure: @escaping (String, any Error) -> Void
@@ -121,8 +121,8 @@ final class NodeDisk {
 
   var commits: CommitTimes { syncer.times }
 
-  /// Takes the result of the commit that is under way, if there is one.
-  /// - Parameter milliseconds: how long to wait; nil for as long as it takes.
+  /// Collects the result of the commit in progress, if there is one.
+  /// - Parameter milliseconds: how long to wait; nil to wait indefinitely.
   func finishCommit(waiting milliseconds: Int?) -> DiskProgress {
     do throws(StoreError) {
       if let write = try syncer.finish(waiting: milliseconds) { thread.add(journal.finish(write)) }
@@ -153,7 +153,7 @@ final class NodeDisk {
     journal.advance(to: report.tables) { syncer.thread.start($0) }
   }
 
-  /// Has the thread do work that can wait. Snapshots and the present go first.
+  /// Gives the history thread work that can wait. Saving snapshots and the read model takes priority.
   /// - Returns: false if other work is waiting.
   func offerUpkeep(_ chore: @escaping TableThread.Chore) -> Bool { heldSave == nil && thread.offer(chore) }
 
@@ -173,9 +173,9 @@ final class NodeDisk {
   func reader(for _: Admission) -> StoreReader { store }
 
   var path: String { reader.path }
-  /// Where the tables begin; nil if that cannot be read.
+  /// Where the history tables begin; nil if that cannot be read.
   var historyStart: HistoryStart? { try? store.historyStart() }
-  /// The newest rows that a gap separates from the rest of the tables.
+  /// The newest rows that a gap separates from the rest of the history tables.
   var olderHistory: HistorySpan? { try? store.historySpans().last }
 
   /// Undoes other programs' changes to the history tables, also those made during a stop. A read-only node cannot.
@@ -248,7 +248,7 @@ final class NodeDisk {
     _ = ifUnlocked("cannot write the log") { (store) throws(StoreError) in try store.log.raiseMark(to: wanted) }
   }
 
-  /// Whether the tables have every commit, and no other program holds the write lock.
+  /// Whether the database has every journal commit, and no other program holds the write lock.
   func isUnlocked() -> Bool {
     finishCommit(waiting: 0) == .durable && isFiled && report.lock == nil
       && ifUnlocked("cannot write the log") { (store) throws(StoreError) in try store.file.checkUnlocked() } != nil
@@ -283,7 +283,7 @@ struct NodeLogReader: LogReader {
   fileprivate var recovery: LogRecovery<WholeLog>
 
   mutating func next() throws -> Batch? {
-    // The journal and the tables must show the same state.
+    // The journal and the database must show the same state.
     _ = disk.store
     return try recovery.next()
   }

@@ -60,7 +60,7 @@ final class SyncThread: @unchecked Sendable {
     hasResult.deallocate()
   }
 
-  /// Whether the present job has lasted far longer than a healthy disk needs. Any thread may ask.
+  /// Whether the current job has lasted far longer than a healthy disk needs. Any thread may call this.
   var isStalled: Bool {
     locked { workingSince.map { .now() - $0 >= .milliseconds(Self.stalledMilliseconds) } ?? false }
   }

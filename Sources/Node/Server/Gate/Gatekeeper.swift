@@ -162,13 +162,13 @@ final class Gatekeeper: NodePart {
 
   // MARK: The reads that wait
 
-  /// The earliest stamp that a read waits for.
+  /// The earliest timestamp that a read waits for.
   var awaitedStamp: Stamp? {
     if gate.isEmpty { return nil }
     return [.confirmed, .final].compactMap { gate.lowestPosition(at: $0) }.min().map { Stamp($0) }
   }
 
-  /// The reads that wait for a stamp, the final book or its hash.
+  /// The number of reads that wait for a timestamp, the final book or its hash.
   var readsAwaitingBook: Int {
     let ofStamps = gate.count(at: .confirmed) + gate.count(at: .final)
     return ReadWorker.onLoop.reduce(ofStamps) { $0 + gate.count(at: $1) }

@@ -74,7 +74,7 @@ struct ReadGate<Read> {
   var isEmpty: Bool { stages.isEmpty && workers.isEmpty }
 
   func count(at stage: ReadStage) -> Int { stages[stage]?.places.total ?? 0 }
-  /// Includes the reads that are under way.
+  /// Includes the reads that are in progress.
   func count(at worker: ReadWorker) -> Int { workers[worker]?.places.total ?? 0 }
   func lowestPosition(at stage: ReadStage) -> UInt64? { stages[stage]?.waiting.first?.position }
 
@@ -129,7 +129,8 @@ struct ReadGate<Read> {
     return due
   }
 
-  /// Drops reads that wait for a stage. Those at a worker keep their place until their turn.
+  /// Drops reads that wait for a stage. Reads that are queued at a worker keep their slot until the worker reaches
+  /// them.
   mutating func abandon(where isUnwanted: (Read) -> Bool) {
     for stage in ReadStage.allCases where count(at: stage) > 0 { _ = take(from: stage) { isUnwanted($0.read) } }
   }

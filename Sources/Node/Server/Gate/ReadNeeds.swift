@@ -99,7 +99,7 @@ enum ReadWorker: CaseIterable {
   /// The node's turns call the reads of these. The other workers begin as soon as they have room.
   static let onLoop: [ReadWorker] = [.ledgerLook, .levelsLook, .bookHash]
 
-  /// The reads that may wait or be under way.
+  /// The limit on reads that are waiting or in progress.
   var places: SharedLimit<AccountID?> {
     switch self {
     case .ledgerLook, .levelsLook, .bookHash: SharedLimit(4_096, share: 64)
@@ -108,7 +108,7 @@ enum ReadWorker: CaseIterable {
     }
   }
 
-  /// The reads of one account that may be under way.
+  /// How many reads of one account may be in progress.
   var runningMax: Int {
     switch self {
     case .ledgerLook, .bookHash, .peer: .max

@@ -1,9 +1,9 @@
 import RialtoClient
 
 extension Request {
-  /// Whether it is a read that waits for a slice. Of an admin's requests only those do that a gateway makes for its
-  /// customers: the others test the node's health, or must precede the next command.
-  /// Clients take a late pong for a dead node, so a ping waits only behind a subscription of its own session.
+  /// Whether the request is a read that waits for a time slice. An admin's requests wait only if a gateway makes them
+  /// for its customers: the others test the node's health, or must precede the next command. Clients treat a late pong
+  /// as a dead node, so a ping waits only behind a subscription of its own session.
   func takesSlice(isConfined: Bool, awaitsSubscription: Bool) -> Bool {
     switch self {
     case .query(_, .book), .query(_, .order), .query(_, .openOrders), .query(_, .trades), .query(_, .history),

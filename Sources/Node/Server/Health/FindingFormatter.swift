@@ -67,7 +67,7 @@ struct FindingFormatter {
       member: finding.origin.flatMap { register[$0]?.name }, place: place, missed: missed)
   }
 
-  /// From the tables: the order may be gone from the book.
+  /// Reads the history tables, because the order may be gone from the book.
   private func instrument(ofOrder dot: Dot) -> Instrument? {
     (try? admission.file.order(dot))?.flatMap { instrument($0.order.instrument) }
   }

@@ -22,7 +22,7 @@ struct Freshness {
 
   /// When the state was last known to be current; nil if never since the start.
   private(set) var currentAt: Int64?
-  /// A stamp that the node waits for as a reader would.
+  /// A timestamp that the node waits for to become final, as a reader would.
   private(set) var probe: Stamp?
   private var doubtedSince: Int64?
   private var signs: ClosedRange<Int64>?

@@ -19,7 +19,7 @@ final class HealthMonitor {
   /// Whether the log was empty at the start, and the node has not caught up since.
   private(set) var isNew = false
   private var health = Health.sound
-  /// While no majority is heard: a stamp that should become final soon.
+  /// While no quorum is reachable: a timestamp that should become final soon.
   private var probe: Stamp?
   /// Whether a probe has become final, which shows that other nodes relay for the silent members.
   private var isRelayed = false
@@ -70,10 +70,10 @@ final class HealthMonitor {
     return before.serves && !health.serves
   }
 
-  /// Tells the replica which stamp is awaited, and checks finality and the clock.
+  /// Passes the awaited timestamp to the replica, and checks finality and the clock.
   ///
-  /// An idle cluster would not show that finality has stopped. So while too few members are heard, the node waits for
-  /// its current time as a reader would. If other nodes relay for the silent members, that time becomes final.
+  /// An idle cluster would not show that finality has stopped. So while too few members are reachable, the node waits
+  /// for its current time to become final, as a reader would. It does if other nodes relay for the unreachable members.
   func tick(_ replica: inout Replica, now: LogicalTime, awaitedByReads: Stamp?, refusesOrders: Bool) {
     let time = replica.time(now).wallMilliseconds
     if replica.hearsMajority {
@@ -188,7 +188,7 @@ final class HealthMonitor {
 }
 
 extension Replica {
-  /// How far the time of stamps is ahead of this node's own clock.
+  /// How far cluster time is ahead of this node's own clock.
   func clockLeadMilliseconds(_ now: LogicalTime) -> Int64 {
     Int64(clamping: time(now).wallMilliseconds) - Int64(clamping: now.wallMilliseconds)
   }

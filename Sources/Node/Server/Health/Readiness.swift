@@ -46,7 +46,7 @@ final class Readiness: NodePart {
       ? "nothing becomes final at this node: it is cut off, or a member is slow" : "this node is behind the others"
   }
 
-  /// Once this stamp is final here, the node has all that is final anywhere now.
+  /// Once this timestamp is final here, the node has every entry that is now final on any node.
   var stampBeyondAllFinal: Stamp {
     let now = driver.now()
     let time = Stamp(milliseconds: replica.time(now).wallMilliseconds)

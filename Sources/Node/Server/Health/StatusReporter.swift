@@ -71,7 +71,7 @@ final class StatusReporter: NodePart {
     // In the cluster's time: this node's clock may be off, and the oldest entry may come from another node.
     let time = replica.time(now).wallMilliseconds
     let age = inner.oldestTentative.map { time - min(time, $0.milliseconds) } ?? 0
-    // An entry with a stamp in the future has no age, but it still waits.
+    // An entry with a timestamp in the future has no age, but it is still waiting.
     let lag = inner.tentative > 0 ? max(age, health.history.waitingMilliseconds) : 0
     let logs = logExtents(from: OriginIndex(0), inner.vector, admission)
     var status = NodeStatus(

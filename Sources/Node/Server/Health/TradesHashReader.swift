@@ -18,7 +18,7 @@ final class TradesHashReader {
   private let life: Lifecycle
   private let disk: NodeDisk
   private let reads: Gatekeeper
-  /// The number of the newest step, and of the newest one that has failed or reached the end of the tables.
+  /// The numbers of the newest step, and of the newest step that has failed or reached the end of the history tables.
   private(set) var begun: UInt64 = 0
   private(set) var ended: UInt64 = 0
   private var isReading = false

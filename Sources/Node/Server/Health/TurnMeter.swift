@@ -73,7 +73,7 @@ final class TurnMeter: NIOEventLoopMetricsDelegate, @unchecked Sendable {
 
   func endTurn(tasksBegan: NIODeadline, at now: NIODeadline) {
     charge(until: now)
-    // NIO does not tell when the poll has returned, so unnamed work on sockets shows only in the processor time.
+    // NIO does not report when the poll returns, so unattributed work on sockets shows only in the processor time.
     let unnamed = max(.zero, max(now - tasksBegan, whole.processor) - whole.wall)
     parts[Work.other.rawValue].wall += unnamed
     whole.wall += unnamed

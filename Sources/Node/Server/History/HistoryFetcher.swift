@@ -17,7 +17,7 @@ final class HistoryFetcher {
 
   private struct Attempt {
     let peer: PeerQueries.Peer
-    /// False: it asks for the hash of the trades before the tables.
+    /// If false, the attempt requests the hash of the trades from before the history tables begin, instead of rows.
     let isOfRows: Bool
   }
 
@@ -39,15 +39,15 @@ final class HistoryFetcher {
   private let logger: Logger
   private var state = State.resting
   private var pace = FetchPace()
-  /// The rest of this round. The first one is under way.
+  /// The remaining attempts of this round. The first one is in progress.
   private var attempts: [Attempt] = []
   /// Where the history began when the first page came; nil until then.
   private var fetchingBefore: Stamp?
-  /// History up to this stamp is not wanted.
+  /// History up to this timestamp is not needed.
   private var since = Stamp.zero
-  /// The fills before the tables, when the attempt began. An answer may come after the file was closed.
+  /// How many fills preceded the history tables when the attempt began. An answer may arrive after the file was closed.
   private var lackedFills: UInt64 = 0
-  /// The log has named the gap in the tables.
+  /// Whether a warning about the gap in the history tables has been logged.
   private var hasWarned = false
 
   init(_ disk: NodeDisk, _ queries: PeerQueries, logger: Logger) {

@@ -21,13 +21,13 @@ final class HistoryKeeper: NodePart {
     adminFetcher = AdminFetcher(disk, peerQueries, logger: driver.configuration.logger)
   }
 
-  /// The node wants the history after this stamp.
+  /// The node needs the history after this timestamp.
   private var wantedSince: Stamp { pruner.cutoff(atMilliseconds: configuration.wallClock()) }
 
   /// Whether it advances with each tick.
   var isBusy: Bool { fetcher.isFetching || pruner.isPruning }
 
-  /// History up to this stamp is not kept at that time; zero if all is.
+  /// At the given time, history up to the returned timestamp is not kept; zero if all history is kept.
   func cutoff(atMilliseconds time: UInt64) -> Stamp { pruner.cutoff(atMilliseconds: time) }
 
   /// The history thread may have been replaced, together with its waiting work.

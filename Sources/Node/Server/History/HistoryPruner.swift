@@ -21,7 +21,7 @@ final class HistoryPruner {
     (self.disk, keepMilliseconds) = (disk, configuration.keepMilliseconds)
   }
 
-  /// History up to this stamp is not kept; zero if all is.
+  /// History up to the returned timestamp is not kept; zero if all history is kept.
   func cutoff(atMilliseconds now: UInt64) -> Stamp {
     keepMilliseconds.map { Stamp(milliseconds: now - min(now, $0)) } ?? .zero
   }
@@ -39,7 +39,7 @@ final class HistoryPruner {
       guard let (hasMore, took) = job.outcome else { return }
       self.job = nil
       let pass = TimeAmount.milliseconds(Int64(min(keepMilliseconds / Self.passesPerAge, Self.passMillisecondsMax)))
-      // While the node takes orders, the tables get at least half of the thread for new rows.
+      // While the node accepts orders, at least half of the history thread's time is left for writing new rows.
       nextStep = now + (!hasMore ? pass : isNodeIdle ? .zero : took)
     }
     guard now >= nextStep else { return }

@@ -12,7 +12,7 @@ import StoredReplica
 /// the rebuild starts over.
 /// - Source: `docs/internals/integrity.md`.
 final class TableRepair {
-  /// With more orders in the tables, or more new entries meanwhile, another member supplies the present.
+  /// With more orders in the history tables, or more new entries meanwhile, another member supplies the read model.
   private static let readOrdersMax: UInt64 = 5_000_000
   private static let keptEntriesMax = 200_000
   /// A longer log is not replayed only to replace estimates.
@@ -25,7 +25,7 @@ final class TableRepair {
     /// The snapshot cannot be read any more.
     case lostSnapshot
     case corrected(CorrectedRows)
-    /// With the present as of the last final entry; nil if another member has to supply it.
+    /// Carries the read model as of the last final entry; nil if another member has to supply it.
     case finished(PresentState?)
   }
 
@@ -45,7 +45,7 @@ final class TableRepair {
     /// For the book, a reading thread or a member.
     case waiting
     case due(Step)
-    /// The thread of the tables works. The closure polls it.
+    /// The history thread is working. The closure polls it.
     case writing(() -> State?)
     case reporting(Event)
   }
@@ -186,7 +186,7 @@ final class TableRepair {
   ) {
     guard let job = TableJob(on: disk, body) else { return }
     state = .writing { [disk] in
-      // The job ends a moment before the thread reports where the tables now end.
+      // The job ends a moment before the thread reports where the history tables now end.
       guard let value = job.outcome?.value, disk.hasReportedChores() else { return nil }
       return then(value)
     }

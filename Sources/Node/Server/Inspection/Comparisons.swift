@@ -29,7 +29,7 @@ final class Comparisons: NodePart {
     inspector = NodeInspector(name: driver.configuration.name)
   }
 
-  /// Whether a capture waits for its stamp.
+  /// Whether a capture of the book is waiting for its timestamp to become final.
   var isWaiting: Bool { inspector.isWaiting }
 
   func answer(_ question: Question, _ call: ClientCall) {
@@ -80,7 +80,7 @@ final class Comparisons: NodePart {
     }
   }
 
-  /// Waits briefly for the tables, so that they have the fills of the newest checkpoint unless they are far behind.
+  /// Waits briefly for the history tables, so that they have the newest checkpoint's fills unless they are far behind.
   private func sendOverview(_ call: ClientCall, _ admission: Admission) {
     tables.prioritize()
     let isNear =
@@ -95,7 +95,7 @@ final class Comparisons: NodePart {
     }
   }
 
-  /// As if the tables had every final entry.
+  /// Builds the overview as if the history tables had every final entry.
   private func overview(_ store: StoreReader) -> Overview {
     let status = replica.status
     return Overview(
@@ -110,7 +110,7 @@ final class Comparisons: NodePart {
       health: replica.healthState.serves ? "" : "\(replica.healthState)")
   }
 
-  /// - Parameter entries: the final entries that the tables need, once a first attempt has found that out.
+  /// - Parameter entries: how many final entries the history tables must hold, once a first attempt has found that out.
   private func sendVoidEntry(_ dot: Dot, _ call: ClientCall, entries: UInt64? = nil) {
     guard dot.sequence > replica.presentEnd(of: dot.origin) ?? .max else { return call.send(.past(nil)) }
     admit(after: [.init(.entriesInTables, entries ?? 0), .init(.cutsFiled)], call) { [self] admission in

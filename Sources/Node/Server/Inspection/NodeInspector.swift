@@ -13,7 +13,7 @@ final class NodeInspector {
   /// Items in all of them, at some 70 bytes each. The newest book is held whatever its size.
   private static let ledgerItemsMax = 2_000_000
   private static let holdMilliseconds: Int64 = 30_000
-  /// How long a capture waits for its stamp to become final, while no book is being copied.
+  /// How long a capture waits for its timestamp to become final, while no book is being copied.
   private static let waitMilliseconds: Int64 = 2_000
 
   enum Step {
@@ -111,7 +111,7 @@ final class NodeInspector {
       && replica.withBook { $0.ledgerSize } <= Question.ledgerCopiedMax
     let isRaw = hashing == .rawIfSmall ? isSmall : hashing != .kept
     lastBook += 1
-    // A question that names levels wants only their orders.
+    // A query for specific price levels needs only their orders.
     let namesMax = !levels.isEmpty ? 0 : hashing == .rawWithNames ? .max : Question.namesCopiedMax
     switch replica.capture(lastBook, at: stamp, isRaw: isRaw, levels: levels, namesMax: namesMax) {
     case .ready(let captured): return .index(captured)

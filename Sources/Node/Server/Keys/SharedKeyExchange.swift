@@ -23,7 +23,7 @@ final class SharedKeyExchange {
     /// This node has all that the peer had at some time since the link came up.
     var isCompared = false
     var isIntact = false
-    /// It has been told that this node's copy is intact.
+    /// Whether the peer has been notified that this node's copy is intact.
     var wasToldIntact = false
     var sent: UInt64 = 0
     /// The flag of the latest last page; nil before the first.

@@ -106,7 +106,7 @@ final class SharedKeyFile {
     }
   }
 
-  /// Waits for the write that is under way.
+  /// Waits for the write in progress.
   func close() { queue.sync {} }
 
   private func report(_ error: StartError) {

@@ -150,7 +150,7 @@ extension NodeServer {
     }
   }
 
-  /// The history thread has given up, so a node in a temporary outage would wait forever.
+  /// The history thread has failed permanently, so a node in a temporary outage would wait forever.
   func tableThreadFailed(_ error: StoreError) {
     if phase.outage?.isTemporary == true { life.phase.setOutage(nil) }
     cannotWrite("cannot write the history tables", error)
@@ -163,7 +163,7 @@ extension NodeServer {
     runtime.dropEverything()
     _ = orders.takeAll()
     for link in links.removeAll() { link.abort(reason: outage.text) }
-    // Some clients wait for answers that will never come. After reconnecting they are told to use another node.
+    // Some clients wait for answers that will never come. When they reconnect, they are advised to use another node.
     sessions.dropAll(outage.text)
   }
 
@@ -186,7 +186,7 @@ extension NodeServer {
     return reason
   }
 
-  /// Hands over, tells the clients and closes everything. The node stays a member.
+  /// Hands over, notifies the clients and closes everything. The node stays a member.
   ///
   /// To hand over, the node makes its accepted orders final and has itself dropped as a writer. So the other nodes do
   /// not wait for it, and it keeps its origin.

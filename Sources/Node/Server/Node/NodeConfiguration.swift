@@ -54,7 +54,7 @@ public struct NodeConfiguration: Sendable {
   public var keepMilliseconds: UInt64?
   /// Whether the node fetches the history that it lacks. Tests turn it off to see a node that lacks some.
   var fetchesHistory = true
-  /// Final entries that may wait in memory for the audit tables; more are derived from the log later.
+  /// How many final entries may wait in memory for the history tables. Further entries are derived from the log later.
   public var auditBacklogMax = ControlGroup.own.fit(400_000, unitBytes: 512, parts: 8)
   /// How near the process is to its memory limit; nil without one.
   package var memoryUse: @Sendable () -> MemoryUse? = { nil }

@@ -155,7 +155,7 @@ extension NodeServer {
     outbox.flush()
   }
 
-  /// Polls the thread of the tables, serves the reads that wait for it, and wakes it if it is time.
+  /// Polls the history thread, serves the reads that wait for it, and wakes it when that is due.
   private func tendTables() {
     guard phase.isServing else { return }
     let now = NIODeadline.now()

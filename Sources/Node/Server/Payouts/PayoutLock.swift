@@ -76,7 +76,7 @@ final class PayoutLock: NodePart {
     return true
   }
 
-  /// Leaves out the success of withdrawals that were under way when the lock came.
+  /// Omits the success reports of withdrawals that were in flight when payouts were locked.
   func withoutPayouts(_ reports: [OrderReport], for session: ClientSession) -> [OrderReport] {
     // Orders pass here, so the cheap tests come first. A lock in the book is announced within a second.
     let mayBeLocked =
@@ -116,7 +116,7 @@ final class PayoutLock: NodePart {
     for (peer, _) in links.all { sendIncidents(to: peer) }
   }
 
-  /// Reaches the writers if this node is none, and all upgraded nodes before rules 5.
+  /// This informs the writers if this node is not one itself, and all upgraded nodes before protocol version 5.
   func sendIncidents(to peer: PeerIndex) {
     // Earlier versions end a link at a frame that they do not know.
     guard mayTestify, let link = links[peer], replica.rules(of: peer) ?? .first >= .budgets else { return }
@@ -149,7 +149,7 @@ final class PayoutLock: NodePart {
         Submission(session: SessionID(0), firstRequest: 0, commands: [.lockPayouts(incident)], wantsReports: false)))
   }
 
-  /// Called every second. A peer ignores the word of a member whose admission it has not seen yet.
+  /// Called every second, because a peer ignores reports from a member whose admission it has not seen yet.
   func repeatIncidents() {
     guard !openSetBacks.isEmpty else { return }
     for (peer, _) in links.all { sendIncidents(to: peer) }

@@ -150,7 +150,8 @@ final class Connector: NodePart, ConnectionOwner, @unchecked Sendable {
     let isExpelled = refusal == Denial.expelled.refusal && wasDialled
     let lacksSecure = refusal == Denial.plainNode.refusal && !configuration.isSecure
     guard refusal.code == .duplicate || isUninvited || isExpelled || lacksSecure else { return }
-    // An open joiner stops at once: members of earlier versions cannot tell that it is open, and would send it the log.
+    // A joiner without `--secure` stops at once: members of earlier versions cannot detect that it runs without it, and
+    // would send it the log.
     guard links.noteRefusal() || lacksSecure && isUninvited, !replica.isOnlyMember else { return }
     life.stopForGood("no peer admits this node: \(refusal.text)")
   }

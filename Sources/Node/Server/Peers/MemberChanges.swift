@@ -168,7 +168,7 @@ final class MemberChanges: NodePart {
 
   func left() {
     logger.notice("this node has left the cluster")
-    // The mark tells the members not to report this node as missing.
+    // The departure mark keeps the members from reporting this node as missing.
     if let mark = access.roster.departureMark(of: configuration.key.publicKey) { expelOrLog([mark]) }
     let file = LeftFile(in: configuration.dataDirectory)
     do { try disk.writeSmallFile { () throws(StartError) in try file.create() } } catch {

@@ -41,7 +41,7 @@ final class PartedPeers {
     !peers.isEmpty && link.established?.publicKey.flatMap { peers[$0]?.boot } == link.tag
   }
 
-  /// The peers that are told the extent again.
+  /// The peers to which this node's `FinalExtent` is sent again.
   func dueRepeats(among linked: @autoclosure () -> [PeerIndex], at now: NIODeadline) -> [PeerIndex] {
     guard now < repeatsUntil else { return [] }
     return peers.isEmpty ? Array(linked().shuffled().prefix(Self.repeatFanout)) : linked()

@@ -33,7 +33,7 @@ extension AccountOrder {
       preventedLots: state.preventedLots, triggered: state.triggeredStamp, changed: state.changedStamp,
       refersTo: state.refersTo)
     detail.listClientID = listClientID
-    // The book drops it with some later entry, but clients may have been told before.
+    // The book removes an expired order with some later entry, but clients may have been notified earlier.
     if state.status == .expired { changed = state.order.expiry }
   }
 }

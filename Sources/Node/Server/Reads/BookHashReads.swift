@@ -19,7 +19,7 @@ final class BookHashReads: NodePart {
     reads.gate.count(at: .bookHash) == 0 && pause.restEnd <= .now() && replica.prepareBookHash()
   }
 
-  /// What a read needs that names the book hash.
+  /// The requirements of a read whose answer includes the book hash.
   func needs(of book: BookState) -> ReadNeeds {
     ReadNeeds(book: book, worker: isReady() ? nil : .bookHash)
   }

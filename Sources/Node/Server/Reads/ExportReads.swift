@@ -67,7 +67,7 @@ final class ExportReads: NodePart {
     return max(waited, attested == 0 ? .zero : Checkpoint.lastStamp(attested))
   }
 
-  /// Answers with the entries that are final now. It waits for the tables only if they lack one of those.
+  /// Answers with the admin entries that are final now. It waits for the history tables only if they lack one of them.
   func sendAdminEntries(before: UInt64?, count: Int, _ call: ClientCall, _ admission: Admission) throws {
     guard replica.adoptedRules >= .shares else { return call.refuse(.listsNoAdminEntries) }
     finalFeed.collectFinal()

@@ -4,9 +4,10 @@ import Storage
 
 /// Why the node's memory and its history tables together cannot give a complete answer.
 enum HistoryGap: Error, Equatable {
-  /// Memory has forgotten what the tables do not have yet. They need this many final entries and fills.
+  /// Rows were evicted from memory before the history tables got them. The tables must reach this many final entries
+  /// and fills.
   case behind(entries: UInt64 = 0, fills: UInt64 = 0)
-  /// The answer reaches back before the start of the tables.
+  /// The answer needs rows from before the start of the history tables.
   case beforeBeginning
 }
 
@@ -48,7 +49,7 @@ struct RecentRows<Row: Sendable>: Sendable {
 /// It holds no reference to the node, so that long lists can be read on another thread.
 struct HistoryReader {
   let store: StoreReader
-  /// Nil if nothing that is asked about can be older than the tables.
+  /// Nil if the query cannot concern anything older than the history tables.
   let beginning: HistoryBeginning?
 
   // MARK: Trades
@@ -88,7 +89,7 @@ struct HistoryReader {
     return rows
   }
 
-  /// Numbers of the trades in the tables that a window is about; nil if there is none.
+  /// The numbers of the trades in the history tables that a window covers; nil if there are none.
   private func numbers(_ window: HistoryWindow) throws -> ClosedRange<UInt64>? {
     var first = max(window.first, 1)
     if window.first == 0, window.since > 0 {
@@ -166,7 +167,7 @@ struct HistoryReader {
 }
 
 extension FinalOrder {
-  /// A row with the sums of its fills. If some of them are gone, it has no stamp, like an order from a snapshot.
+  /// A row with the sums of its fills. If some fills are gone, the order has no timestamp, like one from a snapshot.
   init(_ row: OrderState, summing fills: [StoredFill]) {
     self.init(row)
     for fill in fills { count(fill) }
@@ -175,7 +176,7 @@ extension FinalOrder {
 }
 
 extension StoreReader {
-  /// Where the tables begin; nil if that is before `earliest`, so that they have all that is asked about.
+  /// Where the history tables begin; nil if that is before `earliest`, so that they cover the whole query.
   func historyBeginning(asking earliest: Stamp) throws -> HistoryBeginning? {
     try historyBeginning().flatMap { earliest > $0.stamp ? nil : $0 }
   }

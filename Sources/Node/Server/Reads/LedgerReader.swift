@@ -2,7 +2,7 @@ import RialtoClient
 
 /// Answers `MoneyQuestion`s from one book.
 struct LedgerReader {
-  /// The stamp that answers carry.
+  /// The timestamp that answers carry.
   let stamp: Stamp
   /// Later entries are not final.
   let point: LedgerPoint

@@ -21,7 +21,7 @@ final class LedgerReads: NodePart {
   private let hashReads: BookHashReads
   private let auditor: FundsAuditor
   private var restEnd = NIODeadline.distantPast
-  /// The questions that were admitted to the current look.
+  /// The queries that were admitted to the current shared read of the final book.
   private var questions: [(question: MoneyQuestion, call: ClientCall)] = []
 
   init(
@@ -32,10 +32,10 @@ final class LedgerReads: NodePart {
     (self.reads, self.quorum, self.hashReads, self.auditor) = (reads, quorum, hashReads, auditor)
   }
 
-  /// Adds a question to the current look.
+  /// Adds a query to the current shared read of the final book.
   func addToLook(_ question: MoneyQuestion, _ call: ClientCall) { questions.append((question, call)) }
 
-  /// Answers the questions and updates the followers, all from one look at the final book.
+  /// Answers the queries and updates the subscribers, all from one read of the final book.
   private func lookAtLedger(_ questions: [(question: MoneyQuestion, call: ClientCall)]) {
     finalFeed.collectFinal()
     guard replica.healthState.serves else {
@@ -72,7 +72,7 @@ final class LedgerReads: NodePart {
       withheldSince: session?.booksPaidOut == true ? nil : payouts.withheldSince)
   }
 
-  /// Answers a question that shares no look at the final book.
+  /// Answers a query on its own, outside the shared read of the final book.
   func answer(_ question: MoneyQuestion, _ read: ClientRead, isFinal: Bool) {
     let call = read.call
     // Only a look can count open orders.

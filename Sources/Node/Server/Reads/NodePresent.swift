@@ -13,7 +13,7 @@ final class NodePresent {
   private static let keptEntriesMax = 500_000
   private static let pauseMillisecondsMin: Int64 = 125
   private static let pauseMillisecondsMax: Int64 = 30_000
-  /// One step of copying the present takes a millisecond or two, mostly for fresh pages.
+  /// One step of copying the read model takes a millisecond or two, mostly for fresh memory pages.
   private static let imageStepBytes = 1 << 21
   /// An incomplete copy is freed if nobody asks for it during this many ticks.
   private static let imageIdleTicksMax = 2_000
@@ -50,8 +50,8 @@ final class NodePresent {
     (completion, pauseMilliseconds) = (.waiting(until: .now()), Self.pauseMillisecondsMin)
   }
 
-  /// Loads the present for a replica that has restored its snapshot and is about to replay the log after it.
-  /// - Returns: false if neither a saved present nor the tables can be read.
+  /// Loads the read model for a replica that has restored its snapshot and is about to replay the log after it.
+  /// - Returns: false if neither a saved read model nor the history tables can be read.
   func load(restoredEntries: UInt64, _ admission: Admission, logger: Logger) -> Bool {
     reset(to: PresentState(), needsSaving: false)
     guard restoredEntries > 0 else { return true }
@@ -82,8 +82,8 @@ final class NodePresent {
 
   // MARK: Copies for other threads
 
-  /// Copies some more of the present.
-  /// - Returns: nil until the copy is complete; ask again at the next tick.
+  /// Copies the next part of the read model.
+  /// - Returns: nil until the copy is complete; call it again at the next tick.
   func image() -> PresentImage? {
     imageIdleTicks = 0
     guard let image = state.continueImage(bytes: Self.imageStepBytes) else { return nil }
@@ -163,14 +163,14 @@ extension PresentState {
       beginning: TradeMark(number: fills, stamp: key.stamp))
   }
 
-  /// As of where the tables end.
+  /// Builds the read model as of the end of the history tables.
   /// - Complexity: O(orders + fills).
   convenience init(tables store: StoreReader, beginning: HistoryBeginning?) throws {
     let instruments = try store.instruments().compactMap { dot, entry -> (Dot, Instrument)? in
       if case .command(.instrument(let instrument)) = entry.payload { (dot, instrument) } else { nil }
     }
     var open = try store.openOrders()
-    // An order without a stamp says that its sums lack the older fills.
+    // A zero timestamp marks an order whose sums lack the older fills.
     for place in open.indices where open[place].filledLots > 0 && open[place].stamp <= beginning?.stamp ?? .zero {
       open[place].stamp = .zero
     }

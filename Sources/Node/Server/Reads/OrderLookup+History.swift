@@ -118,7 +118,7 @@ extension OrderLookup {
     }
   }
 
-  /// The newest trades, newest first. Those of the tentative tail come before the final ones, unless `isFinal`.
+  /// The newest trades, newest first. Tentative trades come before the final ones, and are left out if `isFinal`.
   func newestTrades(_ symbol: Symbol?, _ count: Int, isFinal: Bool, _ replica: borrowing Replica) throws -> ReadPlan {
     let dot = symbol.flatMap { replica.instrument($0) }
     if let symbol, dot == nil { throw RequestRefusal(.unknownSymbol, "no instrument \(symbol)") }

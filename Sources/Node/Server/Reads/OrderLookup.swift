@@ -6,7 +6,8 @@ import Storage
 /// The current state of an order that a client has looked up.
 struct FoundOrder {
   var order: FinalOrder
-  /// The dot by which the client knows it from now on: the one that it asked for, unless that only repeats the order.
+  /// The order id that the client uses from now on. It is the id in the query, unless that entry was only a duplicate
+  /// of the order.
   var name: Dot
   /// No rollback can change it.
   var isFinal: Bool
@@ -20,7 +21,7 @@ enum ReadPlan {
   case deny(QueryAnswer)
   /// The answer may lack events from before this node's history. It is sent if no peer has a better one.
   case askPeers(fallback: QueryAnswer)
-  /// Read a list from the tables, on another thread. No row that is asked about is older than `earliest`.
+  /// Read a list from the history tables, on another thread. No requested row is older than `earliest`.
   case readTables(earliest: Stamp, @Sendable (HistoryReader) throws -> QueryAnswer)
 }
 
@@ -37,7 +38,7 @@ struct SearchedRows: Sendable {
     let all: [StoredFill]
     /// Lacks the fills whose other order was dropped.
     let owned: [OwnedFill]
-    /// The tables had so many fills in all, and ended at this stamp.
+    /// At the time of the search, the history tables had this many fills in total, and ended at this timestamp.
     let held: UInt64
     let stamp: Stamp
 
@@ -137,9 +138,9 @@ struct OrderLookup {
     }
   }
 
-  /// An order of the tentative book, with what only its entry tells.
+  /// The state of an order in the tentative book, including the fields that only its entry has.
   private func state(of resting: RestingOrder, _ replica: borrowing Replica) -> (state: OrderState, isFinal: Bool) {
-    // Any stamp but zero marks a trailing stop that has been triggered.
+    // Any non-zero timestamp marks a trailing stop that has been triggered.
     var state = OrderState(resting, at: Stamp(1))
     state.trackingStamp = .zero
     guard let final = present.state.order(resting.dot)?.state else {
@@ -166,7 +167,7 @@ struct OrderLookup {
       let (dot, isRepetition) = try resolve(named, replica)
       if var found = try find(dot, isFinal: isFinal, replica) {
         if !isRepetition { found.name = named }
-        // Its client has never heard the dot of the entry that only rejects it.
+        // The client has never seen the id of the entry that only rejects the order.
         if case .client = reference, found.order.state.rejectCause == .sealed { found.name = found.order.state.name }
         return found.order.state.order.account == account ? found : nil
       }
@@ -187,11 +188,11 @@ struct OrderLookup {
     guard try admission.file.historyBeginning(asking: earliest) == nil else { throw HistoryGap.beforeBeginning }
   }
 
-  /// The same for the orders since the tables begin.
+  /// Like `requireWholeHistory`, but only for the orders since the start of the history tables.
   private func requireTables() throws {
-    // A search for a name has checked the tables against the memory of its own time.
+    // A search by client order id has already checked the history tables against what was in memory at that time.
     let forgotten = searched.names.values.contains(.none) ? 0 : present.state.entriesForgotten(of: account)
-    // Only the tables know void entries.
+    // Only the database has void entries.
     guard admission.file.counts().entries >= forgotten, admission.hasFiledCuts else {
       throw HistoryGap.behind(entries: forgotten)
     }
@@ -235,7 +236,7 @@ struct OrderLookup {
     return FinalOrder(row, summing: try storedFills(of: dot, through: row.changedStamp).all)
   }
 
-  /// - Parameter stamp: searches again if the tables had not reached it at the last search, but have now.
+  /// - Parameter stamp: search again if the history tables have reached this timestamp since the last search.
   func storedFills(of dot: Dot, through stamp: Stamp = .zero) throws -> SearchedRows.Fills {
     if let fills = searched.fills[dot], fills.stamp >= min(stamp, admission.file.auditPosition.stamp) { return fills }
     guard searched.fillSearchesLeft > 0 else {
@@ -281,7 +282,7 @@ struct OrderLookup {
     let recent = present.state.recentFills(of: terms.instrument, for: terms.account)
     let newest = recent.fills.filter { $0.fill.maker == dot || $0.fill.taker == dot }
     if newest.count >= order.fillCount { return (newest.suffix(Int(order.fillCount)), nil) }
-    // Memory may have forgotten more fills while the tables were searched.
+    // More fills may have been evicted from memory while the history tables were searched.
     let stored = try storedFills(of: dot, through: min(order.state.changedStamp, recent.forgotten.stamp))
     let all = stored.owned + newest.filter { $0.fill.number > stored.held }
     if all.count >= order.fillCount { return (Array(all.prefix(Int(order.fillCount))), nil) }
@@ -317,7 +318,8 @@ struct OrderLookup {
     }
   }
 
-  /// The order that a dot stands for now: another one if that was void and was sent again, or only repeats it.
+  /// The order that an id now refers to. That is another order if the entry was void and resubmitted, or is a
+  /// duplicate.
   func resolve(_ dot: Dot, _ replica: borrowing Replica) throws -> (dot: Dot, isRepetition: Bool) {
     let known = try present.state.order(dot)?.state ?? admission.tables.order(dot)
     let remembered = replica.withBook { $0.order(account: account, named: dot) }
@@ -342,7 +344,7 @@ struct OrderLookup {
     present.state.orders(of: account, changedAfter: admission.file.counts().entries) { hasName($0.order) }.map(\.state)
   }
 
-  /// The order that a name stands for, among the tables' best one and those that are newer than the tables.
+  /// Picks the order that an id refers to, from the best match in the history tables and the orders that are newer.
   private static func namesake(_ stored: OrderState?, _ newer: [OrderState]) -> OrderState? {
     (newer + [stored].compactMap(\.self)).min {
       ($0.namesakeRank, $1.stamp, $1.dot) < ($1.namesakeRank, $0.stamp, $0.dot)

@@ -71,7 +71,7 @@ final class OrderReads: NodePart {
     serve(read, admission) { [self] in try $0.answer(question, replica) }
   }
 
-  /// - Parameter mayWait: false once the read has waited for the tables.
+  /// - Parameter mayWait: false once the read has waited for the history tables.
   private func serve(
     _ read: HistoryRead, _ admission: Admission, mayWait: Bool = true, searched: SearchedRows = SearchedRows(),
     _ plan: @escaping (OrderLookup) throws -> ReadPlan

@@ -86,7 +86,7 @@ final class PeerQueries {
 }
 
 extension HistoryQuestion {
-  /// Asks a peer the same question.
+  /// Sends the same query to a peer.
   func forward(to client: RialtoClient) async throws -> QueryAnswer {
     let answer = try await client.record(.history(self))
     // A member of an earlier version answers like this if it also joined from a snapshot.
@@ -98,7 +98,7 @@ extension HistoryQuestion {
 }
 
 extension ListQuestion {
-  /// Asks a peer the same question.
+  /// Sends the same query to a peer.
   func forward(to client: RialtoClient) async throws -> QueryAnswer {
     let page = try await client.lists(self)
     // The peer may be behind this node, or may know the list only from a snapshot, too.

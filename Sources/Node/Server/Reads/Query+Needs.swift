@@ -1,15 +1,16 @@
 import NIOCore
 import RialtoClient
 
-/// What each query declares to the gate. A new query does not compile until it is named here.
+/// The requirements that each query declares to the read gate. A new query does not compile until it is listed here.
 extension Query {
   /// How long a status waits for the hash of the trades. Clients wait ten seconds for an answer.
   private static let statusPatience = TimeAmount.seconds(8)
 
-  /// What it needs before the node looks at anything. A lookup that then misses rows asks the gate again.
+  /// The conditions that must hold before the node reads anything. A lookup that then misses rows waits at the gate
+  /// again.
   var needs: ReadNeeds {
     switch self {
-    // Even the only member waits: while it is idle, its final stamp is far behind the present.
+    // Even a sole member waits: while it is idle, its final timestamp is far behind the current time.
     case .money(.totals): return .majority(book: .whole)
     case .book, .order, .openOrders, .trades, .finality, .money:
       guard case .atLeast(let stamp, let wait)? = level else { return ReadNeeds(book: .whole) }

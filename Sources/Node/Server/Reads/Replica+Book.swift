@@ -5,7 +5,7 @@ import RialtoClient
 extension Replica {
   /// Delisted ones too.
   var listings: [Listing] { withBook { $0.listings } }
-  /// Those that are not delisted: no two have the same symbol.
+  /// The instruments that are not delisted. No two of them have the same symbol.
   var instruments: [(dot: Dot, instrument: Instrument)] { withBook { $0.instruments } }
 
   func instrument(_ symbol: Symbol) -> Dot? { instruments.first { $0.instrument.symbol == symbol }?.dot }

@@ -39,9 +39,9 @@ final class StatementReads: NodePart {
     }
   }
 
-  /// Sends the page of the first member that has it, or else names the earliest time that any member has.
+  /// Sends the page from the first member that has it, or else reports the earliest time that any member has.
   ///
-  /// A busy member may have the page, so the client is told to retry.
+  /// A busy member may have the page, so the client is advised to retry.
   private func forward(_ range: MovementRange, _ call: ClientCall, own: (begins: Stamp, lasting: Stamp)) {
     let earliest = Mutex(own)
     orderReads.askPeers(for: call) { client in

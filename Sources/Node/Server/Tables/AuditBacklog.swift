@@ -11,7 +11,7 @@ struct AuditBacklog: Sendable {
   /// The same for their events. A merge may copy the whole run, and one entry can have megabytes of them.
   static let mergedWords = 65_536
 
-  /// The limits of entries allow each so many words of events: those of a fill.
+  /// The limits on entries allow this many words of events per entry, which is what one fill needs.
   static let wordsPerItem = 10
 
   /// Oldest first; none is empty.
@@ -62,8 +62,8 @@ struct AuditBacklog: Sendable {
     isKeeping = keeps
   }
 
-  /// Drops the entries that every reader now finds in the tables.
-  /// - Returns: whether they need the log no longer.
+  /// Drops the entries that every reader now finds in the history tables.
+  /// - Returns: whether the tables have just passed the gap, and no longer need entries from the log.
   mutating func forget(through position: OrderKey) -> Bool {
     let written = runs.prefix { $0.lastKey ?? .zero <= position }.count
     items -= runs[..<written].reduce(0) { $0 + $1.items.count }
@@ -82,7 +82,7 @@ struct AuditBacklog: Sendable {
     return part
   }
 
-  /// The entries after a position, through the run with which their events reach so many words.
+  /// Counts the entries after a position, through the run in which their events reach `wordsMax` words.
   func count(after position: OrderKey, wordsMax: Int) -> Int {
     var (entries, words) = (0, 0)
     for run in runs where words < wordsMax && run.lastKey ?? .zero > position {

@@ -17,9 +17,9 @@ struct AuditReplay: ~Copyable {
   /// The position of the next read in each origin's log.
   private var bases: [LogBase]
 
-  /// - Parameter state: a snapshot of which the tables have everything; nil for the beginning of the log.
+  /// - Parameter state: a snapshot that the history tables have reached; nil for the beginning of the log.
   init(from state: consuming SnapshotContents?) {
-    // It closes no checkpoints, so it needs neither the cluster nor the final stamp.
+    // This replay closes no checkpoints, so it needs neither the cluster id nor the final timestamp.
     replay = HistoryReplay(cluster: .zero, finalThrough: .zero, from: state)
     bases = replay.bases
   }

@@ -47,7 +47,7 @@ struct AuditWriter: ~Copyable {
     return true
   }
 
-  /// From the newest sound snapshot of which the tables have everything, or from the beginning of the log.
+  /// Starts from the newest intact snapshot that the history tables have reached, or from the beginning of the log.
   private static func begin(_ store: Store) throws -> AuditReplay {
     for info in store.reader.snapshots.reversed() where info.entries <= store.reader.counts().entries {
       let snapshot = try store.reader.snapshot(info)

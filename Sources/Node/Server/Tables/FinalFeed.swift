@@ -50,7 +50,7 @@ final class FinalFeed: NodePart {
     for session in market.removeAll() + followers.removeAll() { session.drop(ClientError.wrongBookGoodbye) }
   }
 
-  /// Saves the present, and fetches a complete one from a peer if this one began with a snapshot.
+  /// Saves the read model, and fetches a complete one from a peer if this one began with a snapshot.
   func tendPresent() {
     collectFinal()
     if replica.isBookProven, phase.isActive { tendRepair() }
@@ -78,7 +78,7 @@ final class FinalFeed: NodePart {
     }
   }
 
-  /// - Returns: whether the tables are under repair. The present and the subscribers then do not get the run.
+  /// - Returns: whether the history tables are under repair. The read model and subscribers then do not get the run.
   private func takeForRepair(_ run: AppliedRun) -> Bool {
     if let rewind = run.rewind { tableRepair.begin(at: rewind.snapshot) }
     guard tableRepair.isUnderWay else { return false }

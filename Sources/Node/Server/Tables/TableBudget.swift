@@ -8,12 +8,12 @@ import Resources
 /// high. Then orders have priority: the tables get only the time that the machine's processors and the cgroup's quota
 /// have to spare.
 struct TableBudget {
-  /// Final entries a second. At lower rates the tables catch up even on a machine that is never idle.
+  /// Final entries per second. At lower throughput the history tables catch up even on a machine that is never idle.
   static let highRate = 100 * min(1_000, ControlGroup.own.milliprocessors ?? .max)
   /// The least share of the time, in thousandths, for a few seconds after a client has asked for missing rows.
   private static let wantedPerMille: Int64 = 300
   private static let wantedSeconds: Int64 = 10
-  /// The least time that is granted at once: the tables save up for a whole run.
+  /// The least time that is granted at once: the budget accumulates until it covers a whole run.
   private static let grant = TimeAmount.milliseconds(100)
   /// The limit of time that is saved up or owed.
   private static let savedMax = TimeAmount.milliseconds(500)
@@ -27,7 +27,7 @@ struct TableBudget {
   private var lastBusy: NIODeadline
   private var wantedUntil: NIODeadline
   private var last: NIODeadline
-  /// All the time that the tables have taken, as far as it is counted.
+  /// The total time spent on writing the history tables, as far as it has been counted.
   private var spent = TimeAmount.zero
   private var saved = TimeAmount.zero
   private var look: (at: NIODeadline, times: ProcessorTimes?)?
@@ -53,10 +53,10 @@ struct TableBudget {
     recentEntries = (recentEntries + Double(entries - min(entries, final.entries))) / (1 + age)
   }
 
-  /// For how long they may be written now.
+  /// How long the history tables may be written now.
   /// - Parameters:
-  ///   - total: all the time that the tables have taken.
-  ///   - needsLog: whether they lack entries that memory no longer has.
+  ///   - total: the total time spent on writing them.
+  ///   - needsLog: whether they lack entries that are no longer in memory.
   mutating func allowance(
     at now: NIODeadline, spent total: TimeAmount, needsLog: Bool,
     processors: () -> ProcessorTimes? = ProcessorTimes.now

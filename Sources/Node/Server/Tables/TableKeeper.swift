@@ -25,12 +25,12 @@ final class TableKeeper {
   private(set) var backlog = AuditBacklog()
   private var budget = TableBudget()
   private var lastAccepted: UInt64 = 0
-  /// Whether a reader wants the tables written now.
+  /// Whether a reader needs the history tables to be written now.
   private var isUrgent = false
   private var isSuspended = false
   private var lastWaking = NIODeadline.now()
   private var lastFinal = NIODeadline.distantPast
-  /// When the latest run began, or when the tables last lacked nothing.
+  /// When the latest run began, or when the history tables were last up to date.
   private var lastRun = NIODeadline.now()
   private var nextReplay = NIODeadline.now()
   private var nextCheck = NIODeadline.now()
@@ -46,14 +46,14 @@ final class TableKeeper {
 
   // MARK: The backlog
 
-  /// Final entries that are not in the audit tables yet.
+  /// The number of final entries that are not in the history tables yet.
   func lag(_ replica: borrowing Replica) -> UInt64 {
     let position = disk.tables.auditPosition
     guard backlog.isBehind(position) else { return UInt64(backlog.count(after: position)) }
     return replica.finalEntries - min(replica.finalEntries, disk.tables.counts.entries)
   }
 
-  /// The refusal of a read that needs rows which the tables still lack.
+  /// The refusal of a read that needs rows which are not in the history tables yet.
   func lagRefusal(_ replica: borrowing Replica) -> RequestRefusal {
     let entries = max(lag(replica), 1).counted("entry")
     return RequestRefusal(.busy, "order history is \(entries) behind here; \(RequestRefusal.retryAdvice)")
@@ -66,8 +66,8 @@ final class TableKeeper {
     return backlog.append(run)
   }
 
-  /// Stops keeping entries early if so many are about to become final that the tables fall behind anyway. The limit is
-  /// lower for a joining node, which fetches history in pieces.
+  /// Stops buffering entries early if enough are about to become final that the history tables will fall behind anyway.
+  /// The limit is lower for a joining node, which fetches history in pieces.
   func anticipate(_ replica: borrowing Replica) {
     guard replica.isBusy else { return }
     let limit = replica.member == nil ? backlogMax / 10 : backlogMax
@@ -86,19 +86,19 @@ final class TableKeeper {
     backlog.fallBehind()
   }
 
-  /// Prepares for a new replica, whose final entries continue where the tables end.
+  /// Prepares for a new replica, whose final entries continue where the history tables end.
   func reset() {
     (backlog, isSuspended) = (AuditBacklog(), false)
     disk.forgetAudit()
   }
 
-  /// Writes no final entries until `resume`, because the tables are about to be rolled back.
+  /// Writes no final entries until `resume`, because the history tables are about to be rolled back.
   func suspend() {
     isSuspended = true
     backlog.fallBehind()
   }
 
-  /// The log supplies the entries after the tables' end.
+  /// Resumes writing. The log supplies the entries after the end of the history tables.
   func resume() { isSuspended = false }
 
   // MARK: The thread
@@ -169,7 +169,7 @@ final class TableKeeper {
     disk.wake(audit, onProgress: onProgress)
   }
 
-  /// Has the tables written at the next chance.
+  /// Requests that the history tables be written at the next opportunity.
   func hurry() { isUrgent = true }
 
   /// The same unless entries keep coming: a client that asks often must not make the runs short.
@@ -177,7 +177,7 @@ final class TableKeeper {
     if lastFinal + .milliseconds(Self.quietMilliseconds) <= .now() { hurry() }
   }
 
-  /// Gives the tables more time for a while, because a client has asked for rows that they lack.
+  /// Gives the history tables more time for a while, because a client has requested rows that they lack.
   func prioritize() {
     isUrgent = true
     budget.want(at: .now())

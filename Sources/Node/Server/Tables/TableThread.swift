@@ -35,9 +35,10 @@ final class TableThread: @unchecked Sendable {
     var time = TimeAmount.zero
   }
 
-  /// A node that is told to stop leaves more to its next start.
+  /// The most transactions that a stopping node runs. It leaves the remaining commits to its next start.
   private static let partsAtTheEnd = 8
-  /// On full processors the event loop goes first. With a much lower priority, other programs could starve the tables.
+  /// When the processors are saturated, the event loop goes first. With a much lower priority, other programs could
+  /// starve this thread.
   private static let niceness: Int32 = 5
 
   typealias Chore = @Sendable (Store) throws(StoreError) -> Void
@@ -101,8 +102,8 @@ final class TableThread: @unchecked Sendable {
     }
   }
 
-  /// Waits for the step that is under way, and keeps the thread from another one while `body` runs.
-  /// - Parameter filing: first file all commits, and do what waits besides.
+  /// Waits for the step in progress, and keeps the thread from starting another while `body` runs.
+  /// - Parameter filing: first copy all journal commits into the database, and do the other pending work.
   func borrow<Value>(filing: Bool = true, _ body: (Store) throws -> Value) throws -> Value {
     condition.withLock {
       loans += 1
@@ -120,7 +121,7 @@ final class TableThread: @unchecked Sendable {
     return try body(store)
   }
 
-  /// Prepares for another backlog, which continues where the tables end.
+  /// Prepares for another backlog, which continues where the history tables end.
   /// - Precondition: the store is borrowed.
   func forgetAudit() {
     writer = AuditWriter()
@@ -148,9 +149,9 @@ final class TableThread: @unchecked Sendable {
 
   // MARK: Work
 
-  /// Files the commits, and then does what waits besides.
-  /// - Parameter parts: at most so many transactions; after a long lock there may be gigabytes.
-  /// - Returns: whether all that was there at the start is done.
+  /// Copies the journal's commits into the database, and then does the other pending work.
+  /// - Parameter parts: at most this many transactions; after a long lock, gigabytes may be pending.
+  /// - Returns: whether all work that was pending at the start is done.
   /// - Precondition: on the thread, or while the store is borrowed.
   @discardableResult
   func file(parts: Int = .max) throws(StoreError) -> Bool {

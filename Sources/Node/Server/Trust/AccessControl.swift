@@ -25,7 +25,7 @@ final class AccessControl: NodePart {
   private var fileLimits: [AccountID: AccountLimits]
   /// How many departures were sent to each peer without TLS, by its boot number. Looked up only.
   private var departuresSent: [UInt64: Int] = [:]
-  /// The accounts for which removed keys could trade, until the replica is told; nil for all.
+  /// The accounts for which removed keys could trade, kept until the replica is notified; nil stands for all accounts.
   private var revoked: Set<AccountID?> = []
   private(set) var refusals = RefusalTally(reasons: Denial.Reason.allCases.map(\.rawValue))
 
@@ -66,7 +66,7 @@ final class AccessControl: NodePart {
     }
   }
 
-  /// A key is gone, and this node cannot tell whose it was.
+  /// Called when a key was removed and this node cannot determine its account.
   func revokeAll() { revoked.insert(nil) }
 
   func takeRevoked() -> [AccountID?] { revoked.isEmpty ? [] : Array(exchange(&revoked, with: [])) }
@@ -197,7 +197,7 @@ final class AccessControl: NodePart {
         excess = allowance.takeOrders(orders, of: account, now: now) { openOrders() + taken }
         if excess == nil { taken += orders }
       } else if case .transfer(let transfer) = command, transfer.idOwner == account {
-        // The ledger keeps every payment's id, and has room for only so many.
+        // The ledger keeps every payment's id, and its capacity for them is limited.
         excess = allowance.takeTurns(1, of: account, now: now)
       } else {
         allowance.noteCancel()
@@ -226,7 +226,7 @@ final class AccessControl: NodePart {
     let keys = policy.expelled.filter { link.isSecure || Departure.isMark($0) }
     guard !keys.isEmpty else { return }
     if !link.isSecure {
-      // A node from before TLS ends the link at this frame. So each process is told once, not on every link.
+      // A version from before TLS closes the link on this frame. So send it once to each process, not on every link.
       if departuresSent.count >= Limits.peerAddressesMax { departuresSent = [:] }
       guard departuresSent.updateValue(keys.count, forKey: link.tag) != keys.count else { return }
     }
@@ -244,8 +244,8 @@ final class AccessControl: NodePart {
       }
     }
     let isKnown = link.established?.publicKey.map { policy.knows($0, view) } ?? false
-    // A joiner may not know the sender yet. Marks bar nobody, and without `--secure` anybody could join and send them.
-    // Those for origins far beyond the known ones would only fill the list.
+    // A joining node may not know the sender yet. Departure marks ban nobody, and without `--secure` anybody could join
+    // and send them. Marks for origins far beyond the known ones would only fill the list.
     let marksMax = view.origins.count + ViewLimits.firstAdmissionsMax
     var invitedName: String?
     if case .invitee(_, let grant)? = link.authenticator?.principal, !grant.isForObserver { invitedName = grant.name }

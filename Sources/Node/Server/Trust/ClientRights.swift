@@ -44,7 +44,7 @@ extension Query {
     case .order: key.scopes.allows(.orders) ? .orders : .read
     case .openOrders: .read
     case .preview(let question): question.order.account == acting ? .orders : .admin
-    // Beyond every entry it tells only how long the log is: so a client learns whether its order is void.
+    // A query past the last entry reveals only the log's length, from which a client learns whether its order is void.
     case .log(_, let from, _): from == Self.endOfLog ? [] : .admin
     case .briefStatus, .present(.candles), .present(.logs), .history(.trades), .history(.checkpoints): []
     case .money(.listings), .unreadable: []
