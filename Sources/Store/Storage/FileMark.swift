@@ -11,9 +11,9 @@ package enum FileMark: UInt8, Comparable, CaseIterable, Sendable {
   case money
   /// A limit of client order ids, in an entry or in a snapshot.
   case idLimit
-  /// A view, an entry or a snapshot of rules 4.
+  /// A view, an entry or a snapshot of protocol version 4.
   case shares
-  /// The same of rules 5.
+  /// A view, an entry or a snapshot of protocol version 5.
   case budgets
 
   package static func < (left: Self, right: Self) -> Bool { left.rawValue < right.rawValue }

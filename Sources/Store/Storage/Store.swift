@@ -33,9 +33,9 @@ public final class Store {
   static let moneyFormat = 10
   /// Replaces all of them for good once an operator has set the limit of client order ids.
   static let idLimitFormat = 11
-  /// Replaces all of them for good once the cluster follows rules 4.
+  /// Permanently replaces all the formats above once the cluster uses protocol version 4.
   static let sharesFormat = 12
-  /// The same for rules 5.
+  /// The same for protocol version 5.
   static let budgetsFormat = 13
   /// The oldest format of a file that can be opened.
   static let oldestFormat = 8
@@ -103,7 +103,7 @@ public final class Store {
     try StoreSchema.check(database, identity: identity)
     // Before the first table, so that a new file is born with its page size, and synced from its first byte.
     try setDurability(database)
-    // A node that is told to stop must not first copy its write-ahead log; the next start reads it.
+    // A node that is asked to stop must not first checkpoint its write-ahead log; the next start reads it.
     _ = rialto_sqlite_no_checkpoint_on_close(database.handle)
     // The triggers record only what other programs change.
     _ = rialto_sqlite_no_triggers(database.handle)

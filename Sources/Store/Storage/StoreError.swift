@@ -31,7 +31,7 @@ public enum StoreError: Error, Equatable, Sendable {
   case corrupt(path: String, message: String)
   /// A commit in the journal is not what was written, and it is not the newest one.
   case damagedJournal(path: String, commit: UInt64)
-  /// The file names a journal that is not there, or ends before the tables do.
+  /// The file refers to a journal that is missing, or that ends before the database does.
   case missingJournal(path: String)
   /// A batch of this node's own log is damaged.
   case damagedOwnLog(LogDamage)
@@ -55,7 +55,7 @@ public enum StoreError: Error, Equatable, Sendable {
   case gap(origin: OriginIndex, expected: UInt64, found: UInt64)
   /// An applied run does not ascend in order keys.
   case disorder(after: OrderKey, found: OrderKey)
-  /// The audit tables name entries of an origin up to this sequence only.
+  /// The history tables can store an origin's entry ids only up to this sequence number.
   case sequenceTooLarge(Dot)
   /// A write failed before; nothing is written any more.
   case stopped

@@ -3,7 +3,7 @@ import Primitives
 
 /// A summary of what the store has written so far, for other threads to read.
 package struct StoreProgress: Sendable {
-  /// The newest journal commit that the tables hold, and the newest of those that is synced.
+  /// The newest journal commit that the database holds, and the newest one that is also synced there.
   package internal(set) var filed: UInt64 = 0
   var synced: UInt64 = 0
   /// Covers filed commits only.

@@ -1,6 +1,6 @@
 /// The SQL schema of a node's file.
 enum StoreSchema {
-  // `DerivedTable` has the tables that follow from the log.
+  // `DerivedTable` lists the tables that are derived from the log.
   static let log = TableSQL("log", in: logSQL)
   static let records = TableSQL("records", in: logSQL)
   static let voidLog = TableSQL("void_log", in: voidSQL)
@@ -20,8 +20,9 @@ enum StoreSchema {
 
   /// The log, in the order of its commits.
   ///
-  /// A rowid table: without one, batches of 20 kB would move around in the key's tree. The index holds all that is
-  /// needed to merge the origins in key order; an index on stamps alone would cost another page at each commit.
+  /// It is a rowid table: without a rowid, batches of 20 kB would move around in the primary key's B-tree. The index
+  /// holds all that is needed to merge the origins by sort key. An index on timestamps alone would cost another page
+  /// per commit.
   static let logSQL = """
     CREATE TABLE identity (name TEXT PRIMARY KEY, value TEXT NOT NULL) WITHOUT ROWID;
     CREATE TABLE log (
@@ -116,8 +117,8 @@ enum StoreSchema {
     );
     """
 
-  /// The effects of final entries. A dot is one integer, origin × 10^14 + sequence, which is readable and serves as the
-  /// rowid.
+  /// The effects of final entries. An entry id is one integer, origin × 10^14 + sequence, which is readable and serves
+  /// as the rowid.
   static let auditSQL = """
     CREATE TABLE audit_state (
       id INTEGER PRIMARY KEY CHECK (id = 1),

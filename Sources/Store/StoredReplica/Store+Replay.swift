@@ -10,7 +10,7 @@ extension StoreReader {
     try SnapshotContents(snapshot.info, snapshot.bytes, cluster: identity.cluster, origins: Limits.originsMax)
   }
 
-  /// Whether a repair of the book has not ended, so that the tables may hold false rows.
+  /// Whether a repair of the book is unfinished, so that the history tables may hold wrong rows.
   package var isUnderRepair: Bool { (try? record(RecordKey.findings).map(FindingLog.init(bytes:)))?.openOfBook != nil }
 
   /// Whether a snapshot covers every entry that the log has dropped.

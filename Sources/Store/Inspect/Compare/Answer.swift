@@ -31,7 +31,7 @@ public enum Answer: Hashable, Sendable {
   /// Nil if it is not known any more, or not yet; zero if that second held nothing.
   case checkpointHashes([Hash256?])
   case trace(EntryTrace)
-  /// Nil if the tables have no such order.
+  /// Nil if the history tables have no such order.
   case fate(OrderOutcome?)
   case fork(ForkedLog?)
   /// As it was when it was found.
@@ -143,12 +143,12 @@ public struct Overview: Hashable, Sendable {
   public var checkpoint: Checkpoint?
   /// 0 if there is none.
   public var attestedByMajority: UInt64
-  /// Entries stamped below may not be kept any more; zero if all are.
+  /// Entries with earlier timestamps may have been dropped; zero if all entries are kept.
   public var logBegins: Stamp
   public var fills: UInt64
   /// Numbers of the snapshots that are kept, oldest first.
   public var snapshots: [UInt64]
-  /// Newest entry whose consequences are in the audit tables.
+  /// The newest entry whose effects are in the history tables.
   public var tables: OrderKey
   /// Empty if all is well.
   public var health: String

@@ -42,16 +42,16 @@ public struct Divergence: Sendable {
   public var agreed: CheckpointName?
   /// First kept checkpoint that both have and that differs.
   public var differing: Pair<Checkpoint>?
-  /// The interval in which the first difference lies, by its entry's stamp; else that of `differing`.
+  /// The checkpoint interval of the first difference, by its entry's timestamp; otherwise the interval of `differing`.
   public var checkpoint: UInt64?
   public var entry: EntryDifference?
   public var fill: FillDifference?
   public var book: BookDifference?
   /// By rising origin: logs that were signed twice, as either side can prove; that alone is no divergence.
   public var forks: [Fork] = []
-  /// Whose fault it is, if that can be told.
+  /// Which side is at fault, if that can be determined.
   public var culprit: Culprit?
-  /// How that can be told; and whatever else could not be compared, and why.
+  /// The evidence for `culprit`; also anything that could not be compared, and why.
   public var remarks: [String] = []
   public var cost = SearchCost()
 
@@ -90,7 +90,7 @@ public struct Divergence: Sendable {
     public var isLinked = false
     /// The author has signed exactly these bytes after exactly this history.
     public var isSigned = false
-    /// The stamp columns of its row; nil if they were not requested.
+    /// The timestamp columns of its row; nil if they were not requested.
     public var stamps: RowStamps?
 
     /// Columns of its row that say otherwise than its bytes, as far as they can be read.
@@ -138,13 +138,13 @@ public struct Divergence: Sendable {
     public var part: LedgerPart
     /// Nil on a side that lacks it; on both if the search did not reach it.
     public var items = Pair<LedgerFact>(nil, nil)
-    /// At least so many more differ.
+    /// At least this many more items differ.
     public var others = 0
   }
 }
 
 extension Divergence {
-  /// The dot of the order that a person wants to look at, if there is one.
+  /// The id of the order that is worth inspecting, if there is one.
   public var order: Dot? {
     if let order = book?.orders.left ?? book?.orders.right { return order.resting.dot }
     // Where both have one, that of the side which is right.

@@ -3,14 +3,15 @@ import EventLog
 import OrderBook
 import Primitives
 
-/// Whether the books of two replicas differ that have the same history, and at which points of it that can be told.
+/// Compares the books of two replicas that have the same history. The kind of replica determines where in that history
+/// they can be compared:
 ///
 /// | compared | at |
 /// |---|---|
-/// | two running nodes | a point that both come by |
-/// | a running node and a directory | where the node is: the directory's log is replayed, then what the node has more |
-/// | two directories | each snapshot that both have; the tables, if both stand at one entry |
-/// | a directory by itself | its snapshots and tables, where nobody else has them: with what its log leads to |
+/// | two running nodes | a point that both will pass |
+/// | a running node and a directory | the node's position: replay the directory's log, then the node's later entries |
+/// | two directories | each snapshot that both have; the history tables, if both end at the same entry |
+/// | a directory by itself | its snapshots and tables that the other side lacks, against a replay of its own log |
 extension DivergenceSearch {
   /// Two books that can be compared, and the sources that answer queries about them.
   struct Pair {
@@ -18,7 +19,7 @@ extension DivergenceSearch {
     var left: BookSummary
     var right: BookSummary
     var sources: (left: any ReplicaSource, right: any ReplicaSource)
-    /// Whose book it is if they differ, if that can be told.
+    /// Which side is at fault if the books differ, if that can be determined.
     var culprit: Divergence.Culprit?
     /// Explains a difference, where the two names do not.
     var remark: String?

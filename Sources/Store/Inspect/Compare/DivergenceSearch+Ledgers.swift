@@ -1,6 +1,6 @@
 import Captures
 
-/// The first item in which each part of two states differs. A million balances take five pairs of questions.
+/// Finds the first item in which each part of two states differs. A million balances take five pairs of queries.
 extension DivergenceSearch {
   enum LedgerVerdict {
     /// Empty if they are equal, or cannot be compared.
@@ -12,7 +12,7 @@ extension DivergenceSearch {
   mutating func compareLedgers(_ pair: Pair) async throws -> LedgerVerdict {
     let (first, second) = try await ask(pair) { .ledger(book: $0) }
     guard case .ledger(let mine) = first, case .ledger(let theirs) = second else {
-      // A node of 0.1.0 has no ledger, and does not know the question.
+      // A node of 0.1.0 has no ledger, and does not support the query.
       guard [first, second].contains(where: { if case .ledger(let one) = $0 { one.hashes != nil } else { false } })
       else { return .differences([]) }
       divergence.remarks.append("ledgers cannot be compared: \(Self.reasons(first, second))")

@@ -3,7 +3,7 @@ import Primitives
 
 /// The first entry in which two logs differ.
 extension DivergenceSearch {
-  /// Origins whose logs are searched for their first difference; of more it is told that there are more.
+  /// How many origins' logs are searched for their first difference. If more differ, the result only says so.
   private static let originsMax = 8
 
   /// - Returns: whether a difference was found.
@@ -15,7 +15,7 @@ extension DivergenceSearch {
     let through = isDeep ? min(divergence.left.finalStamp, divergence.right.finalStamp) : range.through
     guard after < through else { return false }
     var differing: [OriginIndex] = []
-    // Logs may change between two questions. A real difference shows in every attempt.
+    // Logs may change between two queries. A real difference shows in every attempt.
     for _ in 1...options.attemptsMax {
       let (mine, theirs) = try await ask(.heads(after: after, through: through, isDeep: isDeep))
       guard case .heads(let one) = mine, case .heads(let other) = theirs else {

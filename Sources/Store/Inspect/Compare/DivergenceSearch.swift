@@ -32,7 +32,7 @@ public struct DivergenceSearch: Sendable {
     /// Recomputes the hashes of logs and books from the data, instead of trusting the stored hashes. This finds at once
     /// the damage that a running node's scrubber would find later. The cost grows with the history.
     public var isDeep = false
-    /// Running nodes compare their books at a future stamp. The first attempt chooses one this far ahead.
+    /// Running nodes compare their books at a future timestamp. The first attempt chooses one this far ahead.
     public var leadMilliseconds: UInt64 = 40
     public var attemptsMax = 6
     /// Entries that a node has found to be damaged in its log: they are compared first.
@@ -44,7 +44,7 @@ public struct DivergenceSearch: Sendable {
   var hasStored: Bool { left.isStored || right.isStored }
 
   /// - Parameter signatures: checks authors' signatures.
-  /// - Throws: what a source throws; `SearchError` if an answer does not match its question.
+  /// - Throws: any error of a source; `SearchError` if an answer does not match its query.
   public static func run(
     _ left: any ReplicaSource, _ right: any ReplicaSource, signatures: any Signatures, options: Options = Options()
   ) async throws -> Divergence {

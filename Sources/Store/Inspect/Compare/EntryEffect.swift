@@ -49,7 +49,8 @@ public struct EntryEffect: Hashable, Sendable, ByteRecord {
 }
 
 extension Instrument {
-  /// The money that so many open lots lock; nil if it is not funded, or nobody can have that much.
+  /// The money that an order with this many open lots locks; nil if the instrument is not funded, or if no account can
+  /// hold that much.
   package func lock(_ side: Side, priceTicks: Int64, lots: Int64) -> Amount? {
     guard funding != nil else { return nil }
     let lots = UInt128(lots.magnitude)

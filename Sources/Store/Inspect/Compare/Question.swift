@@ -15,7 +15,7 @@ public enum Question: Hashable, Sendable {
   /// Numbers and hashes of kept checkpoints in a range, evenly spread, the last of them too.
   case checkpoints(after: UInt64, through: UInt64)
   case checkpoint(UInt64)
-  /// Where each log stands that has entries in a range of stamps.
+  /// The position of each log that has entries in a range of timestamps.
   case heads(after: Stamp, through: Stamp, isDeep: Bool)
   /// The batches that hold certain sequences of an origin.
   case places(OriginIndex, after: UInt64, Chain, at: [UInt64])
@@ -42,13 +42,13 @@ public enum Question: Hashable, Sendable {
   case damaged(OriginIndex, sequence: UInt64)
   /// The totals and the hash of a level.
   case level(book: UInt64, LevelName)
-  /// The stamps that the row of a stored batch says it has.
+  /// The timestamps that are recorded in the row of a stored batch.
   case rowStamps(OriginIndex, sequence: UInt64)
   /// Fills as they follow from the log.
   case derivedFills(from: UInt64, count: Int)
   /// The fate of an entry beyond the end of a sealed log.
   case past(Dot)
-  /// The ledger of a captured book. Nodes of 0.1.0 know neither this question nor those after it.
+  /// The ledger of a captured book. Nodes of 0.1.0 support neither this query nor the cases after it.
   case ledger(book: UInt64)
   /// The digests of a branch's sixteen children.
   case digests(book: UInt64, LedgerBranch)
@@ -56,7 +56,7 @@ public enum Question: Hashable, Sendable {
   /// An order's locks and fees, or the outcome of another command.
   case effect(Dot)
 
-  /// Sequences, numbers or prices in one question.
+  /// The most sequence numbers, other numbers or prices in one query.
   public static let partsMax = 16
   public static let fillsMax = 256
   public static let namedLevelsMax = 4
@@ -154,13 +154,13 @@ extension ByteReader {
 public enum BookPoint: Hashable, Sendable, ByteCodable {
   /// 0: what is final at the moment; a node that is asked twice may answer with two books.
   case now
-  /// 1: when everything up to this stamp is final, and nothing later is in it. A node that has gone beyond cannot say.
+  /// 1: with everything up to this timestamp final, and nothing later applied. A node that is past it cannot answer.
   case at(Stamp)
   /// 2: as the snapshot of this number has it, as it is stored.
   case snapshot(UInt64)
-  /// 3: as the audit tables have it.
+  /// 3: as stored in the history tables.
   case tables
-  /// 4: as the audit tables should have it: worked out from the log up to where they are.
+  /// 4: as the history tables should have it: derived from the log, up to their position.
   case derivedTables
   /// 5: as the snapshot of this number should have it: worked out from the log.
   case derivedSnapshot(UInt64)
@@ -192,7 +192,7 @@ public enum BookPoint: Hashable, Sendable, ByteCodable {
 
 /// Whether a query wants the cached hashes of price levels, or hashes that are recomputed from the orders.
 public enum BookHashing: UInt8, Hashable, Sendable, CaseIterable, ByteCodable {
-  /// Those that a replica keeps, which hide what has changed in memory by itself.
+  /// The hashes that a replica caches. They do not reveal memory corruption.
   case kept = 0
   /// As `raw`, unless the book exceeds `Question.ordersHashedMax` or `ledgerCopiedMax`: that would hold a node up.
   case rawIfSmall = 1

@@ -2,7 +2,7 @@ import EventLog
 import OrderBook
 import Primitives
 
-// The parts of questions and answers, field by field in the order of their bytes.
+// The parts of queries and answers, field by field in the order of their bytes.
 
 extension FieldCoder {
   /// A longer text is cut.

@@ -12,7 +12,7 @@ public protocol ReplicaSource: Sendable {
 public struct SearchCost: Hashable, Sendable {
   /// Questions that were put, to either side.
   public var exchanges = 0
-  /// The size of all questions and answers, without frame headers.
+  /// The size of all queries and answers, without frame headers.
   public var bytes = 0
 }
 

@@ -68,7 +68,7 @@ struct DerivedHistory {
     }
   }
 
-  /// Whether an entry is known with a stamp in (after, through] that lies beyond the end of the file.
+  /// Whether a known entry beyond the end of the file has a timestamp in (after, through].
   func hasLater(after: Stamp, through: Stamp) -> Bool {
     later.contains { $0.firstStamp <= through && $0.lastStamp > after }
   }

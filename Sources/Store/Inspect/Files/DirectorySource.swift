@@ -162,8 +162,8 @@ public actor DirectorySource: ReplicaSource {
     }
   }
 
-  /// The open orders and the ledger that the log leads to at the position of the tables. Fields that a book lacks
-  /// come from the tables.
+  /// The open orders and the ledger that result from replaying the log up to the position of the history tables. Fields
+  /// that a book does not have come from those tables.
   private func derivedTables() throws -> BookCapture? {
     let position = file.store.auditPosition
     var rows: [Dot: ComparedOrder] = [:]

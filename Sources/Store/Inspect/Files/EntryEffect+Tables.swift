@@ -3,7 +3,7 @@ import Primitives
 import Storage
 
 extension EntryEffect {
-  /// Reads an entry's effect from the tables.
+  /// Reads an entry's effect from the history tables.
   init(of dot: Dot, in store: StoreReader) throws(StoreError) {
     self.init()
     var found = Controls()

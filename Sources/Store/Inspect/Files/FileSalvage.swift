@@ -61,8 +61,8 @@ public enum FileSalvage {
     }
   }
 
-  /// The compacted log cannot rebuild the tables alone, so they resume from the oldest snapshot that covers the dropped
-  /// entries. Without one they are emptied, and everything is fetched.
+  /// The compacted log alone cannot rebuild the history tables, so they resume from the oldest snapshot that covers the
+  /// dropped entries. Without such a snapshot they are emptied, and everything is fetched.
   private static func resumeTables(of store: Store) throws {
     for info in store.reader.snapshots {
       let snapshot = try store.reader.snapshot(info)

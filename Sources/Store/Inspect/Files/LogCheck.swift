@@ -17,7 +17,7 @@ struct LogCheck {
   private let threads: Int
   /// The end of each log that each snapshot covers.
   private let snapshots: [(info: SnapshotInfo, bases: [LogBase])]
-  /// The stamp through which all logs are intact; nil if there is no damage.
+  /// The timestamp through which all logs are intact; nil if there is no damage.
   private(set) var soundThrough: Stamp?
 
   init(_ file: NodeFile, threads: Int) throws(StoreError) {
@@ -35,7 +35,7 @@ struct LogCheck {
     /// The last row that had a hash and a signature.
     var newest: LogRow?
     var stamp: Stamp
-    /// The stamp through which this log is intact.
+    /// The timestamp through which this log is intact.
     var soundStamp: Stamp
     var isSound = true
     var badSignatures: UInt64 = 0

@@ -4,10 +4,11 @@ import Storage
 import StoredReplica
 
 extension NodeFile {
-  /// Drops the log before the newest sound snapshot that the tables have reached, and all snapshots that no start could
-  /// use then. Other nodes join such a file's node from that snapshot. It closes this file.
-  /// - Parameter directory: of this file, which no other store has open.
-  /// - Returns: that snapshot; nil if there is none, and nothing has changed.
+  /// Drops the log before the newest intact snapshot that the history tables have reached, and all snapshots that a
+  /// start could then no longer use. Other nodes that join this file's node begin from that snapshot. It closes this
+  /// file.
+  /// - Parameter directory: this file's directory, which no other store has open.
+  /// - Returns: that snapshot; nil if there is none, in which case nothing has changed.
   package func dropLogBeforeSnapshot(in directory: String) throws -> SnapshotInfo? {
     let sound = try store.snapshots.filter { try isSound(store.snapshot($0)) }
     let entries = store.counts().entries

@@ -18,7 +18,7 @@ package struct Refounding {
   package let restore: Restore
   /// Entries that the copy held beyond its final ones. The new cluster makes them final.
   package let laterEntries: UInt64
-  /// The newest stamp of an entry that is kept.
+  /// The newest timestamp of an entry that is kept.
   package let newestStamp: Stamp
 
   private let last: ViewValue

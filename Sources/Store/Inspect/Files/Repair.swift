@@ -131,8 +131,9 @@ public struct Repair {
       }
       let isLogSound = !report.damages.contains { Self.isOfLog($0.kind) }
       if isLogSound, report.entriesLost > 0 {
-        // Only these tell the node at its start that the end of a log is lost, so that it rejoins as a new origin.
-        // Restoring the part that peers have would hide the loss, and the node may have acknowledged more than that.
+        // Only the derived tables and checkpoints show a starting node that the end of a log is lost, so that it
+        // rejoins as a new origin. Restoring the part that peers have would hide the loss, and the node may have
+        // acknowledged more.
         done.append(
           "derived tables and checkpoints: left as they are: they have \(report.entriesLost.counted("entry")) more "
             + "than the log; start the node, and its peers will send the missing entries")

@@ -30,7 +30,7 @@ package enum SnapshotComparison {
     return Damage(kind: .snapshot, number: number, order: order, found: found, expected: expected, text: text)
   }
 
-  /// Every open order of a snapshot's book, by dot; nil if it cannot be read.
+  /// Every open order of a snapshot's book, sorted by order id; nil if the snapshot cannot be read.
   package static func orders(_ bytes: [UInt8]) -> [RestingOrder]? {
     try? MatchingEngine(inSnapshot: bytes).openOrders.sorted { $0.dot < $1.dot }
   }

@@ -18,8 +18,8 @@ public struct StoreInspector {
     store.setChainStarts(register.origins.map { HashChain.start(cluster: cluster, origin: $0.origin, sha) })
   }
 
-  /// - Parameter through: nothing stamped later is looked at: it may not be final.
-  /// - Returns: nil for a question that takes more than a file to answer.
+  /// - Parameter through: entries with later timestamps are ignored, because they may not be final.
+  /// - Returns: nil for a query that cannot be answered from a file alone.
   /// - Throws: `StoreError` if the file cannot be read.
   public func answer(_ question: Question, through final: Stamp) throws(StoreError) -> Answer? {
     switch question {
@@ -154,7 +154,7 @@ public struct StoreInspector {
       lastSequence: row.lastSequence, previous: previous, hash: hash, sealed: sealed)
   }
 
-  /// The open orders and the ledger as the audit tables have them.
+  /// The open orders and the ledger as stored in the history tables.
   public func tablesCapture(id: UInt64) throws(StoreError) -> BookCapture {
     var ledger = try LedgerImage(listings: store.listings(), balances: store.balances(), transfers: store.transfers())
     ledger.accounts = try store.accountTerms()
@@ -169,8 +169,8 @@ public struct StoreInspector {
 }
 
 extension ComparedOrder {
-  /// An order of a book, as the tables should have it.
-  /// - Parameter row: what they have; nil if they lack it.
+  /// An order of a book, as the history tables should have it.
+  /// - Parameter row: the order as they do have it; nil if it is missing there.
   init(_ order: RestingOrder, asTabled row: ComparedOrder?) {
     self.init(row?.resting ?? order)
     resting.instrument = order.instrument
@@ -188,8 +188,8 @@ extension ComparedOrder {
 }
 
 extension RestingOrder {
-  /// An open order as the tables have it. They know neither how much an iceberg shows nor a stop's extreme, and
-  /// the client id of its list is left out.
+  /// An open order as stored in the history tables. They record neither how much an iceberg shows nor a stop's extreme,
+  /// and the client id of its list is left out.
   init(_ row: OrderState) {
     let tracks = row.isWaiting && row.trackingStamp != .zero
     self.init(

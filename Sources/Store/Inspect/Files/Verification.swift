@@ -142,7 +142,7 @@ public struct Verification {
     report.counts.fills = replay.fills
     try checkLedger(&replay, derived)
     checkSnapshots(reached: observer.reached, through: final, start: start?.info)
-    // With a sound log all of the tables is derived: a row that is stamped later than they go does not follow either.
+    // An intact log derives all of the history tables, so a row with a timestamp past their position is an error too.
     let through = soundThrough == nil ? Stamp(UInt64(Int64.max)) : min(final, position.stamp)
     try compareTables(derived, isWhole: soundThrough == nil, through: through, position)
   }
@@ -194,8 +194,8 @@ public struct Verification {
 
   // MARK: Money
 
-  /// Checks conservation. Where the tables end with the replay, it also checks the book's balances against theirs,
-  /// which other code has worked out from transfers, fills and open orders.
+  /// Checks conservation. If the history tables end where the replay does, it also compares the book's balances with
+  /// theirs, which separate code has computed from transfers, fills and open orders.
   private mutating func checkLedger(_ replay: inout HistoryReplay, _ derived: ScratchTables) throws {
     report.assets = replay.withBook { $0.auditFunds() }
     for damage in LedgerCheck.damages(in: report.assets) { report.add(damage) }

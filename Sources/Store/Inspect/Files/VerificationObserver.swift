@@ -61,7 +61,8 @@ struct VerificationObserver: HistoryObserver {
     done += 1
     if done & 0x3fff == 0 { progress(VerificationProgress(phase: .replay, done: done, total: total)) }
     guard OrderKey(stamp: entry.stamp, origin: dot.origin) <= position else { return }
-    // The tables hold only final entries. Their last one can be final by its key before its whole stamp is.
+    // The history tables hold only final entries. Their last entry can be final by its sort key before all entries with
+    // its timestamp are.
     if !isFinal, case .checkpoint(let attestation) = entry.payload { judge(attestation, in: dot) }
     run.append(dot: dot, entry: entry, events: events)
     if run.items.count == Self.runItemsMax { try flush() }

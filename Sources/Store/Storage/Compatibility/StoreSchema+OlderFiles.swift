@@ -1,6 +1,6 @@
-/// Serves the files of 0.1.0: they lack the tables for money and the indexes for exports, and those of commit 46244c0
-/// also lack the column `prevented`. They and the files of 0.3.0 lack `laterTables`. `complete` adds what is missing,
-/// and a reader does without it.
+/// Supports the files of 0.1.0: they lack the money tables and the indexes for exports, and files of commit 46244c0
+/// also lack the column `prevented`. They and the files of 0.3.0 lack `laterTables`. `complete` adds the missing parts,
+/// and a reader works without them.
 extension StoreSchema {
   /// Whether the table `orders` has the column `prevented`, which came later than the others.
   static func countsPrevented(_ database: SQLiteConnection) throws(StoreError) -> Bool {
@@ -24,7 +24,8 @@ extension StoreSchema {
     return missing
   }
 
-  /// Lets a reader of an earlier version's file find the tables, empty.
+  /// Creates empty temporary tables in place of those that an earlier version's file lacks, so that a reader finds
+  /// them.
   static func shadowMissingTables(_ database: SQLiteConnection) throws(StoreError) {
     for (table, sql) in [("balances", moneySQL)] + laterTables where try !hasTable(table, database) {
       try database.execute(sql.replacing("CREATE TABLE", with: "CREATE TEMP TABLE"))

@@ -29,7 +29,7 @@ package final class TableLoader {
     indexes = try Self.begin(database, identity: identity, mark: mark)
   }
 
-  /// Makes the tables without their indexes, and begins the one transaction.
+  /// Creates the tables without their indexes, and begins the single transaction.
   private static func begin(
     _ database: SQLiteConnection, identity: StoreIdentity, mark: FileMark
   ) throws(StoreError) -> [(name: String, sql: String)] {
@@ -69,8 +69,8 @@ package final class TableLoader {
     }
   }
 
-  /// Builds the indexes, syncs the file and gives it its name.
-  /// - Parameter progress: is told before each index how many are built, and of how many.
+  /// Builds the indexes, syncs the file and gives it its final name.
+  /// - Parameter progress: called before each index, with the number of indexes built and their total.
   package func finish(isSecure: Bool, progress: (Int, Int) -> Void) throws(StoreError) {
     for (place, index) in indexes.enumerated() {
       progress(place, indexes.count)

@@ -28,11 +28,11 @@ struct AttachedRows {
 }
 
 extension TableWriter {
-  /// Stores the rows of an order that has ended, or completes those of one that a snapshot gave.
+  /// Stores the rows of a closed order, or completes the rows of an order that came from a snapshot.
   ///
-  /// The member may be ahead of these tables or behind them. So an order that is here keeps its `held`, and takes no
-  /// stamp, no list and no rename that these tables have not reached.
-  /// - Returns: false if the rows do not fit the order.
+  /// The member that sent them may be ahead of these tables or behind them. So an existing order keeps its `held`, and
+  /// gets no timestamp, list or rename that these tables have not reached.
+  /// - Returns: false if the rows do not match the order.
   /// - Precondition: the order's own row is stored.
   func store(_ rows: AttachedRows, ofOrder dot: Dot, isSeeded: Bool) throws(StoreError) -> Bool {
     let (table, reached) = (DerivedTable.protection, reader.audit.position.stamp.stored)

@@ -24,7 +24,7 @@ enum HistoryPart: UInt8, CaseIterable, Sendable, ByteCodable {
 struct HistoryCursor: Hashable, Comparable, Sendable {
   var stamp: Int64 = 0
   var entry: Int64 = 0
-  /// A dot, or the number of a fill or a checkpoint.
+  /// An entry id, or the number of a fill or a checkpoint.
   var key: Int64 = 0
 
   static func < (left: Self, right: Self) -> Bool {
@@ -42,12 +42,12 @@ struct HistoryFetch: Hashable, Sendable {
 
 /// A request to another member for one page of rows from its history tables.
 package struct HistoryRequest: Hashable, Sendable {
-  /// The room for dots, so that a request fits into a client's question. Each takes its distance from the one before.
+  /// The space for order ids, so that a request fits into a client's query. The ids are delta-encoded.
   static let dotBytesMax = 900
 
   var part: HistoryPart
   var after: HistoryCursor
-  /// Rows after this stamp are wanted, up to where the history of the asking node begins.
+  /// Rows after this timestamp are requested, up to where the history of the requesting node begins.
   var since: Stamp
   package var through: HistoryMark
   /// For `seededOrders`: the orders, ascending.
@@ -80,7 +80,7 @@ package struct HistoryPage: Hashable, Sendable {
 // MARK: - Bytes. `docs/internals/history.md` has the layouts.
 
 extension FieldCoder {
-  /// Numbers and stamps are small enough that SQLite's integers hold them and their successors.
+  /// Numbers and timestamps must be small enough that SQLite's integers hold them and their successors.
   fileprivate mutating func number(_ get: (Record) -> UInt64) throws(CodecError) -> UInt64 {
     try varint(get, "number or stamp", in: 0...UInt64(Int64.max) - 1)
   }

@@ -8,19 +8,19 @@ import Primitives
 /// - Source: `docs/internals/history.md`.
 package struct HistoryStart: Equatable, Sendable {
   package var mark = HistoryMark.start
-  /// Some orders may be as a snapshot gave them, without a stamp.
+  /// Some orders may have come from a snapshot, and still lack a timestamp.
   var lacksStamps = false
   /// The hash of all trades up to a fill at or after `mark`.
   var savedHash: TradesHashState?
-  /// How far the fetch of older rows has come; nil if none is under way.
+  /// The progress of the fetch of older rows; nil if none is in progress.
   var fetch: HistoryFetch?
 
-  /// Where the hash of all trades continues; nil if only another member can tell.
+  /// The state from which the hash of all trades continues; nil if only another member can supply it.
   var hash: TradesHashState? { mark.fills == 0 ? TradesHashState() : savedHash }
   package var lacksTradesHash: Bool { hash == nil }
 
-  /// Whether another member may have rows that belong here.
-  /// - Parameter since: rows up to this stamp are not wanted.
+  /// Whether another member may have rows that are missing here.
+  /// - Parameter since: rows up to this timestamp are not needed.
   package func lacksRows(since: Stamp) -> Bool { lacksStamps || fetch != nil || mark.stamp > since }
 }
 
@@ -44,10 +44,10 @@ extension StoreSchema {
 }
 
 extension StoreReader {
-  /// Where the tables begin: they may lack the fills through `fills`, and the orders that had ended by `stamp`. Nil if
-  /// they have the whole history.
+  /// Where the history tables begin: they may lack the fills through `fills`, and the orders that were closed by
+  /// `stamp`. Nil if they have the whole history.
   ///
-  /// It moves while a node runs, so read it in the same transaction as the rows.
+  /// This point moves while a node runs, so read it in the same transaction as the rows.
   /// - Complexity: O(1); O(orders) for a compacted file that only earlier versions have written.
   package func historyBeginning() throws(StoreError) -> (fills: UInt64, stamp: Stamp)? {
     let mark = try historyStart().mark
@@ -73,12 +73,12 @@ extension StoreReader {
     guard !logBases.isEmpty,
       try database.integer("SELECT count(*) FROM orders WHERE stamp <> 0") ?? 0 < audit.counts.orders
     else { return HistoryStart() }
-    // Seeded instruments have the snapshot's stamp.
+    // Instruments that came from a snapshot have the snapshot's timestamp.
     let stamp = Stamp(UInt64(clamping: try database.integer("SELECT min(stamp) FROM instruments") ?? 0))
     return HistoryStart(mark: try mark(at: stamp), lacksStamps: true)
   }
 
-  /// - Precondition: the tables have every fill after the stamp, up to their position.
+  /// - Precondition: the history tables have every fill after the timestamp, up to their position.
   func mark(at stamp: Stamp) throws(StoreError) -> HistoryMark {
     // The search may end in a gap.
     let bound = try firstFill(notBefore: Stamp(stamp.value &+ 1))

@@ -39,7 +39,7 @@ extension TableWriter {
     return refusal
   }
 
-  /// - Returns: false if an order of the request still lacks its stamp.
+  /// - Returns: false if an order of the request still lacks its timestamp.
   private func insert(_ page: HistoryPage, for request: HistoryRequest) throws -> Bool {
     guard let table = request.part.table else { return true }
     var (page, last) = (page, request.after)
@@ -149,8 +149,8 @@ extension TableWriter {
     try index.addFills(after: before, through: last)
   }
 
-  /// Gives orders from a snapshot what the snapshot did not know.
-  /// - Returns: how many of the page's orders were here, without a stamp.
+  /// Fills in the missing fields of orders that came from a snapshot.
+  /// - Returns: how many of the page's orders were already stored, without a timestamp.
   private func complete(
     seeded page: HistoryPage, _ table: DerivedTable, _ attached: [HistoryPage.Value: AttachedRows]
   ) throws -> Int {
@@ -174,10 +174,10 @@ extension TableWriter {
     return completed.count
   }
 
-  /// Takes the member's row, and then the stamp that these tables have reached.
+  /// The statement's parameters are the other member's row, and then the timestamp that these tables have reached.
   ///
-  /// The member's row may be older or newer than this one. So the sums follow from what never changes: quantity +
-  /// reduced is the placed quantity, and quantity + prevented is the one that was given last.
+  /// That row may be older or newer than the local one. So the sums are computed from invariants: quantity + reduced is
+  /// the placed quantity, and quantity + prevented is the quantity that was set last.
   private static func completingSQL(_ table: DerivedTable) -> String {
     func theirs(_ column: String) -> String { "?\(table.place(of: column) + 1)" }
     let fixed = [

@@ -14,19 +14,19 @@ package enum HistoryFetchStep: Equatable, Sendable {
   case done
 }
 
-/// Completes the tables with the rows of other members, a page at a time.
+/// Completes the history tables with the rows of other members, a page at a time.
 ///
-/// Fetched rows lie before the start of history, where no reader looks. The start moves back only when all are there
-/// and have passed the checks.
+/// Fetched rows lie before the start of history, where no reader looks. The start moves back only when all rows have
+/// arrived and passed the checks.
 /// - Source: `docs/internals/history.md`.
 extension TableWriter {
-  /// Orders that one step reads in its search for those without a stamp.
+  /// How many orders one step reads in its search for orders without a timestamp.
   private static let searchedOrdersMax = 50_000
 
-  /// Stores a page, or does one step that needs none.
+  /// Stores a page, or does one step that needs no page.
   /// - Parameters:
   ///   - answer: a member's page and the request that it answers. It is ignored if the fetch has moved on.
-  ///   - since: rows up to this stamp are not wanted.
+  ///   - since: rows up to this timestamp are not needed.
   /// - Throws: `io` stops all writing.
   package func fetchHistory(
     _ answer: (request: HistoryRequest, page: HistoryPage)?, since: Stamp
@@ -73,7 +73,7 @@ extension TableWriter {
     return fetch.part == .checks ? try finish(fetch, &start) : .ask(request)
   }
 
-  /// - Returns: some orders without a stamp, and the last order that was read; nil if there was none.
+  /// - Returns: some orders without a timestamp, and the last order that was read, which is nil if none was read.
   private func seededOrders(after dot: Int64) throws(StoreError) -> (dots: [Int64], last: Int64?) {
     let select = try database.statement(
       "SELECT dot, stamp FROM orders WHERE dot > ? ORDER BY dot LIMIT ?", [dot, Self.searchedOrdersMax])

@@ -2,10 +2,10 @@ import Primitives
 
 /// Drops old history in small steps. SQLite reuses the pages, so the file stops growing; it does not shrink.
 extension TableWriter {
-  /// Drops some of the batches and rows that are not newer than a stamp.
+  /// Drops some of the batches and rows that are not newer than a timestamp.
   ///
-  /// The log goes first, as far as the snapshots allow. The tables never begin after the log, so every row that the
-  /// log can derive is there for `verify`.
+  /// The log is pruned first, as far as the snapshots allow. The history tables never begin after the log, so every row
+  /// that can be derived from the log is there for `verify`.
   /// - Parameters:
   ///   - unneeded: for each origin, the last entry that no other member needs; empty if they may need all.
   ///   - keepsVoid: void batches stay, because the node still has to resubmit some.
@@ -43,8 +43,8 @@ extension TableWriter {
   private static let isCancelAfterOver =
     "stamp + \(Stamp(milliseconds: Limits.cancelAfterMillisecondsMax).value) <= ?1 AND deadline <= ?1"
 
-  /// Records that history begins after a stamp, once the saved hash of the trades has taken the fills before it.
-  /// - Returns: nil if it has not yet.
+  /// Records that history begins after a timestamp, once the saved hash of the trades includes the fills before it.
+  /// - Returns: nil if the hash does not include them yet.
   private func moveHistoryStart(to stamp: Stamp, fillsMax: Int) throws(StoreError) -> HistoryMark? {
     var start = try reader.historyStart()
     if start.mark.stamp == stamp { return start.mark }
@@ -66,7 +66,7 @@ extension TableWriter {
     start.mark = mark
     start.fetch?.reaches = mark
     try save(start)
-    // Earlier versions would take the tables for whole.
+    // Earlier versions would assume that the history tables are complete.
     try file.setFormat(Store.moneyFormat)
     return mark
   }
@@ -100,8 +100,8 @@ extension TableWriter {
     return database.changes == count
   }
 
-  /// Stamps ascend within an origin, so only the first rows of each are read.
-  /// - Parameter isOld: a condition on a row; `?1` is the stamp.
+  /// Timestamps ascend within an origin, so only the first rows of each origin are read.
+  /// - Parameter isOld: a condition on a row; `?1` is the timestamp.
   private func dropEntries(
     of table: String, where isOld: String, _ stamp: Stamp, _ count: Int
   ) throws(StoreError) -> Bool {
@@ -125,8 +125,8 @@ extension TableWriter {
     return left == 0
   }
 
-  /// Call it before the orders are deleted. A list goes with its last order.
-  /// - Parameter orders: SQL that selects their dots.
+  /// Call it before the orders are deleted. A list is deleted with its last order.
+  /// - Parameter orders: SQL that selects their order ids.
   func deleteProtection(of orders: String, _ values: [any SQLiteValue] = []) throws(StoreError) {
     guard try reader.hasProtection() else { return }
     let meant = "FROM order_protection WHERE dot IN (\(orders))"

@@ -15,18 +15,19 @@ extension TableWriter {
 
   // MARK: Beginning a gap
 
-  /// Moves the tables to the end of a snapshot. Their history stays, except where it differs from the snapshot's.
+  /// Advances the history tables to the end of a snapshot. Their rows stay, except where they differ from the
+  /// snapshot's history.
   /// - Parameters:
-  ///   - checkpoints: the snapshot's.
-  ///   - isBookWrong: only rows that an equal checkpoint covers may stay.
-  /// - Complexity: O(open orders + transfers), and O(rejections) if rows have to go.
+  ///   - checkpoints: the snapshot's checkpoints.
+  ///   - isBookWrong: only rows that a matching checkpoint covers may stay.
+  /// - Complexity: O(open orders + transfers), and O(rejections) if rows must be deleted.
   func skipTables(to seed: AuditSeed, _ checkpoints: CheckpointList, isBookWrong: Bool) throws(StoreError) {
     try putBackChangedRows()
     try dropFormerRows()
     let agreed = agreement(with: checkpoints, isBookWrong: isBookWrong)
     var start = seed.historyStart
     let isAhead = reader.audit.counts.entries >= seed.counts.entries
-    // Further entries may share the stamp of the tables' position.
+    // Further entries may have the same timestamp as the last entry in the history tables.
     let reached = isAhead ? seed.state.position.stamp : Stamp(max(reader.audit.position.stamp.value, 1) - 1)
     let end = min(reached, agreed)
     let own = try reader.historyStart()
@@ -52,7 +53,7 @@ extension TableWriter {
     try save(start)
   }
 
-  /// The stamp through which this node's history can be the one of these checkpoints.
+  /// The timestamp through which this node's history can match the history of these checkpoints.
   private func agreement(with checkpoints: CheckpointList, isBookWrong: Bool) -> Stamp {
     var agreed = Stamp.zero
     // A repair corrects the stored checkpoints before the rows.
@@ -65,7 +66,7 @@ extension TableWriter {
     return isBookWrong ? min(agreed, trusted) : Stamp(.max)
   }
 
-  /// The stored spans and the rest of the tables, cut off after a stamp.
+  /// The stored spans and the rest of the history tables, truncated after a timestamp.
   private func spans(from start: HistoryMark, through end: Stamp) throws(StoreError) -> [HistorySpan] {
     let rest = HistorySpan(
       first: start, last: HistoryMark(fills: reader.audit.counts.fills, stamp: reader.audit.position.stamp),
@@ -103,7 +104,7 @@ extension TableWriter {
 
   // MARK: Ending it
 
-  /// - Returns: where history begins, now that the tables are whole after `mark`.
+  /// - Returns: where history begins, now that the history tables are complete after `mark`.
   func joinSpan(endingAt mark: HistoryMark) throws(StoreError) -> HistoryMark {
     var spans = try reader.historySpans()
     guard let newest = spans.popLast(), newest.last == mark else { return mark }
@@ -112,8 +113,9 @@ extension TableWriter {
     return newest.first
   }
 
-  /// Gives up the spans' rows through a stamp before the start of history.
-  /// - Returns: through which point rows may be dropped; nil if none. Those of the last gap stay for their fetch.
+  /// Removes from the spans their rows through a timestamp that is before the start of history.
+  /// - Returns: the point through which rows may be dropped; nil if none may. Rows in the last gap stay for their
+  ///   fetch.
   func shortenSpans(through stamp: Stamp) throws(StoreError) -> HistoryMark? {
     let before = try reader.historySpans()
     guard let newest = before.last else { return nil }

@@ -41,7 +41,7 @@ extension StoreSchema {
     try database.integer(countingIndexTablesSQL) == Int64(indexTables.count)
   }
 
-  /// Makes the tables of the index, or empties them. Triggers run only for other programs, and void the index.
+  /// Creates the index's tables, or empties them. Triggers run only for other programs, and invalidate the index.
   static let emptyIndexSQL =
     """
     CREATE TABLE IF NOT EXISTS index_state (id INTEGER PRIMARY KEY CHECK (id = 1), state BLOB NOT NULL);

@@ -93,7 +93,7 @@ final class IndexWriter {
     }
   }
 
-  /// Call once the rows through the stamp are dropped.
+  /// Call it once the rows through the timestamp have been dropped.
   /// - Returns: whether another step may find more.
   func prune(before stamp: Stamp, postingsMax: Int) throws(StoreError) -> Bool {
     var hasMore = false

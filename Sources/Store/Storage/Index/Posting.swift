@@ -25,7 +25,7 @@ struct Posting: Equatable {
   var stamp: UInt64
   /// The fill's number, or the order's number as its client knows it.
   var number: UInt64
-  /// The bits in which the number of an order's own dot differs. They are zero unless it was sent again.
+  /// The bits in which the number of the order's own entry id differs from `number`. Zero unless it was resubmitted.
   var renaming: UInt64 = 0
 
   /// The primary key of its row.
@@ -111,7 +111,7 @@ struct NewPostings {
     clientIDs.append(Posting(key: key, stamp: placed.stamp.value, number: Posting.number(of: placed.dot)))
   }
 
-  /// - Parameter maker: nil if the tables lack that order; `taker` likewise.
+  /// - Parameter maker: nil if the history tables lack that order; `taker` likewise.
   mutating func add(fill number: UInt64, in instrument: Dot, at stamp: Stamp, maker: AccountID?, taker: AccountID?) {
     guard number <= state.lastFill else { return }
     if let maker { fills.append(Posting(key: state.keys.key(maker, instrument), stamp: stamp.value, number: number)) }

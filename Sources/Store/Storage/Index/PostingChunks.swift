@@ -66,7 +66,7 @@ struct PostingChunks {
 
   // MARK: Writing
 
-  /// - Parameter due: pruning leaves a chunk that this call closes alone until it has passed this stamp.
+  /// - Parameter due: if this call closes a chunk, pruning skips that chunk until it has passed this timestamp.
   func append(_ postings: [Posting], due: Stamp = .zero) throws(StoreError) {
     if postings.isEmpty { return }
     let last = try rows("AND due IS NULL ORDER BY id DESC LIMIT 1").first
@@ -129,8 +129,8 @@ struct PostingChunks {
 
   // MARK: Pruning
 
-  /// Drops some blocks of a chunk that is older than a stamp. Postings whose rows remain move to the open chunk.
-  /// - Parameter now: a chunk of such postings is not due before this, or every step would move them again.
+  /// Drops some blocks of a chunk that is older than a timestamp. Postings whose rows remain move to the open chunk.
+  /// - Parameter now: a chunk of moved postings is not due before this, or every step would move them again.
   /// - Returns: whether another step may find more.
   func prune(before stamp: Stamp, now: Stamp, postingsMax: Int) throws(StoreError) -> Bool {
     guard var chunk = try rows("AND due < ? ORDER BY due LIMIT 1", [stamp]).first else {

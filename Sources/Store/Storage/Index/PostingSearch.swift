@@ -7,7 +7,7 @@ struct PostingSearch {
   var keys: ClosedRange<UInt64>
   var stamps: ClosedRange<UInt64> = 0 ... .max
   var numbers: ClosedRange<UInt64> = 0 ... .max
-  /// Rows are sorted by stamp or by number, and then by their primary key.
+  /// Rows are sorted by timestamp or by number, and then by their primary key.
   var isByNumber = false
   var isFromEnd = false
   /// The only ones of `keys` that are meant, ascending; nil for all.
@@ -27,8 +27,8 @@ struct PostingSearch {
     static func < (left: Hit, right: Hit) -> Bool { (left.rank, left.tie) < (right.rank, right.tie) }
   }
 
-  /// - Parameter read: the row with this primary key; nil if it does not fit the posting or the question.
-  /// - Returns: in ascending order.
+  /// - Parameter read: returns the row with this primary key; nil if it does not match the posting or the query.
+  /// - Returns: the rows in ascending order.
   func rows<Row>(
     in chunks: PostingChunks, count: Int, _ read: (Int64, Posting) throws -> Row?
   ) throws -> [Row] {

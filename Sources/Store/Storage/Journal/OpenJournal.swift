@@ -10,7 +10,7 @@ package final class OpenJournal {
   fileprivate struct Tail {
     /// Rising.
     var batches: [(place: LogPlace, head: Head, commit: JournalPlace)] = []
-    /// Where commits have sealed the log. Rows of the tables beyond these points are not part of it.
+    /// The points at which commits have sealed the log. Database rows beyond these points are not part of the log.
     var cuts: [(commit: UInt64, sequence: UInt64)] = []
 
     var isEmpty: Bool { batches.isEmpty && cuts.isEmpty }
@@ -30,7 +30,7 @@ package final class OpenJournal {
   private let files: JournalFiles
   private let sha = SHA256()
   fileprivate var tails: [OriginIndex: Tail] = [:]
-  /// The last known progress of the tables.
+  /// The last known progress of the database.
   private(set) var tables: StoreProgress
   /// The commit that was read last: its batches are asked for one after the other.
   private var cached: (number: UInt64, commit: JournalCommit)?
@@ -38,7 +38,7 @@ package final class OpenJournal {
   package private(set) var writtenBytes: UInt64 = 0
   /// The newest commit that has ended a log; 0 if none has.
   package private(set) var lastCut: UInt64 = 0
-  /// Set while a write is under way. After a failed one the state of the disk is unknown, so it stays set.
+  /// Set while a write is in progress. After a failed write the state of the disk is unknown, so it stays set.
   private var isStopped = false
 
   init(id: UInt64, files: JournalFiles, tables: StoreProgress) {
@@ -51,10 +51,10 @@ package final class OpenJournal {
   package private(set) var number: UInt64 = 0
   /// The approximate size of the segments in use.
   package var byteCount: Int { writer.segmentsInUse * JournalFiles.segmentBytes }
-  /// Batches that the tables lack.
+  /// The number of batches that are not in the database yet.
   package var batchCount: Int { tails.values.reduce(0) { $0 + $1.batches.count } }
 
-  /// Origins of which the tables lack something.
+  /// The number of origins with changes that are not in the database yet.
   var originCount: Int { tails.count }
 
   /// Last sequence of an origin's log.
@@ -63,7 +63,7 @@ package final class OpenJournal {
       ?? min(tables.heads[origin]?.sequence ?? 0, tails[origin]?.tablesEnd ?? .max)
   }
 
-  /// Nil if there is no log, or it was cut off and the tables do not know yet.
+  /// Nil if there is no log, or if it was truncated and the database does not reflect that yet.
   fileprivate func head(of origin: OriginIndex) -> Head? {
     tails[origin]?.batches.last?.head ?? (tails[origin]?.cuts.isEmpty == false ? nil : tables.heads[origin])
   }
@@ -92,7 +92,7 @@ package final class OpenJournal {
     number = place.number
     writtenBytes += UInt64(place.byteCount)
     for row in commit.rows {
-      // No row of the tables is negative.
+      // No row number in the database is negative, so a negative one marks a batch in the journal.
       let mark = LogPlace(row: ~row.origin, firstSequence: row.firstSequence, firstStamp: row.firstStamp)
       tails[row.originIndex, default: Tail()].batches.append((mark, row.head, place))
     }
@@ -104,7 +104,7 @@ package final class OpenJournal {
     return place
   }
 
-  /// Records the progress of the tables. Every later read of them sees at least this much.
+  /// Records the progress of the database. Every later read of the database sees at least this much.
   /// - Parameter run: runs the removal of free segments, before any later write.
   package func advance(to progress: StoreProgress, run: (@escaping @Sendable () -> Void) -> Void = { $0() }) {
     if progress.filed > tables.filed {
@@ -123,7 +123,7 @@ package final class OpenJournal {
     tables = progress
   }
 
-  /// The batch that begins with a sequence; nil if the tables have it.
+  /// The batch that begins at a sequence number; nil if the database has it.
   fileprivate func row(of origin: OriginIndex, first: UInt64) throws(StoreError) -> LogRow? {
     guard let batch = tails[origin]?.batches(after: first - 1).first, batch.place.firstSequence == first else {
       return nil

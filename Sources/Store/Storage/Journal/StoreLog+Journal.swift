@@ -8,7 +8,7 @@ struct JournalMark {
   static let key = "journal"
 
   let id: UInt64
-  /// The newest commit that the tables have.
+  /// The newest journal commit that the database has.
   var filed: UInt64 = 0
 
   var bytes: [UInt8] {
@@ -19,7 +19,7 @@ struct JournalMark {
   }
 }
 
-/// Commits go from the journal into the tables: they are *filed*.
+/// Copies commits from the journal into the database. The code calls this *filing*.
 extension StoreLog {
   /// The most that one transaction files, unless a single commit is longer.
   package static let filedBytesMax = 8 << 20
@@ -55,7 +55,7 @@ extension StoreLog {
     let files: JournalFiles
     /// The segment of the newest filed commit.
     var segment = 0
-    /// The newest commit that no power cut takes from the tables.
+    /// The newest commit that is durable in the database, and so survives a power failure.
     var synced: UInt64 = 0
   }
 
@@ -111,11 +111,11 @@ extension StoreLog {
     try endJournal()
   }
 
-  /// Lets a reader see what is in the journal as well, up to damage.
+  /// Lets a reader also see the contents of the journal, up to any damage.
   ///
   /// SQLite looks for a name among the connection's temporary tables first. So the tables that the commits change are
-  /// copied there, and the commits are filed into the copies.
-  /// - Complexity: O(bytes of the log), if the journal has batches that the tables lack.
+  /// copied there, and the commits are applied to the copies.
+  /// - Complexity: O(bytes of the log), if the journal has batches that the database lacks.
   func shadowJournal() throws(StoreError) {
     guard let mark = try journalMark() else { return }
     let files = JournalFiles(in: reader.directory)
@@ -144,14 +144,14 @@ extension StoreLog {
     for (name, sql) in definitions {
       try database.execute(sql.replacing(" \(name) ", with: " temp.\(name) ", maxReplacements: 1))
     }
-    // In the order of the rows: some questions go by it.
+    // Keep the order of the rows, because some queries depend on it.
     let order = ["log", "void_log"].contains(table) ? " ORDER BY rowid" : ""
     try database.execute("INSERT INTO temp.\(table) SELECT * FROM main.\(table)\(order)")
   }
 }
 
 extension ArraySlice<JournalPlace> {
-  /// The first commits, up to the one that makes them so long.
+  /// The first commits, up to and including the one with which they reach this many bytes.
   package func prefix(bytes most: Int) -> Self {
     var bytes = 0
     return prefix { place in

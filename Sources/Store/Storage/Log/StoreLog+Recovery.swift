@@ -2,15 +2,15 @@ import EventLog
 import Primitives
 
 extension StoreLog {
-  /// Reads and checks the whole log in order of (first stamp, origin), as `LogRecovery` does.
+  /// Reads and checks the whole log in order of (first timestamp, origin), as `LogRecovery` does.
   ///
   /// Only whole commits reach the file, so a bad row is damage, never a torn tail. A damaged batch and the rest of its
   /// log move into `void_log`, because peers have them. The rows of the node's own log stay.
   /// - Parameters:
   ///   - own: this node's current origin; nil if it has none yet.
-  ///   - chainStart: gives `HashChain.start`.
+  ///   - chainStart: returns `HashChain.start`.
   ///   - base: for each origin, the end of the snapshot; reading starts there.
-  ///   - willCut: learns of the damage before the rows move, after which no restart can see it. Its writes reach the
+  ///   - willCut: receives the damage before the rows move, after which no restart can see it. Its writes reach the
   ///     disk first. If it throws, the rows stay.
   ///   - body: may read from the store. If it throws, recovery ends and nothing is deleted.
   /// - Throws: `damagedOwnLog`; `unknownEntry` if a newer version wrote an intact batch; `corrupt`; `endedByCaller`

@@ -60,14 +60,14 @@ extension StoreLog {
     reader.note(snapshots: reader.snapshots.filter { $0 != info })
   }
 
-  /// Drops batches that no restart needs: those below the oldest of at least two snapshots, once the audit tables have
-  /// them. The transaction is synced, so the tables are durable first.
+  /// Drops batches that no restart needs: those below the oldest of at least two snapshots, once the history tables
+  /// have them. The transaction is synced, so those tables are durable first.
   /// - Parameters:
   ///   - entries: how many of each origin's newest entries stay.
   ///   - unneeded: for each origin, the last entry that may be dropped; nil for no limit.
-  ///   - stamp: batches with later entries stay.
-  ///   - batchesMax: the most that one call drops.
-  /// - Returns: how many were dropped.
+  ///   - stamp: batches with entries after this timestamp stay.
+  ///   - batchesMax: the most batches that one call drops.
+  /// - Returns: how many batches were dropped.
   /// - Throws: `io` stops all writing.
   public func compact(
     retaining entries: UInt64, of unneeded: [UInt64]? = nil, through stamp: Stamp = Stamp(.max), batchesMax: Int
@@ -96,7 +96,7 @@ extension StoreLog {
 
   /// Restarts an origin's log after a hole that no peer can fill, at the oldest snapshot that covers the hole. Older
   /// snapshots are dropped, and the damaged rows move into `void_log`. Does nothing if the log already starts there.
-  /// - Returns: false if there is no such snapshot, or the audit tables have not reached it.
+  /// - Returns: false if there is no such snapshot, or the history tables have not reached it.
   /// - Throws: `io` stops all writing.
   public func beginLog(after hole: LogHole) throws(StoreError) -> Bool {
     let place = hole.origin.int
@@ -117,8 +117,8 @@ extension StoreLog {
     return false
   }
 
-  /// Drops every batch that a snapshot covers, sound or not.
-  /// - Precondition: the audit tables have reached it.
+  /// Drops every batch that a snapshot covers, intact or not.
+  /// - Precondition: the history tables have reached the snapshot.
   package func beginLogs(at info: SnapshotInfo) throws(StoreError) {
     let covered = try reader.bases(of: info)
     try file.write {

@@ -1,6 +1,6 @@
 import Primitives
 
-/// Checks whose file it is, and creates the tables that it lacks.
+/// Checks which node a file belongs to, and creates its missing tables.
 extension StoreSchema {
   /// Checks that the file is ours, or empty.
   ///
@@ -19,7 +19,7 @@ extension StoreSchema {
     }
   }
 
-  /// Makes the tables of a new file that passed `check`, and what files of earlier versions lack.
+  /// Creates the tables of a new file that passed `check`, and adds what files of earlier versions lack.
   ///
   /// It uses one transaction, so an interrupted first start leaves an empty file or a complete one. Earlier versions
   /// can still write to a completed file: the columns that they do not know have defaults.
@@ -71,7 +71,7 @@ extension StoreSchema {
     try database.run(
       "INSERT INTO identity (name, value) VALUES ('cluster', ?), ('node', ?)",
       [identity.cluster.description, identity.node.description])
-    // Earlier versions make the tables unless this says that they are there.
+    // Earlier versions create the tables unless this row records that they exist.
     try database.execute(
       """
       CREATE TABLE IF NOT EXISTS \(migrationsTable) (identifier TEXT NOT NULL PRIMARY KEY);
@@ -107,8 +107,8 @@ extension StoreSchema {
 
   private static let migrationsTable = "grdb_migrations"
 
-  /// Whether nothing is in the file. Earlier versions made a list of migrations, in a commit of its own, before the
-  /// tables: an interrupted first start has left it empty.
+  /// Whether the file is empty. Earlier versions created a table of migrations in a separate commit, before the other
+  /// tables. An interrupted first start leaves that table without rows.
   private static func isEmpty(_ database: SQLiteConnection) throws(StoreError) -> Bool {
     let others = "SELECT count(*) FROM sqlite_master WHERE tbl_name <> '\(migrationsTable)'"
     guard try database.integer(others) == 0, try database.integer("PRAGMA application_id") == 0 else { return false }

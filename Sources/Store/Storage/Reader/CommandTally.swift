@@ -7,7 +7,7 @@ package struct CommandTally {
   private static let batchesAtOnce = 64
 
   package private(set) var orders: UInt64
-  /// A repeated transfer counts again while the tables lack it.
+  /// A duplicate transfer is counted again while the history tables lack it.
   package private(set) var transfers: UInt64
   private let store: StoreReader
   private let logEnd: Stamp

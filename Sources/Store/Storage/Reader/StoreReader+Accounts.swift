@@ -3,11 +3,11 @@ import Primitives
 
 /// Queries for accounts and their orders.
 extension StoreReader {
-  /// An account's orders in one instrument, by stamp, then dot. Repetitions and pending orders are left out.
+  /// An account's orders in one instrument, by timestamp, then order id. Duplicates and pending orders are left out.
   /// - Parameters:
   ///   - number: leaves out orders whose `orderNumber` is lower.
   ///   - byNumber: sorts by that number instead.
-  ///   - count: so many, the first or the last ones.
+  ///   - count: how many orders to return, from the start or from the end.
   package func orders(
     of account: AccountID, in instrument: Dot, _ stamps: ClosedRange<Stamp>, from number: UInt64, byNumber: Bool,
     count: Int,
@@ -35,7 +35,7 @@ extension StoreReader {
     return fromEnd ? found.reversed() : found
   }
 
-  /// Every account that has an order, with the stamp of its first one.
+  /// Every account that has an order, with the timestamp of its first order.
   /// - Complexity: O(orders).
   package func accounts() throws(StoreError) -> [(account: AccountID, since: Stamp)] {
     try database.rows("SELECT account, min(stamp) FROM orders GROUP BY account") {

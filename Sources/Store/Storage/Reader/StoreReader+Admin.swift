@@ -25,8 +25,8 @@ extension StoreReader {
     return rows.enumerated().prefix { $1.number &+ UInt64($0) == last }.map(\.element)
   }
 
-  /// Whether an instrument or a transfer is older than the first numbered entry. Instruments from a snapshot have no
-  /// true stamp, so they count only while the file lacks no row.
+  /// Whether an instrument or a transfer is older than the first numbered admin entry. Instruments from a snapshot have
+  /// no true timestamp, so they count only while the file lacks no row.
   package func hasUnlistedAdminEntries(before adoption: Stamp) throws(StoreError) -> Bool {
     if try database.integer("SELECT 1 FROM transfers WHERE stamp <= ? LIMIT 1", [adoption]) != nil { return true }
     let unlisted = try database.integer("SELECT 1 FROM instruments WHERE dot NOT IN (SELECT dot FROM admin_entries)")

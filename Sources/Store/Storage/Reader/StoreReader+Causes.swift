@@ -34,8 +34,8 @@ extension StoreReader {
     return try adminEntries(from: UInt64(number), count: 1).first { $0.action != definition }
   }
 
-  /// The price of an instrument's last trade before an order began to take, or was judged, at a stamp.
-  /// - Returns: nil if that fill is not kept, or if only other orders' fills have that stamp: they may be later.
+  /// The price of an instrument's last trade before the timestamp at which an order began to match, or was checked.
+  /// - Returns: nil if that fill is not kept, or if only other orders' fills have that timestamp: they may be later.
   package func lastTradeTicks(in instrument: Dot, before taker: Dot, at stamp: Stamp) throws(StoreError) -> Int64? {
     let own = try database.integer(
       "SELECT number FROM fills WHERE taker = ? AND stamp = ? ORDER BY number LIMIT 1", [taker, stamp])

@@ -4,9 +4,9 @@ import Primitives
 
 /// Queries for comparing this file with another. Their answers stay short, however large the file is.
 extension StoreReader {
-  /// The run of an origin's batches with first stamps after `after` whose last stamps are `through` at most.
-  /// - Parameter isDerived: the hash is worked out as by `derivedPlaces`, after the stored hash before them.
-  /// - Returns: nil if there is none. `firstSequence` is that of the first batch of the run.
+  /// The run of an origin's batches with a first timestamp after `after` and a last timestamp of at most `through`.
+  /// - Parameter isDerived: recompute the hash as `derivedPlaces` does, starting from the stored hash before the run.
+  /// - Returns: nil if there is no such batch. `firstSequence` is that of the first batch of the run.
   /// - Complexity: O(batches of the origin) steps in the index; if derived, O(bytes of the run).
   public func run(
     of origin: OriginIndex, after: Stamp, through: Stamp, isDerived: Bool
@@ -140,12 +140,13 @@ extension StoreReader {
     return (row, try hashBefore(origin, row.firstSequence) ?? .zero)
   }
 
-  /// Where the kept part of the log begins: the largest last stamp of what a snapshot stands for; zero if all is kept.
+  /// Where the kept part of the log begins: the latest timestamp among the entries that a snapshot replaces; zero if
+  /// the whole log is kept.
   public var logBegins: Stamp { logBases.values.map(\.stamp).max() ?? .zero }
 
   // MARK: Tables
 
-  /// The largest number that a fill has, whatever the tables count; 0 if there is none.
+  /// The highest number of a stored fill, regardless of the stored count of fills; 0 if there is none.
   public func newestFill() throws(StoreError) -> UInt64 {
     UInt64(clamping: try database.integer("SELECT max(number) FROM fills") ?? 0)
   }

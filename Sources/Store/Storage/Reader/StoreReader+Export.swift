@@ -11,7 +11,7 @@ package struct RowKey: Equatable, Sendable {
 
   package init(stamp: Int64, entry: Int64, dot: Int64) { (self.stamp, self.entry, self.dot) = (stamp, entry, dot) }
 
-  /// Follows every row of that stamp, and precedes all later ones.
+  /// A key that sorts after every row with this timestamp, and before all later rows.
   package init(endOf stamp: Stamp) { self.init(stamp: Int64(clamping: stamp.value), entry: .max, dot: .max) }
 
   package init(_ order: OrderState) {
@@ -83,7 +83,8 @@ extension StoreReader {
       "WHERE dot IN (\(try dots(of: .transfers))) ORDER BY stamp, dot LIMIT ?1", [count] + Self.values(after: key))
   }
 
-  /// The key of the newest stored command that the tables lack; nil if they lack none. It may not be final.
+  /// The sort key of the newest stored command that the history tables lack; nil if they lack none. It may not be
+  /// final.
   /// - Complexity: O(origins), and the batches after each origin's last command.
   package func newestCommandAfterTables() throws(StoreError) -> OrderKey? {
     var newest = auditPosition

@@ -1,6 +1,6 @@
 import Primitives
 
-/// Queries for how far the log and the tables reach.
+/// Queries for how far the log and the history tables reach.
 extension StoreReader {
   /// How many batches the log has, and how many are kept aside.
   public func batchCounts() throws(StoreError) -> (log: UInt64, aside: UInt64) {

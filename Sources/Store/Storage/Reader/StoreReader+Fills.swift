@@ -3,8 +3,8 @@ import Primitives
 
 /// Queries for fills, alone or with the accounts of their orders.
 extension StoreReader {
-  /// The number of the first fill that is not older than a stamp; one more than there are if all are.
-  /// - Complexity: O(log² fills): numbers and stamps ascend together.
+  /// The number of the first fill that is not older than a timestamp; the count of fills plus one if all are older.
+  /// - Complexity: O(log² fills): numbers and timestamps ascend together.
   package func firstFill(notBefore stamp: Stamp) throws(StoreError) -> UInt64 {
     var (low, high) = (UInt64(1), audit.counts.fills + 1)
     while low < high {
@@ -18,8 +18,8 @@ extension StoreReader {
     return low
   }
 
-  /// Fills of an instrument, or of all if it is none, ascending.
-  /// - Parameter count: so many, the first or the last ones.
+  /// The fills of an instrument, or of all instruments if it is `none`, ascending.
+  /// - Parameter count: how many fills to return, from the start or from the end.
   package func fills(
     of instrument: Dot, _ numbers: ClosedRange<UInt64>, count: Int, fromEnd: Bool
   ) throws(StoreError) -> [StoredFill] {
@@ -31,8 +31,8 @@ extension StoreReader {
     return fromEnd ? found.reversed() : found
   }
 
-  /// Fills of an account in one instrument, ascending.
-  /// - Parameter count: so many, the first or the last ones.
+  /// The fills of an account in one instrument, ascending.
+  /// - Parameter count: how many fills to return, from the start or from the end.
   package func fills(
     of account: AccountID, in instrument: Dot, _ numbers: ClosedRange<UInt64>, count: Int, fromEnd: Bool
   ) throws(StoreError) -> [OwnedFill] {
@@ -56,7 +56,7 @@ extension StoreReader {
     try ownedFills("WHERE f.maker = ?1 UNION ALL \(Self.ownedFillsSQL) WHERE f.taker = ?1 ORDER BY 1", [order])
   }
 
-  /// The next fills after a number, ascending. A fill is left out if the tables lack one of its orders.
+  /// The next fills after a number, ascending. A fill is left out if the history tables lack one of its orders.
   package func ownedFills(after number: UInt64, count: Int) throws(StoreError) -> [OwnedFill] {
     try ownedFills("WHERE f.number > ? ORDER BY f.number LIMIT ?", [Int64(clamping: number), count])
   }
@@ -76,7 +76,7 @@ extension StoreReader {
     ) { try OwnedFill($0) }
   }
 
-  /// Nil if the tables lack it, or one of its orders.
+  /// Nil if the history tables lack the fill, or one of its orders.
   func ownedFill(_ number: Int64) throws(StoreError) -> OwnedFill? {
     try database.first(Self.ownedFillSQL, [number]) { try OwnedFill($0) }
   }

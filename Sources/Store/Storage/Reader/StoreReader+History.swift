@@ -44,7 +44,7 @@ extension StoreReader {
         &page, table, "\(select) WHERE number > ? AND number <= ? ORDER BY number",
         [max(after.key, page.begins.fills.stored), request.through.fills], request.part)
     case .quoteOrders, .rejections, .instrumentChanges, .cancelAfters:
-      // These have no index of stamps.
+      // These tables have no index on timestamps.
       let stamp = table.place(of: "stamp")
       try fill(&page, table, "\(select) WHERE dot > ? ORDER BY dot", [after.key], request.part) { row in
         row[stamp].integer.map { $0 > first && $0 <= last } ?? false
@@ -96,11 +96,11 @@ extension StoreReader {
 
   private static func byteCount(_ row: [HistoryPage.Value]) -> Int { row.reduce(1) { $0 + $1.byteCount } }
 
-  /// Continues the hash of all trades for a member that lacks the first ones.
+  /// Continues the hash of all trades for a member that lacks the first trades.
   /// - Parameters:
   ///   - given: the previous answer, if any.
-  ///   - last: the hash takes no later fill, unless these tables begin after it.
-  /// - Returns: nil if these tables cannot tell either.
+  ///   - last: the hash includes no later fill, unless these tables begin after it.
+  /// - Returns: nil if the hash cannot be computed from these tables either.
   package func tradesHash(
     continuing given: TradesHashState?, through last: UInt64
   ) throws(StoreError)

@@ -3,7 +3,7 @@ import Primitives
 
 /// Queries for order lists.
 extension StoreReader {
-  /// A list that the book has taken; nil also if the tables have none of its orders.
+  /// A list that the book has accepted; nil also if the history tables have none of its orders.
   /// - Complexity: O(log rows).
   package func list(_ dot: Dot) throws(StoreError) -> ListState? { try lists("WHERE l.dot = ?", [dot]).first }
 

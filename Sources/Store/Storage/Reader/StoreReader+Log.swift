@@ -61,7 +61,7 @@ extension StoreReader {
       .damagedBatch(LogDamage(origin: origin, sequence: row.firstSequence, kind: kind))
     }
     guard row.hash != nil, let sealed = row.sealed else { throw damage(.column("hash, signature")) }
-    // Only `recover` tells the store how a chain starts. Without it, the receiver checks the first batch.
+    // The store learns the start of a hash chain only from `recover`. Without it, the receiver checks the first batch.
     if let previous, !row.isLinked(to: previous, sha) { throw damage(.hashMismatch) }
     return sealed
   }
@@ -122,15 +122,15 @@ extension StoreReader {
     return bases
   }
 
-  /// Columns: origin, sequence, hash, stamp.
+  /// Columns: origin, sequence number, hash, timestamp.
   static func base(_ row: SQLiteStatement) -> (origin: Int64, base: LogBase?) {
     (row.int(0), row.hash(2).map { LogBase(head: Head(sequence: row.bits(1), hash: $0), stamp: row.stamp(3)) })
   }
 
-  /// Rows of an origin's log, by first sequence, whatever they hold.
+  /// Rows of an origin's log, by first sequence number, without checking their contents.
   /// - Parameters:
-  ///   - sequence: first sequences are above it.
-  ///   - max: so many at most.
+  ///   - sequence: only rows whose first sequence number is above this are returned.
+  ///   - max: the most rows to return.
   /// - Complexity: O(log batches + bytes).
   public func logRows(
     of origin: OriginIndex, after sequence: UInt64, max: Int
@@ -153,8 +153,8 @@ extension StoreReader {
     }
   }
 
-  /// The first and the last sequence of an origin's last batch that begins at or before a stamp. Without such a batch,
-  /// both are where the stored log begins.
+  /// The first and the last sequence number of an origin's last batch that begins at or before a timestamp. Without
+  /// such a batch, both are where the stored log begins.
   /// - Complexity: O(later batches).
   package func lastBatch(
     of origin: OriginIndex, through stamp: Stamp

@@ -10,13 +10,13 @@ extension StoreReader {
     try database.first("\(Self.listingsSQL) WHERE dot = ?", [dot]) { try Listing($0) }
   }
 
-  /// Every instrument with its present terms, delisted ones too, in the order of definition. Those that a snapshot gave
-  /// come by dot.
+  /// Every instrument with its current terms, including delisted ones, in the order of definition. Instruments that
+  /// came from a snapshot are sorted by entry id.
   public func listings() throws(StoreError) -> [Listing] {
     try database.rows("\(Self.listingsSQL) ORDER BY i.stamp, dot") { try Listing($0) }
   }
 
-  /// The same by dot, each as the entry that would define it with its present terms.
+  /// Every instrument, sorted by entry id, each as the entry that would define it with its current terms.
   public func instruments() throws(StoreError) -> [(dot: Dot, entry: Entry)] {
     try database.rows("\(Self.listingsSQL) ORDER BY dot") { row in
       let listing = try Listing(row)
@@ -48,7 +48,8 @@ extension StoreReader {
     try database.rows("\(DerivedTable.transfers.sql.select) \(rest)", values) { try TransferRecord($0) }
   }
 
-  /// Whether a definition, transfer, change or cancel-after took effect. False also if the tables do not reach it.
+  /// Whether a definition, transfer, change or cancel-after took effect. Also false if the history tables have not
+  /// reached it.
   public func hasTakenEffect(_ dot: Dot) throws(StoreError) -> Bool {
     let tables = ["instruments", "instrument_changes", "cancel_afters", "order_lists"]
     let selects = tables.map { "SELECT 1 FROM \($0) WHERE dot = ?1 UNION ALL " }.joined()

@@ -44,7 +44,7 @@ extension StoreReader {
   /// How many fills of all accounts one search may pass: with the index by account, and without it.
   private static let searchedFillsMax: (indexed: UInt64, scanned: UInt64) = (500_000, 10_000)
 
-  /// Ascending by stamp, then dot.
+  /// Ascending by timestamp, then entry id.
   package func transfers(
     _ list: TransferList, of account: AccountID, after key: (stamp: Stamp, dot: UInt64), count: Int
   ) throws(StoreError) -> [TransferRecord] {
@@ -53,8 +53,8 @@ extension StoreReader {
       [account, Int64(clamping: key.stamp.value), Int64(clamping: key.dot), count])
   }
 
-  /// Newest first, and how many there are without `offset` and `count`.
-  /// - Complexity: O(rows of the list between the stamps).
+  /// Returns transfers newest first, and their total number without `offset` and `count`.
+  /// - Complexity: O(rows of the list between the timestamps).
   package func newestTransfers(
     _ list: TransferList, of account: AccountID, from first: Stamp, through last: Stamp, asset: Asset?, id: TransferID?,
     offset: UInt64, count: Int

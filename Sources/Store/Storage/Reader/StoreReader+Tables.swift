@@ -1,9 +1,9 @@
 import OrderBook
 import Primitives
 
-/// Queries of the audit tables, up to `auditPosition`.
+/// Queries of the history tables, up to `auditPosition`.
 ///
-/// - Throws: `damagedAudit` where a row holds what no version writes.
+/// - Throws: `damagedAudit` if a row holds a value that no version writes.
 extension StoreReader {
   /// The order that an entry placed, whatever became of it.
   /// - Complexity: O(log orders).
@@ -27,8 +27,8 @@ extension StoreReader {
     ).first
   }
 
-  /// The newest order that was sent again for a void one with this dot and has taken that name; if none has, the
-  /// newest.
+  /// The newest resubmission of the void order with this id that has taken over that id. If none has, the newest
+  /// resubmission.
   /// - Complexity: O(log orders).
   package func order(account: AccountID, firstDot dot: Dot) throws(StoreError) -> OrderState? {
     try orders(

@@ -24,7 +24,7 @@ extension StoreReader {
     ) { LogRow($0) }
   }
 
-  /// The entry that a dot named before its origin was sealed before it; nil if there is none here.
+  /// The void entry that had this id until its origin was sealed at an earlier entry; nil if none is stored here.
   /// - Complexity: O(log rows + bytes of its batch).
   public func voidEntry(_ dot: Dot) throws(StoreError) -> Entry? {
     guard let row = try voidRow(of: dot.origin, at: dot.sequence, .sealed) else { return nil }

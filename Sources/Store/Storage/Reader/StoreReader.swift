@@ -21,7 +21,7 @@ public final class StoreReader {
   /// Complete snapshots, oldest first.
   public private(set) var snapshots: [SnapshotInfo] = []
   private(set) var audit = AuditState()
-  /// Newest final key whose orders and fills are in the audit tables.
+  /// The newest final sort key whose orders and fills are in the history tables.
   public var auditPosition: OrderKey { audit.position }
   /// Whether the file was opened with `holdingStill`.
   private(set) var isHeldStill = false
@@ -57,8 +57,8 @@ public final class StoreReader {
 
   // MARK: Transactions
 
-  /// Lets `body` read the tables as they are now, whatever their node writes meanwhile. `auditPosition` and `counts()`
-  /// are those of what it reads.
+  /// Lets `body` read the tables in one transaction, isolated from what their node writes meanwhile. `auditPosition`
+  /// and `counts()` describe the state that `body` reads.
   package func withTables<Value>(_ body: () throws -> Value) throws -> Value {
     try database.run("BEGIN")
     defer { try? database.run("ROLLBACK") }
@@ -66,7 +66,7 @@ public final class StoreReader {
     return try body()
   }
 
-  /// Begins a read transaction unless one is under way.
+  /// Begins a read transaction unless one is already open.
   /// - Returns: whether the caller must call `endReading`.
   func beginReadingIfNeeded() throws(StoreError) -> Bool {
     if database.isInTransaction { return false }

@@ -6,7 +6,7 @@ struct TradesHasher {
   var edition = UInt64.random(in: 1 ... .max)
   /// Made at the first use.
   var state: TradesHashState?
-  /// False if it lacks the trades before the start of the tables.
+  /// False if the hash lacks the trades from before the start of the history tables.
   var isWhole = false
 }
 

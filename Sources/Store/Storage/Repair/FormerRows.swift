@@ -22,7 +22,7 @@ extension StoreReader {
     return span
   }
 
-  /// - Precondition: the tables have been derived again as far as they had come before.
+  /// - Precondition: the history tables have been derived again, up to their earlier position.
   package func correctedRows() throws(StoreError) -> CorrectedRows {
     var corrected = CorrectedRows()
     for (name, rows) in StoreReader.exportedRows(in: try formerSpan()) {
@@ -43,7 +43,7 @@ extension StoreReader {
     return corrected
   }
 
-  /// For each export, SQL that selects a row's key, its id, its stamp, and the columns that depend on the book.
+  /// For each export, SQL that selects a row's key, its id, its timestamp, and the columns that depend on the book.
   fileprivate static func exportedRows(in span: FormerSpan) -> [(name: String, sql: String)] {
     func isWithin(_ stamp: String, _ entry: String) -> String {
       "\(stamp) > \(span.after.stamp.stored) AND (\(stamp), \(entry) / \(AuditDot.originFactor)) "

@@ -1,16 +1,16 @@
 import EventLog
 import Primitives
 
-/// Replaces the log, the tables or the owner of a file.
+/// Replaces the log, the history tables or the owner of a file.
 extension Store {
   /// Installs a snapshot that was fetched from peers, in one synced transaction.
   ///
   /// A log that reaches the end of the snapshot stays. Any other log is deleted and restarts where the snapshot ends.
-  /// Rows beyond the end of a sealed log move into `void_log`. The audit tables continue from `seed`, and keep
-  /// their older rows as a `HistorySpan`.
+  /// Rows beyond the end of a sealed log move into `void_log`. The history tables continue from `seed`, and keep their
+  /// older rows as a `HistorySpan`.
   /// - Parameters:
-  ///   - ends: after which sequence an origin's log ends for ever.
-  ///   - checkpoints: the snapshot's; they replace the stored ones.
+  ///   - ends: the sequence number after which an origin's log ends permanently.
+  ///   - checkpoints: the snapshot's checkpoints, which replace the stored ones.
   /// - Throws: `io` stops all writing.
   public func install(
     _ snapshot: Snapshot, ends: [(origin: OriginIndex, sequence: UInt64)],
@@ -26,7 +26,8 @@ extension Store {
     try log.beginAgain(with: [snapshot.info], checkpoints)
   }
 
-  /// Moves the whole log into `void_log` and empties the audit tables. A compacted log is useless without its snapshot.
+  /// Moves the whole log into `void_log` and empties the history tables. A compacted log is useless without its
+  /// snapshot.
   /// - Throws: `io` stops all writing.
   public func forgetLog() throws(StoreError) {
     try file.write {

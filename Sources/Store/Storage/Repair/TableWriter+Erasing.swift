@@ -3,7 +3,7 @@ import Primitives
 
 /// Deletes derived rows, so that they can be derived again.
 extension TableWriter {
-  /// Empties the audit tables, so that they can be written again from the log.
+  /// Empties the history tables, so that they can be written again from the log.
   public func eraseAudit() throws(StoreError) {
     try file.writeUnsynced { try deleteAuditRows() }
     reader.restartAudit(at: AuditState())

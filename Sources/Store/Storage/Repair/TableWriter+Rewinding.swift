@@ -1,12 +1,12 @@
 import OrderBook
 import Primitives
 
-/// Rolls the tables back to a snapshot, because a wrong book may have written their later rows.
+/// Rolls the history tables back to a snapshot, because a wrong book may have written their later rows.
 /// - Source: `docs/internals/integrity.md`.
 extension TableWriter {
-  /// Older rows stay. It may be repeated, also to an older snapshot, until `endRewind`.
+  /// Older rows stay. The call may be repeated, also with an older snapshot, until `endRewind`.
   /// - Parameter seed: nil for the start of the log.
-  /// - Returns: the entries that the tables had before the first of these calls.
+  /// - Returns: how many entries the history tables had before the first of these calls.
   /// - Complexity: O(later rows + open orders + balances), in one synced transaction.
   package func rewindTables(to seed: AuditSeed?) throws(StoreError) -> UInt64 {
     var state = reader.audit
@@ -91,9 +91,9 @@ extension TableWriter {
 
   /// Requests for the reopened orders whose last change or whose sums are only estimates.
   ///
-  /// Orders without a stamp are left to the fetch of history.
-  /// - Parameter end: the last stamp of the snapshot.
-  /// - Precondition: the tables have been derived again.
+  /// Orders without a timestamp are left to the fetch of history.
+  /// - Parameter end: the last timestamp of the snapshot.
+  /// - Precondition: the history tables have been derived again.
   package func requestsForEstimatedOrders(at end: Stamp) throws(StoreError) -> [HistoryRequest] {
     let dots = try database.rows(
       """

@@ -30,7 +30,7 @@ final class SQLiteConnection {
 
   var isOpen: Bool { handle != nil }
 
-  /// Rolls back a transaction that is under way. Every later call throws `closed`.
+  /// Rolls back any open transaction. Every later call throws `closed`.
   func close() {
     statements = [:]
     // A failure here loses nothing: what was committed is in the write-ahead log.
@@ -136,7 +136,7 @@ final class SQLiteConnection {
     try commit(after: body)
   }
 
-  /// Runs `body` in the transaction that is under way, and commits it. If either fails, it rolls back.
+  /// Runs `body` in the open transaction, and commits it. If either fails, it rolls back.
   func commit(after body: () throws -> Void) throws(StoreError) {
     do {
       try body()

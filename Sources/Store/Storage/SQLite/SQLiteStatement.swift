@@ -22,7 +22,7 @@ final class SQLiteStatement {
 
   // MARK: Running
 
-  /// Gives the parameters these values, in their order. Those after them keep theirs.
+  /// Binds these values to the first parameters, in order. Later parameters keep their values.
   /// - Precondition: the statement has run to its end, or was reset.
   func bind(_ values: [any SQLiteValue]) {
     // A loop over the array itself would copy each value.

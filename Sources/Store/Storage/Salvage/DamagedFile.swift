@@ -59,7 +59,8 @@ enum DamagedFile {
 
   // MARK: The list of tables
 
-  /// Does nothing if the first page says that the list is elsewhere than in a new file: then so are the tables.
+  /// Does nothing if the first page locates the list of tables on other pages than in a new file, because the tables
+  /// are then on other pages too.
   private static func putTables(of fresh: String, into copy: String) throws {
     let model = try [UInt8](Data(contentsOf: URL(fileURLWithPath: fresh)))
     let file = try FileHandle(forUpdating: URL(fileURLWithPath: copy))

@@ -1,6 +1,6 @@
 import CSQLite
 
-/// Copies what can be read of the tables of an attached database, `damaged`, into this file.
+/// Copies the readable rows of an attached database, `damaged`, into this file.
 extension Salvager {
   private static let rowsAtOnce: Int64 = 10_000
 

@@ -227,7 +227,7 @@ extension StoreReader {
     let size = try? FileManager.default.attributesOfItem(atPath: path)[.size] as? Int
     guard size ?? 0 <= bytesMax else { return }
     let found = try database.string("PRAGMA quick_check(1)") ?? "ok"
-    // Values that the tables should not have are no matter of pages, and come after these.
+    // Invalid values in a table do not indicate damaged pages, and SQLite reports them after page errors.
     guard found != "ok", !found.contains(" value in "), !found.hasPrefix("CHECK ") else { return }
     throw database.corrupt(found.split(separator: "\n").joined(separator: " "))
   }

@@ -50,7 +50,8 @@ public final class ScratchTables {
 }
 
 extension StoreReader {
-  /// The place to derive the tables again for comparison. The first call creates it, because few readers need it.
+  /// The scratch database in which the history tables are derived again for comparison. The first call creates it,
+  /// because few readers need it.
   /// - Returns: nil unless the file was opened with `holdingStill`.
   package func scratchTables() throws(StoreError) -> ScratchTables? {
     guard isHeldStill, database.isOpen, derived == nil else { return derived }

@@ -29,8 +29,8 @@ extension StoreReader {
   ///
   /// It skips rows from before the snapshot that `derived` started from, and rows that changed after `through`.
   /// - Parameters:
-  ///   - through: everything up to this stamp has been derived; `Int64.max` if that is all that the tables have.
-  ///   - max: differences of a table that are returned; all are counted.
+  ///   - through: everything up to this timestamp has been derived; `Int64.max` if the tables hold nothing later.
+  ///   - max: how many differences are returned for each table; all are counted.
   /// - Returns: the first differences of each table, how many there are, and how many rows were compared.
   /// - Complexity: O(rows × log rows).
   public func compareTables(

@@ -11,7 +11,7 @@ extension StoreSchema {
 }
 
 extension StoreReader {
-  /// As `MatchingEngine.sharesSince`, at the position of the tables.
+  /// As `MatchingEngine.sharesSince`, at the position of the history tables.
   package func sharesSince() throws(StoreError) -> Stamp? {
     try database.first("SELECT stamp FROM adoptions WHERE name = 'rules 4'") { $0.stamp(0) }
   }

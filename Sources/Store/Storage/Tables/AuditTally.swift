@@ -17,7 +17,7 @@ struct AuditTally {
   private(set) var rejections: [(item: AppliedRun.Item, reason: RejectCause, target: Dot)] = []
   /// Items whose transfer, change, cancel-after or list took effect.
   private(set) var done: [AppliedRun.Item] = []
-  /// Items that are admin entries if they follow the adoption of rules 4.
+  /// Items that are admin entries if they follow the upgrade to protocol version 4.
   private(set) var adminCandidates: [(item: AppliedRun.Item, rejection: RejectCause?)] = []
   /// Places in `orders` of those that name a quote value.
   private(set) var quoteOrders: [Int] = []
@@ -48,7 +48,7 @@ struct AuditTally {
     }
   }
 
-  /// The owner of an order that the run has changed; nil if the tables lack it.
+  /// The owner of an order that the run has changed; nil if the history tables lack the order.
   func account(of order: Dot) -> AccountID? { places[order].map { orders[$0].state.order.account } }
 
   /// An order that the run has changed.

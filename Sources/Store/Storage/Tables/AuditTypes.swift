@@ -11,10 +11,10 @@ enum AuditDot {
   static let originFactor: Int64 = 100_000_000_000_000
   static let sequenceMax = UInt64(originFactor - 1)
 
-  /// Whether a dot can be written; a million entries a second reach the end after three years.
+  /// Whether an entry id can be stored. A million entries per second would reach the limit after three years.
   static func canEncode(_ dot: Dot) -> Bool { dot.sequence <= sequenceMax && dot.origin.int < Limits.originsMax }
 
-  /// - Returns: 0, which names nothing, for a dot that no entry has: clients may name whatever they like.
+  /// - Returns: 0, which refers to nothing, for an id that no entry can have. Clients may send any id.
   static func encode(_ dot: Dot) -> Int64 {
     guard canEncode(dot) else { return 0 }
     return Int64(dot.origin.value) * originFactor + Int64(dot.sequence)
@@ -38,7 +38,7 @@ public struct AuditRejection: Equatable, Sendable {
 
 /// The numbers of entries, orders and fills that the history tables cover.
 public struct AuditCounts: Equatable, Sendable {
-  /// Final entries whose consequences are in the tables.
+  /// The number of final entries whose effects are in the history tables.
   public var entries: UInt64 = 0
   public var orders: UInt64 = 0
   public var fills: UInt64 = 0
@@ -69,7 +69,7 @@ public struct AuditSeed: Sendable {
   /// The snapshot's instrument terms, transfers, balances and cancel-after deadlines. A snapshot has all of them, so
   /// their tables are complete even on a node that joined from a snapshot.
   struct Money {
-    /// Those that are funded, have terms or are not trading.
+    /// The instruments that are funded, have terms or are not trading.
     var listings: [Listing] = []
     var transfers: [TransferRecord] = []
     var balances: [Balance] = []
@@ -100,7 +100,7 @@ public struct AuditSeed: Sendable {
     (self.bases, self.counts, self.instruments, self.open) = (bases, counts, instruments, open)
   }
 
-  /// The dots of the orders that it has.
+  /// The ids of its open and pending orders.
   var orderDots: [Dot] { open.map(\.dot) + pending.map(\.dot) }
 
   /// The state of tables that hold everything that the snapshot covers.

@@ -3,7 +3,7 @@
 struct DerivedTable {
   /// What the table's rows belong to. This determines which rows a node lacks if it has started from a snapshot.
   enum Scope {
-    /// A row belongs to the entry of its dot.
+    /// A row belongs to the entry whose id is its key.
     case entries
     /// A row belongs to the fill of its number.
     case fills
@@ -17,8 +17,8 @@ struct DerivedTable {
   let key: String
   /// All others.
   let columns: [String]
-  /// Those of them that files of earlier versions lacked. Rows from then have the default, whatever the log leads to:
-  /// so these are not compared.
+  /// The columns that files of earlier versions lacked. Rows written by those versions have the default value, whatever
+  /// the log implies, so these columns are not compared.
   let laterColumns: [String]
   /// The columns that a snapshot supplies for the rows that it seeds.
   let seededColumns: [String]

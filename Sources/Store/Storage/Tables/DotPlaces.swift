@@ -27,9 +27,9 @@ struct DotPlaces {
     slots[slot] = (dot.sequence, dot.origin.value, Int32(place))
   }
 
-  /// The dot's slot, or the free one where it belongs.
+  /// The entry id's slot, or the free slot where it belongs.
   private func slot(_ sequence: UInt64, _ origin: UInt32) -> Int {
-    // Eight consecutive dots lie side by side, which spares most cache misses.
+    // Eight consecutive entry ids get adjacent slots, which avoids most cache misses.
     let hash = (sequence &>> 3 &+ UInt64(origin) &<< 40) &* 0x9E37_79B9_7F4A_7C15
     var slot = Int(truncatingIfNeeded: (hash &>> UInt64(slots.count.leadingZeroBitCount + 1)) ^ (sequence & 7))
     while slots[slot].place >= 0, slots[slot].sequence != sequence || slots[slot].origin != origin {

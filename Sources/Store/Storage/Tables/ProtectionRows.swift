@@ -31,7 +31,7 @@ extension StoreSchema {
     CREATE INDEX order_lists_by_client_id ON order_lists (account, client_id, stamp) WHERE client_id NOT NULL
     """
 
-  /// Follows a dot: it is that of an order of the list `l`.
+  /// SQL to put after an order id: it tests whether that order belongs to the list `l`.
   static let isOfListSQL =
     "BETWEEN l.dot - CASE l.kind WHEN \(ListKind.otoco.rawValue) THEN 3 ELSE 2 END AND l.dot - 1"
   /// Completes `SELECT …` to read the orders `o` of the list `l`.
@@ -78,7 +78,7 @@ extension TableWriter {
     try Self.newLists.run(lists.count, in: database) { $1.put(lists[$0]) }
   }
 
-  /// - Parameter orders: the protective ones of a snapshot. A list stays as it is if the tables have it.
+  /// - Parameter orders: the protective orders of a snapshot. A list that is already stored stays unchanged.
   func insertProtection(of orders: [OrderState], _ lists: [ListState]) throws(StoreError) {
     try writeProtection(orders.count) { orders[$0] }
     try Self.seededLists.run(lists.count, in: database) { $1.put(lists[$0]) }

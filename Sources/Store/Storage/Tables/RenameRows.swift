@@ -29,7 +29,7 @@ extension TableWriter {
     try index.add(idsOf: renamed)
   }
 
-  /// Takes the renamed orders of a snapshot. A row stays as it is if the tables have it.
+  /// Inserts the renamed orders of a snapshot. A row that is already stored stays unchanged.
   func insert(placedIDs: [(order: Dot, id: ClientOrderID)]) throws(StoreError) {
     for (order, id) in placedIDs {
       try database.run(DerivedTable.renamedOrders.sql.insertOrIgnore, [order, Stamp.zero, id])

@@ -68,7 +68,8 @@ extension TableWriter {
     }
   }
 
-  /// In a transaction that writes to the tables: what is written next stands on what they were.
+  /// Restores the rows that other programs have changed. Call it in a transaction that writes to the history tables,
+  /// because the next writes build on the original rows.
   @discardableResult
   func putBackChangedRows() throws(StoreError) -> Int {
     guard try reader.hasChangedRows() else { return 0 }

@@ -1,9 +1,9 @@
 import Primitives
 
-/// The node's present as it was saved last: bytes that the store does not look into.
+/// Stores the node's last saved read model, as bytes that are opaque to the store.
 ///
-/// They spare the node reading all orders and fills at its start, and hold what its tables may lack. Whatever replaces
-/// the tables drops them.
+/// They spare the node from reading all orders and fills at startup, and hold data that its history tables may lack.
+/// Any operation that replaces those tables drops the saved read model.
 extension TableWriter {
   /// Writes without a sync: the snapshot that follows syncs it.
   /// - Throws: `io` stops all writing.

@@ -2,10 +2,10 @@ import EventLog
 import OrderBook
 import Primitives
 
-/// Writes the tables of money.
+/// Writes the money tables.
 ///
-/// Balances are not copied from the book. They follow from transfers, fills and open orders, so they stay in step with
-/// the other tables, and `verify` can hold them against the book's own ledger.
+/// Balances are not copied from the book. They are computed from transfers, fills and open orders, so they stay
+/// consistent with the other tables, and `verify` can compare them with the book's own ledger.
 extension TableWriter {
   /// - Parameter lastFill: the number of the last fill before the run.
   /// - Precondition: in a transaction that has written the run's instruments.
@@ -31,7 +31,7 @@ extension TableWriter {
     try apply(changes)
   }
 
-  /// - Precondition: in a transaction; the tables that a snapshot holds whole are empty.
+  /// - Precondition: in a transaction; the tables that a snapshot supplies in full are empty.
   func insert(_ money: AuditSeed.Money) throws(StoreError) {
     if money.isEmpty { return }
     try file.setFormat(Store.moneyFormat)

@@ -15,12 +15,12 @@ public final class TableWriter {
     (self.file, self.reader, self.index, self.log) = (file, reader, index, log)
   }
 
-  /// Writes what final entries did into the audit tables, in one transaction together with the new position.
+  /// Writes the effects of final entries into the history tables, in one transaction together with the new position.
   ///
   /// It is idempotent: items at or below `auditPosition` are skipped, so a run may be repeated after a restart. The
-  /// tables can be derived from the log again, so this transaction is not synced. A power cut may roll back the newest
-  /// runs together with the position. The next synced transaction syncs them too.
-  /// - Parameter run: final entries in ascending key order. Longer runs are cheaper, because an order that changes
+  /// tables can be derived from the log again, so this transaction is not synced. A power failure may roll back the
+  /// newest runs together with the position. The next synced transaction syncs them too.
+  /// - Parameter run: final entries, ascending by sort key. Longer runs are cheaper, because an order that changes
   ///   several times is written once. About 50,000 entries work well.
   /// - Throws: `disorder`, `sequenceTooLarge` before anything is written; `io` stops all writing.
   /// - Complexity: O(events log rows).
@@ -56,7 +56,7 @@ public final class TableWriter {
   }
 
   /// Writes a snapshot's instruments, open orders and money, and moves the position to its end. A snapshot does not
-  /// know when an order arrived or what amends took off, so these orders have no stamp.
+  /// record when an order arrived or how much amends removed, so these orders have no timestamp.
   /// - Precondition: in a transaction.
   func insert(_ seed: AuditSeed) throws(StoreError) {
     let stamp = seed.state.position.stamp
@@ -70,7 +70,7 @@ public final class TableWriter {
     try insertState(of: seed)
   }
 
-  /// Writes the tables that a snapshot holds whole, and the position.
+  /// Writes the tables that a snapshot supplies in full, and the position.
   func insertState(of seed: AuditSeed) throws(StoreError) {
     try insert(seed.money)
     for (account, terms) in seed.accounts { try put(terms, of: account) }
@@ -81,7 +81,7 @@ public final class TableWriter {
 
   // MARK: One transaction
 
-  /// The first items that the tables lack, and the key of the last of them.
+  /// The first items that the history tables lack, and the sort key of the last of them.
   private func newParts(of runs: [AppliedRun], atMost count: Int) throws(StoreError) -> ([RunPart], last: OrderKey) {
     var (parts, key, left) = ([RunPart](), reader.audit.position, count)
     for run in runs where left > 0 {

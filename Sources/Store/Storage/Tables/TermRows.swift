@@ -33,7 +33,7 @@ extension PriceBound {
 }
 
 extension StoreReader {
-  /// As `MatchingEngine.allAccountTerms` at the position of the tables, in no particular order.
+  /// As `MatchingEngine.allAccountTerms` at the position of the history tables, in no particular order.
   package func accountTerms() throws(StoreError) -> [(account: AccountID, terms: AccountTerms)] {
     try database.rows(DerivedTable.accountTerms.sql.select) { (AccountID($0.bits(0)), try AccountTerms($0)) }
   }

@@ -1,6 +1,6 @@
 import OrderBook
 
-/// The readable views of the tables of money.
+/// The readable SQL views of the money tables.
 extension StoreSchema {
   static let moneyViews = [
     ("balances_readable", balancesSQL), ("transfers_readable", transfersSQL),
@@ -46,7 +46,7 @@ extension StoreSchema {
     FROM instrument_changes c LEFT JOIN instruments i ON i.dot = c.instrument
     """
 
-  /// A deadline fires before an entry of its own stamp.
+  /// A deadline fires before an entry with the same timestamp.
   private static let cancelAftersSQL = """
     SELECT
       \(dot("dot")) AS id,

@@ -1,6 +1,7 @@
 import OrderBook
 
-/// Views for people with `sqlite3`: names instead of numbers, decimals instead of ticks, dates instead of stamps.
+/// Views for people with `sqlite3`: names instead of numbers, decimals instead of ticks, dates instead of raw
+/// timestamps.
 ///
 /// A definition must fit one page of the file: `DamagedFile` cannot restore an overflow page.
 extension StoreSchema {
