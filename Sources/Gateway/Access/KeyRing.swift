@@ -75,7 +75,7 @@ struct KeyRing {
     return key
   }
 
-  /// Compares hashes, so that its time tells nothing about the secret.
+  /// Compares hashes, so that the time it takes reveals nothing about the secret.
   func isSecret(_ given: ArraySlice<UInt8>, of key: AccountKey) -> Bool {
     func code(_ bytes: ArraySlice<UInt8>) -> Hash256 { hmac.code(of: [bytes], secret: key.secret) }
     return key.hasSecret && code(given).equalsInConstantTime(code(key.secret[...]))

@@ -2,7 +2,7 @@ import NIOCore
 
 /// The rate limiter: counts requests and orders against their limits.
 struct RateLimits {
-  /// At the limit of its address, an account may still use one of so many parts of that limit.
+  /// When its address is at the limit, an account may still use that limit divided by this number.
   private static let shareParts = 10
 
   private var requests: WindowCounter<ClientAddress>

@@ -331,8 +331,8 @@ final class AccountSession: @unchecked Sendable {
 
   // MARK: What only the node knows
 
-  /// Asks the node for the names of ended orders in open lists. Without an answer, such an order goes by its dot,
-  /// which is better than a cancel that fails.
+  /// Asks the node for the client order ids of closed orders in open lists. Without an answer, such an order is
+  /// identified by its order id, which is better than a cancel that fails.
   func completeLists(isolation: isolated (any Actor)? = #isolation) async {
     if !book.lists.isComplete, let lists = try? await client?.openLists() { book.lists.complete(with: lists) }
   }

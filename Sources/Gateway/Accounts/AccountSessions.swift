@@ -145,7 +145,7 @@ final class AccountSessions: @unchecked Sendable {
     if outgoing == 0 { session.writeNow() }
   }
 
-  /// Executes an account's own command, and returns its stamp.
+  /// Executes an account's own command, and returns its timestamp.
   /// - Throws: also if the book rejects it.
   @discardableResult
   func apply(

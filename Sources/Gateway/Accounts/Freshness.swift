@@ -28,7 +28,7 @@ actor Freshness: LoopActor {
   }
 
   /// Waits until the orders that an account has placed so far are final or overdue.
-  /// - Returns: the stamp of the newest one.
+  /// - Returns: the timestamp of the newest order.
   @discardableResult func awaitOrders(of account: AccountID) async throws(APIError) -> Stamp {
     let session = try await sessions.session(account)
     guard let newest = session.submissions.newestOrder else { return .zero }

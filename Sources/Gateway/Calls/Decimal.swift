@@ -56,7 +56,7 @@ enum Decimal {
 
   static func decimals(of text: String) -> Int { text.utf8.drop { $0 != UInt8(ascii: ".") }.dropFirst().count }
 
-  /// The same number with at least so many decimals.
+  /// The same number with at least `count` decimals.
   static func padded(_ text: String, to count: Int) -> String {
     let present = decimals(of: text)
     return present >= count ? text : text + (present == 0 ? "." : "") + String(repeating: "0", count: count - present)

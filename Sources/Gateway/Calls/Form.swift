@@ -53,7 +53,7 @@ struct Form {
   /// Room for the parameters of a usual order.
   private static let usualFields = 12
 
-  /// - Parameter queryCount: the bytes after so many are the body.
+  /// - Parameter queryCount: the length of the query string. The bytes after it are the body.
   init(_ sent: [UInt8], queryCount: Int? = nil) {
     guard !sent.isEmpty else { return }
     (text, sentCount) = (sent, sent.count)

@@ -5,7 +5,7 @@
 final class Parameters: @unchecked Sendable {
   /// Nothing calls out while it changes, so the checks of exclusive access are off.
   @exclusivity(unchecked) private(set) var form: Form
-  /// What the route has assumed or left out.
+  /// Warnings about values that the route has assumed or left out.
   private var remarks = Warnings()
   /// Set before the request is served, if it is signed and names a public key.
   var verdict: SignatureVerifier.Verdict?

@@ -21,7 +21,7 @@ struct FIXBookView {
     told = sides.map { ($0, []) }
   }
 
-  /// - Precondition: nothing has been told yet.
+  /// - Precondition: nothing has been sent to the client yet.
   mutating func snapshot(of book: LiveBook) -> FIXBody {
     let entries = advance(to: book)
     return FIXBody(.marketDataSnapshot) { body in

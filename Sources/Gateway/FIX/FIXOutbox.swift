@@ -11,7 +11,7 @@ struct FIXOutbox {
   }
 
   private var items = CircularBuffer<Item>()
-  /// Those of single messages.
+  /// The bytes of the queued single messages.
   private(set) var bytes = 0
   /// The memory that the rows of long answers take.
   private(set) var seriesBytes = 0

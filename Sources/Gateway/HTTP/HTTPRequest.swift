@@ -72,7 +72,7 @@ struct HTTPResponse: Sendable {
   /// How a request's method and HTTP version affect the framing of its response.
   struct Framing {
     let hasBody: Bool
-    /// Such a client needs to be told of keep-alive, and knows no chunks.
+    /// An HTTP/1.0 client needs an explicit keep-alive header, and does not support chunked encoding.
     let isHTTP10: Bool
 
     /// - Parameter request: nil if it could not be read.

@@ -70,7 +70,8 @@ struct OriginPolicy: Sendable {
 
   /// Why a request may not use demo keys; nil if it may.
   ///
-  /// A site can point its name at this machine. Its page then sends a `GET` without `Origin`, and only `Host` tells.
+  /// A site can point its DNS name at this machine. Its page then sends a `GET` without `Origin`, and only `Host`
+  /// reveals the site.
   func demoKeyRefusal(of request: HTTPRequest) -> APIError? {
     func refusal(_ reason: String) -> APIError {
       APIError(401, APIError.permission.code, "Demo keys work on this machine only, and \(reason).")

@@ -7,19 +7,19 @@ struct BookSide: Sendable {
     /// Number of the update that changed it last.
     var update: UInt64
   }
-  /// Beyond this many open levels the side keeps the better half and tells clients that the others are gone.
+  /// Beyond this many open levels, the side keeps the better half and reports the others to clients as removed.
   static let openMax = 2 * ClientLimits.levelsPerSideMax
 
   private let isBid: Bool
   private(set) var levels: [Level] = []
   private(set) var openCount = 0
-  /// The node has told only some of the levels that rank below this, so the side keeps none of them.
+  /// The node has sent only some of the levels that rank below this, so the side keeps none of them.
   private var rankMin = Int64.min
 
   init(isBid: Bool) { self.isBid = isBid }
 
   var goneCount: Int { levels.count - openCount }
-  /// The node has more levels than it told, and few of those are left.
+  /// The node has more levels than it sent, and few of the sent levels are left.
   var needsMore: Bool { rankMin > .min && openCount < ClientLimits.levelsPerSideMax / 2 }
   var best: Level? { levels.last { $0.quantityLots > 0 } }
   /// All that are there, best first.
@@ -52,7 +52,7 @@ struct BookSide: Sendable {
     return true
   }
 
-  /// - Parameter told: all levels there are, or the best `ClientLimits.levelsPerSideMax`.
+  /// - Parameter received: all levels, or the best `ClientLimits.levelsPerSideMax`.
   mutating func replace(with received: [MarketLevel], update: UInt64) -> Bool {
     let prices = Set(received.map(\.priceTicks))
     let gone = levels.filter { $0.quantityLots > 0 && !prices.contains($0.priceTicks) }

@@ -17,7 +17,7 @@ extension Candle {
   }
 }
 
-/// Candles ascending by interval. Those without trades are left out.
+/// Candles ascending by interval. Intervals without trades are left out.
 extension [Candle] {
   /// - Parameter length: of their intervals, in milliseconds.
   init(_ trades: some Sequence<StoredFill>, length: UInt64) {

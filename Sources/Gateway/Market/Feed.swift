@@ -2,7 +2,7 @@
 final class Feed {
   private final class Follower {
     let sink: any EventSink
-    /// Everything up to here has been told.
+    /// Everything up to this position has been sent.
     var sent: UInt64
     init(_ sink: any EventSink, _ sent: UInt64) { (self.sink, self.sent) = (sink, sent) }
   }
@@ -13,16 +13,16 @@ final class Feed {
   /// Whether the node has been asked for the next event, and has not answered yet.
   var isAsking = false
   private var followers: [ObjectIdentifier: Follower] = [:]
-  /// No follower is left to tell up to here.
+  /// No subscriber still needs anything up to this position.
   private var sent: UInt64 = 0
 
   init(_ stream: Stream) { self.stream = stream }
 
   var isEmpty: Bool { followers.isEmpty }
-  /// All followers have been told of everything up to here.
+  /// Everything up to this position has been sent to all subscribers.
   var sentMin: UInt64 { followers.values.reduce(.max) { min($0, $1.sent) } }
 
-  /// Whether a follower may have to be told of `now`.
+  /// Whether a subscriber may not have received everything up to `now`.
   func isBehind(_ now: UInt64) -> Bool { sent < now }
 
   /// - Parameter sent: what it knows already; 0 for nothing.
@@ -43,13 +43,14 @@ final class Feed {
     for follower in followers.values { follower.sink.send(event) }
   }
 
-  /// Tells each follower what is new to it, up to `now`. Followers that know the same get the same text, encoded once.
+  /// Sends each subscriber its new events, up to `now`. Subscribers at the same position get the same text, encoded
+  /// once.
   ///
-  /// The feed queues nothing for a socket that takes no more. It skips the socket, and tells it everything at once
-  /// later.
+  /// The feed queues nothing for a socket that is not writable. It skips the socket, and later sends it everything at
+  /// once.
   /// - Parameters:
-  ///   - isForced: tells sockets that take no more, too.
-  ///   - events: what is new to a follower that has been told of everything up to `sent`.
+  ///   - isForced: also sends to sockets that are not writable.
+  ///   - events: the new events for a subscriber that has received everything up to `sent`.
   func publish(_ now: UInt64, isForced: Bool = false, _ events: (_ sent: UInt64) -> [JSON]) {
     guard isBehind(now) else { return }
     sent = now
@@ -73,7 +74,7 @@ struct MarketFollowers {
   private(set) var feeds: [Dot: [Feed]] = [:]
   /// The start of an aggregate row whose other trades may still come.
   var unfinished: (instrument: Dot, trades: AggregateTrade)?
-  /// The second that was told last.
+  /// The last second for which updates were sent.
   var second: UInt64 = 0
 
   func feed(_ instrument: Dot, _ content: Stream.Content) -> [Feed] {

@@ -4,8 +4,8 @@
 /// after the level is removed. So one scan finds the changes for a client that has seen a given update. That scan is
 /// all that slow clients, late subscribers and coalesced events need.
 struct LiveBook: Sendable {
-  /// Levels that are gone, kept for clients that have not heard of it. Beyond this the gateway tells those clients,
-  /// whether they read or not.
+  /// The most removed levels that are kept for clients that have not been notified yet. Beyond this, the gateway
+  /// notifies those clients whether they are reading or not.
   static let goneMax = 65_536
 
   private(set) var bids = BookSide(isBid: true)

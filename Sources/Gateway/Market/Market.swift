@@ -61,7 +61,7 @@ extension AccountOrder {
 /// All instruments, indexed by the names that clients may use. A delisted instrument keeps its names until a new
 /// definition reuses them.
 struct Markets: Sendable {
-  /// Ascending by dot.
+  /// Ascending by entry id.
   private(set) var includingDelisted: [Market] = []
   /// The same without the delisted ones.
   private(set) var all: [Market] = []

@@ -6,7 +6,7 @@ final class MarketCatalog: @unchecked Sendable {
   private(set) var markets = Markets()
   /// Counts the changes of `markets`.
   private(set) var revision = 0
-  /// Nil until the node has told them; a node of version 0.1.0 never does.
+  /// Nil until the node has sent them; a node of version 0.1.0 never does.
   var finalListings: [Listing]?
   private(set) var assets = Assets()
   /// Each instrument's entry in `exchangeInfo`, in the order of `markets`.
@@ -34,6 +34,6 @@ final class MarketCatalog: @unchecked Sendable {
 
   func take(ledgerAssets: [Asset]) { assets.take(ledgerAssets) }
 
-  /// Nil if only the node can tell what the name stands for.
+  /// Nil if only the node can resolve the name.
   func liveMarket(_ name: String) -> Market? { markets[name].flatMap { $0.status == .delisted ? nil : $0 } }
 }

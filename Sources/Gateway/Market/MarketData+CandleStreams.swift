@@ -1,7 +1,7 @@
 /// Candles, as streams have them.
 extension MarketData {
-  /// Asks the node up to when all trades are final, then tells followers of candles what is new. A candle that is over
-  /// must not change any more.
+  /// Asks the node up to what time all trades are final, then sends updates to the subscribers of candles. A closed
+  /// candle must not change any more.
   func publishCandles() async {
     let isFollowed = followers.feeds.values.contains { $0.contains { $0.stream.content.grid != nil } }
     guard isFollowed, let client, let status = try? await client.briefStatus() else { return }
@@ -17,7 +17,7 @@ extension MarketData {
     }
   }
 
-  /// Tells the candle of now, and those that have ended since one was told.
+  /// Sends the current candle, and the candles that have closed since the last one was sent.
   private func publish(_ feed: Feed, _ asked: Market, _ grid: CandleGrid, _ settled: UInt64, _ now: UInt64) {
     let newest = grid.part.opening(of: candleBooks[asked.dot]?.newest(grid.part) ?? 0)
     let current = grid.period(of: max(settled, newest))

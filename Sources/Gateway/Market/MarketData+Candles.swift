@@ -33,7 +33,8 @@ extension MarketData {
     for reader in exchange(&candleReaders, with: []) { reader.resume() }
   }
 
-  /// Reads one page for each instrument in turn, with one question at a time, which leaves the node time for others.
+  /// Reads one page for each instrument in round robin. It sends one query at a time, which leaves the node time for
+  /// other clients.
   private func fillCandles() async {
     while let instrument = candlesToFill.first, isRunning {
       var isMissing = false

@@ -5,12 +5,12 @@ extension MarketData {
 
   /// Events begin with the next one after this call: the answer to a subscription is written first.
   func follow(_ stream: Stream, _ sink: any EventSink) {
-    // Changes continue from the book as it is. The other streams tell whole states, and begin with the present one.
+    // Book changes continue from the current book. The other streams send whole states, and begin with the current one.
     var sent: UInt64 = 0
     if stream.content == .bookChanges, let asked = catalog.markets[stream.instrument] {
       sent = book(of: asked).update
     }
-    // Just before the present candle, which may have ended by the next round.
+    // Start just before the current candle, which may have closed by the next round.
     if let grid = stream.content.grid {
       sent = max(grid.period(of: catalog.milliseconds - Self.settlingMilliseconds) << 32, 1) - 1
     }
@@ -57,7 +57,7 @@ extension MarketData {
     case .ticker(let kind): publishTicker(kind, to: feed, asked, now)
     case .averagePrice: publishAveragePrice(to: feed, asked, now)
     case .referencePrice: publishReferencePrice(to: feed, asked)
-    // Trades are told as they come, candles by `publishCandles`, all tickers by `publishAllTickers`.
+    // Trades are sent as they arrive, candles by `publishCandles`, and all tickers by `publishAllTickers`.
     case .trades, .aggregateTrades, .candles, .allTickers: break
     }
   }

@@ -20,7 +20,7 @@ struct TickerChanges {
   }
 }
 
-/// Streams of tickers and average prices. Each is told once a second, as soon as its candles are in memory.
+/// Streams of tickers and average prices. Each is published once per second, as soon as its candles are in memory.
 extension MarketData {
   private func knownSummary(of asked: Market, _ span: TickerSpan, _ now: UInt64) -> TickerSpan.Summary? {
     knownCandles(of: asked.dot) { $0.summary(span, now: now) }

@@ -19,7 +19,7 @@ extension MarketData {
   func rows(of asked: Market, from window: HistoryWindow) async throws(APIError) -> [AggregateTrade] {
     var rows: [AggregateTrade] = []
     var next = window
-    // The previous trade tells whether a row begins here.
+    // The previous trade determines whether an aggregate row begins here.
     if window.first > 1 { next.first -= 1 }
     try await readTrades(of: asked, next) { page in
       for trade in page { rows.add(AggregateTrade(trade)) }

@@ -27,7 +27,8 @@ actor MarketData: LoopActor {
   private lazy var timer = Alarm(on: executor.loop)
 
   private var demand = MarketDemand()
-  /// The subscriptions to books and trades, once they have told everything. They may be those of a lost connection.
+  /// The subscriptions to books and trades, once they have delivered their initial state. They may belong to a lost
+  /// connection.
   private var subscriptions: (client: RialtoClient, ids: [UInt64])?
   var books: [Symbol: LiveBook] = [:]
   /// The highest number of an update in any book.
@@ -53,7 +54,7 @@ actor MarketData: LoopActor {
     (logger, node, pasts) = (configuration.logger, configuration.nodes[0], configuration.pasts)
   }
 
-  /// The book is empty if the node has not told one.
+  /// The book is empty if the node has not sent one.
   func book(of market: Market) -> LiveBook {
     if let book = books[market.instrument.symbol] { return book }
     let book = LiveBook(milliseconds: catalog.milliseconds)
@@ -118,13 +119,13 @@ actor MarketData: LoopActor {
     }
   }
 
-  /// Returns once the connection has told the instruments, and all books and trades up to now if they are needed.
-  /// - Parameter end: takes the reason when the connection ends.
+  /// Returns once the connection has delivered the instruments, and all books and trades up to now if they are needed.
+  /// - Parameter end: receives the reason when the connection ends.
   private func followMarket(
     _ client: RialtoClient, _ end: AsyncStream<ClientError>.Continuation
   ) async throws(ClientError) {
     client.setUpdates(false)
-    // The last node may have told trades of a wrong book. This one has the newest in memory.
+    // The previous node may have sent trades from a wrong book. The new node has the newest trades in memory.
     (recentTrades, candleBooks) = ([:], [:])
     catalog.clock = try await client.clock()
     catalog.finalListings = nil
@@ -142,7 +143,7 @@ actor MarketData: LoopActor {
     if needsMarketData(of: client) { try await followMarketData(client, end) } else { forgetMarketData() }
   }
 
-  /// Returns once the connection has told all books and trades up to now.
+  /// Returns once the connection has delivered all books and trades up to now.
   private func followMarketData(
     _ client: RialtoClient, _ end: AsyncStream<ClientError>.Continuation
   ) async throws(ClientError) {
@@ -180,7 +181,7 @@ actor MarketData: LoopActor {
 
   // MARK: Following books and trades, only while somebody needs them
 
-  /// Whether a node could tell books and trades, and has not been asked to.
+  /// Whether a node is available to send books and trades, but the gateway has not subscribed to them.
   var isResting: Bool { !followsMarketData && (client != nil || isMoving) }
 
   var followsMarketData: Bool { client != nil && subscriptions?.client === client }
@@ -236,8 +237,8 @@ actor MarketData: LoopActor {
     renewListings()
   }
 
-  /// Asks for the newest list unless the gateway has the final one. Also called once a second, since a node does not
-  /// tell when a definition or a change becomes void.
+  /// Requests the newest list of instruments unless the gateway has the final one. Also called once per second, since a
+  /// node does not report when a definition or a change becomes void.
   func renewListings() {
     if catalog.differsFromFinal { Task { try await synchronize(withInstruments: true) } }
   }
@@ -352,9 +353,9 @@ actor MarketData: LoopActor {
     return client
   }
 
-  /// Waits until the gateway knows everything that had happened at the node before this call.
+  /// Waits until the gateway has received everything that had happened at the node before this call.
   ///
-  /// One question to the node serves all calls that came before it.
+  /// One query to the node serves all calls that came before it.
   /// - Throws: -1001 if no node answers.
   func synchronize(withInstruments: Bool = false) async throws(APIError) {
     let isReached = await withCheckedContinuation { continuation in
@@ -373,8 +374,8 @@ actor MarketData: LoopActor {
       let waiting = exchange(&self.waiting, with: [])
       let isReached = await reachNode()
       for continuation in waiting { continuation.resume(returning: isReached) }
-      // Each question may cause an update of every book. Numbers of updates must not run ahead of the clock, or they
-      // would be lower after a restart.
+      // Each query may cause an update of every book. Update numbers must not run ahead of the clock, or they would be
+      // lower after a restart.
       if newestUpdate > catalog.milliseconds { try? await Task.sleep(for: .milliseconds(1)) }
     }
     isSynchronizing = false

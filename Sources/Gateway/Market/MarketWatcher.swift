@@ -4,6 +4,6 @@ protocol MarketWatcher: AnyObject, Sendable {
   func noteBookChange()
   /// Final trades, each once and in order.
   func take(_ trades: ArraySlice<StoredFill>)
-  /// Some trades happened while no node was connected, and will never be told.
+  /// Some trades happened while no node was connected, and will never be delivered.
   func missTrades()
 }

@@ -10,9 +10,9 @@ struct SymbolHistory: Sendable {
     (self.market, namesakes, parameters) = (market, markets.namesakes(of: market), call.parameters)
   }
 
-  /// Asks each listing, the present one first. An earlier one whose history is gone is left out with a warning.
+  /// Queries each listing, the current one first. An earlier listing whose history is gone is left out with a warning.
   /// - Parameters:
-  ///   - needsAll: refuses the call instead.
+  ///   - needsAll: refuses the call instead of leaving a listing out.
   ///   - isEnough: whether the page of a listing that is not delisted leaves no room for earlier rows.
   func pages<Page>(
     isolation: isolated (any Actor)? = #isolation, needsAll: Bool = false, isEnough: (Page) -> Bool,

@@ -2,7 +2,7 @@
 enum TickerSpan: Hashable, Sendable {
   /// The last 24 hours, to the millisecond.
   case day
-  /// From the start of the minute that was so many minutes ago.
+  /// From the start of the minute that was this many minutes ago.
   case window(minutes: UInt64)
   /// Since midnight in a time zone.
   case tradingDay(zoneMinutes: Int)
@@ -55,7 +55,7 @@ extension CandleBook {
   mutating func summary(_ span: TickerSpan, now: UInt64) -> TickerSpan.Summary? {
     if span == .day { return day(until: now) }
     let part = span.part(now: now)
-    // One more, since the clock that stamped a trade may be a little ahead.
+    // Include one more period, since the clock that assigned a trade's timestamp may be a little ahead.
     let periods = part.firstPeriod(from: span.opening(now: now))...(part.period(of: now) + 1)
     return rows(part, periods).map { (Candle(sum: $0), nil) }
   }

@@ -1,9 +1,9 @@
 /// Merges the trades that successive connections deliver into one sequence, without gaps or duplicates.
 struct TradeSequence: Sendable {
-  /// The gateway gives up missed trades if there are more than this.
+  /// The gateway does not fetch missed trades if there are more than this many.
   static let missingMax = 100_000
 
-  /// Number of the last trade that was handed on; nil before a node has told one.
+  /// The number of the last trade that was passed on; nil before a node has sent one.
   private(set) var last: UInt64?
   /// Number of the last trade that this connection's node knows.
   private var through: UInt64 = 0
@@ -32,8 +32,8 @@ struct TradeSequence: Sendable {
     return before >= last ? update.trades : update.trades.filter { $0.number > last }
   }
 
-  /// - Parameter trades: those that were missing, ascending; none if they are given up.
-  /// - Returns: what comes next.
+  /// - Parameter trades: the missing trades, ascending; empty if they are skipped.
+  /// - Returns: the trades to pass on next.
   mutating func fill(_ trades: [StoredFill]) -> [StoredFill] {
     guard let missing else { return [] }
     last = held.last?.number ?? missing.upperBound
@@ -41,7 +41,7 @@ struct TradeSequence: Sendable {
     return trades + held
   }
 
-  /// The node may have told trades that never happened, so the next node's count holds even if it is lower.
+  /// The node may have sent trades that never happened, so the next node's count applies even if it is lower.
   mutating func distrust() { isDistrusted = true }
 
   /// The next connection shows what is missing.

@@ -1,6 +1,6 @@
 /// A client's request for a new order list.
 struct ListRequest: Sendable {
-  /// Without a client id if the client gave none. Of two legs the stop-loss comes first.
+  /// It has no client id if the client gave none. If there are two legs, the stop-loss comes first.
   var list: OrderList
   var responseType: OrderRequest.ResponseType
   var finalWithinMilliseconds: UInt64

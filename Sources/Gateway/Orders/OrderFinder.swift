@@ -29,7 +29,7 @@ actor OrderFinder: LoopActor {
     guard isOpen, references.hasClientID, let open = order, !open.detail.status.isTerminal,
       let session = sessions.all[account], session[.dot(open.dot)] == nil
     else { return order }
-    // The node has named a resubmitted order by its copy, but the account's events use its first dot.
+    // The node has identified a resubmitted order by its copy's id, but the account's events use the original order id.
     return (try? await session.client?.finalOrder(.dot(open.dot)))?.order ?? open
   }
 

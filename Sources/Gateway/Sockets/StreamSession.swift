@@ -6,7 +6,7 @@ final class StreamSession: SocketSession, EventSink, @unchecked Sendable {
   static let streamsMax = 1_024
   /// Libraries connect to paths such as `/ws/0` or `/ws/feed`, and subscribe then. A longer word is a listen key.
   private static let labelBytesMax = 15
-  /// After so long without a control message, a shorter word that is no number is taken for a listen key, too.
+  /// After this long without a control message, a shorter word that is not a number also counts as a listen key.
   private static let labelSeconds: Int64 = 2
 
   private let access: Access

@@ -7,7 +7,7 @@ enum AccountNews {
 /// A final entry, with the context that the account's session has for it.
 struct EntryNews {
   let entry: AccountEntry
-  /// Those that it has started or ended.
+  /// The order lists that the entry has started or ended.
   var lists: [ListDetail] = []
   /// The names that it has replaced, by order.
   var formerNames: [Dot: String] = [:]

@@ -23,7 +23,7 @@ actor HistoryRoutes: LoopActor {
     if !isByTime, asked.first > 0, asked.since > 0 {
       call.parameters.warn(ignoring: "startTime", because: "the node's version cannot combine it with 'orderId'")
     }
-    // An order whose first fills are gone has no stamp.
+    // An order whose first fills are gone has no timestamp.
     func rank(_ order: AccountOrder) -> UInt64 {
       (order.detail.stamp == .zero ? order.changed : order.detail.stamp).value
     }

@@ -1,6 +1,6 @@
 /// Fee rates as the API shows them. Rialto has only standard commissions.
 extension Market {
-  /// The most decimals of a fee on an amount with so many.
+  /// The most decimals that a fee can have, on an amount with this many decimals.
   func commissionDecimals(_ decimals: Int) -> Int {
     instrument.hasExactFees ? max(decimals, min(decimals + FeeRate.decimals, Amount.decimals)) : decimals
   }

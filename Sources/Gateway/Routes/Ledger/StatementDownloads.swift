@@ -3,7 +3,7 @@ import NIOCore
 /// Serves `/rialto/v1/statement`. A download holds one page at a time, and sums and formats it off the event loop.
 actor StatementDownloads: LoopActor {
   private static let downloadsMax = 256
-  /// Of one account.
+  /// The quota of downloads for one account.
   private static let share = 4
 
   private let sessions: AccountSessions

@@ -26,7 +26,7 @@ extension MarketData {
     }
   }
 
-  /// Sorts listings by their first trades. Their dots do not show which came first.
+  /// Sorts listings by their first trades. Their entry ids do not show which came first.
   private func oldestFirst(
     _ pages: [(market: Market, page: [Candle])]
   ) async throws(APIError) -> [(market: Market, page: [Candle])] {

@@ -131,7 +131,7 @@ extension AccountOrder {
   // MARK: Objects
 
   /// The answer to a query for the order.
-  /// - Parameter due: an order up to this stamp is overdue unless it is final. Clients would take `NEW` for resting.
+  /// - Parameter due: an order up to this timestamp is overdue unless it is final. Clients would read `NEW` as resting.
   func json(_ market: Market, due: Stamp = .zero) -> JSON {
     JSON.object { json in
       writeNames(market, to: &json)

@@ -22,7 +22,8 @@ struct CancelReplace {
     }
   }
 
-  /// A stop that has ended without a trade is a failure. One that has traded is not: its client might send it again.
+  /// A stop that has closed without a trade is a failure. A stop that has traded is not, because its client might then
+  /// send it again.
   static func result(of placed: Answer, _ market: Market) -> Result<Answer, APIError> {
     guard let stop = placed.missingStops.first, stop.order.status.isTerminal, stop.order.filledLots == 0 else {
       return .success(placed)
