@@ -156,8 +156,8 @@ struct ClusterRun {
     return kills
   }
 
-  /// Looks up acknowledged orders in every node's file: each must be there, under its dot or, sent again by a node that
-  /// had been sealed, under another; or its author must have kept it aside as void.
+  /// Looks up acknowledged orders in every node's file. Each must be there under its order id, or under another id if a
+  /// sealed node resubmitted it. Otherwise its author must have kept it as void.
   private func lookUp(_ acknowledged: Acknowledged, _ stores: [StoreReader], _ summary: inout ClusterSummary) throws {
     let all = acknowledged.all
     let step = max(1, all.count / Self.lookedUpMax)
@@ -178,9 +178,9 @@ struct ClusterRun {
 
   // MARK: Agreement
 
-  /// Waits until all entries up to a stamp are final and applied at every node. Polling would slow the nodes down,
+  /// Waits until all entries up to a timestamp are final and applied at every node. Polling would slow the nodes down,
   /// since each status hashes the book.
-  /// - Returns: when the last node said so; nil if one did not.
+  /// - Returns: when the last node confirmed that; nil if any node did not.
   private static func whenApplied(_ stamp: Stamp, at clients: [RialtoClient]) async -> ContinuousClock.Instant? {
     let level = ReadLevel.atLeast(stamp, waitMilliseconds: appliedMillisecondsMax)
     let stamps = try? await clients.mapAtOnce { try await $0.finalStamp(level: level) }

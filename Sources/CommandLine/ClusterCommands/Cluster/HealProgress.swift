@@ -37,7 +37,7 @@ struct HealProgress {
       statuses.append(status)
     }
     if let obstacle = Self.obstacle(among: statuses) { return obstacle }
-    // All that any of them has stamped until now, what was sent again, too.
+    // This is later than every timestamp that any of the nodes has assigned so far, including resubmissions.
     let stamp = Stamp(milliseconds: (statuses.compactMap(\.clockMilliseconds).max() ?? 0) + 1)
     for (name, client) in nodes {
       let level = ReadLevel.atLeast(stamp, waitMilliseconds: Self.finalMilliseconds)

@@ -25,7 +25,7 @@ struct PartitionDrill: Sendable {
   private let sides: [Side]
   private let duration: Duration
   private let healing: Duration
-  /// What was still wrong when the wait for the healing ended.
+  /// The problem that remained when the wait for the partition to heal ended.
   private let obstacle: String?
 
   /// Returns once the partition has healed.

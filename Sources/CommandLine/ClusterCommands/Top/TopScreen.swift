@@ -16,7 +16,7 @@ struct TopScreen {
   /// Shown in the last row; nil if nobody can press one.
   var keys: String?
 
-  /// At most so many, none of them wider.
+  /// At most `rows` lines, none of them wider than `columns`.
   func lines(columns: Int, rows: Int) -> [StyledText] {
     let top = [title(columns)] + [verdict, ""] + members + remarks(columns)
     let footer = keys.map { [StyledText($0, .dim)] } ?? []
@@ -130,7 +130,7 @@ struct TopScreen {
     return ["", StyledText("events", .dim)] + newest.map { StyledText(Self.time($0.at) + "  ", .dim) + $0.text }
   }
 
-  /// Nil for what the next event tells better.
+  /// Nil for an event that the next event describes better.
   private static func words(_ event: NodeEvent, among events: [NodeEvent]) -> String? {
     let member = event.member ?? "a member"
     let isReplaced = [NodeEvent.Kind.removed, .added].allSatisfy { kind in

@@ -35,7 +35,7 @@ package struct NodeOptions<Scope: AccountScope>: ParsableArguments {
 
   package var account: UInt64 { givenAccount ?? NodeConnector.ownAccount.value }
 
-  /// Those of `--to`, or else the running nodes of the local cluster.
+  /// The addresses in `--to`, or else those of the running nodes of the local cluster.
   package func addresses() throws -> [Address] {
     // A fault of the key's file must not look like a node's refusal.
     _ = try ClientKey.given()

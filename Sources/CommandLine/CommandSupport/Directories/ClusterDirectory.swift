@@ -159,7 +159,7 @@ package struct ClusterDirectory {
     }
   }
 
-  /// Sets options for the nodes that are started from now on. Those that were not given keep their values.
+  /// Sets options for the nodes that are started from now on. Options that were not given keep their values.
   package func set(_ writers: WriterOptions) throws {
     guard !writers.given.isEmpty else { return }
     try change { $0.nodeOptions = ($0.nodeOptions ?? [:]).merging(writers.given) { $1 } }
@@ -250,7 +250,7 @@ package struct ClusterDirectory {
 }
 
 extension String {
-  /// As one word of a command line.
+  /// The string, quoted as one shell argument.
   package var quotedForShell: String {
     let isPlain = !isEmpty && allSatisfy { $0.isLetter || $0.isNumber || "/._-+:@%,=".contains($0) }
     return isPlain ? self : "'" + replacingOccurrences(of: "'", with: "'\\''") + "'"

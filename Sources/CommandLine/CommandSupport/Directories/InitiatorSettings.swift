@@ -83,7 +83,7 @@ package struct InitiatorSettings {
 }
 
 extension ClusterDirectory {
-  /// No node has a dot in its name.
+  /// The name cannot collide with a node's folder, because no node name contains a period.
   package var initiatorFolder: String { URL(fileURLWithPath: path + "/quickfix.d").standardizedFileURL.path }
 
   /// Lists the nodes that are down, too: they return to their ports.

@@ -4,7 +4,7 @@ import Foundation
 /// Reads a file in chunks, and decompresses it if it is a gzip file or a zip archive with one file.
 package struct LargeFile {
   private static let pieceBytes = 1 << 20
-  /// A zip's list of files must lie in so many bytes at its end.
+  /// A zip's list of files must be within this many bytes of its end.
   private static let tailBytes = 1 << 17
 
   private let path: String

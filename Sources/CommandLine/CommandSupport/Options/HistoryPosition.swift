@@ -4,7 +4,7 @@ import Primitives
 /// A position in a log, as a user gives it: `final`, a timestamp, timestamp@origin, an entry id, or a time.
 package enum HistoryPosition: Hashable {
   case final
-  /// A range of keys, because a time has many stamps, and a stamp many origins.
+  /// A range of sort keys, because one time covers many timestamps, and one timestamp many origins.
   case keys(ClosedRange<OrderKey>)
   case entry(Dot)
 

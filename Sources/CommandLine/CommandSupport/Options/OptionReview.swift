@@ -47,7 +47,7 @@ package struct OptionReview {
     warn("--\(name) \(text) means \(time.words); for as many months, give \(time.milliseconds / 60_000 * 30)d")
   }
 
-  /// Warns of a stamp that is more likely seconds with a fraction.
+  /// Warns of a timestamp that was more likely meant as seconds with a fraction.
   package mutating func doubtsStamps(of names: String...) {
     for name in names {
       guard let text = given.last(where: { $0.name == name })?.value,

@@ -17,7 +17,7 @@ extension EntryText {
   package static func time(seconds: UInt64) -> String { UTCTime.text(seconds: seconds) }
 
   /// Milliseconds since 1970 of an ISO time such as `2026-11-21T22:19:07Z`, with or without a fraction; nil for other
-  /// texts, and for what no stamp can say.
+  /// texts, and for times outside the range of timestamps.
   package static func milliseconds(_ text: String) -> UInt64? {
     let formatter = ISO8601DateFormatter()
     for options: ISO8601DateFormatter.Options in [

@@ -47,7 +47,7 @@ package struct CommandError: Error, Hashable, CustomStringConvertible {
 /// Every line is escaped with `printable`, because it may contain text from clients, peers and files. So a line feed
 /// within a text never starts a new line, and callers pass each line separately.
 package enum Output {
-  /// Whether a result was lost, and its user was told.
+  /// Whether a result was lost, and the user was notified.
   private static let hasLostResult = Atomic(false)
 
   private static let queues = Mutex<(results: LineQueue, notes: LineQueue)?>(nil)

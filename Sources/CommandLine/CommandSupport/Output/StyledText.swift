@@ -38,13 +38,13 @@ package struct StyledText: ExpressibleByStringInterpolation {
 
   package var columns: Int { runs.reduce(0) { sum, run in run.text.reduce(sum) { $0 + $1.columns } } }
 
-  /// With spaces, up to so many columns.
+  /// The text, padded with spaces to this many columns.
   package func padded(to columns: Int, _ alignment: TextTable.Alignment = .left) -> StyledText {
     let spaces = StyledText(String(repeating: " ", count: max(0, columns - self.columns)))
     return alignment == .left ? self + spaces : spaces + self
   }
 
-  /// Without what lies beyond so many columns.
+  /// The text, truncated to this many columns.
   package func cut(to columns: Int) -> StyledText {
     var (cut, left) = (self, columns)
     for place in runs.indices {

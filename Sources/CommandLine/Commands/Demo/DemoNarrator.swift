@@ -10,7 +10,7 @@ struct DemoNarrator {
 
   private let markets: [DemoMarket]
   private var conditions: [String: Condition] = [:]
-  /// When the newest finding that was told changed, in milliseconds since 1970.
+  /// When the newest reported finding changed, in milliseconds since 1970.
   private var toldFindings: UInt64 = 0
 
   init(_ report: ClusterReport, _ markets: [DemoMarket]) {

@@ -65,8 +65,8 @@ actor GatewayKeys {
     }
   }
 
-  /// Takes the keys of the gateway's next node. The last one may have been cut off, and have missed a removal.
-  /// - Returns: the serial number that it has reached; nil if the node has not told all.
+  /// Fetches the keys from the gateway's next node. The previous node may have been partitioned, and missed a removal.
+  /// - Returns: the serial number that it has reached; nil if the node has not sent all keys.
   func catchUp(with client: RialtoClient, after start: UInt64) async -> UInt64? {
     var (serial, isComplete) = (start, false)
     while !isComplete {
@@ -90,7 +90,7 @@ actor GatewayKeys {
     return isComplete ? serial : nil
   }
 
-  /// Takes the changes since `catchUp`. Without them, any command under way may be that of a removed key.
+  /// Fetches the changes since `catchUp`. Without them, any command in flight may belong to a removed key.
   func finishMove(to client: RialtoClient, after serial: UInt64?) async {
     if let serial, await catchUp(with: client, after: serial) != nil { return }
     logger.warning("\(client.welcome.nodeName) has not sent its account keys, so pending commands are not sent there")

@@ -5,7 +5,7 @@ import Primitives
 enum NodeName {
   static var ofHost: String { shortened(host) }
 
-  /// Up to the first dot.
+  /// The host name, up to its first period.
   static var host: String {
     var bytes = [CChar](repeating: 0, count: 256)
     gethostname(&bytes, bytes.count - 1)

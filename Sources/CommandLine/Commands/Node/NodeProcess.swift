@@ -117,7 +117,7 @@ final class NodeProcess: Sendable {
     Task {
       await probes.stopping()
       await watches.end()
-      // The answers that are under way come from the node.
+      // Close the gateway first: it needs the node to answer the requests in flight.
       await closeGateway()
       server.stop()
       exitSoon { true }

@@ -4,10 +4,9 @@ import CommandSupport
 extension ParsableCommand {
   private static var name: String { configuration.commandName ?? "" }
 
-  /// Checks the words that name a command, and hands a question for the help of the laboratory's over to it.
+  /// Checks the words that name a command, and forwards a help request for a `rialto-lab` command to that binary.
   ///
-  /// ArgumentParser by itself shows the help of the last command that it knows, and names none that somebody may have
-  /// meant.
+  /// ArgumentParser by itself shows the help of the last command that it recognises, and suggests no similar command.
   /// - Throws: `CommandError` if there is no such command.
   static func checkCommand(in arguments: [String]) throws {
     let names = arguments.drop { $0 == "help" }

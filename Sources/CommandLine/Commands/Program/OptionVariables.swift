@@ -114,7 +114,7 @@ struct OptionVariables {
     name.contains(/_SERVICE_(HOST$|PORT)|_PORT_\d+_(TCP|UDP|SCTP)/) || name.hasSuffix("_PORT") && value.contains("://")
   }
 
-  /// What the environment sets, and the command line does not.
+  /// The options that the environment sets, and the command line does not.
   /// - Throws: `CommandError` if a flag's variable is neither true nor false.
   func settings(in environment: [String: String], beside arguments: [String]) throws -> [VariableSetting] {
     let given = GivenOption.all(in: arguments).map(\.name)

@@ -71,7 +71,7 @@ struct RestoreTarget {
     }
   }
 
-  /// - Throws: if a restore is under way, or has not finished.
+  /// - Throws: if a restore is in progress, or has not finished.
   func expectNoRestore() throws {
     guard isInterrupted else { return }
     throw CommandError(

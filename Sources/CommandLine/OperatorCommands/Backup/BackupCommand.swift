@@ -106,7 +106,8 @@ package struct BackupCommand: AsyncParsableCommand {
       advice: "Take it from another node, and check this one with `rialto verify`.")
   }
 
-  /// Waits until the present moment is final at the node. Then it has every entry that any client knows as final.
+  /// Waits until the current time is final at the node. The node then has every entry that any client has seen as
+  /// final.
   /// - Returns: false if that does not happen in time.
   private func catchUp(_ client: RialtoClient) async throws(ClientError) -> Bool {
     let now = Stamp(milliseconds: try await client.clock().nowMilliseconds)

@@ -9,7 +9,8 @@ import StoredReplica
 
 /// Exports rows directly from a node's database, whether the node is running or not.
 struct DirectoryExport {
-  /// How long the tables of a running node may stand still before they have all its stored commands.
+  /// How long the history tables of a running node may make no progress while they still lack some of its stored
+  /// commands.
   private static let patienceSeconds = 5
   private static let pauseMicroseconds: UInt32 = 100_000
 
@@ -50,7 +51,7 @@ struct DirectoryExport {
       advice: "Get the rest from a running node, with --to and --after \(sink.question.after).")
   }
 
-  /// Exports all that the tables hold.
+  /// Exports everything in the history tables.
   private func exportTables() throws {
     var reader = ExportReader(lineage, releasedThrough: Stamp(.max), final: (0, .zero))
     // A transaction for each page lets a running node truncate its write-ahead log while a slow reader blocks stdout.

@@ -7,7 +7,8 @@ import RialtoClient
 
 /// Writes an export's pages to stdout, and tracks the cursor of the last row written.
 final class ExportSink {
-  /// A pipe takes so many bytes whole or not at all (`PIPE_BUF`), so a killed export leaves no half line in it.
+  /// A write of up to this many bytes to a pipe is atomic (`PIPE_BUF`), so a killed export leaves no partial line in
+  /// it.
   private static let pieceBytesMax = 4_096
 
   /// Asks for the rows that follow those written.

@@ -38,7 +38,7 @@ final class NodeExport {
   private let follows: Bool
   /// The first node that answered. All others must be of its cluster.
   private var first: (address: Address, cluster: Hash256)?
-  /// Without `follows`, the export ends once it is complete through this stamp.
+  /// Without `follows`, the export ends once it is complete through this timestamp.
   private var goal: Stamp?
   private var completeThrough = Stamp.zero
   /// Each address's last failure since the last progress.

@@ -51,10 +51,10 @@ extension NodeOptions {
 
 extension RialtoClient {
   /// - Parameter number: nil for the newest.
-  /// - Returns: nil if the node does not tell them.
+  /// - Returns: nil if the node does not report its checkpoints.
   fileprivate func keptCheckpoints(through number: UInt64?) async -> [CheckpointHashes]? {
     if let found = try? await checkpoints(through: number ?? .max) { return found }
-    // A node that refuses reads of history, as version 0.1.0 always does, still answers the questions of `diff`.
+    // A node that refuses reads of history, as version 0.1.0 always does, still answers the queries of `diff`.
     let answer = try? await ask(replica: number.map(Question.checkpoint) ?? .overview)
     let found: [Checkpoint?]? =
       switch answer {

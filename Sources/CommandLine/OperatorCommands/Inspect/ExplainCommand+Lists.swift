@@ -39,7 +39,7 @@ extension ExplainCommand {
 
     func sharesLock(_ order: Dot) -> Bool { otherLeg(of: order)?.isOpen ?? false }
 
-    /// Names the order of the list that has caused a cancel; nil if none has, or the tables do not tell.
+    /// Names the order of the list that has caused a cancel; nil if none has, or if the history tables do not show it.
     func words(for cause: CancelCause, of order: Dot) -> String? {
       if cause == .workingOrderEnded, let working = members.first, working.outcome != nil {
         return "its working order \(working.dot) ended before it was completely filled: \(working.status)"
@@ -69,7 +69,7 @@ extension ExplainCommand {
 extension ExplainCommand.Lifecycle {
   mutating func addProtection(from source: NodeSource) async throws {
     if let outcome, outcome.wait?.trackingStamp ?? .zero != .zero, !outcome.status.isTerminal {
-      // Only the book has the extreme, and a node tells it only to the order's account.
+      // Only the book has the extreme price, and a node reveals it only to the order's account.
       let ticks = try? await source.client.order(.dot(dot), level: .final).extremeTicks
       extremeTicks = ticks == 0 ? nil : ticks
     }

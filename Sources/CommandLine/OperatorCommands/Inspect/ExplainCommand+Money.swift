@@ -14,10 +14,10 @@ extension ExplainCommand.Lifecycle {
   /// The word that begins the report.
   var title: String { order == nil ? "entry" : "order" }
 
-  /// `done` or `rejected (…)` for a command that is no order; nil if the tables do not say.
+  /// `done` or `rejected (…)` for a command that is not an order; nil if the history tables do not record its outcome.
   var commandStatus: String? { effect?.rejection.map { "rejected (\($0))" } ?? (effect?.isDone == true ? "done" : nil) }
 
-  /// The lines for an entry that the tables have no order for.
+  /// The lines for an entry that has no order in the history tables.
   var commandLines: [String] {
     guard case .command(let command) = entry.payload else {
       return ["not an order, so the history tables have no status for it"]

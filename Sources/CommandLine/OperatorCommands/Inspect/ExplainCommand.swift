@@ -57,7 +57,7 @@ package struct ExplainCommand: AsyncParsableCommand, ReviewsOptions {
     var past: VoidHistory?
     /// Set for a list's entry, and for its orders.
     var list: ListHistory?
-    /// The present extreme of a trailing stop, if the node tells it to this account.
+    /// The current extreme price of a trailing stop, if the node reveals it to this account.
     var extremeTicks: Int64?
   }
 
@@ -128,7 +128,7 @@ package struct ExplainCommand: AsyncParsableCommand, ReviewsOptions {
     return try await source.client.holds(dot) ? batch : nil
   }
 
-  /// The status and the fills come from the tables, for which an overview waits only briefly.
+  /// The status and the fills come from the history tables, for which an overview waits only briefly.
   private func warnIfTablesLack(_ entry: Entry, _ overview: Overview, at client: RialtoClient) async throws {
     let status = try await client.briefStatus()
     if let since = status.history.historySinceMilliseconds, entry.stamp.milliseconds <= since {

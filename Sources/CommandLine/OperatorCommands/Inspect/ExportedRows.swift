@@ -87,7 +87,7 @@ struct ExportedRows {
       let lines = page.text.utf8.split(separator: UInt8(ascii: "\n"))
       rows = zip((question.after.number + 1)..., lines).map { Row(number: $0, line: Substring($1)) }[...]
       (question.after, question.mark, completeThrough) = (page.last, page.mark, page.completeThrough)
-      // A directory names no final stamp.
+      // An export from a directory has no final timestamp.
       let goal = goal ?? page.finalStamp
       (self.goal, isAtEnd) = (goal, goal == .zero ? !page.hasMore : completeThrough >= goal)
       return isAtEnd || page.hasMore || !rows.isEmpty

@@ -37,7 +37,7 @@ package struct HashCommand: AsyncParsableCommand {
     var checkpoint: CheckpointHashes?
     var newest: UInt64 = 0
     var hasFault = false
-    /// A new cluster has closed no checkpoint, so the present books decide.
+    /// A new cluster has closed no checkpoint, so the current books are compared instead.
     var agreesNow = false
     var isGood: Bool { (checkpoint != nil || agreesNow) && !hasFault }
     var mark: String { isGood ? "✓" : hasFault ? "✗" : "-" }

@@ -36,7 +36,7 @@ package struct StatusCommand: AsyncParsableCommand {
   ///   - ended: names of nodes whose processes are known to have ended.
   package func show(_ running: [RunningNode]? = nil, ended: [String] = []) async throws {
     var survey = try await survey(ended)
-    // A node that has just started needs a moment, and one that has caught up may tell a book hash from before.
+    // A node that has just started needs a moment, and a node that has caught up may report a stale book hash.
     for _ in 0..<5 where !survey.found.isEmpty && !survey.agreement.holds || survey.isSettling {
       try await Task.sleep(for: .milliseconds(300))
       survey = try await self.survey(ended)
@@ -116,7 +116,8 @@ private struct Survey {
   let writers: WriterSummary?
   /// Whether the whole cluster was asked.
   let isCluster: Bool
-  /// The instruments that should get exact fees; nil if no node can tell, or the cluster has older rules.
+  /// The instruments that should get exact fees; nil if no node can answer, or if the cluster uses an older protocol
+  /// version.
   var roundedFees: [String]?
 
   init(_ answers: NodeAnswers<RialtoClient>, _ agreement: Agreement, isCluster: Bool, ended: [String]) {
@@ -195,7 +196,7 @@ private struct Survey {
     return warnings + (writers?.remarks ?? []) + reasons + answers.missingLines + outlooks
   }
 
-  /// A smaller lag of the tables causes no warning: a node answers for these entries from memory.
+  /// A smaller lag of the history tables causes no warning, because a node answers for these entries from memory.
   private static let tablesLagMax: UInt64 = 30_000
 
   private var lateTables: [String] {
@@ -239,7 +240,7 @@ private struct Survey {
     found.map(\.status).filter { $0.lostDisks?.isEmpty == false && $0.origin != nil }.sorted { $0.entries > $1.entries }
   }
 
-  /// What a node of a restored cluster has told one of these; nil if none has.
+  /// The refusal that a node of a restored cluster has sent to one of these nodes; nil if there is none.
   private var replacement: String? { found.compactMap(\.status.obstacle).first { $0.contains(Refusal.restoreWords) } }
 
   /// One line if a set-back locks withdrawals.

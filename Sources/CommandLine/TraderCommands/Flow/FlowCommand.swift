@@ -95,7 +95,7 @@ package struct FlowCommand: AsyncParsableCommand, ReviewsOptions {
   @OptionGroup(title: "Flow files") var flowFile: FlowFileOptions
   @Flag(help: "Print the result as one JSON object on one line.") var json = false
 
-  /// Operations that a written random flow has unless told otherwise.
+  /// The default number of operations in a random order flow that is written to a file.
   private static let writtenCount = 100_000
   private static let secondsDefault = 30
 

@@ -28,7 +28,7 @@ extension FlowReport {
     Output.result(json ? line.text : sum)
   }
 
-  /// The rate and the time until final; nil unless the tables paced the flow.
+  /// The throughput and the time to finality; nil unless the order flow was paced to keep order history up to date.
   package var pacedText: String? {
     guard total.finality.count > 0 else { return nil }
     let (p50, p99) = (total.finality.percentile(permille: 500), total.finality.percentile(permille: 990))

@@ -63,8 +63,8 @@ struct ReplayMemory {
     refreshesMax = (max(refreshesMax.each, refreshes), refreshesMax.all + refreshes)
   }
 
-  /// - Parameter line: of the next operation.
-  /// - Throws: if so many open orders may not fit.
+  /// - Parameter line: the line of the next operation.
+  /// - Throws: if this many open orders may not fit in memory.
   func check(openOrders: Int, line: Int) throws {
     let fills = openOrders + min(refreshesMax.all, openOrders * refreshesMax.each)
     let book = openOrders * Self.openOrderBytes + fills * Self.fillBytes + min(openOrders, levelsMax) * Self.levelBytes

@@ -34,9 +34,9 @@ package enum Instruments {
     try await listing(symbol, at: client).record
   }
 
-  /// The instrument, which is defined through the first node if no node knows it; all nodes know it, by one dot, when
-  /// this returns.
-  /// - Parameter isImplicit: the user did not ask for a definition, and so is told of one.
+  /// Finds the instrument, or defines it through the first node if no node has it. When this returns, all nodes have it
+  /// under the same entry id.
+  /// - Parameter isImplicit: the user did not ask for a definition, and so is notified if one is made.
   package static func findOrDefine(
     _ instrument: Instrument, at clients: [RialtoClient], isImplicit: Bool = false
   ) async throws -> InstrumentRecord {

@@ -5,7 +5,7 @@ import RialtoClient
 struct Namesakes {
   /// The last final trade of each instrument that has one, the oldest first.
   private var ends: [(stamp: Stamp, instrument: Instrument)] = []
-  /// Those that may have trades that are not final.
+  /// The instruments that may have tentative trades.
   private var open: [Instrument] = []
 
   /// Call it after reading the trades. It leaves out a symbol whose history the node lacks.
@@ -31,7 +31,7 @@ struct Namesakes {
     ends.sort { $0.stamp < $1.stamp }
   }
 
-  /// - Returns: nil if it cannot be told.
+  /// - Returns: nil if the instrument cannot be determined.
   func instrument(of trade: MarketTrade) -> Instrument? {
     if let end = ends.first(where: { $0.instrument.symbol == trade.symbol && $0.stamp >= trade.stamp }) {
       return end.instrument

@@ -8,7 +8,8 @@ struct ExitReview {
   private let entry: Order
   private let exits: [Order]
   private let listing: Listing
-  /// Under rules 5 exits shrink to fit, and a stop outlasts a refused target. Before, both exits end.
+  /// Under protocol version 5, exits shrink to fit, and a stop survives a refused target. Before that, both exits
+  /// close.
   var keepsStop = true
 
   /// Nil for a list without held orders.

@@ -6,14 +6,15 @@ import RialtoClient
 struct FillsText {
   private struct Charge {
     var fee: Amount
-    /// Nil while the fill is tentative: the taker's rate may cut it, and only a final trade tells that.
+    /// Nil while the fill is tentative: the taker's fee rate may reduce the rebate, and only a final trade reports
+    /// that.
     var rebate: Amount?
   }
 
   private let fills: [OrderFill]
   private let side: Side
   private let instrument: Instrument?
-  /// One for each fill; nil if the instrument has no fees, or the node has not told the rates.
+  /// One for each fill; nil if the instrument has no fees, or the node has not sent the fee rates.
   private var charges: [Charge]?
 
   init(_ fills: [OrderFill], side: Side, instrument: Instrument?) {

@@ -52,7 +52,7 @@ struct OrderAmendCommand: AsyncParsableCommand, ReviewsOptions {
     }
     let listing = try await Instruments.listing("\(order.symbol)", at: client)
     let instrument = listing.instrument
-    // With its stamp, so that the change comes after the order everywhere.
+    // Pass the order's timestamp, so that the amend sorts after the order on every node.
     var amend = Amend(
       account: client.account, target: reference, targetStamp: order.stamp,
       priceTicks: try instrument.ticks(price, "price"), quantityLots: try instrument.lots(quantity, "quantity"))

@@ -116,14 +116,15 @@ struct OrderCancelCommand: AsyncParsableCommand, ReviewsOptions {
     let reference = try target.required()
     let client = try await submission.nodes.connectToAny()
     var answer = try await askForOrderOrList(reference, at: client)
-    // Only the book can tell whether the id is a list's. With a stamp, it rejects an unknown one.
+    // Only the book can determine whether the id is a list's. Given a timestamp, it rejects an unknown id.
     let isBlind = answer.mayBeList && !inAdvance
     if answer.order == nil, !inAdvance, !isBlind, case .client = reference {
       try await answer.confirm(reference, at: client)
       // A later order may reuse the id, so leave no cancel waiting for it.
       if answer.order == nil { throw answer.explained() }
     }
-    // With its stamp, so that the cancel comes after the order everywhere. A node that knows an order knows its list.
+    // Pass the order's timestamp, so that the cancel sorts after the order on every node. A node that has an order also
+    // has its list.
     let stamp = answer.order?.stamp ?? (isBlind ? max(client.welcome.stamp, Stamp(1)) : .zero)
     let cancel = Cancel(account: client.account, target: reference, targetStamp: stamp)
     try await submission.submit(.cancel(cancel), to: client) { told in

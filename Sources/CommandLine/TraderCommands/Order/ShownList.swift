@@ -8,7 +8,7 @@ struct ShownList {
   let dot: Dot
   let kind: ListKind
   private(set) var clientID: ClientOrderID
-  /// Those that the node knows.
+  /// The list's orders that the node has.
   private(set) var orders: [ShownOrder] = []
 
   init(dot: Dot, kind: ListKind, clientID: ClientOrderID) {
