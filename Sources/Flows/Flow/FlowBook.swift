@@ -27,11 +27,11 @@ final class FlowBook {
   @exclusivity(unchecked) private(set) var tape = EventTape()
   private let firstID: UInt64
   @exclusivity(unchecked) private var otherEntries: UInt64 = 1
-  /// Counts from 1. Row n has the stamp 2n + 1, and orders that are due before it expire at 2n.
+  /// Counts from 1. Row n has the timestamp 2n + 1, and orders that are due before it expire at 2n.
   @exclusivity(unchecked) private var rowNumber: UInt64 = 1
-  /// By the sequence of the order's dot.
+  /// Indexed by the sequence number in the order id.
   @exclusivity(unchecked) private var placeBySequence = SequenceTable<Place>()
-  /// Places in the order in which they were taken, including some that have been given up since.
+  /// Slots in the order in which orders took them, including some that have been vacated since.
   @exclusivity(unchecked) private var arrivals: [(arrival: UInt64, sequence: UInt64)] = []
   @exclusivity(unchecked) private var arrivalCount: UInt64 = 0
 
@@ -58,8 +58,8 @@ final class FlowBook {
   /// Nil unless the order is open.
   func order(id: UInt64) -> RestingOrder? { engine.order(Dot(origin: Self.orderOrigin, sequence: id - firstID + 1)) }
 
-  /// The id of the open order that took its place about `age` places ago (0: the newest).
-  /// - Parameter forget: drop the place at once. Ages count places that were given up, so this shapes the flow.
+  /// The id of the open order that took its slot about `age` slots ago (0: the newest).
+  /// - Parameter forget: drop the slot at once. Ages count vacated slots too, so this shapes the order flow.
   func pick(age: Int, forget: Bool) -> UInt64? {
     while !arrivals.isEmpty {
       let index = max(0, arrivals.count - 1 - age)
@@ -134,7 +134,7 @@ final class FlowBook {
     }
   }
 
-  /// A stop gives up its place at the trade that triggers it, but the tape reports it later, when it enters the book.
+  /// A stop vacates its slot at the trade that triggers it, but the tape reports it later, when it enters the book.
   private func removeStops(triggeredAt ticks: Int64, in laterEvents: EngineEvents) {
     for case .triggered(let order) in laterEvents {
       guard let stop = placeBySequence[order.sequence]?.stop else { continue }
@@ -147,7 +147,7 @@ final class FlowBook {
     arrivalCount += 1
     placeBySequence[order.sequence] = Place(arrival: arrivalCount, stop: stop.map { ($0.side, $0.stopPriceTicks) })
     arrivals.append((arrivalCount, order.sequence))
-    // Drop the places that were given up once they are the majority, so that memory and searches stay bounded.
+    // Drop the vacated slots once they are the majority, so that memory and searches stay bounded.
     if arrivals.count > 2 * count + 64 { arrivals.removeAll { placeBySequence[$0.sequence]?.arrival != $0.arrival } }
   }
 }

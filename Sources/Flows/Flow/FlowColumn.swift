@@ -53,7 +53,7 @@ public struct FlowColumns: OptionSet, Hashable, Sendable {
   public static let ledger = FlowColumns(rawValue: 1)
   /// One more of them, which only the rows that turn on exact fees need.
   package static let feeRounding = FlowColumns(rawValue: 2)
-  /// Those of an operator's controls.
+  /// The columns for an operator's controls.
   package static let controls = FlowColumns(rawValue: 4)
   /// The distance of a trailing stop.
   package static let trail = FlowColumns(rawValue: 8)
@@ -65,7 +65,7 @@ extension FlowOperation {
   /// The columns without which the operation could not be written.
   public var columns: FlowColumns { kind.isList ? orders.reduce(ownColumns) { $0.union($1.ownColumns) } : ownColumns }
 
-  /// Those of its own row.
+  /// The columns that this operation's own row needs.
   var ownColumns: FlowColumns {
     var columns = FlowColumns()
     if account != nil { columns.insert(FlowColumns(.account)) }

@@ -12,7 +12,7 @@ public struct FlowFileError: Error, Hashable, Sendable, CustomStringConvertible 
     case absentColumn
     /// A column names instruments, and this row's differs from that of an earlier row.
     case secondInstrument(first: String)
-    /// The operations would need so many bytes of memory.
+    /// The operations would need this many bytes of memory.
     case tooLarge(bytes: Int)
     case missingField
     /// The line continues after its last column; `count` is how many columns the header has.

@@ -163,8 +163,8 @@ struct FlowNumbers {
     if first.isUsual && !next.isUsual { doubt = next }
   }
 
-  /// After the last number.
-  /// - Throws: if one of them can be read in two ways, and no other tells which is right.
+  /// Call it after the last number.
+  /// - Throws: if a number can be read in two ways, and no other number shows which is right.
   func finish() throws(FlowFileError) {
     if habit == nil, let doubt, !doubt.isUsual { throw doubt.error }
     if let guess, !isShown(guess.mark), isShown(guess.mark.other) { throw guess.error }

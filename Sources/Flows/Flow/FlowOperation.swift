@@ -102,10 +102,11 @@ public struct FlowOperation: Hashable, Sendable {
 
   /// The order's account; nil leaves the choice to the caller. Ids of different accounts are different ids.
   public var account: AccountID? { rare?.account }
-  /// With `goodTillDate`: how long after the client's time the order leaves. For a cancel-after: its time. Else 0.
+  /// With `goodTillDate`: how long after the client's time the order expires. For a cancel-after: its time. Otherwise
+  /// 0.
   ///
-  /// Relative, because a file is replayed on other days than the one it was written for. A replay has no clock and
-  /// takes one row for one millisecond: the order is gone before the row that comes so many rows later.
+  /// It is relative, because a file is replayed on other days than the one it was written for. A replay has no clock
+  /// and counts each row as one millisecond: the order expires before the row that comes this many rows later.
   public var lifetimeMilliseconds: Int64 { rare?.lifetimeMilliseconds ?? 0 }
   /// Largest visible quantity of an iceberg; 0 shows everything.
   public var displayLots: Int64 { rare?.displayLots ?? 0 }
@@ -118,7 +119,7 @@ public struct FlowOperation: Hashable, Sendable {
   public var terms: Terms? { rare?.terms }
   public var transfer: Transfer? { if case .transfer(let transfer)? = terms { transfer } else { nil } }
 
-  /// Whether it sets an account's terms, a step, a band or the status post-only. Those need rules 4.
+  /// Whether it sets an account's terms, a step, a band or the status post-only. All of these need protocol version 4.
   package var setsControls: Bool {
     guard kind == .change, case .change(let change)? = terms else { return kind.hasControlColumns }
     return change.tradingStatus == .postOnly
@@ -170,14 +171,14 @@ public struct FlowOperation: Hashable, Sendable {
 extension FlowOperation {
   /// The command for the book; the operation's id becomes the client order id.
   /// - Parameters:
-  ///   - instrument: dot of the entry that defined the instrument.
+  ///   - instrument: the id of the entry that defined the instrument.
   ///   - account: for an operation that names none.
-  ///   - targetStamp: for a cancel or amend, a stamp at or after the order's: then an unknown order is rejected.
-  ///     Zero: an unknown target leaves a tombstone.
-  ///   - clientTimeMilliseconds: when the client made the order, milliseconds since 1970.
-  ///   - expiry: when an order with `goodTillDate` leaves; nil counts its lifetime from the client's time.
-  ///   - dot: names the order in place of the client order id.
-  /// - Precondition: it is no list. `list(instrument:account:clientTimeMilliseconds:hasIDs:)` serves those.
+  ///   - targetStamp: for a cancel or amend, a timestamp at or after the order's; an unknown order is then rejected.
+  ///     With zero, an unknown target leaves a tombstone.
+  ///   - clientTimeMilliseconds: when the client created the order, in milliseconds since 1970.
+  ///   - expiry: when an order with `goodTillDate` expires; nil counts its lifetime from the client's time.
+  ///   - dot: an order id that identifies the order instead of the client order id.
+  /// - Precondition: it is not a list. Use `list(instrument:account:clientTimeMilliseconds:hasIDs:)` for lists.
   package func command(
     instrument: Dot, account: AccountID, targetStamp: Stamp, clientTimeMilliseconds: UInt64, expiry: Stamp? = nil,
     namedBy dot: Dot? = nil
@@ -283,8 +284,8 @@ extension FlowOperation {
     }
   }
 
-  /// The end of the order's lifetime; zero for an order without one. Clamped to the range of stamps.
-  /// - Parameter unit: stamps that make a millisecond.
+  /// The end of the order's lifetime; zero for an order without one. Clamped to the range of timestamps.
+  /// - Parameter unit: timestamp units per millisecond.
   public func expiry(after stamp: Stamp, unit: UInt64 = Self.stampsPerMillisecond) -> Stamp {
     guard timeInForce == .goodTillDate, lifetimeMilliseconds != 0 else { return .zero }
     let (distance, overflow) = lifetimeMilliseconds.magnitude.multipliedReportingOverflow(by: unit)

@@ -37,7 +37,7 @@ enum LedgerColumn: String, CaseIterable {
   static let ofBounds: [LedgerColumn] = [
     .limitBidDown, .limitBidUp, .limitAskDown, .limitAskUp, .fillBidDown, .fillBidUp, .fillAskDown, .fillAskUp,
   ]
-  /// Those of the row `T`.
+  /// The columns of a `T` row.
   static let ofDefinition: [LedgerColumn] = [.base, .quote, .makerFee, .takerFee, .minNotional]
 
   /// A file skips such a column unless it has a row `N` or `G`.

@@ -65,7 +65,7 @@ extension LedgerRow {
     }
   }
 
-  /// - Parameter value: the term of so many units; nil if that is out of range.
+  /// - Parameter value: converts a number of units into the term; nil if that is out of range.
   private func term<Value>(
     _ column: LedgerColumn, of unit: Increment?, _ expected: String, _ numbers: inout FlowNumbers,
     _ value: (Int64) -> Value?

@@ -8,7 +8,7 @@ import Primitives
 public struct SpareIDs: Sendable {
   /// No order of an exchange has such an id. A file may have it: it is below `FlowFile.integerMax`.
   public static let first: UInt64 = 1_000_000_000_000_000_000
-  /// The start is one of so many: files of a million orders meet once in a million million times.
+  /// The number of possible first ids. Two files of a million orders overlap about once in 10^12 times.
   private static let starts: UInt64 = 1 << 61
 
   private var state: UInt64 = 0

@@ -10,7 +10,7 @@ package struct TablesPace: Sendable {
   /// The largest lag of any node's history tables.
   package struct Lag: Codable, Hashable, Sendable {
     var entries: UInt64 = 0
-    /// How long a final entry waited. It counts as waiting until a reading shows it in the tables.
+    /// How long a final entry waited. It counts as waiting until a reading shows it in the history tables.
     package var milliseconds: UInt64 = 0
   }
 
@@ -35,8 +35,9 @@ package struct TablesPace: Sendable {
   static let firstPerSecond = 30_000.0
   /// Tables that stall for an unknown reason slow a flow down, but never stop it.
   static let perSecondMin = 1_000.0
-  /// The backlog to aim for, and the time in which to reach it. A longer backlog makes the tables' runs longer, and
-  /// so cheaper. This one still stays within a second if the tables suddenly lose a third of their speed.
+  /// The target backlog, and the time in which to reach it. With a longer backlog, the history tables are written in
+  /// longer runs, which are cheaper. This backlog stays within a second even if writing suddenly loses a third of its
+  /// speed.
   private static let backlogSeconds = 0.36
   private static let correctionSeconds = 0.4
   /// As a wait crosses this range, the flow nearly stops: even a thousand single orders a second would take much of the
@@ -46,7 +47,7 @@ package struct TablesPace: Sendable {
   static let brakedPerSecondMin = 100.0
   /// A node's speed is an average over an eighth of its busy time, within these bounds: quick at first, then steady.
   private static let averageSeconds = 0.3...1.2
-  /// A backlog falls with each run of the tables. The rate follows it more slowly than runs come.
+  /// The backlog drops whenever a run is written to the history tables. The rate is smoothed over more than one run.
   private static let smoothingSeconds = 0.3
   private static let silentMicroseconds: Int64 = 1_000_000
   /// A sender that was held up makes up for no more than this time.
@@ -117,7 +118,7 @@ package struct TablesPace: Sendable {
     return before + (wanted - before) * min(1, seconds / smoothingSeconds)
   }
 
-  /// The age, in milliseconds, of the oldest entry that the node's reading does not show in the tables.
+  /// The age, in milliseconds, of the oldest entry that the node's reading does not show in the history tables.
   private static func longestWait(at node: inout Node, _ now: Int64) -> UInt64 {
     let written = node.reading.writtenEntries
     node.marks.removeFirst(node.marks.lastIndex { $0.entries <= written } ?? 0)

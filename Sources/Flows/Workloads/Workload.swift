@@ -22,7 +22,7 @@ package struct Workload: Hashable, Sendable {
     package static let millisecondsMax: UInt64 = 1_000
 
     package let behindEntries: UInt64
-    /// Nil unless the tables paced the load.
+    /// Nil unless the load was paced to keep order history up to date.
     let behindMilliseconds: UInt64?
     /// Whether they lacked at most one second of the load.
     package let keptUp: Bool

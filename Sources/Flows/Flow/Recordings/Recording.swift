@@ -9,7 +9,7 @@ package struct Recording: Sendable {
   /// A candle takes four points, and a second of trades one to four.
   package static let pointsMax = 40_000_000
   package static let pointBytes = MemoryLayout<Point>.stride
-  /// Long spans are summed up by blocks of so many points.
+  /// Long spans are summarised in blocks of this many points.
   private static let blockPoints = 1_024
 
   /// A point of the price path: a trade, or one of a candle's four prices. The type is compact, because ten million
@@ -40,12 +40,12 @@ package struct Recording: Sendable {
   package private(set) var candleCount = 0
   /// The largest power of ten, up to a hundredth, that divides every price.
   package private(set) var tick: Int64 = 1_000_000
-  /// Ascending. Those of one candle are adjacent.
+  /// Ascending. The points of one candle are adjacent.
   private var points: [Point]
   private var blocks: [(points: Range<Int>, last: Int64, sum: PathPiece)] = []
 
-  /// - Parameter points: trades; or open, high, low and close of each candle. Of equal candles the last one counts.
-  /// - Precondition: there is a point.
+  /// - Parameter points: trades; or open, high, low and close of each candle. Among duplicate candles, the last counts.
+  /// - Precondition: there is at least one point.
   package init(_ points: consuming [Point], isOfTrades: Bool) {
     points.sort { $0.nanoseconds < $1.nanoseconds }
     self.points = consume points

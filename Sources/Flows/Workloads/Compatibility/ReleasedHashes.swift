@@ -2,12 +2,14 @@ import Flow
 import OrderBook
 import Primitives
 
-/// Serves those who keep book hashes of version 0.3.0. Adopting rules 4 changes the hash even if no result differs.
+/// Supports users who keep book hashes of version 0.3.0. Upgrading to protocol version 4 changes the hash even if no
+/// result differs.
 extension Replay {
   /// Most flows that differ do so early.
   private static let operationsTriedFirst = 16_384
 
-  /// Whether rules 4 change a flow's trades, counts or balances. If they might, it is tried both ways.
+  /// Whether protocol version 4 changes an order flow's trades, counts or balances. If it might, the flow is replayed
+  /// both ways.
   package static func dependsOnRules(
     _ operations: ContiguousArray<FlowOperation>, reusesIDs: Bool, units: FlowUnits, hasBudgets: Bool,
     checkMemory: MemoryCheck?

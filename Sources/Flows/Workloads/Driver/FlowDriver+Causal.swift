@@ -4,7 +4,7 @@ import RialtoClient
 extension FlowDriver {
   struct CausalState {
     var groups: [Group]
-    /// The next operation gets a later stamp, so a target that it does not find never existed.
+    /// The next operation gets a later timestamp, so a target that it does not find never existed.
     var last: Stamp
     /// The flow's own orders, in case another client's order already has one of its ids. The book then rejects the
     /// flow's order, and a cancel by id would hit the other one.
@@ -39,8 +39,8 @@ extension FlowDriver {
     return 0
   }
 
-  /// Sends an operation until a node has answered it definitively, or none takes any more.
-  /// - Returns: the operation if it was never sent. One that was sent without success goes to `retries`.
+  /// Sends an operation until a node has answered it definitively, or no node accepts operations any more.
+  /// - Returns: the operation if it was never sent. An operation that was sent without success goes to `retries`.
   func sendAlone(_ operation: FlowPending, _ state: inout CausalState) async -> FlowPending? {
     var pending: FlowPending? = operation
     let place = group(of: operation.operation, in: state.groups)

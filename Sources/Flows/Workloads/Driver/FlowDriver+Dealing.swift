@@ -77,7 +77,7 @@ extension FlowDriver {
         await signal.wait()
       }
     }
-    // Every connection has ended, or nothing is under way: the last outcomes arrive in a moment.
+    // Every connection has ended, or nothing is in flight: the last outcomes arrive in a moment.
     for _ in 0..<100 where lanes.contains(where: { $0.outstanding > 0 }) {
       try? await Task.sleep(for: .milliseconds(Self.pollMilliseconds))
     }
@@ -87,7 +87,7 @@ extension FlowDriver {
 
   private var hasCapacity: Bool { lanes.contains { $0.capacity(of: outstandingPerLaneMax) > 0 } }
 
-  /// Nothing is under way or waits to be sent again.
+  /// No operation is in flight or waiting for a retry.
   private var isIdle: Bool {
     // Outstanding first: an operation moves from there to the retries, under its lane's lock.
     lanes.allSatisfy { $0.outstanding == 0 } && retries.withLock { $0.isEmpty }

@@ -20,7 +20,7 @@ package final class FlowDriver: Sendable {
     package var ratePerSecond: Int?
     /// Sends no faster than the nodes write their tables. For a flow that has no rate and is not causal.
     package var isPacedByTables = false
-    /// Waits for each answer and passes its stamp on, so that the flow's order is the total order.
+    /// Waits for each answer and passes its timestamp on, so that the cluster orders the operations as the flow does.
     package var isCausal = false
     /// When no node has taken anything for this long, the flow ends.
     var patience = Duration.seconds(10)
@@ -103,7 +103,7 @@ package final class FlowDriver: Sendable {
     return found
   }
 
-  /// The newest entry that was accepted over the present connections.
+  /// The timestamp of the newest entry that was accepted over the current connections.
   package var newestStamp: Stamp { lanes.map(\.newest).max() ?? .zero }
 
   /// Runs the flow to its end, or until `stop`.
@@ -137,7 +137,7 @@ package final class FlowDriver: Sendable {
     return report
   }
 
-  /// The most entries that the tables of a node lack now; nil if no node answers in time.
+  /// The largest current lag of any node's history tables, in entries; nil if no node answers in time.
   package func tablesBehind() async -> UInt64? {
     let asking = groups[0].lanes.map { lane in Task { try await lanes[lane].client.briefStatus().auditLag } }
     let timer = Task {
@@ -185,7 +185,7 @@ package final class FlowDriver: Sendable {
 
   var outstandingPerLaneMax: Int { max(1, queueLimit.withLock { $0.perNode } / groups.count) }
   var mustStop: Bool { isStopped.load(ordering: .acquiring) }
-  /// By the clock that the nodes stamp orders with.
+  /// The current time by the clock from which the nodes assign timestamps to orders.
   var nowMilliseconds: UInt64 { nodeClock.withLock { $0.nowMilliseconds } }
 
   var isStuck: Bool {

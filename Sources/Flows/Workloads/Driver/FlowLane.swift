@@ -45,7 +45,7 @@ struct FlowPending: Sendable {
 /// it hands those operations to another lane instead.
 final class FlowLane: Sendable {
   enum Reaction: Sendable {
-    /// Leave the lane alone for so long.
+    /// Send nothing on the lane for this long.
     case pause(Duration)
     case reconnect
   }
@@ -109,7 +109,7 @@ final class FlowLane: Sendable {
     }
   }
 
-  /// Counts operations as under way on the connection that is returned.
+  /// Counts operations as in flight on the connection that is returned.
   func begin(_ count: Int) -> RialtoClient {
     state.withLock { state in
       state.counts.outstanding += count
@@ -256,7 +256,7 @@ extension FlowLane.State {
   }
 
   private mutating func pause(for reason: String, _ now: ContinuousClock.Instant) -> [FlowLane.Reaction] {
-    // One pause for all that was under way together.
+    // All operations that were in flight together share one pause.
     if isPaused { return [] }
     isPaused = true
     return [.pause(nextPause(reason, now))]

@@ -108,9 +108,9 @@ package struct FlowReport: Sendable {
   var accounts = 1
   /// Nodes with a gateway; nil if that is not known.
   package var gateways: Int?
-  /// Entries that the tables lacked when the flow ended, at the node where it was most; nil if no node said.
+  /// The largest lag of any node's history tables when the order flow ended, in entries; nil if no node reported it.
   package var tablesBehind: UInt64?
-  /// Over the whole flow; nil unless the tables paced it.
+  /// The worst lag over the whole order flow; nil unless it was paced to keep order history up to date.
   var worstLag: TablesPace.Lag?
 
   package var workload: Workload {

@@ -10,10 +10,11 @@ package struct Replay: ~Copyable {
   package private(set) var counts = ReplayCounts()
   package private(set) var rejections = ReplayRejections()
 
-  /// Whether a funded flow follows rules 4, as in a new cluster. They decide no trade of a flow without funds, so that
-  /// one adopts them only with a row `N`, and otherwise has the same book hash in every version.
+  /// Whether a funded order flow uses protocol version 4, as a new cluster does. That version affects no trade of a
+  /// flow without funds, so such a flow upgrades only at a row `N`, and otherwise has the same book hash in every
+  /// version.
   package var adoptsRules = true
-  /// Whether entries have the budgets of rules 5. They change the book hash only if they change the book.
+  /// Whether entries have the budgets of protocol version 5. They change the book hash only if they change the book.
   package var hasBudgets = true
 
   private var engine = MatchingEngine()
@@ -50,17 +51,18 @@ package struct Replay: ~Copyable {
   private static let firstSequence: UInt64 = 2
   /// The account of operations that name none.
   private let account: AccountID
-  /// Stamps depend on the row's number alone, so that the same file gives the same book hash anywhere.
+  /// Timestamps depend only on the row's number, so that the same file gives the same book hash anywhere.
   ///
-  /// The next row has the next stamp: a file of any length lies within a few seconds, so that no client order id
-  /// is forgotten on the way. A row is one millisecond of an order's lifetime nevertheless.
+  /// Consecutive rows have consecutive timestamps. So a file of any length spans only a few seconds, and no client
+  /// order id is forgotten during the replay. For an order's lifetime, a row still counts as one millisecond.
   private static let start = Stamp(milliseconds: 1_000_000_000)
-  /// The book counts a cancel-after in whole milliseconds. So in a flow that has one, stamps are a millisecond apart.
+  /// The book counts a cancel-after in whole milliseconds. So in an order flow that has one, timestamps are a
+  /// millisecond apart.
   private var stampsPerRow: UInt64 = 1
   private let units: FlowUnits
   /// Operations between two looks at the tape, and two settlings of the undo log.
   private static let operationsPerRound = 4_096
-  /// A round ends early once its events take so much of the tape.
+  /// A round ends early once its events fill this many words of the tape.
   package static let tapeWordsPerRound = 1 << 18
 
   package init(
