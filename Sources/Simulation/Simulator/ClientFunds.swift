@@ -16,7 +16,8 @@ struct ClientFunds {
 
   private struct Market {
     let instrument: Instrument
-    /// Of its newest final definition. Orders still go there after a delisting, until the next one is final.
+    /// The id of its newest final definition. Orders still go there after a delisting, until the next definition is
+    /// final.
     var dot = Dot.none
     var status = TradingStatus.delisted
   }

@@ -67,7 +67,7 @@ package struct Clients {
   private var placed: [Order] = []
   /// Recent orders that were accepted, by their entries.
   private var taken: [(account: AccountID, dot: Dot, stamp: Stamp)] = []
-  /// Newest stamp that each client was told.
+  /// The newest timestamp that was reported to each client.
   private var newest: [Stamp]
   package var submissions: [ClientSubmission] = []
   var commandsSent = 0
@@ -81,7 +81,7 @@ package struct Clients {
     newest = Array(repeating: .zero, count: accounts)
   }
 
-  /// A node has told a client what its commands became.
+  /// Called when a node has reported to a client which entries its commands became.
   mutating func wasTold(_ entries: [Acknowledged], client: Int) {
     for entry in entries {
       newest[client] = max(newest[client], entry.stamp)

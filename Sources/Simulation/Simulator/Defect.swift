@@ -18,9 +18,9 @@ package enum Defect: Sendable {
   case continuesTerm
   /// Trusts the history tables at a start, even if the log has lost some of their entries.
   case believesHistory
-  /// Treats every entry stamped before a restart as final.
+  /// Treats every entry with a timestamp before a restart as final.
   case believesClockAtStart
-  /// Does not read a damaged log again with a lower final stamp.
+  /// Does not read a damaged log again with a lower final timestamp.
   case readsLogOnce
 
   // The book, checkpoints and fills
@@ -74,7 +74,7 @@ package enum Defect: Sendable {
   case wedgeTimesOut
   /// Never takes over from a proposer that has died.
   case noTakeover
-  /// A new member ignores the view's floor when it stamps entries.
+  /// A new member ignores the view's floor when it assigns timestamps.
   case noFloor
   /// Computes the floor from the promises alone, without the previous view's floor.
   case floorNotCarried
@@ -112,7 +112,7 @@ package enum Defect: Sendable {
   case neverDrops
   /// Never offers to write again.
   case neverOffers
-  /// Removes a member as soon as it is given up.
+  /// Removes a member as soon as it is considered unreachable.
   case removesAtOnce
   /// Proposes the newest rules whatever the others' programs know.
   case raisesRulesEarly
@@ -122,9 +122,9 @@ package enum Defect: Sendable {
   case neverAdoptsRules
 
   // Resubmission
-  /// Applies a resubmitted order although a cancel waits for its first dot.
+  /// Applies a resubmitted order although a cancel waits for its original order id.
   case resubmitsAfterCancel
-  /// Resubmits an order without its first dot.
+  /// Resubmits an order without its original order id.
   case forgetsFirstDot
   /// Drops the rest of a void tail at a restart.
   case forgetsVoidTail

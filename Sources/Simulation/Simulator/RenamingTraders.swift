@@ -12,7 +12,7 @@ struct RenamingTraders {
   private struct Target {
     let dot: Dot
     let order: Order
-    /// Its dot, and every id that it was meant to have.
+    /// Its order id, and every client order id that it was meant to have.
     var names: [OrderReference]
     var isFinal = false
   }

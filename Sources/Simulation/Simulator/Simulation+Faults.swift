@@ -91,7 +91,7 @@ extension Simulation {
     if fault.kind.lasts { schedule(.faultEnds(index), after: fault.microseconds) }
   }
 
-  /// The one-way paths that a partition or a cut takes down.
+  /// The one-way paths that a partition or a link failure takes down.
   private func paths(cutBy fault: Fault) -> [(from: Int, to: Int)] {
     var paths = [(from: fault.node, to: Int(fault.detail))]
     if fault.kind == .partition || fault.kind == .oneWayPartition {
@@ -107,7 +107,7 @@ extension Simulation {
     for node in nodes { node.clock.offsetMilliseconds += milliseconds }
   }
 
-  /// Messages for a slow node wait in its peers' queues, so the peers are told not to push more.
+  /// Messages for a slow node wait in its peers' queues, so the peers get backpressure and stop pushing more.
   func setWritable(_ slow: Int, _ isWritable: Bool) {
     for node in nodes {
       guard let process = node.process, process.links[slow] != nil else { continue }

@@ -91,7 +91,7 @@ extension Simulation {
     end(node, "stopped", awaitsDisk: true)
   }
 
-  /// The process is gone, with everything that was not synced; a commit under way may have reached the disk.
+  /// Ends the process, which loses everything that was not synced. A commit in progress may have reached the disk.
   package func end(_ node: SimulatedNode, _ why: String, isOut: Bool = false, awaitsDisk: Bool = false) {
     guard let process = node.process else { return }
     process.end()
@@ -109,7 +109,7 @@ extension Simulation {
       guard let connection else { continue }
       connection[node.index].isOpen = false
       let peer = connection.peer(of: node.index)
-      // The other side hears of it if it can; else the silence tells.
+      // The peer sees the connection close if the network allows it. Otherwise it notices that messages have stopped.
       if network.hears(from: node.index, to: peer) {
         schedule(.closed(connection: connection.number, node: peer), after: latency())
       }

@@ -29,14 +29,14 @@ extension Simulation {
     return true
   }
 
-  /// Replaces a node's disk, and tells the checkers.
+  /// Replaces a node's disk, and notifies the checkers.
   func wipe(_ node: SimulatedNode) {
     let wipe = Fault(kind: .wipedDisk, at: now, microseconds: 0, node: node.index, detail: 0)
     for index in checkers.indices { checkers[index].faultBegan(wipe, self) }
     node.wipeDisk()
   }
 
-  /// A restore from an older copy loses final entries, and no checker could tell that from a bug.
+  /// A restore from an older copy loses final entries, and no checker could distinguish that from a bug.
   private func mayFound(_ node: SimulatedNode) -> Bool {
     node.isWanted && node.viewNumber == views.newest.number && !node.hasDamage
       && views.newest.members.contains { self.node(of: $0) === node && $0.token == node.token }

@@ -18,8 +18,8 @@ package final class Simulation {
   static let turnMicroseconds: UInt64 = 30
   static let sampleMicroseconds: UInt64 = 100_000
   static let dialTimeoutMicroseconds: UInt64 = 2_000_000
-  /// After everything is healed, by when all must agree. The largest jump of a clock is in it: what was stamped ahead
-  /// is believed only when its time has come.
+  /// The time within which all nodes must agree after every fault is healed. It includes the largest clock jump,
+  /// because nodes accept a future timestamp only when its time has come.
   static let livenessMicrosecondsMax: UInt64 = 40_000_000
   /// The end of a run waits for the cancel-afters that are due within this time.
   static let deadlineMillisecondsMax: UInt64 = 15_000
@@ -45,7 +45,7 @@ package final class Simulation {
   var checkers: [any Checker]
   /// Places of the checkers that hear every message.
   let listeners: [Int]
-  /// Follows what nodes tell their clients; then nobody sends again what was refused.
+  /// Observes what nodes report to their clients. If it is set, refused commands are not retried.
   package var recorder: (any ScriptedClient)?
   /// Every entry that a machine acknowledged to a client, by machine.
   package private(set) var acknowledged: [[Acknowledged]]

@@ -86,7 +86,8 @@ extension SimulationProfile {
     return chosen
   }
 
-  /// The founders are upgraded in any order, from rules 1, 2 or 4. In some runs the last one is down meanwhile.
+  /// The founders are upgraded in any order, from protocol version 1, 2 or 4. In some runs the last one is down
+  /// meanwhile.
   private mutating func planUpgrades(seed: UInt64, _ generator: inout SeededGenerator) {
     (rules, isUpgraded) = (.first, true)
     var digits = generator.next()

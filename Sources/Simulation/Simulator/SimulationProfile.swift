@@ -180,7 +180,7 @@ package struct SimulationProfile: Hashable, Sendable {
   package var chasePerMille: UInt64 = 30
   /// Clients also move money and trade funded instruments. The faults are the same either way.
   package var hasFunds = false
-  /// A customer floods the tables that accounts share. It needs funds.
+  /// A customer floods the tables that all accounts share. This requires a run with funds.
   package var isHostile = false
   /// An operator changes the terms of accounts and instruments. It needs funds.
   package var hasControls = false
@@ -192,7 +192,7 @@ package struct SimulationProfile: Hashable, Sendable {
   // Limits of the nodes, small in some runs so that they are met
   package var retainedBatches = 512
   package var tentativeEntriesMax = 1_000_000
-  /// The steps of an entry under rules 5.
+  /// The most steps that an entry may take under protocol version 5.
   package var stepsMax = StepBudget.standard.stepsMax
   var stepBudget: StepBudget {
     StepBudget(slicedSteps: min(stepsMax / 2, StepBudget.standard.slicedSteps), stepsMax: stepsMax)
@@ -249,7 +249,7 @@ package struct SimulationProfile: Hashable, Sendable {
     case majority
     /// Single nodes are slow, flap, or are restarted.
     case sick
-    /// Nodes begin under rules 1, 2 or 4, and get the newest program one by one.
+    /// Nodes begin under protocol version 1, 2 or 4, and get the newest binary one by one.
     case upgrade
     /// Each seed draws its own subset of everything.
     case swarm
@@ -372,7 +372,8 @@ package struct SimulationProfile: Hashable, Sendable {
     faults.sort { ($0.at, $0.node) < ($1.at, $1.node) }
   }
 
-  /// Draws the faults. Those that destroy data hit only a fixed minority of nodes, so a majority keeps its promises.
+  /// Draws the faults at random. Faults that destroy data hit only a fixed minority of nodes, so a quorum keeps its
+  /// promises.
   private mutating func planFaults(_ kinds: [FaultKind], _ generator: inout SeededGenerator) {
     guard !kinds.isEmpty else { return }
     let unlucky = generator.pick(0...(nodes - 1))
@@ -412,7 +413,7 @@ package struct SimulationProfile: Hashable, Sendable {
         if minority.isEmpty || !generator.chance(1, of: 3) { continue }
         fault.node = minority[generator.pick(0...(minority.count - 1))]
       case .crash, .pause:
-        // Now and then for so long that others give it up for sure.
+        // Occasionally the fault lasts long enough that the other nodes certainly consider the node unreachable.
         if generator.chance(1, of: 4) { fault.microseconds += 3_000_000 }
       case .leave: fault.microseconds += 500_000
       case .powerLoss:

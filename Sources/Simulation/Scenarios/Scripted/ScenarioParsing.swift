@@ -8,7 +8,7 @@ extension Scenario {
   /// - Throws: what was expected, and on which line.
   init(_ text: String) throws(ScenarioError) {
     settings.nodes = 3
-    // Scripts name views and dots, and newer rules begin with a view and an entry of their own.
+    // Scripts refer to views and entry ids, and newer protocol versions begin with a view and an entry of their own.
     settings.rules = .writers
     (settings.latencyMin, settings.latencyMax) = (1_000, 1_000)
     (settings.syncMin, settings.syncMax) = (500, 500)

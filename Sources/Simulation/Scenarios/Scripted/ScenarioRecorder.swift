@@ -23,7 +23,7 @@ final class ScenarioRecorder {
     var rollbacks: UInt64 = 0
     var undone: UInt64 = 0
     var finals = ScenarioFinals()
-    /// Final entries that were written down: after a restart a node tells them again.
+    /// The final entries that were already recorded. A node reports them again after a restart.
     var shownDots: Set<Dot> = []
     /// As which member it was last seen.
     var member: OriginIndex?
@@ -36,7 +36,7 @@ final class ScenarioRecorder {
   /// A client's request and its answer.
   struct Asked {
     var text: String
-    /// How each of its entries is called besides its dot.
+    /// The label of each of its entries, in addition to the entry id.
     var labels: [String?]
     var answer: Scenario.Answer = .unanswered
   }
@@ -45,14 +45,14 @@ final class ScenarioRecorder {
   private var lines: [Line] = []
   var seen: [Seen]
   private(set) var askedBySubmission: [Int: Asked] = [:]
-  /// In the order in which clients were told of them.
+  /// In the order in which clients were notified of them.
   private(set) var accepted: [(dot: Dot, stamp: Stamp, submission: Int)] = []
   private var labelByDot: [Dot: String] = [:]
-  /// The newest dot of an order that came again, by the first one.
+  /// The newest id of each resubmitted order, keyed by its original id.
   private var presentByDot: [Dot: Dot] = [:]
   /// Its first copy that became final: a later one is a repeat.
   private var finalByDot: [Dot: Dot] = [:]
-  /// The newest report of each order, by the dot that its client knows.
+  /// The newest report of each order, keyed by the order id that its client knows.
   private(set) var toldByDot: [Dot: OrderReport] = [:]
   /// When the script's time 0 was; nothing is written before.
   private var start: UInt64?
@@ -122,7 +122,7 @@ final class ScenarioRecorder {
     askedBySubmission[submission] = Asked(text: text, labels: labels)
   }
 
-  /// The dot with the name that its client gave it.
+  /// The entry id, with the label that its client gave it.
   func name(_ dot: Dot) -> String { labelByDot[dot].map { "\(dot) (\($0))" } ?? "\(dot)" }
 
   /// Labels the entries that nodes write by themselves, which no client has named.
@@ -140,7 +140,7 @@ final class ScenarioRecorder {
     }
   }
 
-  /// The dot that an order has now.
+  /// The id that an order has now.
   func present(_ dot: Dot) -> Dot { finalByDot[dot] ?? presentByDot[dot] ?? dot }
 
   func names(_ dots: some Sequence<Dot>) -> String { dots.map { name($0) }.joined(separator: ", ") }

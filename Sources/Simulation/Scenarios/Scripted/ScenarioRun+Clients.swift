@@ -93,7 +93,8 @@ extension ScenarioRun {
     return order
   }
 
-  /// The dot of a symbol's definition, as the client that defined it first was told; of the first symbol if nil.
+  /// The entry id of a symbol's definition, as reported to the client that defined it first. Nil means the first
+  /// symbol.
   func instrument(_ symbol: Symbol?) -> Dot? {
     for definition in symbols where symbol == nil || definition.symbol == symbol {
       if let accepted = recorder.accepted.first(where: { $0.submission == definition.submission }) {

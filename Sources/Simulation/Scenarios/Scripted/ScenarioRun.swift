@@ -192,7 +192,7 @@ package struct ScenarioRun {
     lasting.insert((end, step.text, fault), at: place)
   }
 
-  /// As the simulator knows it. One that lasts is ended here, not there.
+  /// Converts a scripted fault into the simulator's form. The scenario, not the simulator, ends a lasting fault.
   private func worldFault(_ kind: FaultKind, _ fault: Scenario.ScenarioFault, detail: UInt64) -> Fault {
     let duration = fault.lasts ? Self.forever : fault.duration ?? Self.forever
     return Fault(kind: kind, at: simulation.now, microseconds: duration, node: fault.node, detail: detail)

@@ -83,7 +83,7 @@ struct ScenarioWords {
 
   mutating func orderName() throws(ScenarioError) -> Scenario.OrderName { .init(try word("an order's id or dot")) }
 
-  /// Of an order or a transfer.
+  /// Parses the id of an order or a transfer.
   mutating func id() throws(ScenarioError) -> ClientOrderID {
     let expected = "an id of at most \(Limits.clientOrderIDBytesMax) bytes that is no dot"
     return try value(expected) { Dot($0) == nil ? ClientOrderID($0) : nil }

@@ -5,7 +5,7 @@ extension Simulation {
   /// Steps of all nodes that a report shows.
   static let reportedStepsMax = 60
   private static let earlierStepsMax = 30
-  /// Faults that ended so long before a failure are told with those in force.
+  /// Faults that ended at most this long before a failure are reported together with the active ones.
   private static let aftermathMicroseconds: UInt64 = 1_000_000
 
   /// The last steps of all nodes, for debugging.
@@ -13,9 +13,9 @@ extension Simulation {
 
   /// Describes the failure and its circumstances; empty if nothing failed.
   /// - Parameters:
-  ///   - recipe: what the run was made from.
-  ///   - withProfile: whether the world is described, too.
-  ///   - withTimeline: whether the last steps are told, too.
+  ///   - recipe: the inputs from which the run was generated.
+  ///   - withProfile: whether the simulated world is described too.
+  ///   - withTimeline: whether the last steps are listed too.
   package func failureReport(_ recipe: SimulationRecipe, withProfile: Bool, withTimeline: Bool) -> [String] {
     guard let violation else { return [] }
     let place = violation.node.map { " at n\($0 + 1)" } ?? ""

@@ -19,7 +19,7 @@ struct StopTraders {
 
   private var generator: SeededGenerator
   private let hasFunds: Bool
-  /// As in the final state, like the next two. Nil before rules 5.
+  /// Taken from the final state, like the next two properties. Nil before protocol version 5.
   private var steps: Int?
   private var ownMarket: Dot?
   private var otherMarkets: [Dot] = []
@@ -28,7 +28,7 @@ struct StopTraders {
   private var halted: Dot?
   private var dueMilliseconds: UInt64 = 0
   private var ids = 0
-  /// Of this round, and of its stops.
+  /// The market of this round, and the side of its stops.
   private var (market, side) = (Dot.none, Side.sell)
 
   init(seed: UInt64, hasFunds: Bool) {
@@ -109,7 +109,7 @@ struct StopTraders {
 
   // MARK: Orders
 
-  /// A price so many ticks from the round's first trade, in the direction that triggers its stops.
+  /// A price this many ticks from the round's first trade, in the direction that triggers its stops.
   private func ticks(_ away: Int64) -> Int64 { 1_000 + (side == .buy ? away : -away) }
 
   private func making(_ account: AccountID, lots: Int64, away: Int64) -> Order {

@@ -70,7 +70,7 @@ extension Entry {
 }
 
 extension EngineCommand {
-  /// The first dot of an order or a list that comes again; nil for any other command.
+  /// The original id of a resubmitted order or list; nil for any other command.
   package var copiedDot: Dot? {
     switch self {
     case .order(let order) where !order.firstDot.isNone: order.firstDot

@@ -19,7 +19,7 @@ struct DamageChecker: Checker {
   private static let logMicroseconds: UInt64 = 12_000_000
   /// After that, what was damaged is gone from the book, or other checkers see it.
   private static let goneMicroseconds: UInt64 = 6_000_000
-  /// An order that was taken before may be acknowledged so long after.
+  /// An order that a node accepted before it found the damage may be acknowledged up to this long afterwards.
   private static let commitMicroseconds: UInt64 = 1_000_000
 
   /// A start does not read the rows that a snapshot covers, so their damage must be found again.

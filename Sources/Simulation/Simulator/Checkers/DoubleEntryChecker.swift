@@ -17,7 +17,7 @@ struct DoubleEntryChecker: Checker {
 
   /// Which entry took effect under a name. Looked up only, never walked.
   private var effective: [Name: Dot] = [:]
-  /// The same by the first dot that an order ever had.
+  /// The same, keyed by the order's original id.
   private var effectiveDots: [Dot: Dot] = [:]
 
   mutating func finalised(_ item: FinalEntry, _ node: SimulatedNode, _ world: Simulation) -> String? {

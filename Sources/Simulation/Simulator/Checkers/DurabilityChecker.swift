@@ -32,7 +32,7 @@ struct DurabilityChecker: Checker {
 
   mutating func end(_ world: Simulation) -> String? {
     for (machine, all) in world.acknowledged.enumerated() {
-      // Entries that only a lost disk had are not guaranteed. Void entries are resubmitted under other dots.
+      // Entries that only a lost disk had are not guaranteed. Void entries are resubmitted under other entry ids.
       let author = world.nodes[machine]
       if author.hasLostData || author.process == nil { continue }
       let entries = all.filter { !world.views.isVoid($0.dot) }
@@ -45,7 +45,7 @@ struct DurabilityChecker: Checker {
       for entry in entries {
         guard let found = author.process?.replica.entry(entry.dot) else { continue }
         var sent = entry.command
-        // The node adds the stamp, under the rules that have it.
+        // The node adds the timestamp, in the protocol versions that have it.
         if case .cancelAll(var all) = sent, found.payload != .command(sent) {
           all.firstStamp = entry.stamp
           sent = .cancelAll(all)

@@ -62,7 +62,8 @@ struct FillsChecker: Checker {
   }
 
   mutating func noticed(_ notice: Notice, _ node: SimulatedNode, _ world: Simulation) -> String? {
-    // One that is missing may only be late: its home may not hear the others while they hear it.
+    // A missing fill may only be late: its home node may not receive messages from the others while they receive its
+    // own.
     if case .fillDiffers = notice, !world.hadDamage { "\(node.name) noticed: \(notice)" } else { nil }
   }
 

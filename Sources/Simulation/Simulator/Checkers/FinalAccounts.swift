@@ -22,7 +22,7 @@ struct FinalAccounts {
   private struct Terms {
     var funding: Funding
     var lotUnits: Int128
-    /// Of one tick times one lot.
+    /// The value of one tick times one lot.
     var valueUnits: Int128
     var hasExactFees: Bool
   }

@@ -34,11 +34,11 @@ struct FinalLists {
   }
 
   private var lists: [List] = []
-  /// By the dot of a list or of one of its orders. Looked up only.
+  /// Keyed by the id of a list or of one of its orders. Only looked up, never iterated.
   private var indexByDot: [Dot: Int] = [:]
   private(set) var openCount = 0
 
-  /// - Parameter dot: of a list, or of one of its orders.
+  /// - Parameter dot: the id of a list, or of one of its orders.
   func list(of dot: Dot) -> List? { indexByDot[dot].map { lists[$0] } }
 
   /// The lists that an event is about.

@@ -15,7 +15,7 @@ struct FinalOrders {
     var limitTicks: Int64
     var openLots: Int64
     var filledLots: Int64 = 0
-    /// By amends and decrements under rules 5.
+    /// The lots removed by amends and decrements under protocol version 5.
     var reducedLots: Int64 = 0
     /// An order that has ended keeps its last phase.
     var phase = Phase.taking
@@ -41,7 +41,7 @@ struct FinalOrders {
 
   var recent: [Item] { recentDots.compactMap { itemByDot[$0] } }
 
-  /// Those of `recent` on the other side of the order's book.
+  /// The orders in `recent` that are on the other side of this order's book.
   func opposites(of item: Item) -> [Item] {
     recent.filter { $0.order.instrument == item.order.instrument && $0.order.side != item.order.side }
   }

@@ -19,7 +19,7 @@ struct FinalityChecker: Checker {
   private static let readyMicroseconds: UInt64 = 5_000_000
   /// A member's time may be as far off.
   private static let strayMilliseconds: Int64 = 1_000
-  /// How long nodes keep a clock's highest reading: they cannot tell a corrected clock from a delayed heartbeat.
+  /// How long nodes keep a clock's highest reading: they cannot distinguish a corrected clock from a delayed heartbeat.
   private static let readingMicroseconds: UInt64 = 2_000_000
 
   private var lateSince: UInt64?
@@ -71,7 +71,7 @@ struct FinalityChecker: Checker {
       return "\(late.name) takes no orders after \(Self.readyMicroseconds / 1_000_000) s without faults"
     }
     lateSince = nil
-    // A fresh stamp looks old when time jumps.
+    // A fresh timestamp looks old when time jumps.
     if clocksOffset != world.clocksOffsetMilliseconds { calmSince = nil }
     clocksOffset = world.clocksOffsetMilliseconds
     let since = calmSince ?? world.now

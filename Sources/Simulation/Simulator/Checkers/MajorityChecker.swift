@@ -23,7 +23,7 @@ struct MajorityChecker: Checker {
   init(nodes: Int) { since = Array(repeating: Array(repeating: 0, count: nodes), count: nodes) }
 
   mutating func sample(_ world: Simulation) -> String? {
-    // A fresh stamp looks old when time jumps.
+    // A fresh timestamp looks old when time jumps.
     let applies =
       world.views.newest.rules > .first && world.isLossless && clocksOffset == world.clocksOffsetMilliseconds
     clocksOffset = world.clocksOffsetMilliseconds

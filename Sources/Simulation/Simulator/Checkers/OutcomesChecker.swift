@@ -50,7 +50,7 @@ struct OutcomesChecker: Checker {
   /// The orders to which amends have given each id.
   private var renamedOrders: [Name: [Dot]] = [:]
   private var hadFirstRules = false
-  /// Machines whose book was damaged: they may have told anything.
+  /// Machines whose book was damaged. Their reports may be arbitrarily wrong.
   private var damagedMachines: Set<Int> = []
 
   mutating func faultBegan(_ fault: Fault, _ world: Simulation) {

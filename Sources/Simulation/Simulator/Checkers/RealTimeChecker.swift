@@ -19,7 +19,7 @@ struct RealTimeChecker: Checker {
 
   /// The completed command with the highest sort key.
   private var last: Completed?
-  /// What `last` was when each submission first reached a node. Looked up only.
+  /// The value of `last` when each submission first reached a node. Only looked up, never iterated.
   private var lastAtInvocation: [Int: Completed?] = [:]
   /// The sort keys of accepted entries that have no final report yet. Looked up only.
   private var keyByEntry: [Dot: OrderKey] = [:]

@@ -18,7 +18,7 @@ struct ReportsChecker: Checker {
   private struct Told {
     var fills: [OrderFill] = []
     var last: OrderReport?
-    /// How many of the fills were told as final.
+    /// How many of the fills were reported as final.
     var finalFills = 0
   }
 
@@ -26,7 +26,7 @@ struct ReportsChecker: Checker {
   /// For each node's present process: the entries that it follows, and its reports. The dictionary is looked up only.
   private var followed: [[Dot]]
   private var told: [[Dot: Told]]
-  /// Orders that were followed through a book that was damaged: what was told of them may be anything.
+  /// Orders that were tracked through a damaged book. Their reports may be arbitrarily wrong.
   private var ignored: [Set<Dot>]
   /// As which final order a void one came again first. Looked up only.
   private var again: [Dot: Dot] = [:]
@@ -124,7 +124,7 @@ struct ReportsChecker: Checker {
         }
         guard let account = tracker[again[dot] ?? dot] else { return "\(dot) is final nowhere" }
         guard let last else { return "\(dot) is \(account.status) but was never reported" }
-        // One whose date has come is told so before an entry takes it out of the book.
+        // An order past its expiry is reported as expired before an entry removes it from the book.
         if last.state == .expired, !account.status.isTerminal, account.order.expiry > .zero { continue }
         if last.state != EntryState(account.status) || Int128(last.filledLots) != account.lots.filled {
           return "\(dot) was last reported as \(last.state), \(last.filledLots) filled; it is \(account.status), "

@@ -24,15 +24,15 @@ struct ResubmissionChecker: Checker {
 
   /// The newest second at which a name was cancelled, by final cancels that were accepted. Looked up only, as below.
   private var cancelled: [Name: UInt64] = [:]
-  /// Final orders and lists, by the first dot that they ever had.
+  /// The original ids of final orders and lists.
   private var orderDots: Set<Dot> = []
   /// The names of final cancels, accepted or not. Any node may have logged them.
   private var cancels: Set<Name> = []
-  /// Final cancel-alls that have a first stamp.
+  /// Final cancel-alls that carry their original timestamp.
   private var cancelAlls: [AccountID: [CancelAll]] = [:]
   private var endedUnderFirstRules: Set<OriginIndex> = []
   private var hasRules4 = false
-  /// Copies of void orders that the book has rejected as `sealed` before rules 4.
+  /// Copies of void orders that the book has rejected as `sealed` before protocol version 4.
   private var sealedCopies: Set<Dot> = []
   private var newest = Stamp.zero
   /// As clients know them. `knownBy` counts how many acknowledged entries of each machine are in it.
@@ -74,8 +74,8 @@ struct ResubmissionChecker: Checker {
     return nil
   }
 
-  /// Before rules 4, a second copy of a sealed order removes the cancel that waits for its id. Released books are
-  /// attested with that outcome. A new cluster runs under those rules while faults keep it from adopting newer ones.
+  /// Before protocol version 4, a second copy of a sealed order removes the cancel that waits for its id. Released
+  /// books are attested with that outcome. A new cluster runs under those versions while faults keep it from upgrading.
   private mutating func forgetCancel(liftedBy order: Order, _ item: FinalEntry) {
     guard !order.firstDot.isNone, case .rejected(_, let reason, let original)? = item.events.first else { return }
     if reason == .sealed { sealedCopies.insert(item.dot) }
@@ -88,7 +88,7 @@ struct ResubmissionChecker: Checker {
     cancels.insert(name)
     var isRefused = false
     for event in events {
-      // A cancel of an unknown dot still counts: the order is cancelled if it arrives later.
+      // A cancel of an unknown order id still counts: the order is cancelled if it arrives later.
       if case .rejected(_, let reason, _) = event { isRefused = reason != .unknownOrder || cancel.targetsID }
     }
     if !isRefused { cancelled[name] = stamp.second }
@@ -170,7 +170,8 @@ struct ResubmissionChecker: Checker {
     return nil
   }
 
-  /// An order that comes again is the one that was void, and tells its true age. Without one, its own machine logs it.
+  /// A resubmitted order must equal the void one, and state its true age. Without an age, it must be logged by the
+  /// original machine.
   private func difference(_ order: Order, _ dot: Dot, _ stamp: Stamp, _ world: Simulation) -> String? {
     guard world.views.isVoid(order.firstDot) else { return "\(dot) resubmits \(order.firstDot), which is not void" }
     guard order.voidAge != 0 || world.machine(of: order.firstDot.origin) == world.machine(of: dot.origin) else {

@@ -10,7 +10,7 @@ extension SimulatedNode {
   }
 }
 
-/// The questions that the checkers of progress ask.
+/// The queries that the progress checkers use.
 extension Simulation {
   /// How old a tentative entry may be where finality must progress.
   private static let ageMillisecondsMax: UInt64 = 2_000
@@ -40,7 +40,7 @@ extension Simulation {
       + obstacles(to: oldest, process)
   }
 
-  /// Describes what an entry with this stamp needs to become final at a node.
+  /// Describes what an entry with this timestamp needs to become final at a node.
   private func obstacles(to stamp: Stamp, _ process: SimulatedProcess) -> String {
     let (status, gossip) = (process.replica.status, process.replica.gossip)
     var found = status.isWedged ? ["view \(status.view) is wedged"] : []

@@ -22,7 +22,7 @@ struct ViewsChecker: Checker {
   private var finals: [UInt64] = []
   /// How many there were when a view was first entered, by its number.
   private var finalsBefore: [UInt64: UInt64] = [:]
-  /// Newest stamp that was ever final.
+  /// The newest timestamp that was ever final.
   private var final = Stamp.zero
 
   init(nodes: Int) {

@@ -13,7 +13,7 @@ struct ShareUsage {
     var reference: OrderReference
   }
 
-  /// For each account, the stamps of its names and of its waiting cancels. Looked up only, like the next.
+  /// For each account, the timestamps of its ids and of its waiting cancels. Only looked up, like the next property.
   private var nameStamps: [AccountID: [Stamp]] = [:]
   private var cancelStamps: [AccountID: [Stamp]] = [:]
   private var firstUse: [Name: Stamp] = [:]
@@ -24,14 +24,14 @@ struct ShareUsage {
     let stamp = item.entry.stamp
     switch item.entry.command {
     case .order(let order)?:
-      // A repeat takes its own dot in place of its id.
+      // A duplicate order stores its own entry id instead of its client order id.
       if !order.clientOrderID.isNone || item.rejection == .repeated {
         nameStamps[order.account, default: []].append(stamp)
       }
       if !order.firstDot.isNone { nameStamps[order.account, default: []].append(stamp) }
       use(.client(order.clientOrderID), order.account, stamp)
     case .list(let list)?:
-      // Its own id and first dot, and its orders' dots if it is a repeat.
+      // Count the list's client id and original entry id, and its orders' ids if it is a duplicate.
       nameStamps[list.account, default: []] += Array(repeating: stamp, count: 2 + item.placed.count)
       use(.client(list.clientID), list.account, stamp)
     case .amend(let amend)? where item.renaming != nil:

@@ -17,7 +17,7 @@ struct SimulatedJournal {
   /// Its own: what happens here changes nothing else of a run.
   private var generator: SeededGenerator
   private var underWay: (place: JournalPlace, bytes: [UInt8], commit: JournalCommit)?
-  /// Durable commits that a power cut may take from the tables.
+  /// Durable commits that the database may lose in a power failure.
   private var needed: [(place: JournalPlace, commit: JournalCommit)] = []
 
   init(seed: UInt64) { generator = SeededGenerator(seed: seed) }
@@ -29,7 +29,7 @@ struct SimulatedJournal {
     underWay = (place, bytes, commit)
   }
 
-  /// The write under way is durable. Now and then the tables sync some of what they lack.
+  /// Makes the write in progress durable. Occasionally the database syncs some of the commits that it lacks.
   mutating func sync() {
     guard let (place, bytes, commit) = underWay.take() else { return }
     put(bytes[...], place.segment, at: place.offset)
@@ -39,9 +39,11 @@ struct SimulatedJournal {
     writer.release(through: needed.first.map { $0.place.number - 1 } ?? place.number)
   }
 
-  /// The power goes, and the next start reads what is there. A new journal begins in the same segments.
-  /// - Parameter isWritten: whether all of the write under way has reached the disk; else some of it, or nothing.
-  /// - Returns: whether that commit is there; and what is wrong, if the journal has not kept its promise.
+  /// Simulates a power failure, after which the next start reads what is on disk. A new journal begins in the same
+  /// segments.
+  /// - Parameter isWritten: whether all of the write in progress has reached the disk; otherwise part of it has, or
+  ///   none.
+  /// - Returns: whether that commit survived; and a description of the fault, if the journal has broken its guarantee.
   mutating func crash(isWritten: Bool) -> (isThere: Bool, fault: String?) {
     let last = underWay.take()
     if let last { if isWritten { put(last.bytes[...], last.place.segment, at: last.place.offset) } else { tear(last) } }

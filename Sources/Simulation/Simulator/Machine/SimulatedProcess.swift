@@ -13,7 +13,7 @@ package final class SimulatedProcess {
   unowned let world: Simulation
   /// The process does nothing else before this: it waits for a commit that has just begun.
   var busyUntil: UInt64 = 0
-  /// How long the last commit took, or the present one takes.
+  /// How long the last commit took, or the current one takes.
   var syncMicroseconds: UInt64 = 0
   /// Orders that wait for the end of a commit.
   var heldOrders: [Submission] = []
@@ -28,7 +28,7 @@ package final class SimulatedProcess {
   var linkTimeout = LinkTimeout()
   /// A replica that dozes gets no tick before this.
   var dozesUntil: UInt64 = 0
-  /// One commit in so many writes the history; none does if that is nil.
+  /// One in this many commits writes the history; none does if this is nil.
   private let historyRarity: UInt64?
   /// The message that was sent last, and its bytes: many go to several peers.
   private var lastSent: (message: PeerMessage, bytes: [UInt8])?

@@ -105,7 +105,7 @@ struct ExitTraders {
 
   // MARK: Orders
 
-  /// A price so many ticks from the entry, in the direction that triggers the stop.
+  /// A price this many ticks from the entry, in the direction that triggers the stop.
   private func ticks(_ away: Int64) -> Int64 { 1_000 + (side == .buy ? away : -away) }
 
   private func order(_ account: AccountID, _ side: Side, _ lots: Int64, away: Int64) -> Order {

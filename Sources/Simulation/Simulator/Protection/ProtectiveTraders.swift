@@ -36,7 +36,8 @@ struct ProtectiveTraders {
   private var ids = 0
   /// Recent lists that have a client id.
   private var lists: [OrderList] = []
-  /// Recent names of protective orders and lists: client ids once they are sent, and dots once they are acknowledged.
+  /// Recent references to protective orders and lists: client ids once they are sent, and order ids once they are
+  /// acknowledged.
   private var names: [(account: AccountID, reference: OrderReference)] = []
 
   init(seed: UInt64, accounts: Int) {
