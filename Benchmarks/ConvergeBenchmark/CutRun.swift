@@ -13,7 +13,7 @@ import RialtoClient
 /// neither side has a quorum. Orders and samples alternate, so an order in flight affects a sample only if it is late,
 /// or if a dropped node has held it.
 struct CutRun {
-  /// Orders flow so long before the cut, and after the books are equal again.
+  /// Orders flow for this long before the partition, and after the books are equal again.
   private static let marginMilliseconds = 2_000
   /// Longer than a majority needs to give up the others.
   private static let cutMilliseconds = 4_000
@@ -63,7 +63,7 @@ struct CutRun {
   }
 
   /// Sends an order to a random node of each side, pauses, and takes a sample.
-  /// - Parameter owed: a complete book has the accepted ones among so many first orders.
+  /// - Parameter owed: a complete book has every accepted order among the first `owed` orders.
   private mutating func step(owing owed: Int = .max) async throws {
     let older = acceptedPrices(among: .max)
     for half in halves {

@@ -10,7 +10,7 @@ public struct ConvergencePlan: Hashable, Sendable {
   public var topology = Topology.full
   /// One way, mean.
   public var latencyMicroseconds: UInt64 = 33_000
-  /// A trip takes the latency give or take up to so many percent, evenly.
+  /// A frame's delay deviates from the latency by up to this percentage, uniformly distributed.
   public var jitterPercent: UInt64 = 0
   /// Lost frames per million.
   public var lossPerMillion: UInt64 = 0
@@ -52,7 +52,7 @@ public struct ConvergencePlan: Hashable, Sendable {
   /// From the first measured batch to when the last one is written, about.
   public var lastsMicroseconds: UInt64 { UInt64(entries) * 1_000_000 / UInt64(max(1, rate)) }
 
-  /// When a process gets the batch of that number: at a random moment of its share of the time.
+  /// When a process receives the batch with this index: at a random moment within the batch's time slot.
   public func dueMicroseconds(ofBatch index: Int, _ generator: inout SeededGenerator) -> UInt64 {
     let gap = 1_000_000 / UInt64(max(1, rate))
     return UInt64(index) * gap + generator.below(max(1, gap))
@@ -113,7 +113,7 @@ public struct ConvergenceOutcome: Sendable {
     public var messages: UInt64 = 0
     /// Empty if the nodes do not count kinds.
     public var framesByKind: [String: UInt64] = [:]
-    /// Batches that came again, those of checkpoints included.
+    /// Batches that were received more than once, including those of checkpoints.
     public var duplicates: UInt64 = 0
     public var cpuMilliseconds: UInt64 = 0
     /// The part of it that was spent in the kernel.
@@ -180,7 +180,7 @@ public struct ConvergenceOutcome: Sendable {
 
   public var missing: Int { knew.count { $0 == Self.never } }
 
-  /// Rounds that have begun when so much time has passed.
+  /// Rounds that have begun when this much time has passed.
   public func rounds(_ microseconds: UInt32) -> UInt64 {
     (UInt64(microseconds) + plan.gossip.roundMicroseconds - 1) / plan.gossip.roundMicroseconds
   }

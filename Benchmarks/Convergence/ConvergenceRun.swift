@@ -62,7 +62,7 @@ public struct ConvergenceRun {
     }
   }
 
-  /// So many orders make a batch of about that size.
+  /// The number of orders that make a batch of about this size.
   public static func orders(batchBytes: Int) -> Int {
     var builder = BatchBuilder(origin: OriginIndex(0), firstSequence: 1)
     var stamp = Stamp(milliseconds: epochMilliseconds)
@@ -85,7 +85,7 @@ public struct ConvergenceRun {
 
   // MARK: Running
 
-  /// - Parameter progress: told now and then how many of all node-entry pairs are done.
+  /// - Parameter progress: called periodically with the number of node-entry pairs that are done.
   public mutating func run(progress: (Int, Int) -> Void = { _, _ in }) -> ConvergenceOutcome {
     let warmUp = plan.warmUp * plan.members
     let gap = 1_000_000 / UInt64(max(1, plan.rate))

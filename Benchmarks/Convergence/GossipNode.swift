@@ -61,7 +61,7 @@ struct NodeLog {
     return (first.batch, first.source)
   }
 
-  /// Batches that cover `range`, at most so many bytes but one at least.
+  /// The batches that cover `range`, limited to `bytesMax` bytes, but at least one batch.
   func batches(_ range: LogRange, bytesMax: Int) -> ArraySlice<Batch> {
     let low = batches.partitionPoint { $0.lastSequence >= range.from }
     var end = low

@@ -42,7 +42,7 @@ public enum RepairMeasurement {
       }
     }
 
-    /// Runs the timers of the node that lacks entries, and lets so much time pass.
+    /// Runs the timers of the node that lacks entries, and lets this much time pass.
     mutating func tick(for microseconds: UInt64) {
       var actions: [GossipAction] = []
       nodes[1].tick(nowMicroseconds: now, &actions)

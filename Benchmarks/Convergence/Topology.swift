@@ -7,7 +7,7 @@ public enum Topology: Hashable, Sendable, CustomStringConvertible {
   case ring
   /// A rectangle, as square as the count allows; neighbours left, right, above, below.
   case grid
-  /// Each node has so many links of its own choice, at least; a ring through all in random order keeps it in one piece.
+  /// Each node chooses at least this many links. A ring through all nodes in random order keeps the graph connected.
   case random(Int)
   /// A tree in which each node has so many children.
   case tree(Int)

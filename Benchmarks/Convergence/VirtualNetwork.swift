@@ -74,7 +74,7 @@ struct VirtualNetwork {
     number += 1
   }
 
-  /// The next frame that arrives; nil if none is under way, or it is cut off meanwhile.
+  /// The next frame that arrives; nil if none is in flight, or if a partition has dropped it.
   mutating func receive() -> Delivery? {
     guard let arrival = queue.popMin() else { return nil }
     let delivery = slots[arrival.slot]

@@ -68,7 +68,7 @@ enum FlowLog {
   static func sequence(of step: Int) -> UInt64 { UInt64(step) + 2 }
   static func dot(of step: Int) -> Dot { Dot(origin: origin, sequence: sequence(of: step)) }
 
-  /// A clock's stamps for batches: one millisecond a batch, the counter rising in it.
+  /// The timestamp of a step. Each batch takes one millisecond, and the counter increases within a batch.
   static func stamp(of step: Int) -> Stamp {
     Stamp(
       milliseconds: startMilliseconds + UInt64(step / batchSteps) * batchMilliseconds,

@@ -17,7 +17,7 @@ public struct FundedFlowReport: Sendable {
   /// Operations a second, by the median repetition.
   public var unfundedRate: UInt64 { UInt64(steps) * 1_000_000_000 / max(1, unfundedNanoseconds.upperMedian) }
   public var fundedRate: UInt64 { UInt64(steps) * 1_000_000_000 / max(1, fundedNanoseconds.upperMedian) }
-  /// The funded rate as a share of the unfunded one: the median of the pairs.
+  /// Funded throughput as a percentage of unfunded throughput: the median of the pairs.
   public var percent: UInt64 { zip(unfundedNanoseconds, fundedNanoseconds).map { $0 * 100 / max(1, $1) }.upperMedian }
 }
 

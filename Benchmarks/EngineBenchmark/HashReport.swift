@@ -24,7 +24,7 @@ public struct HashShape: Hashable, Sendable {
 /// The cost of the book hash after some changes. Times are CPU time in nanoseconds.
 public struct HashReport: Sendable {
   public static let changes = 1_000
-  /// One recomputation for so many hashes.
+  /// The hash is recomputed once per this many hashes.
   private static let hashesPerCheck = 8
 
   public let shape: HashShape

@@ -41,7 +41,7 @@ struct Population: ~Copyable {
     precondition(sequencesMax < Int(Self.absent), "sequences are kept in 32 bits")
     self.levels = levels
     random = SeededGenerator(seed: seed)
-    // One batch more: so many may be planned before it is known that others have left.
+    // Reserve room for one more batch, which may be planned before it is known that other orders have left.
     resting = ContiguousArray(repeating: 0, count: orders + FlowLog.batchSteps)
     restingLevels = ContiguousArray(repeating: 0, count: orders + FlowLog.batchSteps)
     places = ContiguousArray(repeating: Self.absent, count: sequencesMax + 1)

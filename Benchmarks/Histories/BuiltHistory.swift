@@ -12,7 +12,7 @@ import Storage
 /// snapshots and history tables.
 public struct BuiltHistory: Sendable {
   public struct Shape: Sendable {
-    /// About so many entries in all, fills and attestations included.
+    /// The approximate total number of entries, fills and attestations included.
     public var entries = 5_000
     public var entriesPerSecond = 250
     /// Seconds of stamp time from one snapshot to the next.
@@ -22,15 +22,15 @@ public struct BuiltHistory: Sendable {
     public var isCompacted = false
     /// Price levels around the middle in which orders are placed.
     public var prices = 20
-    /// Members publish fills and attest checkpoints. Without that nobody who runs on a history can be told that another
-    /// one was meant.
+    /// Members publish fills and attest checkpoints. Without these, a node that replays a history cannot detect that it
+    /// differs from the intended one.
     public var isPublished = true
     /// Two of the three members attest nothing for this many seconds and then attest everything, as a joining node
     /// does.
     public var lateSeconds: UInt64 = 0
     /// The first instrument is funded, and the history has transfers, changes, cancel-afters and quote orders.
     public var isFunded = false
-    /// A funded history also changes the terms of accounts and instruments, and so needs rules 4.
+    /// A funded history also changes the terms of accounts and instruments, and so needs protocol version 4.
     public var hasTerms = false
 
     public init(
@@ -97,7 +97,7 @@ public struct BuiltHistory: Sendable {
   struct Kept {
     var checkpoints: CheckpointList
     var fills: UInt64
-    /// The fill that it was told to leave out.
+    /// The fill that was omitted on request.
     var leftOut: FillAttestation?
   }
 
@@ -272,7 +272,7 @@ private struct HistoryWriter: HistoryObserver {
     let published = payloads.count
     let commands = max(1, shape.entriesPerSecond / 3)
     let count = published + commands
-    // Stamps of the origins lie among each other.
+    // The timestamps of the origins interleave.
     let step = max(2, UInt64(900 << 16) / UInt64(count))
     var stamp = milliseconds << 16 + UInt64(origin)
     var batches: [Batch] = []

@@ -269,7 +269,7 @@ public struct FileFaults {
       text: "\(column) of order \(dot) in the derived tables is \(after) instead of \(before)")
   }
 
-  /// Stamped before or after the newest entry that the tables know.
+  /// The added entry's timestamp is before or after that of the newest entry in the history tables.
   private mutating func add() throws -> FileFault {
     let count = store.reader.counts().fills
     guard var fill = try store.reader.fill(count) else { throw Inconclusive("there is no fill to repeat") }

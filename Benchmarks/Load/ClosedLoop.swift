@@ -24,7 +24,7 @@ package enum ClosedLoop {
     }
   }
 
-  /// Keeps `inFlight` orders under way at the server whose process is `pid`.
+  /// Keeps `inFlight` orders outstanding at the server whose process is `pid`.
   package static func rate(
     of channel: some OrderChannel, pid: Int32, inFlight: Int, warmUp: Int, seconds: Int
   ) throws -> ServerRate {

@@ -6,7 +6,7 @@ import Primitives
 package struct Crowd {
   /// A prime above every count. Its multiples reach each account once, and are scattered over the nodes' tables.
   private static let stride = 2_654_435_761
-  /// Each account can sell so many lots, or buy them at `depositPriceTicks`.
+  /// Each account can sell this many lots, or buy them at `depositPriceTicks`.
   private static let depositLots: UInt128 = 100_000_000_000_000
   private static let depositPriceTicks: UInt128 = 10_000_000
 

@@ -36,7 +36,7 @@ package final class DelayRelay: Sendable {
 
 /// The connections of a `DelayRelay`. Only its thread uses them.
 private final class RelayLinks: @unchecked Sendable {
-  /// Nothing is read while so much is under way.
+  /// The relay stops reading while this many bytes are in flight.
   private static let heldBytesMax = 64 << 20
   private static let readBytes = 1 << 18
   private static let idleMicroseconds: UInt64 = 100_000

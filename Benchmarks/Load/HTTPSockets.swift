@@ -42,8 +42,8 @@ package final class HTTPSockets: @unchecked Sendable {
     return count
   }
 
-  /// Reads once. One request at most may be under way on the connection.
-  /// - Returns: nil while the answer is not whole.
+  /// Reads once. At most one request may be in flight on the connection.
+  /// - Returns: nil while the answer is incomplete.
   func receive(on index: Int) throws -> HTTPAnswer? {
     let count = try skip(on: index)
     begun[index] += chunk[..<count]

@@ -6,9 +6,10 @@ import Workloads
 /// An open-loop load generator for another system: it sends each value when it is due, whether or not earlier values
 /// were acknowledged.
 package struct OpenLoop: Sendable {
-  /// No more values are sent while so many are unanswered. They stay due. Beyond it, JetStream and etcd drop writes.
+  /// No more values are sent while this many are unanswered. They stay due. Beyond this limit, JetStream and etcd drop
+  /// writes.
   static let backlogMax = 8_192
-  /// Values that are not stored so long after the end are given up, and count with the time that they have waited.
+  /// Values that are not stored this long after the end time out, and count with the time that they have waited.
   static let patienceMicroseconds: UInt64 = 2_000_000
   private static let idleMicroseconds: UInt64 = 9_000
 

@@ -32,9 +32,9 @@ package struct PeerRate: Sendable {
       cpuNanosecondsPerWrite: steady.cpuPercent * 10_000_000 / UInt64(max(1, steady.writesPerSecond)), steady: steady)
   }
 
-  /// Starts it, looks for the window that serves it best, and measures that for so many seconds; then for half as long
-  /// with values of `encodedBytes`.
-  /// - Parameter now: microseconds of a clock that only goes forward.
+  /// Starts the system, finds its best window size, and measures with that window for this many seconds; then for half
+  /// as long with values of `encodedBytes`.
+  /// - Parameter now: microseconds of a monotonic clock.
   package static func measure(
     _ name: String, _ system: any PeerSystem, seconds: Double, roundSeconds: Double = 1, encodedBytes: Int,
     now: @escaping @Sendable () -> Int64 = { Int64(Timing.microseconds()) }

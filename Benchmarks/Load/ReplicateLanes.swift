@@ -12,7 +12,7 @@ import Wire
 struct ReplicateLanes {
   /// A node drops a client that has been silent for a minute.
   private static let pingMicroseconds: UInt64 = 25_000_000
-  /// A lane stays open at least so long after its requests are final, for their reports.
+  /// A lane stays open at least this long after its requests are final, to receive their reports.
   private static let lingerMicroseconds: UInt64 = 500_000
 
   private let followsRejections: Bool
@@ -33,7 +33,7 @@ struct ReplicateLanes {
 
   /// - Parameters:
   ///   - followsRejections: the nodes report the operations that the book rejects.
-  ///   - reportsOneIn: one of so many connections to a node gets all reports on its operations; nil if none does.
+  ///   - reportsOneIn: one in this many connections to a node gets all reports on its operations; nil if none does.
   init(
     _ addresses: [Address], _ credential: Credential?, accounts: [AccountID], followsRejections: Bool,
     reportsOneIn: Int?

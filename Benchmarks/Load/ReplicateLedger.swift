@@ -67,9 +67,9 @@ struct ReplicateFrame: Hashable {
 /// If the nodes send order reports, the latency covers only the reported orders, and ends with the report. A finality
 /// query can only be sent after the acceptance, so its response would arrive later than a report.
 package struct ReplicateLedger {
-  /// A node may wait for so many answers about finality.
+  /// At most this many finality queries may be outstanding per node.
   static let questionsMax = 64
-  /// Orders that are not final so long after the window are given up.
+  /// Orders time out if they are not final this long after the measuring window.
   package static let patienceMicroseconds: UInt64 = 60_000_000
 
   package struct Outcome: Codable, Sendable {
@@ -315,7 +315,7 @@ struct StampedOrders {
 
   func count(dueIn window: Range<UInt64>) -> Int { runs.reduce(0) { $0 + $1.orders.places(dueIn: window).count } }
 
-  /// The next orders whose stamps are not above this one; nil if there are none.
+  /// The next orders whose timestamps are not above this one; nil if there are none.
   mutating func take(through stamp: Stamp) -> ReplicateFrame? {
     guard let (stamps, orders) = runs.first else { return nil }
     let count = stamps.partitionPoint { $0 > stamp } - stamps.startIndex

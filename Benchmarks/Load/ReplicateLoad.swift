@@ -17,17 +17,17 @@ package struct ReplicateLoad: ~Copyable {
   private static let askMicroseconds: (often: UInt64, seldom: UInt64) = (1_000, 10_000)
   /// At a steady rate, a market's accounts get reports on their operations, as bots do. Above this rate only some do.
   private static let reportedPerSecondMax = 3_000
-  /// The rate of a paced load is not known beforehand, so one of so many accounts gets reports.
+  /// The rate of a paced load is not known beforehand, so one in this many accounts gets reports.
   private static let pacedReportsOneIn = 50
-  /// How long a node may take to answer a question.
+  /// How long a node may take to answer a query.
   private static let waitMilliseconds: UInt64 = 30_000
   /// The longest wait for input: while a full socket may have room again or a read may be due, and otherwise.
   private static let idleMicroseconds: (short: UInt64, long: UInt64) = (1_000, 9_000)
   /// Without a rate, how long a node that refuses orders gets no more.
   private static let refusedMicroseconds: UInt64 = 100_000
-  /// With a rate, a node gets no more while so many are not final. They stay due.
+  /// At a fixed rate, a node is sent no more operations while this many are not final. The unsent ones stay due.
   private static let backlogMax = 1 << 17
-  /// Answers are read after so many frames.
+  /// Answers are read after this many frames.
   private static let framesPerTurnMax = 256
   /// Reports come over other connections than the word that all is final, and may be read a little later.
   private static let lastReportsMicroseconds: UInt64 = 20_000
@@ -52,11 +52,11 @@ package struct ReplicateLoad: ~Copyable {
 
   /// Connects and starts the clock.
   /// - Parameters:
-  ///   - rate: operations a second to all nodes together; nil keeps `window` of them outstanding at each node.
+  ///   - rate: operations per second to all nodes together; nil keeps `window` of them outstanding at each node.
   ///   - readsPerSecond: how often the final book of `symbol` is requested meanwhile.
   ///   - pacer: holds back a load without a rate. The caller lets it watch the nodes.
-  ///   - crowd: so many accounts take turns on a market's connections.
-  ///   - newOrders: ends a load without a rate early, once it has placed so many.
+  ///   - crowd: this many accounts take turns on a market's connections.
+  ///   - newOrders: ends a load without a rate early, once it has placed this many.
   package init(
     _ addresses: [Address], credential: Credential?, flow: LoadFlow, instrument: Dot, symbol: Symbol, rate: Int?,
     window: Int, warmUpSeconds: Int, seconds: Int, readsPerSecond: Int, seed: UInt64, ids: LoadIDs = .random,
@@ -88,7 +88,7 @@ package struct ReplicateLoad: ~Copyable {
   }
 
   /// Sends until the window ends, then waits until everything is final.
-  /// - Parameter note: told when measuring begins and ends.
+  /// - Parameter note: called when measuring begins and ends.
   package mutating func run(_ note: (String) -> Void) throws -> ReplicateLedger.Outcome {
     let window = ledger.window
     var deadline = UInt64.max
@@ -167,8 +167,8 @@ package struct ReplicateLoad: ~Copyable {
     }
   }
 
-  /// Asks the nodes to say when the newest accepted operation is final.
-  /// - Returns: when the next question is due.
+  /// Asks the nodes to report when the newest accepted operation is final.
+  /// - Returns: when the next query is due.
   private mutating func ask(_ now: UInt64) -> UInt64 {
     var next = UInt64.max
     for node in lastAsks.indices {

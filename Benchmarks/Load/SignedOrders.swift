@@ -94,7 +94,7 @@ package final class SignedOrders: @unchecked Sendable {
     return text
   }
 
-  /// Requests that come again and again. For a server that checks nothing, signing would hold the load back.
+  /// Returns the same requests repeatedly. Against a server that checks nothing, signing would limit the load.
   package func repeating() -> () -> [UInt8] {
     let requests = terms.map { _ in next() }
     var place = 0

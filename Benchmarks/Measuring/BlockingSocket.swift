@@ -41,7 +41,7 @@ package final class BlockingSocket {
     return start < buffer.count || poll(&request, 1, waitMilliseconds) > 0
   }
 
-  /// The next so many bytes.
+  /// Reads the next `count` bytes.
   package func read(_ count: Int) throws -> ArraySlice<UInt8> {
     while buffer.count - start < count { try fill() }
     defer { start += count }

@@ -25,7 +25,7 @@ final class GRPCConnection {
   private var nextStream: UInt32 = 1
   /// Bytes that the other side takes before it says that it takes more.
   private var sendWindow = 65_535
-  /// Bytes that came since it was told that more are welcome.
+  /// Bytes received since the last flow-control window update was sent.
   private var received = 0
   /// Messages of streams that have not ended.
   private var messages: [UInt32: [UInt8]] = [:]

@@ -32,7 +32,7 @@ enum MessagePack: Equatable {
   }
 
   /// Reads one value.
-  /// - Parameter next: gives exactly so many further bytes.
+  /// - Parameter next: returns exactly the requested number of further bytes.
   static func read(_ next: (Int) throws -> ArraySlice<UInt8>) throws -> MessagePack {
     func unsigned(_ bytes: Int) throws -> UInt64 { try next(bytes).reduce(0) { $0 << 8 | UInt64($1) } }
     let tag = try unsigned(1)

@@ -69,7 +69,7 @@ public final class RedisCluster: PeerServers, PeerSystem, @unchecked Sendable {
 
   public func write(_ value: [UInt8], window: Int, while shouldContinue: () -> Bool) throws -> Int {
     _ = try connected()
-    // Each connection has a batch under way: its writes, and one `WAIT` for all of them.
+    // Each connection has a batch in flight: its writes, and one `WAIT` for all of them.
     let lanes = min(sockets.count, window)
     let batch = window / lanes
     var isUnderWay = [Bool](repeating: false, count: lanes)

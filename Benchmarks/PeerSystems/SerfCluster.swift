@@ -9,7 +9,7 @@ package final class SerfCluster: PeerServers, @unchecked Sendable {
   package static let fanout = 3
   /// Serf refuses an event of more than 512 bytes, with its name and framing.
   private static let payloadBytesMax = 450
-  /// Gossip has ended so long after the last event. Only the exchange of whole states, every 30 s, would bring more.
+  /// Gossip has ended this long after the last event. Only the exchange of whole states, every 30 s, would bring more.
   private static let drainMicroseconds: UInt64 = 5_000_000
   private static let waitMillisecondsMax: UInt64 = 100
 

@@ -28,7 +28,8 @@ public enum PipelineFlow: String, Sendable, CaseIterable {
     return .instrument(Instrument(symbol: symbol))
   }
 
-  /// The rules and the definition, then the operations, stamped as by a node that receives one batch at a time.
+  /// The protocol version and the definition, then the operations, timestamped as by a node that receives one batch at
+  /// a time.
   func stampedBatches(operations: Int, seed: UInt64) -> [ContiguousArray<Entry>] {
     var commands = Commands(self, seed: seed)
     var clock = HybridClock()

@@ -27,7 +27,7 @@ struct StageFloors {
     return time
   }
 
-  /// Copies so many undo records, a batch's worth at a time.
+  /// Copies this many undo records, a batch's worth at a time.
   func copyRecords(_ count: Int) -> UInt64 {
     let pieces = max(1, work.batches.count)
     let piece = [UInt8](repeating: 1, count: 16 * max(1, count / pieces))
@@ -83,7 +83,7 @@ struct StageFloors {
     return time
   }
 
-  /// All stamps, dealt to three lists by whole batches, and put together again.
+  /// Merges all timestamps, which were distributed over three lists in whole batches.
   func merge() -> UInt64 {
     var lists: [[UInt64]] = [[], [], []]
     for (number, batch) in work.batches.enumerated() {
@@ -120,7 +120,7 @@ struct StageFloors {
     return time
   }
 
-  /// Reads and writes one cache line an operation, at random places of a table of so many.
+  /// Reads and writes one cache line per operation, at random positions in a table of `lines` cache lines.
   func touch(lines: Int) -> UInt64 {
     var slots = 1_024
     while slots < lines { slots *= 2 }

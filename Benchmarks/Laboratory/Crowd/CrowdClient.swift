@@ -16,7 +16,7 @@ struct CrowdClient: Sendable {
   let program: String
   let trades: FirstTrades
 
-  /// Asks each question at least once. Those that are under way at the end may finish.
+  /// Sends each query at least once. Queries that are in flight at the end may finish.
   func keepAsking(seconds: Int) async throws -> [QuestionTimes] {
     let (end, tenth) = (ContinuousClock.now + .seconds(seconds), Duration.seconds(seconds) / 10)
     async let long = ask(longQuestions, pause: tenth, until: end)

@@ -50,7 +50,7 @@ extension BenchCommand {
 
     /// Few enough for a short turn.
     private static let depositAccountsPerFrame = 250
-    /// After so many frames, deposits wait until the tables lack at most `depositsAheadMax`.
+    /// After this many frames, deposits wait until the history tables lag by at most `depositsAheadMax`.
     private static let depositFramesPerPause = 100
     private static let depositsAheadMax: UInt64 = 100_000
 

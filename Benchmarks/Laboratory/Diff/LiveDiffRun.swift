@@ -314,8 +314,8 @@ struct LiveDamage: Hashable, Sendable, CaseIterable {
     }
   }
 
-  /// A node can be told to leave it as it is for a while, for others to look at. Two versions of a log are out at once;
-  /// of a sector or a page, nobody can say which difference comes first.
+  /// Whether a node can delay the repair of this fault, so that others can inspect it. Two versions of a log spread at
+  /// once; for a damaged sector or page, the first difference is unpredictable.
   fileprivate var staysForAWhile: Bool {
     if case .neighbours = kind { false } else { like != .equivocate }
   }

@@ -48,7 +48,7 @@ struct EngineBenchPlan {
 /// Runs the parts of `bench engine` one after the other.
 struct EngineBenchRun {
   let plan: EngineBenchPlan
-  /// Is told what is done next.
+  /// Called with a description of the next step.
   var progress: (String) -> Void = Output.note
 
   func run() throws -> EngineBenchReport {

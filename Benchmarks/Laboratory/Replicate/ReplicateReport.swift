@@ -33,7 +33,7 @@ struct ReplicateReport: BenchReport, Sendable {
     var cpuMicroseconds: UInt64 = 0
     var loadCPUMicroseconds: UInt64 = 0
     var diskBytes: UInt64 = 0
-    /// Nil if that cannot be told: a member was sealed, or did not answer.
+    /// Nil if the counts are unknown: a member was sealed, or did not answer.
     var counts: Counts?
     /// Names of members that were sealed meanwhile.
     var sealed: [String] = []
@@ -80,7 +80,8 @@ struct ReplicateReport: BenchReport, Sendable {
 
     var title: String { rate == 0 ? "at the peak" : "at \(rate.grouped) orders a second" }
 
-    /// Whether less became final than the rate says. One order more or less may be under way at either end.
+    /// Whether fewer orders became final than the target rate requires. One order more or less may be in flight at
+    /// either end.
     var missesRate: Bool {
       let wanted = rate * Int(microseconds) / 1_000_000
       return (load.finals + 1) * 100 < wanted * (100 - Self.missedPercentMax)

@@ -23,7 +23,7 @@ struct SoakReport: BenchReport, Sendable {
 
   init(nodes: Int, seconds: Int, seed: UInt64) { (self.nodes, self.seconds, self.seed) = (nodes, seconds, seed) }
 
-  /// For so long from the start of a run, the first node and the gateway keep their processes.
+  /// For this long from the start of a run, the first node and the gateway keep their processes.
   static func measuredSeconds(of seconds: Int) -> Int {
     seconds < levelSecondsMin ? 0 : max(levelSecondsMin, seconds - restartingSeconds)
   }

@@ -45,7 +45,7 @@ extension BenchCluster {
     return try await child.waiting { try $0.result() }
   }
 
-  /// Waits until the tables of each node lack at most so many entries, final or not.
+  /// Waits until the history tables of each node lag by at most this many entries, final or not.
   func waitForTables(within entries: UInt64 = 0) async throws {
     try await wait(for: "the tables", seconds: Self.tablesSecondsMax, everyMilliseconds: 50) {
       for name in names where nodes.process(name)?.isRunning != true { throw BenchFailure("\(name) has ended") }

@@ -6,7 +6,7 @@ import RialtoClient
 struct FaultAnswerChecker {
   /// A read may lack what has become final within this time.
   private static let ageMillisecondsMax: UInt64 = 2_000
-  /// A change of view moves stamps ahead of the clock. A node applies none that is further ahead than this.
+  /// A view change moves timestamps ahead of the clock. A node applies no entry that is further ahead than this.
   private static let stampLeadMilliseconds: UInt64 = 500
 
   private typealias Flaw = (rule: SoakViolation.Rule, text: String)
@@ -33,7 +33,7 @@ struct FaultAnswerChecker {
     }
   }
 
-  /// - Parameter due: the reply must include all that was told before this time.
+  /// - Parameter due: the reply must include everything that was reported before this time.
   private func judge(_ reply: FaultAnswer.Reply, _ answer: FaultAnswer, due: UInt64) -> Flaw? {
     let (names, latest) = (answer.topic.orders, answer.answeredMilliseconds + Self.stampLeadMilliseconds)
     switch reply {
@@ -92,7 +92,7 @@ struct FaultAnswerChecker {
     history.tradeTimes[..<history.tradeTimes.firstPlace { $0.milliseconds >= time }].last?.number ?? 0
   }
 
-  /// Whether a denial names the start of the node's history, and the orders had ended by then.
+  /// Whether a "not found" answer names the start of the node's history, and the orders were closed by then.
   private func isPruned(_ names: [String], by text: String) -> Bool {
     guard let time = text.firstMatch(of: /history begins at (\S+Z)/)?.1,
       let start = try? Date.ISO8601FormatStyle().parse(String(time)),

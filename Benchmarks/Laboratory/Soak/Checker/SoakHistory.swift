@@ -9,7 +9,7 @@ struct SoakHistory: Sendable {
   /// The outcome of a request, as far as its sender knows.
   enum Fate: Sendable {
     case done
-    /// It was told that nothing has happened.
+    /// The client was notified that the request had no effect.
     case refused
     case unknown
   }
@@ -103,9 +103,9 @@ struct SoakHistory: Sendable {
   var transfers: [String: SentTransfer] = [:]
   var orders: [ToldOrder: Source] = [:]
   var fills: [ToldFill: Source] = [:]
-  /// When each state of an order was first told, in milliseconds.
+  /// When each state of an order was first reported, in milliseconds.
   var orderTimes: [ToldOrder: UInt64] = [:]
-  /// Each trade that was the newest one told, and since when.
+  /// Each trade that was at some time the newest reported trade, and since when.
   var tradeTimes: [(number: UInt64, milliseconds: UInt64)] = []
   var answers: [FaultAnswer] = []
   var streams: [Stream] = []

@@ -141,7 +141,7 @@ final class InitiatorConnection: SoakConnection, @unchecked Sendable {
     return try ask(body) { message in
       guard message.text(.clOrdID) == id || message.text(.origClOrdID) == id else { return nil }
       guard let told = try Self.order(message) else { return .refused(message.text(.text) ?? "") }
-      // A status may still follow, and would pass for the answer to a later question.
+      // A status may still follow, and would be mistaken for the answer to a later query.
       guard message.text(.execType) == "I" else { throw BenchError("the reports of the first copy have come instead") }
       return .orders([told])
     }
@@ -238,7 +238,7 @@ final class InitiatorConnection: SoakConnection, @unchecked Sendable {
 
   private static func order(_ message: FIXMessage) throws -> SoakHistory.ToldOrder? {
     guard message.type == .executionReport, let status = message.text(.ordStatus), status != "8" else { return nil }
-    // FIX calls an order filled if a replace has cancelled its rest.
+    // FIX calls an order filled if a replace has cancelled its remaining quantity.
     let isCut = message.text(.text)?.hasPrefix("requested") == true
     return try SoakHistory.ToldOrder(
       id: Dot(orderID: message.text(.orderID)), name: message.text(.origClOrdID) ?? message.text(.clOrdID) ?? "",

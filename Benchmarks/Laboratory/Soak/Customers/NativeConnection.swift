@@ -139,7 +139,7 @@ final class NativeConnection: SoakConnection {
         inbox.take(told)
         return (.done, told)
       } catch {
-        // A refusal of these questions says nothing about the order.
+        // A refusal of these queries says nothing about the order.
         throw BenchError("\(place.dot) was accepted: \(error)")
       }
     }

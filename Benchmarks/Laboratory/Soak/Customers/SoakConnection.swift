@@ -14,7 +14,7 @@ protocol SoakConnection: AnyObject, Sendable {
   func send(_ request: SoakRequest) async throws -> SoakAnswer
   /// - Returns: the account's fills in an instrument, and the time of the newest one.
   func fetchFills(of listing: Listing, sinceMilliseconds: UInt64) async throws -> FetchedFills
-  /// - Returns: nil if the protocol lacks the question.
+  /// - Returns: nil if the protocol does not support the query.
   func ask(_ question: SoakQuestion) async throws -> FaultAnswer.Reply?
   func close() async
 }

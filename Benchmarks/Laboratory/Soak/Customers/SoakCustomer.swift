@@ -97,7 +97,7 @@ actor SoakCustomer {
     let start = Timing.wallMilliseconds()
     for listing in venue.market.listings {
       guard let (connection, _) = try await connect() else { return false }
-      // Without a fill for so long, an older time would soon be pruned.
+      // If there was no fill for this long, an older time would soon be pruned.
       let recent = start - SoakServers.keepSeconds * 400
       let since = fetched[listing.dot] ?? recent
       let page = try await attempt("fills") { try await connection.fetchFills(of: listing, sinceMilliseconds: since) }

@@ -43,7 +43,7 @@ enum RequestKind: String, CaseIterable, Sendable {
   case cancelAll = "cancel-all"
   case cancelAfter = "cancel-after"
 
-  /// Its share of a customer's requests.
+  /// The relative frequency of this kind among a customer's requests.
   var weight: Int {
     switch self {
     case .limit: 40

@@ -22,8 +22,8 @@ actor SoakAsker {
     (self.account, self.kind, self.server, self.venue, self.random) = (account, kind, server, venue, random)
   }
 
-  /// Connects each trader in each protocol to one of these servers, and lets all ask until `fault` returns.
-  /// - Parameter rate: most questions a second of all together.
+  /// Connects each trader in each protocol to one of these servers, and lets all send queries until `fault` returns.
+  /// - Parameter rate: the maximum total number of queries per second.
   static func ask(
     _ servers: [SoakServer], of venue: SoakVenue, rate: Int, random: SeededGenerator,
     during fault: () async throws -> Void
@@ -71,7 +71,7 @@ actor SoakAsker {
     }
   }
 
-  /// - Returns: false if the question that was drawn cannot be asked.
+  /// - Returns: false if the randomly chosen query cannot be sent.
   private func askOnce(_ connection: any SoakConnection) async -> Bool {
     guard let question = venue.told.question(of: account, venue.market, &random) else { return false }
     // Another protocol may not express the same order.

@@ -11,7 +11,7 @@ final class ToldItems: Sendable {
     let name: String
     let order: Order
     let request: SoakRequest
-    /// Both are empty until the order is told.
+    /// Both are empty until the order has been reported.
     var names: [OrderReference] = []
     var listNames: [OrderReference] = []
   }
@@ -39,7 +39,7 @@ final class ToldItems: Sendable {
     transfers.withLock { $0[transfer.account] = ($0[transfer.account, default: []] + [transfer]).suffix(Self.countMax) }
   }
 
-  /// - Returns: nil if the account has no item for the question that was drawn.
+  /// - Returns: nil if the account has no item for the randomly chosen query.
   func question(of account: AccountID, _ market: SoakMarket, _ random: inout SeededGenerator) -> SoakQuestion? {
     // A faulty node most likely lacks the newest one.
     func pick<Item>(_ items: [Item]) -> Item? {
