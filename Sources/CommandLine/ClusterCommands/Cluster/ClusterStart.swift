@@ -6,7 +6,7 @@ import Synchronization
 ///
 /// Once a majority runs, it soon drops the writers that are still missing. So most nodes start at the same time.
 package enum ClusterStart {
-  /// So many start first, one by one. The others dial them, and find each other even if one of them stops.
+  /// This many nodes start first, one by one. The other nodes dial them, and find each other even if one of them stops.
   static let contacts = 3
   private static let noteSeconds = 3
 

@@ -16,7 +16,7 @@ struct ClusterTable: Sendable {
     let interval = max(1, cluster.names.count / Self.statusesPerSecond)
     var second = 0
     while true {
-      // A look at busy nodes takes time: what counts is the clock.
+      // Polling busy nodes takes time, so schedule the next poll by the clock.
       second = max(second + interval, Int(start.duration(to: .now).microseconds / 1_000_000) + 1)
       do { try await Task.sleep(until: start + .seconds(second)) } catch { return }
       var readings: [NodeReading] = []

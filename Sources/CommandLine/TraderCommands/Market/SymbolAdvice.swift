@@ -3,7 +3,7 @@ import RialtoClient
 
 /// Builds the advice for a missing or misspelt symbol. It suggests only a few symbols, however many instruments exist.
 enum SymbolAdvice {
-  /// So many instruments are all named.
+  /// The advice lists all instruments if there are at most this many.
   private static let listedMax = 6
 
   static func error(unknown symbol: Symbol, among records: [InstrumentRecord]) -> CommandError {

@@ -228,7 +228,7 @@ enum Expiry: Hashable {
   case after(milliseconds: UInt64)
   case at(milliseconds: UInt64)
 
-  /// Stamps have no more.
+  /// The most milliseconds that a timestamp can hold.
   private static let millisecondsMax: UInt64 = (1 << 48) - 1
 
   /// - Returns: nil if `text` is neither a duration (`30s`) nor a time (ISO 8601, with its zone).

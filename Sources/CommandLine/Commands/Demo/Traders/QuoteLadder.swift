@@ -7,7 +7,7 @@ import RialtoClient
 /// The ladder is stateless: it starts from the maker's open orders in the book, so it needs no recovery after a fault.
 struct QuoteLadder {
   static let rungs = 24
-  /// The first rung's distance as a share of the price, and its value in the quote asset; and how both grow.
+  /// The first rung's distance as a fraction of the price, and its value in the quote asset; and how both grow.
   private static let distance = (first: 1e-4, growth: 1.28)
   private static let value = (first: 2_000.0, growth: 1.2)
 
