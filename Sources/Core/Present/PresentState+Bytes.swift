@@ -2,7 +2,7 @@ import DequeModule
 import OrderBook
 import Primitives
 
-/// The present as a node saves it with each snapshot, and sends it to a node that lacks it.
+/// The encoding of the read model, as a node saves it with each snapshot, and sends it to a node that lacks it.
 ///
 /// ```
 /// present   "rialto.present.1", position, entries, fills, seeded entries, [beginning], markets, accounts, SHA-256
@@ -15,7 +15,7 @@ import Primitives
 /// An order's post-only byte says whether it has protection (2), and whether its list follows (4): only one order of a
 /// list has it. A trade's side byte also has the roles of maker (× 2) and taker (× 16). Pending orders count as open.
 ///
-/// Numbers are varints, and lists begin with their length. Ended orders are left out, and all but an instrument's last
+/// Numbers are varints, and lists begin with their length. Closed orders are left out, and all but an instrument's last
 /// `Bounds.fillsOfInstrument` trades. Unlike those of a snapshot, these bytes differ from node to node.
 extension PresentState {
   private static let tag = Array("rialto.present.1".utf8)

@@ -24,11 +24,11 @@ extension BinaryInteger {
     return sign + "\(value)"
   }
 
-  /// So many bytes: `977 B`, `71.8 kB`.
+  /// This number as a size in bytes: `977 B`, `71.8 kB`.
   package var byteText: String { magnitude < 1_000 ? "\(self) B" : short + "B" }
 
-  /// So many of something: `1 entry`, `2,000 entries`.
-  /// - Parameter noun: in the singular; words may stand before it.
+  /// This number with a noun: `1 entry`, `2,000 entries`.
+  /// - Parameter noun: in the singular; words may precede it.
   package func counted(_ noun: String) -> String { grouped + " " + (self == 1 ? noun : Self.plural(noun)) }
 
   /// The verb that follows `counted`.

@@ -127,7 +127,7 @@ public enum RefusalReason: Equatable, Sendable {
   case rebuilding
   /// A member still runs a program that could not read one of the commands.
   case olderProgram
-  /// The account has used its share of the transfer ids. Only that payment is refused; the next case too.
+  /// The account has used up its quota of transfer ids. Only that payment is refused, as in the next case.
   case tooManyPayments(AccountID)
   /// The book would refuse the payment, and the account has no transfer id left for that.
   case tooManyRefusedPayments(AccountID)
@@ -207,7 +207,7 @@ public indirect enum Notice: Equatable, Sendable, CustomStringConvertible {
   case suspected(OriginIndex)
   case heardAgain(OriginIndex)
   case gaveUp(OriginIndex, Silence)
-  /// Beats and acks of this view have stopped: its successor is being decided.
+  /// Heartbeats and acks of this view have stopped: its successor is being decided.
   case wedged(view: UInt64)
   case entered(View, me: OriginIndex?)
   /// This node proposes a view in which this member does not write.

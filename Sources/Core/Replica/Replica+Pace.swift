@@ -3,16 +3,17 @@ import Primitives
 
 /// How often a replica needs a tick.
 extension Replica {
-  /// The time between two ticks while `mayDoze`.
+  /// The interval between idle ticks, which applies while `mayDoze` is true.
   package static let dozeMicroseconds: UInt64 = 50_000
-  /// More entries than this may need several turns.
+  /// More tentative entries than this may need several event-loop iterations.
   private static let dozeTentativeMax: UInt64 = 64
 
   /// Whether nothing is missing, tentative or in flight.
   /// - Complexity: O(origins).
   public var isAtEase: Bool { audit.checkpoints.interval.number == nil && !isBusy && isInOrder }
 
-  /// Whether frames and commits alone make entries final here, so that nothing waits for a tick. Any input may end it.
+  /// Whether frames and commits alone make entries final here, so that nothing waits for a tick. The replica then needs
+  /// only idle ticks. Any input may change this.
   /// - Complexity: O(members).
   package var mayDoze: Bool {
     guard gossip.followsTallies(nowMicroseconds: now.monotonicMicroseconds),
@@ -33,7 +34,7 @@ extension Replica {
       && !awaitsPromise() && !hasQueuedOrders
   }
 
-  /// Whether the check of the book keeps its pace with one slice for each doze.
+  /// Whether the book's self-check stays on schedule with one slice of work per idle tick.
   private var isScrubbingLight: Bool {
     let pass = configuration.scrubMicroseconds
     guard pass > 0 else { return true }

@@ -20,7 +20,8 @@ package enum DiskProgress: Sendable {
   package static let patienceMicroseconds: UInt64 = 5_000
 
   case durable
-  /// Under way. The host calls `Runtime.commitEnded` when it is durable, and no other write begins before that.
+  /// The write is in progress. The host calls `Runtime.commitEnded` when it is durable, and no other write begins
+  /// before that.
   case underWay
   /// The host knows, and does not run on.
   case failed

@@ -116,7 +116,7 @@ struct ScrubPace {
 
   var scrubber = LogScrubber()
   private var lastSlice: UInt64 = 0
-  /// The present pass began then, or the next one may.
+  /// When the current pass began, or when the next pass may begin.
   private var passStart: UInt64 = 0
   /// Damage was found in this pass. Earlier rows may be damaged too, so the next pass starts at once.
   var hasFoundDamage = false

@@ -62,7 +62,7 @@ extension ViewChange {
 }
 
 extension ViewFacts {
-  /// A tie-breaker beats in no view, so nothing was made final on the strength of its ceiling.
+  /// A tie-breaker sends no heartbeats in any view, so nothing was made final based on its ceiling.
   var withoutCeiling: ViewFacts {
     var facts = self
     facts.ceiling = Self.forgotten.ceiling

@@ -10,7 +10,7 @@ struct Acceptor: Sendable {
     var proposer: OriginIndex
   }
 
-  /// This node's state, read after its beats and acks had stopped.
+  /// This node's state, read after its heartbeats and acks had stopped.
   var facts: ViewFacts?
   /// Commits of the newest promise and of the newest accepted value.
   var promisePersist: PersistNumber = 0

@@ -14,11 +14,11 @@ public enum ViewInput: Sendable {
   case propose(MembershipRequest)
   /// A member that was to be removed is heard again: forget that wish.
   case heardAgain(OriginIndex)
-  /// The answer to `.wedged`, read after beats and acks have stopped; may be given again while wedged.
+  /// The answer to `.wedged`, read after heartbeats and acks have stopped; may be given again while wedged.
   case facts(ViewFacts)
   /// The answer to `.needsEntries`: each entry up to that value's base is durable here, and the checkpoint agrees.
   case holdsBase(valueHash: Hash256)
-  /// A beat, or whatever else names its sender's view, was heard.
+  /// A heartbeat, or another message that names its sender's view, was received.
   case heardView(from: ViewPeer, view: UInt64, isBeat: Bool)
   /// Become a member, under this token of the own store: a new one if an origin of this store was sealed.
   case join(name: String, token: StoreToken)
@@ -41,9 +41,9 @@ public enum ViewEffect: Equatable, Sendable {
   case persist(PersistNumber, [ViewRecord])
   /// MUST NOT be sent before that commit is durable.
   case send(to: ViewPeer, SignedViewMessage, afterPersist: PersistNumber)
-  /// No beat and no ack of this view from here on, and no own entry counts as acked; then give `.facts`.
+  /// Send no more heartbeats or acks in this view, and count no own entry as acked; then supply `.facts`.
   case wedged(view: UInt64)
-  /// Beats and acks may be sent again, in the view that was just entered.
+  /// Heartbeats and acks may be sent again, in the view that was just entered.
   case unwedged(view: UInt64)
   /// Fetch what is missing up to the base of this value, make it durable, compare the checkpoint, then give
   /// `.holdsBase`. A later request does not replace an earlier one of another value.
@@ -54,7 +54,7 @@ public enum ViewEffect: Equatable, Sendable {
   indirect case entering(Decision, PersistNumber)
   /// The commit is durable. `me` is nil for an observer.
   case entered(View, me: OriginIndex?)
-  /// This node is not a member any more: no orders, beats, acks or votes from here on.
+  /// This node is not a member any more: no orders, heartbeats, acks or votes from here on.
   indirect case sealed(OriginIndex, Decision)
   /// The join mutex is held under this ballot.
   case leaseTaken(LeaseBallot)
@@ -213,13 +213,13 @@ public struct ViewChange: Sendable {
   /// The value of the view that was entered last.
   public var value: ViewValue { records.view.value }
   public var register: Register { value.register }
-  /// Whether beats and acks have stopped until the next view.
+  /// Whether heartbeats and acks have stopped until the next view.
   public var isWedged: Bool { wedge.isActive }
   /// Whether a later view is decided that this node has not entered.
   public var isBehind: Bool { target != nil || entering != nil }
   public var newestKnown: Decision { target ?? entering?.decision ?? records.view }
   public var knownView: UInt64 { isBehind ? newestKnown.number : records.view.number }
-  /// Whether there are members of whom no beat has come yet.
+  /// Whether some member has not been heard to send a heartbeat yet.
   public var watchesNewcomers: Bool { !newcomers.isEmpty }
 
   /// The token of the origin that is to replace this member, once it is on disk.

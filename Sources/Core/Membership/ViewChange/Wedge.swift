@@ -57,8 +57,8 @@ struct NewcomerWatch: Sendable {
 
   mutating func heard(_ member: OriginIndex) { deadlines.removeAll { $0.member == member } }
 
-  /// - Parameter changeMicroseconds: how long changes of views take. Where deciding on a member is slow, so is its
-  ///   first beat.
+  /// - Parameter changeMicroseconds: how long view changes take. If admitting a member is slow, its first heartbeat is
+  ///   slow too.
   mutating func enter(
     _ value: ViewValue, after before: ViewValue, me: OriginIndex?, changeMicroseconds: UInt64,
     nowMicroseconds now: UInt64
@@ -69,8 +69,8 @@ struct NewcomerWatch: Sendable {
     let lastChance = now + ViewLimits.firstBeatMicroseconds / 2
     deadlines = deadlines.filter { members.contains($0.member) }.map { ($0.member, max($0.atMicroseconds, lastChance)) }
     if value.rules > .first {
-      // Another node may have heard the beat that this one has missed. So it judges only joins that it has seen, and
-      // only while the new log is empty.
+      // Another node may have received a heartbeat that this node missed. So this node judges only joins that it has
+      // seen, and only while the new log is empty.
       deadlines.removeAll { value.base[$0.member.int].sequence > 0 }
       guard value.number == before.number + 1 else { return deadlines.removeAll() }
     }

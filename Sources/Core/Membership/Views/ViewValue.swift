@@ -156,7 +156,7 @@ public struct ViewFacts: Hashable, Sendable, ByteRecord {
   /// For each of the view's `listedOrigins`, how far its log is durable, contiguous and not beyond a truncation point.
   /// Trailing elements may be missing.
   public var acks: [Head]
-  /// Durable; no beat that was sent is above it.
+  /// Durable. No heartbeat that was sent has a later timestamp.
   public var ceiling: Stamp
   /// Newest first, at most `ViewLimits.checkpointsMax`.
   public var checkpoints: [CheckpointReport]
@@ -193,10 +193,10 @@ public struct ViewValue: Hashable, Sendable {
   @Indirect var table: OriginTable
   /// Every origin that was ever admitted, by place.
   public var origins: PagedList<RegisteredOrigin> { table.register.origins }
-  /// For each origin, the head that every member must hold before it acks or beats in this view. The log of a
-  /// non-member ends there for ever, that of a member that is no writer for the time being.
+  /// For each origin, the head that every member must hold before it sends acks or heartbeats in this view. The log of
+  /// a non-member ends there permanently; that of a non-writing member ends there for now.
   public var base: PagedList<Head> { table.base }
-  /// Stamps of the origins that this view makes writers are above it.
+  /// The origins that become writers in this view use only timestamps above this one.
   public let floor: Stamp
   public let checkpoint: CheckpointReport?
 

@@ -7,7 +7,7 @@ struct Adoption: Hashable {
   var transfers: Int
 }
 
-/// Rules 4, under which each account has a share of every table: their adoption, and each account's usage.
+/// Protocol version 4, which gives each account a quota in every table: its adoption, and each account's usage.
 extension MatchingEngine {
   /// Whether an entry has adopted protocol version 4. Entries before it follow the earlier version, so old logs keep
   /// their hashes.

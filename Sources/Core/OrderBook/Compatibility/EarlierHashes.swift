@@ -2,7 +2,7 @@ import Primitives
 
 /// The nodes of the book hash before protocol version 5. They serve old logs, and clusters that have an older node.
 extension MatchingEngine {
-  /// Rules 4 hash only checksums of the balances.
+  /// Protocol version 4 hashes only checksums of the balances.
   var hashesChecksums: Bool { hasShares && !hasBudgets }
 
   /// Used before protocol version 4.

@@ -23,7 +23,7 @@ extension MatchingEngine {
     triggered.append(first)
     let held = orders[first]
     guard hasBudgets, held.side != working.side else { return }
-    // The share counts from the placed quantities, so an owner who has reduced the exits too does not lose twice.
+    // The proportion is based on the placed quantities, so exits that the owner has also reduced do not shrink twice.
     let placed = held.openLots &+ orders.terms[held.terms].reducedLots
     let share = Int128(placed) * Int128(working.lots) / Int128(max(1, working.placedLots))
     dueExitLots[first] = min(held.openLots, max(1, Int64(clamping: share)))

@@ -15,7 +15,8 @@ struct EntryProgress {
   var wokenStops = 0
 }
 
-/// Rules 5, under which every entry has a budget of steps; and the measure of work by which a node ends its turns.
+/// Protocol version 5, which gives every entry a budget of steps; and the measure of work by which a node limits an
+/// event-loop iteration.
 extension MatchingEngine {
   package var budgetsSince: Stamp? { budgetsAdoption }
   package var hasBudgets: Bool { budgetsSince != nil }

@@ -20,8 +20,8 @@ extension MatchingEngine {
   /// - Complexity: O(undo records let go).
   public mutating func settle(through mark: UInt64) {
     precondition(mark <= undoLog.end, "no such mark in the undo log")
-    // Without a branch, since any record may let a slot go; and without a look at the slot, which no cache may hold any
-    // more.
+    // The loop is branch-free, since any record may release a slot. It does not read the slot, which may no longer be
+    // cached.
     let first = undoLog.start
     var tags: UInt32 = 0
     var released = orders.freeEnd

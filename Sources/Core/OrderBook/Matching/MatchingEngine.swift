@@ -26,7 +26,7 @@ public struct MatchingEngine: ~Copyable {
   var ids: ClientIDIndex
   var lists = NameLists()
   @Checked var ownLimits = OwnListLimits()
-  /// Any account may have lost names and tombstones of earlier seconds than this, whatever its share.
+  /// Any account may have lost client order ids and tombstones from before this second, regardless of its quota.
   @Checked var lostBeforeSecond: UInt64 = 0
   var expiries = ExpiryQueue()
   var undoLog = UndoLog()

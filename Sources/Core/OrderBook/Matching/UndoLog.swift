@@ -49,7 +49,7 @@ enum UndoKind: UInt8 {
   case disarmed = 22
   /// The limit of client order ids was set. The one before is the newest of the former ones.
   case limited = 23
-  /// Rules 4 were adopted.
+  /// Protocol version 4 was adopted.
   case adopted = 24
   /// An account's terms changed. slot: those before, among the former ones; old: the account.
   case termsChanged = 25
@@ -67,7 +67,7 @@ enum UndoKind: UInt8 {
   /// An amend gave an order a new client order id. slot: its second record before, or none; old: the order; payload: 1
   /// if it had no terms.
   case renamed = 31
-  /// Rules 5 were adopted.
+  /// Protocol version 5 was adopted.
   case budgeted = 32
   /// A book's `Turns` changed. slot: those before, among the former ones; old: the book.
   case turned = 33

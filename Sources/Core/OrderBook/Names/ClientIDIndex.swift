@@ -189,9 +189,9 @@ struct ClientIDIndex: ~Copyable {
     }
   }
 
-  /// Takes a name of an order that rests, whose record has left the window.
+  /// Adds the client order id of a resting order whose record has left the window.
   /// - Precondition: `ordinal < first`.
-  /// - Returns: none if it is there already.
+  /// - Returns: `noSlot` if the id is already present.
   mutating func addForgotten(
     _ name: ClientOrderID, _ dot: Dot, account: UInt64, fingerprint: UInt64, second: UInt64, ordinal: UInt64
   ) -> UInt32 {

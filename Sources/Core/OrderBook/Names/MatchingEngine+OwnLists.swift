@@ -2,7 +2,7 @@ import Primitives
 
 /// The capacity of the per-account lists of `NameLists` in protocol version 4. Only tests use other values.
 package struct OwnListLimits: Checksummed, Sendable {
-  /// So many of an account's newest names last the whole window, and as many of its tombstones.
+  /// This many of an account's newest client order ids are kept for the whole window, and as many of its tombstones.
   package var perAccount = 100
   /// Bounds memory and snapshots, however many accounts there are.
   package var inAll = 1_000_000
@@ -106,7 +106,7 @@ extension MatchingEngine {
     let loss = lists.share(of: account, in: .losses).newest
     if since < lostBeforeSecond || loss != noSlot && lists[loss].value >= since { return true }
     guard hasRingDropped else { return false }
-    // A name is lost only behind a full share of newer ones. Unlike tombstones, those stay and can be counted.
+    // A client order id is evicted only by a full quota of newer ids. Unlike tombstones, these stay and can be counted.
     var (newer, slot) = (ids.count(of: account), lists.share(of: account, in: .ownNames).newest)
     while slot != noSlot, lists[slot].second >= since { (newer, slot) = (newer + 1, lists[slot].older) }
     return newer >= ownLimits.perAccount

@@ -1,9 +1,9 @@
 import Primitives
 
-/// Orders whose first entry became void, and that come again with their age (`Order.voidAge`).
+/// Orders whose first entry became void, and that are resubmitted with their age (`Order.voidAge`).
 ///
-/// The book decides what becomes of such an order at its new place in the order of entries, so all nodes agree. The
-/// order takes effect only if no cancel of it and no later cancel-all has come, and none can have been forgotten.
+/// The book decides what becomes of such an order at its new position in the order of entries, so all nodes agree. The
+/// order takes effect only if no cancel of it and no later cancel-all has arrived, and none can have been forgotten.
 /// - Source: `Tests/Models/Spin/resubmission.pml`.
 extension MatchingEngine {
   /// Closes an order that can no longer take effect. The order reserves its original id, but not its client order id:

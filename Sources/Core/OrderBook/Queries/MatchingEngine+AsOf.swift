@@ -23,7 +23,7 @@ extension MatchingEngine {
 
   public func hasDueOrders(asOf stamp: Stamp) -> Bool { expiries.next <= stamp.value }
 
-  /// So many orders may be due before a tick is logged to remove them, since every query walks them.
+  /// This many orders may be due before a tick is logged to remove them, since every query walks them.
   static var dueOrdersMax: Int { 256 }
 
   /// As `nextDueStamp`. In protocol version 4 it also covers unfunded orders, if too many are due.

@@ -6,11 +6,11 @@ struct SavedLayout: OptionSet {
   static var money: Self { Self(rawValue: 1) }
   /// An operator has set the limit of client order ids.
   static var setLimit: Self { Self(rawValue: 2) }
-  /// Rules 4.
+  /// Protocol version 4.
   static var shares: Self { Self(rawValue: 4) }
   /// A tracking stop, a held order or a list part.
   static var protection: Self { Self(rawValue: 8) }
-  /// Rules 5.
+  /// Protocol version 5.
   static var budgets: Self { Self(rawValue: 16) }
   /// A lock of payouts, or a reconciliation.
   static var incidents: Self { Self(rawValue: 32) }

@@ -59,7 +59,7 @@ public struct Amount: Hashable, Comparable, Sendable, CustomStringConvertible, B
     self.init(units: try parseDecimal(text, decimals: Self.decimals, max: Self.max.units))
   }
 
-  /// So many lots of a base asset; nil if that is above `max`.
+  /// The amount of this many lots of a base asset; nil if that is above `max`.
   public init?(lots: UInt128, of lot: Increment) {
     let (units, overflow) = lots.multipliedReportingOverflow(by: lot.units)
     guard !overflow, units <= Self.max.units else { return nil }

@@ -58,7 +58,7 @@ public struct FeeRate: Hashable, Comparable, Sendable, CustomStringConvertible, 
   private var magnitude: UInt32 { word & (Self.exactBit - 1) }
   private var isCanonical: Bool { magnitude <= Self.billionthsMax && (magnitude > 0 || !isNegative) }
 
-  /// The share that is charged: 0 if the rate is negative.
+  /// The fraction that is charged: 0 if the rate is negative.
   public var billionths: UInt32 { isNegative ? 0 : magnitude }
   public var signedBillionths: Int32 { isNegative ? -Int32(magnitude) : Int32(magnitude) }
   public var isNegative: Bool { word & Self.negativeBit != 0 }

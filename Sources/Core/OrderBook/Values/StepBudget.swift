@@ -2,9 +2,9 @@ import Primitives
 
 /// The protocol versions to which a log entry can upgrade the book. Each version includes the earlier ones.
 @usableFromInline package enum BookRules: Hashable, Sendable {
-  /// Rules 4.
+  /// Protocol version 4.
   case shares
-  /// Rules 5.
+  /// Protocol version 5.
   case budgets(StepBudget)
 
   /// The rules that a new cluster adopts with its first entry.

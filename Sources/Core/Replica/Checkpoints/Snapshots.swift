@@ -9,19 +9,20 @@ import Primitives
 struct Snapshots {
   /// The interval between queries to the members, while a snapshot is needed.
   static let queryMicroseconds: UInt64 = 250_000
-  /// Somebody else may still have the entries that one has compacted: this long a snapshot is not thought of.
+  /// The wait before fetching a snapshot. Another peer may still have the entries that one peer has compacted.
   static let graceMicroseconds: UInt64 = 300_000
-  /// A piece that does not come within this is asked of another node.
+  /// If a piece does not arrive within this timeout, it is requested from another node.
   static let patienceMicroseconds: UInt64 = 500_000
   /// Records that are encoded in one tick: about half a millisecond.
   static let recordsPerSlice = 4_096
-  /// So many final entries earn another slice. That bounds what the book keeps for a snapshot, also between ticks.
+  /// Another slice is encoded after this many final entries. That bounds the state that the book retains for a
+  /// snapshot, even between ticks.
   static let entriesPerSlice = 1_024
   /// The snapshot interval allows one second for this many records of the book, so that each snapshot finishes in time.
   static let recordsPerSecondMax = 250_000
   /// Pieces that are hashed in one tick.
   static let piecesPerTick = 4
-  /// Snapshots that a majority had and that could not be read; the oldest is forgotten.
+  /// How many unreadable snapshots offered by a majority are remembered; the oldest is evicted.
   static let refusedMax = 8
 
   /// A snapshot in progress. It begins at a checkpoint boundary, and is then encoded and hashed incrementally.
@@ -47,12 +48,12 @@ struct Snapshots {
     var deadline: UInt64
   }
 
-  /// On disk, oldest first.
+  /// The snapshots on disk, oldest first.
   var kept: [SnapshotInfo]
   var making: Making?
-  /// Entries that the snapshot stands for from which this replica started.
+  /// The number of entries covered by the snapshot from which this replica started.
   var restoredEntries: UInt64 = 0
-  /// Logs of which nobody has been found that keeps what is missing; and up to where it is missing.
+  /// The logs whose missing entries no peer is known to retain, each with its last missing sequence number.
   var missing: [(origin: OriginIndex, through: UInt64)] = []
   var neededSince: UInt64?
   /// The snapshots that each peer last offered.
@@ -60,9 +61,9 @@ struct Snapshots {
   var fetch: Fetch?
   var refused: [Hash256] = []
   var nextQuery: UInt64 = 0
-  /// The own disk has nothing left to make the book of: one is fetched, whatever else is there.
+  /// Whether a snapshot must be fetched in any case, because the book cannot be rebuilt from the local disk.
   var isWanted = false
-  /// One was fetched, and the replica is about to restart from it: further messages no longer matter.
+  /// A snapshot was fetched, and the replica is about to restart from it: further messages no longer matter.
   var isInstalling = false
 
   init(kept: [SnapshotInfo]) { self.kept = kept }
@@ -87,8 +88,8 @@ struct Snapshots {
     if making?.entriesSinceSlice ?? 0 >= Self.entriesPerSlice { encodeSome(of: &engine) }
   }
 
-  /// Hashes some of its pieces.
-  /// - Returns: the snapshot, once it is whole.
+  /// Hashes some of the pieces of the snapshot in progress.
+  /// - Returns: the snapshot, once it is complete.
   mutating func hashSome() -> Snapshot? {
     guard var made = making.take() else { return nil }
     let next = made.hashed..<min(made.hashed + Self.piecesPerTick, made.out.pieces.count)

@@ -117,7 +117,7 @@ struct FollowedOrders: ~Copyable {
   /// An entry of a closed session is dropped when it next changes.
   private var sessions = FollowingSessions()
 
-  /// Void orders and lists that will come again, by name. Never iterated.
+  /// Void orders and lists that will be resubmitted, by id. Never iterated.
   private var awaitingCopy: Set<Dot> = []
 
   var count: Int { tracked.count }

@@ -2,12 +2,13 @@ import EventLog
 import OrderBook
 import Primitives
 
-/// Tells clients how their void commands have ended.
+/// Reports the outcomes of void commands to their clients.
 ///
-/// A client may have sent the same id to another node, so only the book knows the outcome. An order, a list or a
-/// cancel ends like its copy. A transfer or an amend is not logged again: the node catches up, then looks up its id.
+/// A client may have sent the same id to another node, so only the book knows the outcome. An order, a list or a cancel
+/// has the outcome of its resubmitted copy. A transfer or an amend is not logged again: the node catches up, then looks
+/// up its id.
 extension Replica {
-  /// Whether void commands of this node wait to be sent again or to be answered.
+  /// Whether void commands of this node wait to be resubmitted or to be answered.
   package var hasVoidCommands: Bool { !own.voidTails.isDone || !clients.voids.isEmpty || own.catchUpStamp != nil }
 
   mutating func reportVoid(_ batch: Batch) {
@@ -39,17 +40,18 @@ extension Replica {
     awaitPresent()
   }
 
-  /// Stamps may be ahead of the time, and so may those of the entries that a void command repeats.
+  /// Sets the timestamp that this node must catch up to. Timestamps may be ahead of the wall clock, including those of
+  /// the entries that a void command duplicates.
   mutating func awaitPresent() { own.catchUpStamp = max(clock.last, Stamp(milliseconds: now.wallMilliseconds)) }
 
-  /// Answers the commands without a copy, once this node has caught up.
+  /// Answers the void commands that are not resubmitted, once this node has caught up.
   mutating func settleVoids() {
     if let stamp = own.catchUpStamp {
-      // The time may have been corrected since.
+      // The clock may have been corrected since the timestamp was set.
       let present = clock.isTooFarAhead(stamp) ? Stamp(milliseconds: now.wallMilliseconds) : stamp
       own.catchUpStamp = clock.median.isSet && takenThrough >= present ? nil : present
     }
-    // A gateway sends a void transfer again, unless it has learnt by then that the key is gone.
+    // A gateway retries a void transfer, unless it has learnt by then that the key was removed.
     guard own.catchUpStamp == nil, knowsRemovedKeys, health.state.serves else { return }
     for (dot, command) in exchange(&clients.voids, with: []) {
       if case .amend(let amend) = command {
@@ -71,7 +73,7 @@ extension Replica {
     guard let (reason, order) = orderedLog.engine.rejection(ofTakenID: amend), reason == .repeated else {
       return rejectVoid(dot, .sealed)
     }
-    // The book does not remember which amend took the id. A tentative one may still become void.
+    // The book does not record which amend used the id. A tentative amend may still become void.
     for case (.amended, let cause) in tentativeEvents(of: order, after: .zero) where !isFinal(cause.entry) {
       guard case .command(.amend(let first))? = entry(cause.entry)?.payload else { continue }
       if first.newClientOrderID == amend.newClientOrderID { return lookUpLater(dot, .amend(amend)) }
@@ -79,7 +81,7 @@ extension Replica {
     rejectVoid(dot, .repeated, other: order)
   }
 
-  /// - Returns: with the reason for which the book would reject the command.
+  /// - Returns: the first entry with the command's id, and the reason for which the book would reject the command.
   private func firstEntry(withIDOf command: EngineCommand) -> (Dot, RejectCause)? {
     if case .order(let order) = command { return original(of: order).map { ($0, .repeated) } }
     guard case .transfer(let transfer) = command,
@@ -90,18 +92,18 @@ extension Replica {
 
   // MARK: Copies
 
-  /// Lets a client follow its void order or list in the entry that is about to be reported, if that is a copy of it.
+  /// If the entry that is about to be reported resubmits a void order or list, lets the client follow that copy.
   mutating func followCopy(_ dot: Dot) {
     guard case .command(let command)? = entry(dot)?.payload, !command.firstDot.isNone else { return }
     clients.orders.follow(copy: dot, of: command.firstDot)
   }
 
-  /// An entry becomes final while void commands wait for their copies.
+  /// Handles an entry that becomes final while void commands wait for their resubmitted copies.
   mutating func noteFinalCopy(_ entry: Entry, _ dot: Dot, _ events: [EngineEvent]) {
     guard case .command(let command) = entry.payload else { return }
     let void = own.voidTails.finalized(command, at: entry.stamp)
     if case .cancel = command, let void { clients.orders.finishCancel(void, as: dot, events) }
-    // The orders of a list end with its entry.
+    // A list's orders are settled together, at the last entry of the list.
     guard !command.firstDot.isNone, command.followers == 0 else { return }
     var count = 1
     if case .list(let list) = command { count += list.kind.roles.count }

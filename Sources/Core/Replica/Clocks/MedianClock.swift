@@ -169,8 +169,8 @@ struct MedianClock: Sendable {
   /// This node's own time, comparable to the times that the others report.
   ///
   /// A node whose clock is behind what it promised before a restart knows that clocks have gone back, but not how long
-  /// it was away. If there is no majority without it, it believes those whose clocks went back with its own. It takes
-  /// the lowest, since one clock may be wrong. It trusts a single clock only if there is no other.
+  /// it was away. If there is no majority without it, it trusts the peers whose clocks went back with its own. It takes
+  /// the lowest time, since one clock may be wrong. It trusts a single clock only if there is no other.
   /// - Parameter isDecisive: no more than a majority is heard, this node included.
   private func ownTime(_ clock: Int64, isDecisive: Bool, _ now: LogicalTime) -> Int64 {
     let kept = max(clock, held?.ahead(now) ?? clock)

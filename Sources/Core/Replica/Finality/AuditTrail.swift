@@ -160,7 +160,7 @@ extension Replica {
       || now.monotonicMicroseconds >= audit.publisher.restsUntilMicroseconds && isTurnToPublish()
     // A home's publisher may have changed with the view, and what the last one published is known once it is final.
     guard isDue || !own.open.isEmpty, isBaseFinal else { return }
-    // So many get a batch of their own: with what clients write there would not be room for all, turn after turn.
+    // This many attestations get their own batch. A batch shared with clients' commands would never have room for all.
     if count >= Limits.publishedPerTurnMax, own.openCount > 0 { sealOpenBatch() }
     var left = min(Limits.publishedPerTurnMax, tentativeRoom - own.openCount)
     guard left > 0 else { return }

@@ -17,25 +17,25 @@ struct HealthRecord: ~Copyable {
   var logRepairs = LogRepairs()
   var damage = InjectedDamage()
 
-  /// - Parameter findings: from before a restart: a node that was accused then is not accused again.
+  /// - Parameter findings: the findings from before a restart, so that no node is accused twice.
   init(findings: FindingLog) {
     self.findings = findings
     disputes = Disputes(findings)
   }
 
-  /// Nothing is applied: the book is known to be wrong.
+  /// Whether the replica applies no entries, because its book is known to be wrong.
   var isStopped: Bool { !state.serves && !bookRepair.isProving }
 }
 
 /// The progress of the scrubber, the background self-check of the book in memory.
 struct Scrubbing: Sendable {
-  /// So much faster it is when somebody waits for it.
+  /// The factor by which the scrubber speeds up when its result is urgently needed.
   static let hurry: UInt64 = 16
-  /// Units of work in one tick. In a large book, two thousand take a millisecond.
+  /// Units of work in one tick. In a large book, 2,000 units take a millisecond.
   static let unitsMin = 8
   static let unitsMax = 3_072
   static let urgentUnitsMax = 8_192
-  /// Units in the time for one pass. A larger book takes longer instead of more processor time.
+  /// The maximum units of work per pass interval. A larger book takes longer per pass, instead of using more CPU.
   static let unitsPerIntervalMax: UInt64 = 1_000_000
 
   var cursor = ScrubCursor()
@@ -47,7 +47,7 @@ struct Scrubbing: Sendable {
     min(whole, unitsPerIntervalMax) * microseconds * 9 / 8 / pass + 1
   }
 
-  /// How much is to be done now for a pass to take `passMicroseconds`.
+  /// The units of work to do now, so that a pass takes `passMicroseconds`.
   mutating func units(of whole: UInt64, passMicroseconds: UInt64, isUrgent: Bool, nowMicroseconds now: UInt64) -> Int {
     let elapsed = min(now - (lastMicroseconds ?? now), 1_000_000)
     lastMicroseconds = now
@@ -65,7 +65,7 @@ struct Disputes: Sendable {
     var origin: OriginIndex
     var mine: Hash256
     var theirs: Hash256
-    /// The entry that says it, signed by its author; none if that is not known any more.
+    /// The entry with the attestation, signed by its author; `.none` if the entry is no longer known.
     var entry: Dot
     var sinceMicroseconds: UInt64?
   }
@@ -87,16 +87,16 @@ struct Disputes: Sendable {
   static let patienceMicroseconds: UInt64 = 2_000_000
   /// The attestation of a previously accused member is kept for this long, in case other members confirm it.
   static let accusedMicroseconds: UInt64 = 10_000_000
-  /// From one replay of the own log on somebody's word to the next; then twice that, and so on.
+  /// The initial pause between two replays of the local log that peers' claims trigger. It doubles after each replay.
   static let checkPauseMicroseconds: UInt64 = 10_000_000
   static let checkPauseMicrosecondsMax: UInt64 = 3_600_000_000
 
   var contraries: [Contrary] = []
   var mismatch: Mismatch?
-  /// Wrong digests that a replay of the log decides about.
+  /// Mismatching digests that a replay of the log will resolve.
   var wrongDigests: [Mismatch] = []
   var accused: [OriginIndex] = []
-  /// Nodes whose digest was another one, once, while this replica was found to be right; nil for one without a name.
+  /// Nodes whose digest differed once while this replica proved correct; nil for a node without an origin.
   var warned: [OriginIndex?] = []
   var wantsCheck = false
   private(set) var nextCheckMicroseconds: UInt64 = 0
@@ -111,7 +111,7 @@ struct Disputes: Sendable {
   /// All entries that had been applied when the newest wrong digest arrived are below this timestamp.
   var newestWrongDigest: Stamp? { wrongDigests.map(\.stamp).max() }
 
-  /// Whether a member attests otherwise that was not found wrong.
+  /// Whether a member that has not been proved wrong attests a different hash.
   var isUndecided: Bool { contraries.contains { !accused.contains($0.origin) } }
 
   mutating func note(_ difference: CheckpointKeeper.Difference, entry: Dot) {
@@ -127,7 +127,7 @@ struct Disputes: Sendable {
     checkPauseMicroseconds = min(2 * checkPauseMicroseconds, Self.checkPauseMicrosecondsMax)
   }
 
-  /// This replica was wrong: what others said of its book was right.
+  /// Clears the digest disputes, because this replica was wrong and its peers were right.
   mutating func wereRight() {
     mismatch = nil
     wrongDigests.removeAll()
@@ -151,9 +151,9 @@ struct Disputes: Sendable {
 /// A rebuild of the book from the log, which verifies or replaces the current book.
 struct BookRepair: ~Copyable {
   static let attemptsMax: UInt64 = 3
-  /// Between attempts, times the square of their number.
+  /// The backoff between attempts is this time multiplied by the square of the number of attempts.
   static let attemptPauseMicroseconds: UInt64 = 1_000_000
-  /// When the stored log was too short so often, others' snapshot is wanted.
+  /// After the stored log was too short this many times, the replica requests a snapshot from its peers.
   static let lacksMax = 10
 
   var made: Rebuild?
@@ -161,19 +161,19 @@ struct BookRepair: ~Copyable {
   var isReading = false
   var attempts: UInt64 = 0
   var nextAttemptMicroseconds: UInt64 = 0
-  /// How often the stored log did not reach as far as what is final.
+  /// How many times the stored log ended before the last final entry.
   var lacks = 0
   /// The newest checkpoint that a majority attested before.
   var lastGood: UInt64 = 0
-  /// The damaged book was brought back to its final entries, so it can be compared.
+  /// The damaged book was rolled back to its final entries, so it can be compared.
   var isComparable = false
   /// The book was rebuilt, and still has to be verified.
   var isProving = false
   var isProven = false
-  /// The host has yet to derive its tables again.
+  /// The host has yet to rebuild its history tables.
   var awaitsTables = false
-  /// The checkpoint that a majority must attest as it is here, and the pass of the scrubber after which the book agrees
-  /// with its own recomputation.
+  /// The checkpoint for which a majority must attest this node's hash, and the scrubber pass after which the book is
+  /// known to match its own recomputation.
   var provenNumber: UInt64 = 0
   var provenPasses: UInt64 = 0
 
@@ -189,7 +189,7 @@ struct BookRepair: ~Copyable {
     self.lastGood = lastGood
   }
 
-  /// The rebuilt book serves nothing before others attest what it leads to.
+  /// The rebuilt book serves nothing until other members attest a checkpoint that it has produced.
   mutating func awaitProof(of checkpoint: UInt64, afterPasses passes: UInt64) {
     isProving = true
     isProven = false
@@ -202,7 +202,7 @@ struct BookRepair: ~Copyable {
     attempts = 0
   }
 
-  /// - Returns: whether a person has to look.
+  /// - Returns: whether an operator has to intervene.
   mutating func failed(nowMicroseconds now: UInt64) -> Bool {
     made = nil
     isReading = false
@@ -224,6 +224,6 @@ struct InjectedDamage: Sendable {
   var liesNext = false
   var skipsNextFill = false
   var skipped: (entry: Dot, fill: FillAttestation)?
-  /// Until then the replica leaves damage as it is.
+  /// The replica does not repair damage before this time.
   var pausedUntilMicroseconds: UInt64 = 0
 }

@@ -249,7 +249,7 @@ extension Replica {
 
   // MARK: Stopping
 
-  /// Stops serving anything that depends on this book. The log is sound, so beats and acks continue.
+  /// Stops serving anything that depends on this book. The log is sound, so heartbeats and acks continue.
   mutating func becomeUnsound(_ cause: Finding.Cause, _ describe: (inout Finding) -> Void) {
     guard health.state.serves else { return }
     let isComparable = cause != .bookDamage || areLinksSound

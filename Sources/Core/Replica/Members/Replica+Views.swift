@@ -5,8 +5,8 @@ import Primitives
 
 /// Carries out the effects of a view change on the log, the book and the disk.
 ///
-/// `ViewChange` decides; here its effects are carried out: beats and acks stop and start, bases are fetched, sealed
-/// logs are cut, records join commits.
+/// `ViewChange` decides; here its effects are carried out: heartbeats and acks stop and start, bases are fetched,
+/// sealed logs are truncated, records are added to commits.
 extension Replica {
   /// Values whose base is being fetched, at once; the oldest gives way.
   static let pendingBasesMax = 16
@@ -84,7 +84,7 @@ extension Replica {
       forks: Array(forkReports.prefix(ViewLimits.forksMax)))
   }
 
-  /// Whether beats and acks have stopped: the view is being changed.
+  /// Whether heartbeats and acks have stopped: the view is being changed.
   var hasPromisedToChange: Bool { seam(.silence, views.isWedged) }
 
   // MARK: Origins

@@ -4,27 +4,27 @@ import Primitives
 
 /// A member's own state while it stops being a writer, and until it becomes a writer again.
 struct Standby: Sendable {
-  /// An offer is repeated this often.
+  /// The interval at which a member repeats its offer to write.
   static let offerMicroseconds: UInt64 = 100_000
-  /// A writer that is dropped within this, or within its probation, was dropped again soon.
+  /// A writer's probation doubles if it is dropped again within this time of its return, or within its probation time.
   static let soonMicroseconds: UInt64 = 30_000_000
   /// A member has to keep up continuously for at most this factor times its first probation.
   static let proofFactorMax: UInt64 = 4
-  /// A node that stops waits this long for its entries to become final, and twice as long in all.
+  /// A stopping node waits this long for its entries to become final, and twice as long in total.
   static let handOverMicroseconds: UInt64 = 500_000
 
-  /// A view that closes this member's log is decided, and not entered yet.
+  /// Whether a view that closes this member's log has been decided, but not entered yet.
   var isClosing = false
-  /// How long it has to keep up before it writes again.
+  /// How long this member has to keep up before it writes again.
   private var probationMicroseconds: UInt64
   private var droppedMicroseconds: UInt64 = 0
   private let firstProbationMicroseconds: UInt64
-  /// When it last returned after it was dropped in this run.
+  /// When this member last became a writer again after a drop, since the process started.
   private var returnedMicroseconds: UInt64?
   private var wasDropped = false
   /// The offer that was sent last, and when.
   var offered: (offer: OfferToWrite, atMicroseconds: UInt64)?
-  /// Since when the node is stopping.
+  /// When the node began to stop.
   var stoppingSinceMicroseconds: UInt64?
   var hasHandedOver = false
 
@@ -41,9 +41,9 @@ struct Standby: Sendable {
     droppedMicroseconds = now
   }
 
-  /// For how long the writers should have seen it keep up; nil while it is too early.
+  /// For how long the writers should have seen this member keep up; nil while it is too early.
   ///
-  /// Only the end of a long probation has to be flawless: on a real machine ten minutes never are.
+  /// Only the end of a long probation has to be flawless: no real machine runs flawlessly for ten minutes.
   func proofMicroseconds(nowMicroseconds now: UInt64) -> UInt64? {
     let proof = min(probationMicroseconds, Self.proofFactorMax * firstProbationMicroseconds)
     return now + proof >= droppedMicroseconds + probationMicroseconds ? proof : nil
@@ -63,17 +63,18 @@ extension Replica {
 
   // MARK: Being dropped
 
-  /// A later view is decided. If it closes this member's log, nothing more is written: it would be void.
+  /// Handles the decision of a later view. If the view closes this member's log, the member stops writing, because
+  /// further entries would be void.
   mutating func stopWriting(ifClosedBy value: ViewValue) {
     guard isWriter, let me, value.contains(me), !value.isWriter(me) else { return }
     sealOpenBatch()
     standby.isClosing = true
-    // A node that learns after a start that it was dropped while it was down has shown no sickness.
+    // Do not penalise a node that learns after a restart that it was dropped while it was down.
     if own.hasSentBeat { standby.dropped(nowMicroseconds: now.monotonicMicroseconds) }
     if standby.stoppingSinceMicroseconds == nil { notify(.dropped(me)) }
   }
 
-  /// This member has become a writer, under its old origin or a new one.
+  /// Called when this member has become a writer, under its old origin or a new one.
   mutating func startWriting() {
     standby.returned(nowMicroseconds: now.monotonicMicroseconds)
     membership.isApplyingBase = true
@@ -82,7 +83,7 @@ extension Replica {
 
   // MARK: Offering
 
-  /// Tells the writers how this member can become one of them.
+  /// Sends the writers this member's offer to become a writer.
   mutating func offerToWrite(_ me: OriginIndex, _ micros: UInt64) {
     guard !view.isWriter(me), views.mayVote, !views.isBehind, membership.holdsBase, clock.median.isSet,
       standby.stoppingSinceMicroseconds == nil, !membership.isLeaving, seam(.offer, true)
@@ -110,27 +111,28 @@ extension Replica {
     for writer in view.writers { if let peer = peer(of: writer) { send(.offer(offer), to: peer) } }
   }
 
-  /// Whether a partition has just ended, and some link is not back. Two writers without one take each other for late.
+  /// Whether a partition has just healed and some link is still down. Two writers without a link see each other as
+  /// late.
   private func awaitsLinks(_ micros: UInt64) -> Bool {
     writers.wasCutOff(inLast: Self.redialMicroseconds, nowMicroseconds: micros)
       && view.writers.contains { peer(of: $0) == nil || gossip.isRelayed($0) }
   }
 
-  /// Says once that this node cannot write, because it would need a new origin.
+  /// Reports once that this node cannot write, because it would need a new origin.
   mutating func noticeNoOrigins() {
     if !exchange(&membership.hasNoticedNoOrigins, with: true) { notify(.noOriginsLeft) }
   }
 
   // MARK: Handing over
 
-  /// Whether this writer is stopping, and has waited for what it took to become final.
+  /// Whether this writer is stopping, and has waited for the commands that it accepted to become final.
   var isReadyToHandOver: Bool {
     guard let since = standby.stoppingSinceMicroseconds, isWriter, let me else { return false }
     return orderedLog[me].final == orderedLog[me].held.sequence && own.open.isEmpty
       || now.monotonicMicroseconds >= since + Standby.handOverMicroseconds
   }
 
-  /// Lets a stopping node end once it is no writer any more, or cannot be dropped.
+  /// Lets a stopping node exit once it is no longer a writer, or cannot be dropped.
   mutating func finishHandOver(_ micros: UInt64) {
     guard let since = standby.stoppingSinceMicroseconds, !standby.hasHandedOver else { return }
     if let me, view.isWriter(me), views.hearsMajority, micros < since + 2 * Standby.handOverMicroseconds {

@@ -6,7 +6,7 @@ import Primitives
 struct WriterWatch: Sendable {
   /// Nodes start at different times. From when a majority is heard, the rest have this long.
   static let startMicroseconds: UInt64 = 3_000_000
-  /// And this long from their link to their first beat.
+  /// A node has this long from the opening of its link to its first heartbeat.
   static let firstBeatMicroseconds: UInt64 = 1_000_000
   /// A link that closes sooner may have given way to one that both sides dialled at the same time.
   static let settledLinkMicroseconds: UInt64 = 200_000
