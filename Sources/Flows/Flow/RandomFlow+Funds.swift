@@ -3,7 +3,7 @@ import OrderBook
 extension RandomFlow.Configuration {
   /// Lots that each account can sell, or buy at the first mid price: days of the fastest flow.
   private static let fundedLots: UInt128 = 1_000_000_000_000_000
-  /// A deposit is at most this share of `Amount.max`, which all deposits of an asset must not exceed together.
+  /// A deposit is at most `Amount.max` divided by this number. An asset's total deposits must not exceed `Amount.max`.
   private static let supplyShare: UInt128 = 10_000
 
   /// Deposits that cover the flow's orders, so that it trades as it does without money.

@@ -50,7 +50,7 @@ package struct TablesPace: Sendable {
   /// The backlog drops whenever a run is written to the history tables. The rate is smoothed over more than one run.
   private static let smoothingSeconds = 0.3
   private static let silentMicroseconds: Int64 = 1_000_000
-  /// A sender that was held up makes up for no more than this time.
+  /// A sender that was delayed catches up by at most this much time.
   private static let burstSecondsMax = 0.02
   private static let waitMicrosecondsMax: Int64 = 10_000
   private static let marksMax = 256
@@ -101,7 +101,7 @@ package struct TablesPace: Sendable {
     let rates = nodes.values.filter { now - $0.readAt < Self.silentMicroseconds }.compactMap(\.brakedPerSecond)
     // Without any word, a low rate would stay for ever.
     perSecond = rates.min() ?? max(perSecond, Self.firstPerSecond)
-    // A frame that was sent ahead at a low rate must not hold up a higher one.
+    // A frame that was sent ahead at a low rate must not delay sending at a higher rate.
     if due > Double(now) { due = Double(now) + (due - Double(now)) * before / perSecond }
   }
 

@@ -20,7 +20,7 @@ package final class TablesPacer: Sendable {
 
   package func sent(_ count: Int) { pace.withLock { $0.sent(count, now: now) } }
 
-  /// Reads until the task is cancelled. A node that does not answer holds up no other.
+  /// Reads until the task is cancelled. A node that does not answer does not block the others.
   /// - Parameter client: the current connection to a node.
   package func watch(nodes: Int, client: @escaping @Sendable (Int) -> RialtoClient) async {
     await withDiscardingTaskGroup { group in

@@ -52,7 +52,7 @@ package struct Workload: Hashable, Sendable {
   package var hasClientOrderIDs: Bool
   /// The length of the client order ids if they are random texts; nil if they are numbers.
   package var randomIDCharacters: Int?
-  /// Shares of all operations, rounded; amends include replaces.
+  /// Percentages of all operations, rounded; amends include replaces.
   package var cancelsPercent = 0
   package var amendsPercent = 0
   var route: Route

@@ -100,8 +100,8 @@ extension FlowDriver {
     return overflow ? .max : max(0, due / 1_000_000 + 1 - issued)
   }
 
-  /// Deals operations out to the lanes that have room, one each in turn; those that are to be sent again come first.
-  /// New ones keep their order: one whose account has no room holds up those behind it.
+  /// Distributes operations round robin over the lanes that have room, retries first. New operations keep their order,
+  /// so an operation whose account has no room blocks those behind it.
   private func deal(
     from undealt: inout Undealt, _ allowed: Int, _ start: Int64, _ issued: Int
   ) -> Deal {

@@ -23,7 +23,7 @@ extension FlowDriver {
     var failure: FlowPending?
   }
 
-  /// Transfers in a window, at most. So many of the longest kind fit one frame.
+  /// The maximum number of transfers in a window. This many of the longest kind fit in one frame.
   static let windowMax = min(1_000, Limits.requestsPerFrameMax)
   /// The flow notices `stop` after this long while it waits for finality.
   private static let finalStepMilliseconds: UInt64 = 500

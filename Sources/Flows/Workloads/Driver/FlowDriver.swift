@@ -24,7 +24,7 @@ package final class FlowDriver: Sendable {
     package var isCausal = false
     /// When no node has taken anything for this long, the flow ends.
     var patience = Duration.seconds(10)
-    /// Told of each acceptance, on the event loop; must not block.
+    /// Called for each acceptance, on the event loop; must not block.
     package var onAccepted: (@Sendable (FlowOperation, Acceptance) -> Void)?
     /// Gets a line for the user when a node stops taking orders, and when it resumes.
     package var onNotice: (@Sendable (String) -> Void)?

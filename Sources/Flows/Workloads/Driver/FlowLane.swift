@@ -196,7 +196,7 @@ final class FlowLane: Sendable {
     state.withLock { $0.readers.append(reader) }
   }
 
-  /// Waits until all that was accepted is final and the book's word on it is here, and closes the connection.
+  /// Waits until all accepted operations are final and their outcomes have arrived, and closes the connection.
   /// - Returns: false if something is missing.
   func finish(waitMilliseconds: UInt64) async -> Bool {
     let (client, newest, isCutOff) = state.withLock { ($0.client, $0.newest, $0.isCutOff) }

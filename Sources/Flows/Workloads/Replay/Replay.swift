@@ -218,7 +218,7 @@ package struct Replay: ~Copyable {
     return row(of: entry).placedOrders(at: entry).compactMap { engine.order($0.dot) }.first
   }
 
-  /// A row that comes again is the same order sent again: it keeps its first expiry.
+  /// A repeated row is a retry of the same order, so it keeps its first expiry.
   private mutating func expiry(of operation: FlowOperation, at stamp: Stamp) -> Stamp {
     guard operation.timeInForce == .goodTillDate, operation.lifetimeMilliseconds != 0 else { return .zero }
     let name = Name(account: operation.account ?? account, id: operation.id)
