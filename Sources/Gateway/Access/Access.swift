@@ -5,7 +5,7 @@ import Resources
 /// The gateway's authentication, authorisation and rate limiting. Belongs to the gateway's event loop, and never
 /// blocks.
 final class Access: @unchecked Sendable {
-  /// Calls that are not answered yet, and an account's share of them.
+  /// The limit on unanswered calls, and each account's quota of them.
   private static let callsMax = 65_536
   private static let callsShare = CallSession.inFlightMax
 

@@ -5,7 +5,7 @@ import NIOCore
 /// Verifying a signature, valid or not, costs as much as processing many orders. So accounts are served round robin, in
 /// short time slices.
 final class SignatureVerifier: @unchecked Sendable {
-  /// Requests that wait, and an account's share of them. A connection has at most one.
+  /// The limit on waiting requests, and each account's quota of them. A connection has at most one.
   private static let waitingMax = 2_048
   private static let waitingShare = 64
   private static let slice = TimeAmount.microseconds(250)

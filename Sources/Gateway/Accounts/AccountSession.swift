@@ -236,7 +236,7 @@ final class AccountSession: @unchecked Sendable {
   private func apply(_ received: AccountEntry) {
     guard phase != .closed else { return }
     var entry = received
-    // The entry's own order may expire at once, if it was void and comes again after its date.
+    // The entry's own order may expire at once, if it was void and is resubmitted after its expiry.
     func isOld(_ event: AccountEvent) -> Bool {
       event.kind == .expired && book.orders[event.order.dot] == nil && event.order.dot != received.entry
     }
@@ -347,7 +347,7 @@ final class AccountSession: @unchecked Sendable {
   /// Called at each tick of the monitor while there are submissions.
   /// - Returns: whether a command has waited for a whole tick, or waits while nothing becomes final.
   func reviewSubmissions(_ now: Int64) -> Bool {
-    // The book rejects a void order that comes again so late.
+    // The book rejects a void order that is resubmitted this late.
     let (oldest, tick) = (now - Int64(Limits.clientOrderIDWindowMilliseconds), monitor.ticks)
     for (dot, submission) in submissions.tentative where submission.deadlineMilliseconds < oldest {
       if !monitor.isFinalityStopped { submissions.removeTentative(dot) }

@@ -37,7 +37,7 @@ extension APIError {
 
   init(executing error: ClientError) {
     switch error {
-    // Unlike a limit of orders, a share of transfer ids does not come back with time.
+    // Unlike a limit on orders, a quota of transfer ids does not recover over time.
     case .requestRefused(let refusal) where refusal.code == .tooMany && refusal.isOfAccountLimit:
       self = APIError(400, -2010, "Refused: \(refusal.text).")
     case .requestRefused(let refusal): self = .refused(refusal)

@@ -60,7 +60,7 @@ final class FIXOrderNames {
   private var accounts: [AccountID: Names] = [:]
   private var total = 0
 
-  /// - Parameter totalMax: beyond it, each account keeps an equal share of half as many.
+  /// - Parameter totalMax: beyond this total, half as many are kept, divided equally among the accounts.
   init(totalMax: Int = ControlGroup.own.fit(100_000, unitBytes: 320, parts: 16)) { self.totalMax = totalMax }
 
   func use(of id: ClientOrderID?, by account: AccountID) -> Use? { id.flatMap { accounts[account]?.uses[$0] } }

@@ -91,7 +91,7 @@ final class HTTPEndpoint: Sendable {
     if call.operation == .statement {
       return statements.assumeIsolated { $0.start(call, responder) { reply(.failure($0)) } }
     }
-    // The rest asks other nodes and starts processes, which must not hold up the loop.
+    // The other routes query other nodes and start processes, which must not block the event loop.
     let preferred = responder.path.hasPrefix("/api/") ? executor : nil
     Task(executorPreference: preferred) { await self.answer(call, on: self.executor, reply: reply) }
   }

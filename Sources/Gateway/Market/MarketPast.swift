@@ -16,7 +16,7 @@ extension MarketPast {
     var (past, whole) = (candle(part), traded)
     past.period = traded.period
     guard traded.count > 0 else { return past }
-    // A rest is no part of a candle, just as the close before its first trade is none.
+    // A flat pre-listing price without volume is not part of a candle, just like the close before its first trade.
     if past.lots > 0 || past.lowTicks < past.highTicks { whole.begin(with: past) }
     return whole
   }

@@ -1,7 +1,7 @@
 /// Looks up orders and order lists by their ids. It answers "not found" only after a quorum has confirmed that the node
 /// is up to date.
 actor OrderFinder: LoopActor {
-  /// How long to keep searching where a majority's word leaves open that another node has just taken the item.
+  /// How long to keep searching if a majority's answers do not rule out that another node has just accepted the item.
   private static let searchMilliseconds: Int64 = 250
   private static let searchPauseMilliseconds: Int64 = 25
   /// A second look finds an order that has ended during the first.

@@ -16,8 +16,8 @@ struct OrderNaming: Sendable {
     dot = order.map { Dot(orderNumber: $0) ?? .none }
   }
 
-  /// The orders that it may refer to. A name such as `rialto-2-2140` is a client's own id first, and only then the name
-  /// of an order without one.
+  /// The orders that it may refer to. A text such as `rialto-2-2140` is read first as a client order id, and only then
+  /// as the generated id of an order without one.
   var references: [OrderReference] {
     if let dot { return dot.isNone ? [] : [.dot(dot)] }
     guard let name else { return [] }

@@ -50,7 +50,7 @@ actor RepeatFinder: LoopActor {
     return first
   }
 
-  /// The book has one reason for the cap and for the share of unbacked orders. The API has a filter for each.
+  /// The book has one rejection reason for the cap and for the quota of unbacked orders. The API has a filter for each.
   private func error(for reason: RejectCause, of order: OrderDetail) async -> APIError {
     guard reason == .tooManyOrders, order.type == .stop, order.side == .buy else { return reason.apiError }
     return (try? await sessions.conditions(of: order.account))?.usage.isAtCap() == true ? .orderCap : .unbackedOrders

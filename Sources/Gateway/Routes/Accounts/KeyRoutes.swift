@@ -61,7 +61,7 @@ actor KeyRoutes: LoopActor {
     do { return try await Self.list(of: account, from: client) } catch { throw APIError(aboutKeys: error) }
   }
 
-  /// A long list must not hold up the event loop.
+  /// A long list must not block the event loop.
   @concurrent
   private static func list(of account: AccountID?, from client: RialtoClient) async throws(ClientError) -> JSON {
     let keys = try await client.keys().filter { $0.account == account ?? $0.account }

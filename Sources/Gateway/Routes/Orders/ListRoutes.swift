@@ -87,7 +87,7 @@ actor ListRoutes: LoopActor {
     return reports
   }
 
-  /// The book has one reason for the cap and for the share of unbacked orders. The API has a filter for each.
+  /// The book has one rejection reason for the cap and for the quota of unbacked orders. The API has a filter for each.
   private func error(forCrowding list: OrderList) async -> APIError {
     guard let usage = try? await sessions.conditions(of: list.orders[0].account).usage else { return .orderCap }
     return usage.isAtCap(without: 1 - list.orders.count) ? .orderCap : .unbackedOrders
