@@ -8,7 +8,7 @@ import RialtoClient
 package actor ClusterSurvey {
   /// A node that takes longer to connect or to answer is unreachable. No report shows an older answer.
   static let timeoutMilliseconds: Int64 = 1_500
-  /// How long a look waits for a new answer when it has a recent one.
+  /// How long a survey waits for a new answer when it has a recent one.
   private static let graceMilliseconds = 100
   /// Looks that follow each other more closely share their answers.
   private static let reuseMilliseconds = 100

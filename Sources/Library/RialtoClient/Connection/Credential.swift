@@ -29,7 +29,7 @@ public struct Credential: Sendable {
   package init(current: @escaping @Sendable () -> Login) { kind = .account(current) }
 
   /// A node's own key, which may do everything at the nodes of its cluster.
-  /// - Parameter expected: the key of the node that is dialled; nil believes any.
+  /// - Parameter expected: the key of the node that is dialled; nil accepts any key.
   package init(node: Ed25519, expected: PublicKey? = nil) { kind = .node(node, expected: expected) }
 
   /// With the secret of this moment. A rotation must not come between the client's proof and its check of the node's.

@@ -1,6 +1,6 @@
 extension SharedLimit {
-  /// For connections, which have no room for a reserve: the largest holder gives way instead.
-  /// - Returns: that holder and all of its places; nil if it is within its share.
+  /// For connections, which have no room for a reserve: the largest holder is evicted instead.
+  /// - Returns: that holder and all of its slots; nil if it is within its quota.
   package static func largest<Place>(
     of places: some Sequence<Place>, share: Int, by holder: (Place) -> Holder
   ) -> (holder: Holder, places: [Place])? {

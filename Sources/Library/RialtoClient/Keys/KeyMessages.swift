@@ -1,7 +1,7 @@
 /// A page of the key records that have changed in one process since a given serial number: `through · is last u8 ·
 /// records`.
 package struct KeyPage: Hashable, Sendable, ByteMessage {
-  /// So many of the longest records fit a client's frame.
+  /// This many of the longest records fit in a client's frame.
   static let recordsMax = 256
 
   /// The serial number to continue from. It means nothing to another process.

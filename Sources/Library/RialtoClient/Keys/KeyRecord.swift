@@ -39,7 +39,7 @@ package enum KeyRecord: Hashable, Sendable, ByteMessage {
     }
   }
 
-  /// A total order of the records of one subject. A removal beats everything; else the later version wins.
+  /// A total order of the records of one subject. A removal overrides everything; otherwise the later version wins.
   func beats(_ other: KeyRecord) -> Bool {
     if version != other.version { return version > other.version }
     return self != other && other.bytes.lexicographicallyPrecedes(bytes)

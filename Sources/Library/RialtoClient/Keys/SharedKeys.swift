@@ -51,7 +51,7 @@ package struct SharedKeys: Sendable {
     return news
   }
 
-  /// Records that change limits. They beat the known ones even if those came from a clock that is ahead.
+  /// Records that change limits. They override the known records even if those came from a clock that is ahead.
   package func records(changing limits: [LimitChange], of account: AccountID, now: UInt64) -> [KeyRecord] {
     limits.map { change in
       let known = self[.limit(account, change.kind)]?.version ?? 0

@@ -36,7 +36,7 @@ package enum PresentQuestion: Equatable, Sendable, ByteMessage {
 /// The answer to `PresentQuestion.candles`: `number of the last trade · timestamp of the first trade · older u8 · list
 /// of Candle`.
 package struct CandlePage: Equatable, Sendable, ByteRecord, ByteMessage {
-  /// So many fit a frame.
+  /// This many candles fit in a frame.
   package static let candlesMax = 1_500
 
   /// The kind of data that exists before the page's first candle.

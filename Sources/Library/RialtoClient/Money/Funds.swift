@@ -122,7 +122,7 @@ public struct Catalog: Hashable, Sendable {
 ///
 /// The first update contains all listings and assets.
 package struct CatalogUpdate: Equatable, Sendable, ByteRecord, ByteMessage {
-  /// So many listings with terms fit a frame beside as many assets. A node of 0.3.0 sends more.
+  /// This many listings with terms fit in a frame beside as many assets. A node of 0.3.0 sends more.
   package static let rowsMax = 1_024
 
   package var listings: [Listing]

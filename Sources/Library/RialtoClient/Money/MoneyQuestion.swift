@@ -68,7 +68,7 @@ package enum MoneyQuestion: Equatable, Sendable, ByteMessage {
 
 /// The answer to a `MoneyQuestion`, in the bytes of a `record` answer: `kind u8 · body`.
 package indirect enum MoneyAnswer: Equatable, Sendable, ByteMessage {
-  /// So many listings, balances or assets fit a frame. A shorter list is the last one.
+  /// This many listings, balances or assets fit in a frame. A shorter list is the last one.
   package static let rowsMax = 1_536
 
   case listings([Listing])

@@ -45,7 +45,7 @@ public enum AccountUpdate: Hashable, Sendable, ByteMessage {
     writer.writeFields(isTruncated, trades, through)
   }
 
-  /// Begins an `entries`. So many entries MUST follow.
+  /// Begins an `entries` message. `count` entries MUST follow.
   package static func writeHead(entries count: Int, to writer: inout ByteWriter) {
     writer.write(2)
     writer.writeVarint(UInt64(count))

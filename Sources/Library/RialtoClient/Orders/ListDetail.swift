@@ -97,7 +97,7 @@ package enum ListQuestion: Equatable, Sendable, ByteCodable {
 
 /// The answer to a `ListQuestion`: `list of ListDetail · truncated u8`.
 package struct ListPage: Equatable, Sendable, ByteRecord, ByteMessage {
-  /// So many of the longest lists fit a frame.
+  /// This many of the longest lists fit in a frame.
   package static let countMax = HistoryWindow.countMax
 
   package var lists: [ListDetail]

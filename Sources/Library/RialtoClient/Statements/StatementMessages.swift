@@ -81,7 +81,7 @@ package struct MovementRange: Equatable, Sendable, ByteRecord {
 }
 
 package struct MovementPage: Equatable, Sendable, ByteRecord {
-  /// So many fit a frame: each takes less than 128 bytes.
+  /// This many fit in a frame: each takes less than 128 bytes.
   package static let countMax = 2_000
 
   package var movements: [AccountStatement.Movement] = []
