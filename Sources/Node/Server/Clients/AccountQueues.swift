@@ -11,36 +11,37 @@ import Replica
 /// plain commands; an expensive command counts as many plain ones.
 /// - Source: `docs/internals/protocol.md`.
 struct AccountQueues {
-  /// The share of an account that is alone keeps the cluster busy.
+  /// The quota of an account that is the only active one. It is large enough to keep the cluster busy.
   static let loneShare = 32_768
-  /// The share beside other accounts takes a few milliseconds. It grows with the time that finality needs anyway.
+  /// The quota while other accounts are active: a few milliseconds of work. It grows with the minimum time to finality.
   static let shareMin = 256
   static let sharePerMillisecond = 64
   /// An account hardly adds to the delay while other accounts have this many times as many commands in flight.
   static let crowdFactor = 16
   /// An account counts as alone once no command of another account has become final for this long.
   static let companyTime = TimeAmount.seconds(5)
-  /// Beside others, an account rests after expensive commands, a few times as long as the cluster has worked.
+  /// While other accounts are active, an account is throttled after expensive commands, for a few times as long as the
+  /// cluster has worked on them.
   static let restPerCommand = TimeAmount.microseconds(50)
   /// An account is also throttled for plain commands that took longer than the fastest batch, for this multiple of the
   /// extra delay.
   static let restPerDelay = 4
   static let restPerPlainCommandMax = TimeAmount.microseconds(100)
-  /// After this wait an account gets a wider share, and rests only for expensive commands. So plain commands are
-  /// answered before their client times out.
+  /// After this wait an account gets a larger quota, and is throttled only for expensive commands. So plain commands
+  /// are answered before their client times out.
   static let overdueTime = TimeAmount.seconds(6)
   static let overdueShare = 4_096
   static let restMax = TimeAmount.seconds(2)
   /// An entry that costs as much as this many commands causes the longest throttling if it leaves stops queued. Ticks
   /// then do its remaining work, and no account is throttled for a tick.
   static let unfinishedSurplusMin = 2_000
-  /// A shorter rest is only remembered.
+  /// Throttling shorter than this is recorded, but does not block the account.
   static let restMin = TimeAmount.milliseconds(5)
   /// For this long after expensive commands have caused throttling, all commands of the account get a dry run.
   static let expensiveTime = TimeAmount.seconds(60)
   /// A request of at most this many commands is not split between batches, unless a dry run ends within it.
   static let undividedCommandsMax = 16
-  /// Clients wait ten seconds for an answer. After that, the commands of a client that has gone are dropped.
+  /// Clients wait ten seconds for an answer. After that, the commands of a disconnected client are dropped.
   static let abandonedTime = TimeAmount.seconds(10)
 
   typealias TryOut = (_ runs: [ArraySlice<EngineCommand>], _ room: Int) -> Trial
@@ -56,15 +57,15 @@ struct AccountQueues {
     let account: AccountID?
     var requests: Deque<Request> = []
     var (commands, orders) = (0, 0)
-    /// How many of its commands its share has room for.
+    /// How many of the queued commands fit in the account's quota.
     var offer = 0
     var underWay: Trial = (0, 0)
     var restEnd = NIODeadline.distantPast
     var expensiveUntil = NIODeadline.distantPast
-    /// It has held half of a client's pipeline since it was last empty. More commands of the same call may wait at the
-    /// client, and they share its timeout.
+    /// Whether the queue has held half of a client's pipeline since it was last empty. More commands of the same call
+    /// may wait at the client, and they share its timeout.
     var isBulk = false
-    /// The replica has refused some of its commands in this turn.
+    /// The replica has refused some of the account's commands in this event-loop iteration.
     var wasRefused = false
 
     init(_ account: AccountID?) { self.account = account }
@@ -110,20 +111,20 @@ struct AccountQueues {
   private var isStalled = false
   /// An account gets a dry run if more than this many of its commands are queued or in flight.
   private var untriedMax = shareMin
-  /// The account of the newest final command; and until when it, and any other one, counts as company.
+  /// The account of the newest final command; and until when that account, and any other account, counts as active.
   private var company: (account: AccountID?, until: NIODeadline, otherUntil: NIODeadline) = (
     nil, .distantPast, .distantPast
   )
   private var nextSweep = NIODeadline.distantPast
   private(set) var arrivals: UInt64 = 0
   private(set) var commands = 0
-  /// The commands that the shares have room for.
+  /// The number of queued commands that fit in their accounts' quotas.
   private(set) var offered = 0
 
   func commands(of account: AccountID?) -> Int { queues[account]?.commands ?? 0 }
   func orders(of account: AccountID) -> Int { queues[account]?.orders ?? 0 }
 
-  /// Whether commands of the account wait, and all are those of other sessions.
+  /// Whether the account has queued commands, and all of them belong to other sessions.
   func hasOnlyOthers(than session: SessionID, of account: AccountID) -> Bool {
     guard let requests = queues[account]?.requests, !requests.isEmpty else { return false }
     return requests.reversed().allSatisfy { $0.submission.session != session }
@@ -164,7 +165,7 @@ struct AccountQueues {
   }
 
   private func room(of queue: Queue, at now: NIODeadline) -> Int {
-    // A writer that is cut off still takes plain orders.
+    // A partitioned writer still accepts plain orders.
     if isStalled { return Self.loneShare - queue.underWay.surplus }
     let usual = max(share, queue.isOverdue(at: now) ? Self.overdueShare : shareInCrowd(of: queue))
     let share = isAlone(queue, at: now) ? Self.loneShare : queue.restEnd > now + Self.restMin ? 0 : usual
@@ -173,7 +174,7 @@ struct AccountQueues {
 
   private mutating func updateOffer(of queue: Queue, at now: NIODeadline) {
     let room = room(of: queue, at: now)
-    // A batch costs the same however little room there was for it.
+    // A batch has a fixed cost, however small it is.
     let offer = room >= min(queue.commands, Self.shareMin / 2) ? min(queue.commands, room) : 0
     offered += offer - exchange(&queue.offer, with: offer)
   }
@@ -185,7 +186,7 @@ struct AccountQueues {
   }
 
   /// Call before and after each step of the replica.
-  /// - Complexity: O(accounts that wait); once a second, O(accounts that were active).
+  /// - Complexity: O(accounts that wait); once per second, O(accounts that were active).
   mutating func note(_ round: RoundState, _ activity: AccountActivity, _ window: OrderWindow, at now: NIODeadline) {
     isStalled = window.isStalled(at: now)
     untriedMax = activity.hasQueuedOrders ? 1 : Self.shareMin
@@ -236,7 +237,7 @@ struct AccountQueues {
     }
   }
 
-  /// - Returns: whether the account would have to wait beside others.
+  /// - Returns: whether the account would be throttled if other accounts were active.
   @discardableResult private func rest(_ queue: Queue, for time: TimeAmount, at now: NIODeadline) -> Bool {
     let end = max(queue.restEnd, now) + time
     queue.restEnd = min(end, now + (isAlone(queue, at: now) ? Self.restMin : Self.restMax))
@@ -245,7 +246,8 @@ struct AccountQueues {
 
   // MARK: Taking
 
-  /// Takes what the shares allow, in order of arrival. Accounts divide too small a room equally.
+  /// Dequeues the commands that the quotas allow, in order of arrival. If `room` is too small, accounts share it
+  /// equally.
   mutating func take(room: Int, at now: NIODeadline, isOpen: (SessionID) -> Bool, tryOut: TryOut) -> [Submission] {
     let isShort = room < offered
     if isShort { line.sort { $0.offer < $1.offer } }
@@ -278,7 +280,7 @@ struct AccountQueues {
     return inOrder(taken)
   }
 
-  /// The later commands of a session go too, since they may rely on the dropped ones.
+  /// The later commands of a session are dropped too, since they may rely on the dropped ones.
   private mutating func dropAbandoned(in queue: Queue, at now: NIODeadline, _ isOpen: (SessionID) -> Bool) {
     guard let first = queue.requests.first, first.arrived + Self.abandonedTime < now, !isOpen(first.submission.session)
     else { return }
@@ -311,10 +313,10 @@ struct AccountQueues {
     return (count == queue.commands ? count : queue.runs(of: count).reduce(0) { $0 + $1.count }, 0)
   }
 
-  /// Removes submissions whatever the shares allow, and returns them in order of arrival.
+  /// Removes submissions regardless of quotas, and returns them in order of arrival.
   /// - Parameters:
   ///   - first: an earlier value of `arrivals`. Older submissions stay.
-  ///   - isMeant: gets each account, and whether its commands may have to wait for its share.
+  ///   - isMeant: receives each account, and whether its commands may have to wait for quota.
   mutating func remove(
     since first: UInt64 = 0, at now: NIODeadline, of isMeant: (AccountID?, Bool) -> Bool = { _, _ in true }
   ) -> [Submission] {

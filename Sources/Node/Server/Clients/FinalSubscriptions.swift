@@ -17,7 +17,7 @@ final class FinalSubscriptions {
   /// The subscriptions to orders and funds, and those to the tape and the catalog.
   private var ofAccount: [AccountID: [Subscription]] = [:]
   private var ofMarket: [Subscription] = []
-  /// They need a look at the final book.
+  /// The subscriptions that need a read of the final book.
   private var stale: [ObjectIdentifier: Subscription] = [:]
   /// The followers whose updates wait, in turn.
   private var turns: [Follower] = []
@@ -28,7 +28,7 @@ final class FinalSubscriptions {
 
   init(present: NodePresent) { self.present = present }
 
-  /// Whether a follower of funds or of the catalog needs a look at the final book.
+  /// Whether a subscriber to funds or to the catalog needs a read of the final book.
   var awaitsLedger: Bool { !stale.isEmpty }
   /// Whether updates wait for `sendWaiting`.
   var hasWaiting: Bool { !turns.isEmpty }

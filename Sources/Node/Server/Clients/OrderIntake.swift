@@ -7,13 +7,13 @@ final class OrderIntake {
   /// A dropped writer resumes after a second, or after two if it was dropped before. Clients wait ten for an answer.
   static let holdMillisecondsMax: Int64 = 3_000
   static let heldCommandsMax = 16_384
-  /// An account's share of the held commands.
+  /// An account's quota of the held commands.
   static let commandsShare = 256
   /// With this many commands, the fixed cost of their batch no longer matters.
   static let gatheredCommandsMax = 2_048
   /// With more waiting commands, an account's own connections are not read. The client library never sends more.
   static let unpausedCommandsMax = Limits.clientRequestsInFlightMax
-  /// How often the node looks whether a rest has ended.
+  /// How often the node checks whether an account's throttling has ended.
   private static let restCheck = TimeAmount.milliseconds(5)
 
   /// They enter the replica at the end of the turn, after the messages of peers.

@@ -10,13 +10,13 @@ import Replica
 /// time that they take to become final. Further commands wait at their node, where they cost the other nodes nothing.
 /// In a small cluster the window limits nothing, and only measures the latency of batches for `AccountQueues`.
 struct OrderWindow {
-  /// The time to finality at a full load, unless the nodes are too far apart for it.
+  /// The target time to finality under full load, unless the nodes are too far apart to reach it.
   static let target = TimeAmount.milliseconds(400)
   /// The windows of all writers together hold at least this many commands.
   static let commandsMin = 6_144
-  /// A window holds at least this part of the waiting commands, which bounds their wait.
+  /// A window holds at least the number of waiting commands divided by this, which bounds their wait.
   static let queueParts = 8
-  /// So many commands are worth a batch of their own.
+  /// This many commands are worth a batch of their own.
   static let worthwhileCommands = 256
   /// At most this many commands wait. Further commands are bounded by the limit on tentative entries instead.
   static let waitingMax = 16_384
@@ -36,17 +36,19 @@ struct OrderWindow {
   /// Commands of this event-loop iteration, which have no timestamps yet.
   private var taken = 0
   private var size = 0
-  /// Nil in a small cluster.
+  /// The number of writers; nil in a small cluster.
   private var writers: Int?
   private var view: UInt64 = 0
   private(set) var fastest: TimeAmount?
-  /// How much longer than the fastest batch the recent ones took. Batches that follow sooner would only add to that.
+  /// The queueing delay: how much longer recent batches took than the fastest. Sending batches at shorter intervals
+  /// would only increase it.
   private var queueing = TimeAmount.zero
   private var progress = (stamp: Stamp.zero, at: NIODeadline.distantPast)
 
   mutating func noteTaken(_ commands: Int) { taken += commands }
 
-  /// A new view may have more distant members. In a large cluster the next batch would measure the queue instead.
+  /// Resets the fastest latency, because a new view may have more distant members. A large cluster keeps it, since the
+  /// next batch would measure queueing delay instead.
   mutating func note(view number: UInt64) {
     if exchange(&view, with: number) != number, writers == nil { fastest = nil }
   }
@@ -80,17 +82,17 @@ struct OrderWindow {
   func isStalled(at now: NIODeadline) -> Bool { !flights.isEmpty && now >= progress.at + Self.stall }
   func isLimiting(at now: NIODeadline) -> Bool { writers != nil && !isStalled(at: now) }
 
-  /// How many of the waiting commands may leave now.
+  /// How many of the waiting commands may be submitted now.
   func room(for waiting: Int, at now: NIODeadline) -> Int {
     guard isLimiting(at: now) else { return waiting }
     let excess = waiting > Self.waitingMax ? waiting - Self.waitingMax / 2 : 0
     return min(waiting, max(excess, max(size, waiting / Self.queueParts) - underWay))
   }
 
-  /// Until when the waiting commands are held at most; nil if some leave now.
+  /// The latest time until which the waiting commands are held; nil if some can be submitted now.
   func hold(_ waiting: Int, at now: NIODeadline) -> NIODeadline? {
     guard let last = flights.last, isLimiting(at: now), waiting <= Self.waitingMax else { return nil }
-    // A batch costs the same however little room there was for it.
+    // A batch has a fixed cost, however small it is.
     guard room(for: waiting, at: now) >= min(waiting, size / 2) else { return progress.at + Self.stall }
     let end = last.left + queueing
     return now < end && waiting < Self.worthwhileCommands ? end : nil

@@ -21,7 +21,7 @@ struct RecentEntries<Entry> {
 
   private let eventsMax: Int
   private var kept: Deque<Kept> = []
-  /// One for each of `kept`. They lie apart, so that a look at the oldest touches none of their memory.
+  /// One for each element of `kept`. They are stored separately, so checking the oldest touches none of their memory.
   private var entries: Deque<Entry> = []
   private var events = 0
   /// Places count from the first entry that was ever kept.

@@ -48,13 +48,13 @@ enum BookState: Comparable, CaseIterable {
 
 /// A background process of the node whose progress a read can wait for. Each case names the unit of its positions.
 enum ReadStage: CaseIterable {
-  /// Stamps. The newest one is not final anywhere yet, so only a majority can bring the node there.
+  /// Timestamps. The newest is not final anywhere yet, so the node can reach it only with a majority.
   case confirmed
-  /// Stamps.
+  /// Timestamps.
   case final
   /// Final entries. They may be final while only other nodes have them on disk.
   case journalled
-  /// Stamps. A restart would still know that the transfers up to there are final.
+  /// Timestamps. After a restart, the node would still know that the transfers up to that timestamp are final.
   case transfersStored
   /// Commits of the journal.
   case filed

@@ -20,7 +20,7 @@ final class PayoutLock: NodePart {
     (self.driver, self.links, self.incidents) = (driver, links, incidents)
   }
 
-  /// Empty while the book is wrong: the node then takes no commands, and answers no lookups.
+  /// Empty while the book is wrong: the node then accepts no commands, and answers no lookups.
   var openIncidents: [Incident] {
     guard replica.healthState.serves else { return [] }
     let final = replica.finalKey.stamp
@@ -44,7 +44,7 @@ final class PayoutLock: NodePart {
   /// A restore withholds nothing, because its cluster has refused new withdrawals from its start.
   var withheldSince: Stamp? { openSetBacks.map(\.since).min() }
 
-  /// Why a withdrawal or a reconciliation among the commands is not logged; nil if none is held back.
+  /// Why a withdrawal or a reconciliation among the commands is refused; nil if none is refused.
   func withdrawalRefusal(_ commands: [EngineCommand], of session: ClientSession?) -> String? {
     for command in commands {
       if case .reconcile(let incident) = command, !mayReconcile(incident) {
@@ -53,7 +53,7 @@ final class PayoutLock: NodePart {
       guard case .transfer(let transfer) = command, transfer.kind == .withdrawal, replica.healthState.serves else {
         continue
       }
-      // A repeat moves nothing.
+      // A retried withdrawal moves no money.
       if replica.withBook({ $0.transfer(transfer.id, owner: nil) != nil }) { continue }
       if session?.booksPaidOut == true, !configuration.genesis.restores.isEmpty || wasEverSetBack {
         if let obstacle = obstacle(to: transfer) { return obstacle }
@@ -64,12 +64,12 @@ final class PayoutLock: NodePart {
     return nil
   }
 
-  /// A period that reaches into the future would cover losses that are yet to come.
+  /// Refuses a period that extends into the future, because it would cover losses that have not happened yet.
   func mayReconcile(_ incident: Incident) -> Bool {
     incident.through <= replica.finalThrough || openIncidents.contains(incident)
   }
 
-  /// Refuses a submission with a withdrawal, if a lock has come while it waited for its batch.
+  /// Refuses a submission with a withdrawal if payouts were locked while it waited for its batch.
   func refuseIfLocked(_ submission: Submission, of session: ClientSession?) -> Bool {
     guard let text = withdrawalRefusal(submission.commands, of: session) else { return false }
     session?.refuse(submission.firstRequest, count: submission.commands.count, RequestRefusal(.unsupported, text))
@@ -90,7 +90,8 @@ final class PayoutLock: NodePart {
     }
   }
 
-  /// A rejection would stand for ever, and the money that was paid out would stay in the account.
+  /// Why the book would reject this withdrawal, if it would. A rejection is permanent, so money that was already paid
+  /// out would stay in the account.
   private func obstacle(to withdrawal: Transfer) -> String? {
     if replica.withBook({ $0.refusal(of: withdrawal) }) == .frozen {
       return "the account is frozen; first remove its keys, so that it cannot trade or pay, then unfreeze it for "
@@ -105,7 +106,7 @@ final class PayoutLock: NodePart {
 
   // MARK: Evidence
 
-  /// An observer's word locks nothing, even if it was a member once.
+  /// Whether this node may report incidents. An observer's report locks nothing, even if it was once a member.
   var mayTestify: Bool { configuration.wantsMembership || replica.member != nil }
 
   func lockPayouts(for incident: Incident) {
@@ -118,7 +119,7 @@ final class PayoutLock: NodePart {
 
   /// This informs the writers if this node is not one itself, and all upgraded nodes before protocol version 5.
   func sendIncidents(to peer: PeerIndex) {
-    // Earlier versions end a link at a frame that they do not know.
+    // Earlier versions close a link when they receive an unknown frame.
     guard mayTestify, let link = links[peer], replica.rules(of: peer) ?? .first >= .budgets else { return }
     for incident in incidents.setBacks where !isInBook(incident) {
       link.write(type: KnownIncidents.frameType, body: incident.bytes)

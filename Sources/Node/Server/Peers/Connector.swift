@@ -226,7 +226,7 @@ final class Connector: NodePart, ConnectionOwner, @unchecked Sendable {
 }
 
 extension Principal {
-  /// The account whose share of the connections a client uses; nil for an admin.
+  /// The account whose connection quota a client uses; nil for an admin.
   fileprivate func holder(naming account: AccountID) -> AccountID? {
     if case .account(let key) = self, !key.scopes.isSuperset(of: .admin) { return key.account }
     return self == .anonymous ? account : nil

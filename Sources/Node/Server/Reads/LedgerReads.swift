@@ -9,7 +9,7 @@ import RialtoClient
 /// Waiting reads share one access to the final book. Pauses between two accesses limit the share of the node's time
 /// that these reads consume.
 final class LedgerReads: NodePart {
-  /// The pause after a look, as a multiple of the time that the look took.
+  /// The pause after a read of the final book, as a multiple of the time that the read took.
   private static let restFactor: Int64 = 9
 
   let driver: ReplicaDriver
@@ -46,7 +46,7 @@ final class LedgerReads: NodePart {
     driver.meter.begin(.reads)
     let stamp = replica.finalThrough
     let (reader, unstored) = (ledgerReader(at: stamp), replica.oldestUnstoredTransfer)
-    // Sending can close a session, which the replica must hear of. So nothing is sent during the look.
+    // Sending can close a session, and the replica must be notified of that. So send nothing while reading the book.
     let answers = replica.withFinalBook { [followers] book in
       followers.look(at: book, stamp: stamp, unstoredFrom: unstored)
       var answers: [Result<MoneyAnswer, RequestRefusal>] = []
@@ -75,12 +75,12 @@ final class LedgerReads: NodePart {
   /// Answers a query on its own, outside the shared read of the final book.
   func answer(_ question: MoneyQuestion, _ read: ClientRead, isFinal: Bool) {
     let call = read.call
-    // Only a look can count open orders.
+    // Counting open orders requires a read of the final book.
     if case .usage = question { return lookAtLedger([(question, call)]) }
     let reader = ledgerReader(at: isFinal ? replica.finalThrough : replica.clockStamp, for: call.session)
     let found = replica.withBook { reader.answer(question, for: call.session.confinement, from: $0) }
     if let unstored = replica.oldestUnstoredTransfer, let stamp = try? found.get().newestTransfer, stamp >= unstored {
-      // A new answer could have newer transfers, and wait again. Only a lock that has come meanwhile calls for one.
+      // A recomputed answer could include newer transfers and wait again. So recompute only if the payout lock changed.
       let wasWithheld = payouts.withheldSince
       return reads.admit(ReadNeeds(book: .fetching, steps: [.init(.transfersStored, stamp.value)]), call) {
         [self] _ in
@@ -97,12 +97,13 @@ final class LedgerReads: NodePart {
     }
   }
 
-  /// Serves the reads and followers that wait for the final book, if it is time. Called in every turn.
+  /// Serves the reads and subscribers that wait for the final book, unless paused. Called in every event-loop
+  /// iteration.
   func lookIfDue() {
-    // Without a tentative tail a look costs little, and followers need not wait for their turn.
+    // Without a tentative tail, reading the final book is cheap, so subscribers need not wait for the pause to end.
     if followers.awaitsLedger, !replica.hasTentative { lookAtLedger([]) }
     let waiting = reads.gate.count(at: .levelsLook) + reads.gate.count(at: .ledgerLook)
-    // A look would mark the changes of the tail for hashing again.
+    // Reading the final book would mark the tentative tail's changes for hashing again.
     guard waiting > 0 || followers.awaitsLedger, !hashReads.pausesMatching else { return }
     let start = NIODeadline.now()
     guard start >= restEnd else { return }

@@ -3,7 +3,7 @@ import Present
 import Replica
 import RialtoClient
 
-/// Questions about final orders and trades.
+/// Queries about final orders and trades.
 extension OrderLookup {
   func answer(_ question: HistoryQuestion, _ replica: borrowing Replica) throws -> ReadPlan {
     switch question {

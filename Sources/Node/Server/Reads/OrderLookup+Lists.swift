@@ -1,7 +1,7 @@
 import Replica
 import RialtoClient
 
-/// Questions about final order lists. Memory has every open one.
+/// Queries about final order lists. Every open list is in memory.
 extension OrderLookup {
   func answer(_ question: ListQuestion, _ replica: borrowing Replica) throws -> ReadPlan {
     switch question {

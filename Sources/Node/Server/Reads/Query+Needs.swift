@@ -30,7 +30,7 @@ extension Query {
     }
   }
 
-  /// The item that it names, if a majority must confirm that there is none: a client acts on such a denial.
+  /// The item that the query names, if a majority must confirm its absence, because clients act on that "not found".
   func soughtItem(for session: ClientSession) -> SoughtItem? {
     switch self {
     case .order(_, .tentative): nil
@@ -49,7 +49,7 @@ extension Query {
     }
   }
 
-  /// The look that its final answer waits for. The final book costs a rollback of the tentative tail.
+  /// The shared read that the query's final answer waits for. Reading the final book rolls back the tentative tail.
   func look(hasTentative: Bool) -> ReadWorker? {
     switch self {
     case .money(.audit): .ledgerLook

@@ -10,7 +10,7 @@ import Resources
 struct TableBudget {
   /// Final entries per second. At lower throughput the history tables catch up even on a machine that is never idle.
   static let highRate = 100 * min(1_000, ControlGroup.own.milliprocessors ?? .max)
-  /// The least share of the time, in thousandths, for a few seconds after a client has asked for missing rows.
+  /// The minimum fraction of the time, in thousandths, for a few seconds after a client has asked for missing rows.
   private static let wantedPerMille: Int64 = 300
   private static let wantedSeconds: Int64 = 10
   /// The least time that is granted at once: the budget accumulates until it covers a whole run.
@@ -63,7 +63,7 @@ struct TableBudget {
   ) -> TimeAmount {
     defer { (last, spent) = (now, total) }
     guard needsLog, recentEntries > Double(highRate) * Self.rateSeconds, !isIdle(at: now) else {
-      // An overload starts without savings, and without a share until the second look at the processors.
+      // An overload starts with no saved time, and with no time budget until the second sample of processor usage.
       (saved, sharePerMille, look) = (.zero, 0, nil)
       return Self.grant
     }
@@ -87,7 +87,7 @@ struct TableBudget {
 /// The idle and total time of this machine's processors since boot, in kernel ticks.
 struct ProcessorTimes {
   private static let tickNanoseconds: Int64 = 10_000_000
-  /// The share of processor time that must stay idle, or else orders would wait.
+  /// The fraction of processor time that must stay idle, or else orders would wait.
   private static let freePerMille: Int64 = 200
 
   var idle: UInt64

@@ -40,7 +40,7 @@ extension Query {
   fileprivate func scopes(of key: AccountKey, for acting: AccountID) -> AccountKey.Scopes {
     switch self {
     case .book, .trades, .status, .instruments, .peers, .finality, .findings, .freshness, .progress: []
-    // A cancel or an amend begins with a look at its order.
+    // A cancel or an amend begins by looking up its order.
     case .order: key.scopes.allows(.orders) ? .orders : .read
     case .openOrders: .read
     case .preview(let question): question.order.account == acting ? .orders : .admin
@@ -56,7 +56,7 @@ extension Query {
     // An order's fees depend on its account's own rates.
     case .money(.usage(let account)), .money(.conditions(let account?, _, _)):
       account != acting ? .admin : key.scopes.allows(.orders) ? .orders : .read
-    // A repeated payment ends with a look at the first one.
+    // A repeated payment ends by looking up the original payment.
     case .money(.transfer(_, let owner)): owner ?? acting != acting ? .admin : key.scopes == .trade ? .trade : .read
     case .history(.order), .history(.orders), .history(.accountTrades), .history(.holdings), .lists: .read
     case .money(.conditions(nil, _, _)): []
