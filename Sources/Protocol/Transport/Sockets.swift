@@ -8,7 +8,7 @@ import Primitives
 public enum Sockets {
   /// A connection keeps its buffer, so a thousand quiet clients must not each have the largest one.
   private static let reads = AdaptiveRecvByteBufferAllocator(minimum: 4 * 1024, initial: 4 * 1024, maximum: 256 * 1024)
-  /// After a connection that could not be accepted. Without a rest the event loop would try again at once, for ever.
+  /// The pause after a failed accept. Without it, the event loop would retry at once, for ever.
   static let acceptRestMilliseconds: Int64 = 100
 
   /// Listens; port 0 lets the system pick.

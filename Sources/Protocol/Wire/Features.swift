@@ -27,7 +27,8 @@ package struct Features: OptionSet, Hashable, Sendable, ByteMessage {
   package static let lanes = Features(rawValue: 1 << 9)
   /// The sender supports the entries, reasons and exact fee rates of protocol version 4.
   package static let shares = Features(rawValue: 1 << 10)
-  /// The node judges whether its state is current, and denies a transfer only with a majority behind it.
+  /// The node judges whether its state is current, and answers "not found" for a transfer only if a majority confirms
+  /// that.
   package static let freshness = Features(rawValue: 1 << 11)
   package static let progress = Features(rawValue: 1 << 12)
   /// It knows take-profits, trailing stops, order lists and amends with a new client order id.
