@@ -11,7 +11,7 @@ struct ClientFunds {
   private static let upkeepMilliseconds: UInt64 = 300
   /// Accounts that get an opening balance. Later ones wait for deposits and payments.
   private static let openedAccountsMax = 8
-  /// Only these accounts use cancel-after: once it has fired, none of an account's void orders comes again.
+  /// Only these accounts use cancel-after: once it has fired, none of an account's void orders is resubmitted.
   private static let guardedAccountsMax: UInt64 = 2
 
   private struct Market {

@@ -68,9 +68,9 @@ package enum Defect: Sendable {
   case startsByClocks
 
   // View changes
-  /// Keeps sending beats and acks after it has promised to change the view.
+  /// Keeps sending heartbeats and acks after it has promised to change the view.
   case noWedge
-  /// Resumes beats and acks when a view change takes too long.
+  /// Resumes heartbeats and acks when a view change takes too long.
   case wedgeTimesOut
   /// Never takes over from a proposer that has died.
   case noTakeover

@@ -1,7 +1,7 @@
 import Membership
 import Primitives
 
-/// The part of a profile that tests members and writers: the rules, sick nodes, restarts and upgrades.
+/// The part of a profile that tests members and writers: protocol versions, degraded nodes, restarts and upgrades.
 extension SimulationProfile {
   /// Draws from a generator of its own, so that a shorter run has the same settings and the first faults of a longer.
   mutating func drawWriters(seed: UInt64, name: Name) {
@@ -27,7 +27,7 @@ extension SimulationProfile {
     faults.append(Fault(kind: kind, at: at, microseconds: duration, node: node, detail: detail))
   }
 
-  /// One node after another is sick for some seconds: it is slow, or it fails for a part of every period.
+  /// One node after another is degraded for some seconds: it is slow, or it fails for a part of every period.
   private mutating func planSickness(pauseMax: UInt64, _ generator: inout SeededGenerator) {
     var at = 700_000 + generator.below(pauseMax / 4)
     while at < seconds * 1_000_000 {
@@ -44,7 +44,7 @@ extension SimulationProfile {
           add(kind, node, at: begin, for: outage, detail: kind == .partition ? 1 << UInt64(node) : 0)
         }
       }
-      // Now and then two are sick at once.
+      // Occasionally two nodes are degraded at once.
       at += duration / 2 + generator.below(duration / 2 + pauseMax)
     }
   }

@@ -13,7 +13,7 @@ package struct Shrinker {
   package struct Progress: Sendable {
     package var runs: Int
     package var runsMax: Int
-    /// The present candidate, in a few words.
+    /// The current candidate, in a few words.
     package var trying: String
     /// The smallest so far.
     package var faults: Int

@@ -11,7 +11,7 @@ package struct ScalePlan: Sendable {
   package static let accounts = 100
 
   package var members: Int
-  /// So many of the members join one after the other, once the founders take orders.
+  /// This many of the members join one after the other, once the founders accept orders.
   var joiners: Int
   package var ordersPerSecond = 1_000
   /// Each origin's first batches flood the mesh, until its tree has formed.

@@ -99,7 +99,7 @@ struct OutcomesChecker: Checker {
       renamedOrders[name, default: []].append(order)
     }
     nameByDot[item.dot] = name
-    // The order of a list has no answer yet. It always comes again if it is void, so nothing below needs its id.
+    // The order of a list has no answer yet. It is always resubmitted if void, so nothing below needs its id.
     if item.rejection == nil, !item.isPartOfList, firsts[name] == nil {
       firsts[name] = Acknowledged(dot: item.dot, stamp: item.entry.stamp, command: command)
     }

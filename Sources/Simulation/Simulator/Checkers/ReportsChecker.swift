@@ -28,7 +28,7 @@ struct ReportsChecker: Checker {
   private var told: [[Dot: Told]]
   /// Orders that were tracked through a damaged book. Their reports may be arbitrarily wrong.
   private var ignored: [Set<Dot>]
-  /// As which final order a void one came again first. Looked up only.
+  /// Maps a void order to its first resubmission that became final. Used only for lookups.
   private var again: [Dot: Dot] = [:]
   /// The rejection of each final transfer, change, cancel-after and list, or nil if it took effect. Looked up only.
   private var outcomeByEntry: [Dot: RejectCause?] = [:]

@@ -107,7 +107,7 @@ package struct HostileCustomer {
     // A node refuses payments one by one.
     case .payments: (Self.burstCommands / 2, 1)
     case .icebergs: (1, 2)
-    // More than the limit and a share of the reserve, at once.
+    // A single burst exceeds the limit plus an account's quota of the reserve.
     case .tentativeEntries: (bursts % Self.burstsPerFlood == 0 ? 15 : 0, Self.burstCommands)
     }
   }

@@ -8,7 +8,7 @@ package enum HostileCount: String, CaseIterable, Sendable {
   /// The most that a book has kept in accounts' own lists at one time, because the shared room was full.
   case keptIDs = "kept_ids"
   case keptCancels = "kept_cancels"
-  /// Accounts that have overflowed their own share of waiting cancels too.
+  /// Accounts that have overflowed their own quota of waiting cancels too.
   case overflowedShares = "overflowed_shares"
   case refusedStops = "refused_stops"
   case refusedPayments = "refused_payments"

@@ -26,7 +26,7 @@ package final class SimulatedProcess {
   var links: [SimulatedConnection?]
   var lastHeard: [UInt64]
   var linkTimeout = LinkTimeout()
-  /// A replica that dozes gets no tick before this.
+  /// An idle replica gets no tick before this time.
   var dozesUntil: UInt64 = 0
   /// One in this many commits writes the history; none does if this is nil.
   private let historyRarity: UInt64?

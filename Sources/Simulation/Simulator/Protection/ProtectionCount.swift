@@ -14,7 +14,7 @@ package enum ProtectionCount: String, CaseIterable, Sendable {
   case releases
   case unfundedReleases = "unfunded_releases"
 
-  // Rules 5 have kept these alive.
+  // Protocol version 5 has kept these exits alive.
   /// Exits that shrank after a whole entry, and after a reduced one.
   case shrunkExits = "shrunk_exits"
   case scaledExits = "scaled_exits"
