@@ -10,7 +10,7 @@ public protocol ReplicaSource: Sendable {
 
 /// The number of queries that a `DivergenceSearch` has sent, and the bytes that it has exchanged.
 public struct SearchCost: Hashable, Sendable {
-  /// Questions that were put, to either side.
+  /// The number of queries that were sent to either side.
   public var exchanges = 0
   /// The size of all queries and answers, without frame headers.
   public var bytes = 0

@@ -38,7 +38,7 @@ struct DerivedHistory {
 
   // MARK: Beyond the end
 
-  /// How far each log goes that is believed, by place in the register.
+  /// The last trusted sequence number of each log, by index in the register.
   func held() throws(StoreError) -> VersionVector {
     var held = VersionVector()
     for origin in file.store.origins() {

@@ -18,7 +18,7 @@ struct Posting: Equatable {
   static let hashBits = 36
   static let groupBits = 8
 
-  /// A hash, and below it a group: an order's origin, or its `namesakeRank` in the list of client order ids. Stamps
+  /// A hash, and below it a group: an order's origin, or its `namesakeRank` in the list of client order ids. Timestamps
   /// and numbers ascend together within an origin, so a block of one group has narrow bounds for both.
   var key: UInt64
   /// When the order was placed, or the fill was made.

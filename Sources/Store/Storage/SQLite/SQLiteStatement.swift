@@ -81,7 +81,7 @@ final class SQLiteStatement {
   // MARK: Columns, from 0
 
   @inline(__always) func int(_ column: CInt) -> Int64 { sqlite3_column_int64(handle, column) }
-  /// The bit pattern: SQLite has no unsigned integers. Stamps stay positive until the year 6429.
+  /// The bit pattern: SQLite has no unsigned integers. Timestamps stay positive until the year 6429.
   @inline(__always) func bits(_ column: CInt) -> UInt64 { UInt64(bitPattern: int(column)) }
   @inline(__always) func isNull(_ column: CInt) -> Bool { sqlite3_column_type(handle, column) == SQLITE_NULL }
   @inline(__always) func isInteger(_ column: CInt) -> Bool {

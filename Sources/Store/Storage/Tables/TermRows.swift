@@ -1,7 +1,7 @@
 import OrderBook
 import Primitives
 
-/// The present terms of accounts and instruments. A snapshot has them all, so they are neither fetched nor pruned.
+/// The current terms of accounts and instruments. A snapshot has them all, so they are neither fetched nor pruned.
 extension StoreSchema {
   static let accountTermsSQL = """
     CREATE TABLE account_terms (        -- each account whose terms an admin has set, as they are now
