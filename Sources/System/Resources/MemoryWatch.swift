@@ -16,7 +16,7 @@ package struct MemoryUse: Equatable, Sendable {
 
   /// A pressure ends this many percent below its beginning, so that it does not flap.
   private static let marginPercent = 5
-  /// With less than one part in so many of the limit, a process cannot help by taking less: others fill the cgroup.
+  /// A process that uses less than the limit divided by this number cannot help by shrinking: others fill the cgroup.
   private static let ownPartsMax = 8
 
   package let limitBytes: Int
@@ -46,7 +46,7 @@ package final class MemoryWatch: Sendable {
   private static let farMilliseconds = 250
   /// A limit may be set while the process runs.
   private static let unlimitedMilliseconds = 5_000
-  /// Returning freed memory to the kernel holds up every thread that allocates.
+  /// Returning freed memory to the kernel blocks every thread that allocates.
   private static let trimSeconds = 5
 
   private let latest = Mutex<MemoryUse?>(nil)
