@@ -13,7 +13,7 @@ import Primitives
 
 /// Limits the matching work that one entry may cause, counted in steps.
 ///
-/// A step is a fill, a self-trade prevention, a triggered stop that enters the book, or the release of a held order.
+/// A step is a fill, a self-trade prevention, the entry of a triggered stop, or the release of a list's held orders.
 /// - Source: `docs/reference/matching.md`.
 @usableFromInline package struct StepBudget: Hashable, Sendable {
   /// After this many steps of an entry, an iceberg trades its hidden remainder in one fill.
