@@ -43,7 +43,7 @@ struct CutRun {
 
   mutating func run() async throws -> CutOutcome {
     let names = halves.map { half in half.sorted().map { clients[$0].welcome.nodeName }.joined(separator: ",") }
-    Output.note("cutting under orders, for \(Self.cutMilliseconds / 1_000) s: \(names.joined(separator: " | "))")
+    Output.note("partitioning under load, for \(Self.cutMilliseconds / 1_000) s: \(names.joined(separator: " | "))")
     while now < Self.marginMilliseconds { try await step() }
     let before = try await cluster.statuses(isBrief: true)
     outcome.cutMilliseconds = now

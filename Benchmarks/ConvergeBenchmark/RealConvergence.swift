@@ -37,7 +37,7 @@ struct RealConvergence {
     _ = try await write(plan.warmUp * plan.nodes, clients, instrument.dot, &generator) { $0 % clients.count }
     try await Task.sleep(for: .milliseconds(Self.settleMilliseconds))
 
-    Output.note("measuring: \(plan.entries.counted("batch")), \(plan.rate) a second")
+    Output.note("measuring: \(plan.entries.counted("batch")), \(plan.rate) per second")
     let (before, warm) = try await figures()
     var places = generator.split()
     let disturbing = try disturbances(clients, &generator)
@@ -106,7 +106,7 @@ struct RealConvergence {
     outcome.neighboursMean = plan.nodes - 1
     outcome.knew = Array(repeating: ConvergenceOutcome.never, count: orders.count * plan.nodes)
     var final = [UInt32](repeating: 0, count: orders.count)
-    Output.note("asking every node when it had what")
+    Output.note("collecting the arrival times from every node")
     try await withThrowingTaskGroup(of: (Int, [EntryTrace]).self) { group in
       for (node, client) in clients.enumerated() {
         group.addTask { (node, try await Self.traces(orders, client)) }

@@ -118,7 +118,7 @@ struct SoakReport: BenchReport, Sendable {
       ("unknown", "left without an answer"), ("orders", "orders checked"), ("trades", "trades checked"),
       ("transfers", "transfers checked"), ("statements", "statements checked"), ("rows", "exported rows compared"),
       ("answers_judged", "answers judged during faults"), ("answers_outdated", "of these, marked as out of date"),
-      ("answers_refused", "questions refused during faults"), ("lost_bytes", "unsynced bytes lost"),
+      ("answers_refused", "queries refused during faults"), ("lost_bytes", "unsynced bytes lost"),
       ("torn_writes", "writes torn"),
     ] {
       fields.add(key, label) { $0.counts[key] ?? 0 }

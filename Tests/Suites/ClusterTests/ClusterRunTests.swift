@@ -9,7 +9,9 @@ import Testing
       let run = try await cluster.run("run", "--nodes", "2", "--pace", "tables", "--seconds", "2")
       let summary = run.output.split(separator: "\n").suffix(3)
       #expect(run.code == 0 && summary.first == "agreement   yes, all 2 nodes have the same book and fills", "\(run)")
-      #expect(summary.dropFirst().first?.contains(/^throughput  [\d,]+ operations per second, w/) == true, "\(summary)")
+      #expect(
+        summary.dropFirst().first?.contains(/^throughput  [\d,]+ operations per second for .*, w/) == true, "\(summary)"
+      )
       #expect(summary.last?.contains(/^latency .* \(p99\) until an operation is final$/) == true, "\(summary)")
       #expect(run.output.contains("ms behind)") && run.output.contains("writers dropped: "), "\(run.output)")
       #expect(try await cluster.run("run", "--pace", "tables", "--rate", "5").errors.contains("leave --rate out"))

@@ -147,16 +147,20 @@ struct ClusterSummary {
   }
 
   private var throughputText: String {
-    let text = "\(report.acceptedPerSecond.grouped) operations per second"
+    let text = "\(report.acceptedPerSecond.counted("operation")) per second for \(report.duration.short)"
     if let rateLimit { return text + ", of \(rateLimit.grouped) requested" }
-    guard let history = report.workload.tables else { return text }
-    return text + (history.keptUp ? ", with order history up to date" : ", while order history lags")
+    if report.workload.tables?.keptUp == false { return text + ", while order history lags" }
+    // Order history can also absorb a short burst, which says nothing about sustained throughput.
+    return text + (isPaced ? ", with order history up to date" : "")
   }
 
-  /// Only a flow that the history tables pace measures the time to finality.
+  /// Whether the history tables paced the flow. Only such a flow measures the time to finality.
+  private var isPaced: Bool { report.total.finality.count > 0 }
+
   private var latencyText: String {
+    guard report.total.accepted > 0 else { return "not measured: no operation was accepted" }
     let (until, times) =
-      report.total.finality.count > 0 ? ("final", report.total.finality) : ("accepted", report.total.latency)
+      isPaced ? ("final", report.total.finality) : ("accepted", report.total.latency)
     return "\(times.percentile(permille: 500).short) (p50), \(times.percentile(permille: 990).short) (p99) "
       + "until an operation is \(until)"
   }

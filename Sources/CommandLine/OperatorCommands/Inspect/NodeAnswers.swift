@@ -28,7 +28,7 @@ struct NodeAnswers<Row> {
         return "\(node.name) runs, but cannot write to its disk"
       }
       if nodes.contains(where: { $0.status.name == node.name && $0.status.isObserver != true }) {
-        return "\(node.name) runs, but is not a member now; it joins once it reaches a majority"
+        return "\(node.name) runs, but the other nodes report it missing; it rejoins once it reaches a majority"
       }
       let place = node.address.isEmpty ? "" : " (\(node.address))"
       guard let member, !(member.status.writers ?? member.status.members).contains(node.name) else {
