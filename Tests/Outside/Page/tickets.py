@@ -18,7 +18,7 @@ FIELDS = {
     "OTO": "price quantity heldSide heldQuantity nextType nextPrice",
     "OTOCO": "price quantity heldQuantity profitType profitPrice lossType lossTrigger",
 }
-OTHER_LEG = "expired · the other leg traded, triggered or ended"
+OTHER_LEG = "expired · the other leg traded, triggered or closed"
 
 
 def send(screen: Screen, side: str, kind: str, client: str, **fields: str | bool) -> None:
