@@ -64,8 +64,8 @@ package struct DiffReport {
     case "equivocation": (divergence.cause, divergence.culprit) = (.equivocation, .author)
     default: divergence.cause = .sameLog
     }
-    divergence.remarks.append(
-      "\(open.node) has detected the fault and is repairing it; its finding describes the difference")
+    // The JSON field `remarks` has this text, so its wording is released.
+    divergence.remarks.append("\(open.node) has noticed it and is at it; the difference itself is in what it says")
   }
 
   package var lines: [String] {

@@ -26,17 +26,17 @@ extension ExplainCommand {
     static let notAgain = "not sent again, since its node has signed that log twice: place it again"
     private static let listNotAgain = "rejected (sealed): the book never takes a void list, so place it again"
 
-    /// Why there is no other entry for it; nil if there is one.
+    /// Why the entry was not resubmitted; nil if it was. These texts are released values of the JSON field `status`.
     var reason: String? {
       guard again == nil else { return nil }
-      guard let entry else { return "no queried node has stored its content: ask the node that accepted it" }
+      guard let entry else { return "nobody who was asked keeps what it was: ask the node that took it" }
       guard case .command(let command) = entry.payload else { return "what it says is published again" }
       if isForked { return Self.notAgain }
       switch command {
       case .order(let order):
         if order.protection.listKind != nil { return Self.listNotAgain }
         guard order.isResubmittable else {
-          return "rejected (sealed): only resting limit orders are sent again"
+          return "rejected (sealed): only limit orders that may rest are sent again"
         }
         if order.expiry != .zero, order.expiry <= now { return "expired before it was sent again" }
         return "not sent again yet: its node does that as soon as it reaches a writer"
