@@ -1,4 +1,5 @@
 import Commands
+import Workloads
 
 /// The result of one benchmark command that `bench all` ran.
 package struct BenchStepResult: Sendable {
@@ -47,22 +48,7 @@ package struct BenchStepResult: Sendable {
   package var loadText: String { DisplayUnit.hundredths.format(loadHundredths) }
   /// The word after `rialto bench` or `rialto cluster`.
   package var benchmark: String { command.split(separator: " ").dropFirst(2).first.map(String.init) ?? "" }
-  package var workload: String? { JSONTree(output)?["workload"]["text"].text.map(Self.readable) }
-
-  /// Rewords the `text` of a workload for a reader. The text in the JSON cannot change, because programs may match it.
-  package static func readable(workload text: String) -> String {
-    let phrases: KeyValuePairs = [
-      "tables did not keep up": "order history lagged", "tables kept up": "order history stayed up to date",
-      "tables not measured": "order history not measured", "nothing new for the tables": "no new order history",
-      "paced by the tables": "sent as fast as order history is written",
-      "no nodes, no HTTP, no tables": "in one process, without HTTP or order history",
-      "random flow": "random order flow", "flow '": "order flow '",
-      "half rest and half take": "half makers and half takers",
-      "all rest:": "all resting:", " a second": " per second", " that nobody matches": ", without matching",
-      "stops, beside limit orders": "stop orders and limit orders",
-    ]
-    return phrases.reduce(text) { $0.replacing($1.key, with: $1.value) }
-  }
+  package var workload: String? { JSONTree(output)?["workload"]["text"].text.map(Workload.readable) }
 
   /// The start of the result's hash; nil if the result has only times.
   package var hash: String? {

@@ -121,7 +121,7 @@ struct HTTPReport: BenchReport, Sendable {
     }
     var workload = Table("") { result in
       let workload = result["followers"]["workload"]
-      return [workload.adding(["text": BenchStepResult.readable(workload: workload["text"].literal)])]
+      return [workload.adding(["text": Workload.readable(workload["text"].literal)])]
     }
     workload.show("text", "workload over the native protocol", .text)
     fields.parts.append(workload)

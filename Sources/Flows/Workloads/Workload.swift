@@ -39,9 +39,9 @@ package struct Workload: Hashable, Sendable {
       keptUp = worst.milliseconds <= Self.millisecondsMax
     }
 
-    func text(calling name: String) -> String {
+    var text: String {
       let lag = behindMilliseconds.map { "at most \($0.grouped) ms" } ?? behindEntries.counted("entry")
-      return "\(name) \(keptUp ? "kept up" : "did not keep up") (\(lag) behind)"
+      return "tables \(keptUp ? "kept up" : "did not keep up") (\(lag) behind)"
     }
   }
 
@@ -79,8 +79,7 @@ package struct Workload: Hashable, Sendable {
     (cancelsPercent, amendsPercent) = (percent(cancels), percent(amends))
   }
 
-  /// - Parameter history: what to call the history tables.
-  private func parts(history: String) -> (orders: String, nodes: String) {
+  private var parts: (orders: String, nodes: String) {
     let ids = randomIDCharacters.map { "random client order ids of \($0) characters" } ?? "client order ids"
     let orders = [
       accounts.counted("account"), hasClientOrderIDs ? ids : "no client order ids",
@@ -88,11 +87,11 @@ package struct Workload: Hashable, Sendable {
       amendsPercent == 0 ? "no amends" : "\(amendsPercent) % amends",
     ]
     let running = gateways.map { $0 == 0 ? ", no gateway" : ", \($0.counted("gateway")) running" } ?? ""
-    let lag = tables?.text(calling: history) ?? "\(history) not measured"
+    let lag = tables?.text ?? "tables not measured"
     let nodes =
       switch route {
-      case .none: "no nodes, no HTTP, no \(history)"
-      case .idle: "nodes run without load\(running), nothing new for the \(history)"
+      case .none: "no nodes, no HTTP, no tables"
+      case .idle: "nodes run without load\(running), nothing new for the tables"
       case .native: "native protocol, no orders over HTTP\(running); \(lag)"
       case .all: "native protocol, HTTP and FIX\(running); \(lag)"
       case .http: "signed orders over HTTP\(running); \(lag)"
@@ -100,15 +99,23 @@ package struct Workload: Hashable, Sendable {
     return (accounts == 0 ? name : "\(name): " + orders.joined(separator: ", "), nodes)
   }
 
-  /// The value of the JSON field `text`, whose wording is released.
-  var text: String {
-    let (orders, nodes) = parts(history: "tables")
-    return orders + "; " + nodes
-  }
+  /// The value of the JSON field `text`.
+  var text: String { parts.orders + "; " + parts.nodes }
+  package var lines: [String] { ["workload: " + parts.orders + ";", "          " + parts.nodes].map(Self.readable) }
 
-  package var lines: [String] {
-    let (orders, nodes) = parts(history: "order history")
-    return ["workload: " + orders + ";", "          " + nodes]
+  /// Rewords the `text` of a workload for a reader. The text in the JSON cannot change, because programs may match it.
+  package static func readable(_ text: String) -> String {
+    let phrases: KeyValuePairs = [
+      "tables did not keep up": "order history lagged", "tables kept up": "order history stayed up to date",
+      "tables not measured": "order history not measured", "nothing new for the tables": "no new order history",
+      "paced by the tables": "sent as fast as order history is written",
+      "no nodes, no HTTP, no tables": "in one process, without HTTP or order history",
+      "random flow": "random order flow", "flow '": "order flow '",
+      "half rest and half take": "half makers and half takers",
+      "all rest:": "all resting:", " a second": " per second", " that nobody matches": ", without matching",
+      "stops, beside limit orders": "stop orders and limit orders",
+    ]
+    return phrases.reduce(text) { $0.replacing($1.key, with: $1.value) }
   }
 
   package var json: JSONLine {
