@@ -18,6 +18,17 @@ import Testing
     }
   }
 
+  @Test func aShortBurstIsNotCalledSustained() async throws {
+    try await BackgroundCluster.with { cluster in
+      let file = FileManager.default.temporaryDirectory.appendingPathComponent("burst-\(UUID().uuidString).csv").path
+      defer { try? FileManager.default.removeItem(atPath: file) }
+      #expect(try await rialto("flow", "random", "--count", "200", "--seed", "7", "--out", file).code == 0)
+      let run = try await cluster.run("run", "--nodes", "1", "--flow", file)
+      #expect(run.output.contains(/\nthroughput  [\d,]+ operations per second for [\d.]+ [mµ]?s\n/), "\(run)")
+      #expect(run.output.hasSuffix("until an operation is accepted\n"), "\(run)")
+    }
+  }
+
   /// Runs the README's command for a fault, with a shorter flow.
   private func example(_ fault: String) async throws -> String {
     let readme = try Repository.text(of: "README.md")

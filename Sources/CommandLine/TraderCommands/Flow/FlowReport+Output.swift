@@ -29,10 +29,10 @@ extension FlowReport {
   }
 
   /// The throughput and the time to finality; nil unless the order flow was paced to keep order history up to date.
-  package var pacedText: String? {
+  private var pacedText: String? {
     guard total.finality.count > 0 else { return nil }
     let (p50, p99) = (total.finality.percentile(permille: 500), total.finality.percentile(permille: 990))
-    return "sustained throughput, order history up to date: \(acceptedPerSecond.grouped) operations per second, "
+    return "throughput: \(acceptedPerSecond.grouped) operations per second, "
       + "final after \(p50.short) (p50), \(p99.short) (p99)"
   }
 
