@@ -19,7 +19,7 @@ package struct VerifyCommand: AsyncParsableCommand, ReviewsOptions {
     discussion: """
       DIR is a node's data directory. The check changes nothing in it, so the node may be running. It verifies every \
       batch and its hash chain, replays the log, compares the result with the stored data, and checks that the ledger \
-      adds up. It rebuilds the derived tables in a temporary directory, which needs as much space as the tables do.
+      adds up. It rebuilds the history tables in a temporary directory, which needs as much space as the originals.
 
       A file from `rialto backup`, or - for stdin, is unpacked into a temporary directory first, and then checked in \
       the same way. TMPDIR sets the location.

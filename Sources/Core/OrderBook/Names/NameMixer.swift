@@ -1,6 +1,6 @@
 import Primitives
 
-/// A keyed hash function for the tables that look up order names.
+/// A keyed hash function for the hash tables that find an order by one of its ids.
 ///
 /// Clients choose their client order ids and the order ids that they cancel. With a known hash function, a client could
 /// cause collisions and slow down all other clients. The keys differ from process to process. They affect only speed,

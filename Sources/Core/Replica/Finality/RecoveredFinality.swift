@@ -3,10 +3,10 @@ import Primitives
 
 /// Determines how much of the stored log a starting node may treat as final immediately.
 ///
-/// The history tables hold only final entries, so the log is final up to their position. But the tables may contain
+/// The history tables hold only final entries, so the log is final up to their position. But they may contain
 /// entries that the log has lost. In that case the log must be read a second time, with a lower final timestamp, so
 /// that no lost entry sorts before a final one. Otherwise the node would refuse the lost entry when peers send it
-/// again. The tables keep their rows, which were derived from the complete log.
+/// again. The history tables keep their rows, which were derived from the complete log.
 ///
 /// ```swift
 /// var finality = RecoveredFinality(origins: register.count, auditPosition: position, auditedEntries: entries)
