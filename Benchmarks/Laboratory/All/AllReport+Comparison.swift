@@ -51,7 +51,7 @@ extension AllReport {
       ]
     }
 
-    /// A peer's figure is bold if it is better than Rialto's.
+    /// Another system's figure is bold if it is better than Rialto's.
     private func text(of system: System, in cells: [System: Cell]) -> String {
       switch cells[system] {
       case nil: return ""
@@ -213,9 +213,9 @@ extension AllReport {
   private static let comparisonIntroduction = """
     Each system runs on three nodes, except nginx. The *market* is a random order flow of many accounts; see \
     [Workloads](#workloads). *Sustained* throughput keeps order history up to date. At *peak* throughput, order \
-    history lags and catches up later. A peer's figure is **bold** where it is better than Rialto's.
+    history lags and catches up later. Another system's figure is **bold** where it is better than Rialto's.
 
-    The peers do less work than Rialto. etcd and NATS JetStream store values of 100 bytes and match no orders, and \
+    The other systems do less work. etcd and NATS JetStream store values of 100 bytes and match no orders, and \
     nginx returns a constant response. Rialto, etcd and *JetStream with fsync* acknowledge a write once it is on disk. \
     Plain *JetStream* acknowledges it earlier.
     """

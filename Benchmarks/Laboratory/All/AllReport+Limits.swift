@@ -38,7 +38,7 @@ extension AllReport {
         return Self.excess(worst.own, over: worst.other).map { "\($0) that of \(system.title) (at \(worst.title))" }
       }
       guard !losses.isEmpty else { return nil }
-      return "**Latency, \(percentile).** Compared with the peers that fsync, Rialto's latency is at worst "
+      return "**Latency, \(percentile).** Compared with the other systems that fsync, Rialto's latency is at worst "
         + losses.joined(separator: ", and ") + "."
     }
   }
@@ -50,9 +50,6 @@ extension AllReport {
     let secure = result("latency-secure") ?? .null
     let fastestPeer = secure["peers"].items.compactMap { $0["p50_us"].integer }.min()
     let tls = Self.excess(secure["rialto"]["final_p50_us"].integer, over: fastestPeer)
-    let gaps = result("sick")?["faults"].items.filter { $0["etcd_follower_gap_ms"].integer != nil } ?? []
-    func longest(_ key: String) -> Int? { gaps.compactMap { $0[key].integer }.max() }
-    let gap = Self.excess(longest("gap_ms"), over: longest("etcd_follower_gap_ms"))
     let gossip = result("real")?["systems"].items ?? []
     func cpu(_ system: String) -> Int? { gossip.first { $0["system"].text == system }?["cpu_permille"].integer }
     return [
@@ -63,18 +60,28 @@ extension AllReport {
         "**HTTP.** A gateway serves \($0) of the requests per second that nginx serves with a constant response."
       },
       tls.map {
-        "**TLS.** In a secure cluster, a single order takes \($0) as long (p50) as a write to the fastest peer "
-          + "\(Self.link("latency"))."
+        "**TLS.** In a secure cluster, a single order takes \($0) as long (p50) as a write to the fastest other "
+          + "system, which runs without TLS \(Self.link("latency"))."
       },
-      gap.map {
-        "**A faulty node.** The longest pause in responses is \($0) as long as with a faulty etcd follower. The "
-          + "[figures](figures.md#sick) also compare a faulty etcd leader."
-      },
+      faultyNode,
       Self.excess(cpu("Rialto"), over: cpu("Serf")).map {
         "**Gossip, CPU.** Rialto's nodes use \($0) the CPU time of Serf's agents, which do not sign, store or order "
           + "their events \(Self.link("converge"))."
       },
     ]
+  }
+
+  /// The fault under which Rialto is furthest behind an etcd whose follower has the same fault.
+  private var faultyNode: String? {
+    let gaps = result("sick")?["faults"].items.compactMap { fault -> (own: Int, other: Int)? in
+      guard let own = fault["gap_ms"].integer, let other = fault["etcd_follower_gap_ms"].integer else { return nil }
+      return other > 0 ? (own, other) : nil
+    }
+    guard let worst = gaps?.max(by: { $0.own * $1.other < $1.own * $0.other }) else { return nil }
+    return Self.excess(worst.own, over: worst.other).map {
+      "**A faulty node.** Responses pause for up to \($0) as long as when an etcd follower has the same fault. The "
+        + "[figures](figures.md#sick) also compare a faulty etcd leader."
+    }
   }
 
   private var costs: [String?] { [scaling, fix, commit, slowestEntry, stops, restore, writeAmplification] }

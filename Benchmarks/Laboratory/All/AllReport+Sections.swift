@@ -124,7 +124,8 @@ extension AllReport {
     let caveat =
       "The measurements without nodes use an engine that keeps no index of orders by account, and that hashes balances "
       + "and trailing stops as checksums. A cluster's engine keeps that index and uses SHA-256, so it is slower and "
-      + "needs more memory."
+      + "needs more memory. The manual's page `docs/figures.md` describes the order flows and the C++ book. It also "
+      + "has the throughput of a cluster's engine, and the cost of balances and of trailing stops."
     return isAffected ? [caveat] : []
   }
 

@@ -260,6 +260,12 @@ struct BenchAllTests {
     #expect(!Self.report().readme.contains("## Limits"))
   }
 
+  @Test("a faulty node is compared with an etcd follower that has the same fault")
+  func faultyNode() {
+    let sick = #"{"faults":[{"gap_ms":80,"etcd_follower_gap_ms":20},{"gap_ms":60,"etcd_follower_gap_ms":5}]}"#
+    #expect(Self.report(adding: ["sick": sick], isQuick: false).readme.contains("up to 12.00 times as long"))
+  }
+
   @Test("the committed report is what its results give, and names no goal and no earlier binary")
   func committed() throws {
     var report = try AllReport(file: Repository.url("Benchmarks/Report/results.json").path)
