@@ -9,9 +9,12 @@ import Testing
       let run = try await cluster.run("run", "--nodes", "2", "--pace", "tables", "--seconds", "2")
       let summary = run.output.split(separator: "\n").suffix(3)
       #expect(run.code == 0 && summary.first == "agreement   yes, all 2 nodes have the same book and fills", "\(run)")
-      #expect(
-        summary.dropFirst().first?.contains(/^throughput  [\d,]+ operations per second for .*, w/) == true, "\(summary)"
-      )
+      let released = try #require(
+        run.output.firstMatch(of: /\npaced by the tables: ([\d,]+) operations a second, final after/), "\(run)")
+      let throughput = try #require(summary.dropFirst().first)
+      #expect(throughput.hasPrefix("throughput  \(released.1) operations per second for "))
+      let keptUp = run.output.contains("order history stayed up to date")
+      #expect(throughput.hasSuffix(keptUp ? ", with order history up to date" : ", while order history lags"))
       #expect(summary.last?.contains(/^latency .* \(p99\) until an operation is final$/) == true, "\(summary)")
       #expect(run.output.contains("ms behind)") && run.output.contains("writers dropped: "), "\(run.output)")
       #expect(try await cluster.run("run", "--pace", "tables", "--rate", "5").errors.contains("leave --rate out"))

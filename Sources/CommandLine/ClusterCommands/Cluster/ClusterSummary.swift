@@ -88,6 +88,7 @@ struct ClusterSummary {
         + "(\(report.acceptedPerSecond.short)/s, including \(ordersPerSecond.short)/s orders); "
         + "accepted after \(latency.percentile(permille: 500).short) (p50), "
         + "\(latency.percentile(permille: 990).short) (p99)")
+    if let paced = report.pacedText { Output.result(paced) }
     if report.failures > 0 { Output.result("of these, \(report.total.rejections.text)") }
     report.workload.lines.forEach(Output.result)
     // A node that was killed has lost its count.

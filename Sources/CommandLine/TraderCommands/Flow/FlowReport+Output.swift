@@ -29,10 +29,11 @@ extension FlowReport {
   }
 
   /// The throughput and the time to finality; nil unless the order flow was paced to keep order history up to date.
-  private var pacedText: String? {
+  /// Scripts may parse this line, so its wording must not change.
+  package var pacedText: String? {
     guard total.finality.count > 0 else { return nil }
     let (p50, p99) = (total.finality.percentile(permille: 500), total.finality.percentile(permille: 990))
-    return "throughput: \(acceptedPerSecond.grouped) operations per second, "
+    return "paced by the tables: \(acceptedPerSecond.grouped) operations a second, "
       + "final after \(p50.short) (p50), \(p99.short) (p99)"
   }
 
