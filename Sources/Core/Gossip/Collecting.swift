@@ -30,9 +30,9 @@ struct Collecting: Sendable {
   /// The bounds of the timeout for a tally (the writers' merged heartbeats). Within them, the timeout is three times
   /// the longest recent wait for a tally.
   static let tallyTimeoutMicroseconds: ClosedRange<UInt64> = 100_000...1_000_000
-  /// A writer's minimum pause between two heartbeats is this value times the number of writers. So the writer that
-  /// collects all heartbeats receives at most 5,000 frames per second. The same pause applies to the merged heartbeats
-  /// (tallies) that it sends.
+  /// Rate-limits heartbeats, so that the load on the writer that collects them does not grow with the cluster. On
+  /// average a writer sends at most one update or tally (merged heartbeats) per this interval times the number of
+  /// writers. Keep-alives, forced heartbeats and heartbeats with new requests bypass the limit.
   static let pauseMicrosecondsPerWriter: UInt64 = 200
   /// Merged heartbeats (tallies) carry no clock readings. So if a writer's time jumps by `jumpMilliseconds` or more, it
   /// exchanges heartbeats directly with all writers for `jumpMicroseconds`, to read their clocks.
@@ -63,7 +63,7 @@ struct Collecting: Sendable {
   private var servedMicroseconds: UInt64 = 0
   private var busySince: UInt64?
   /// The longest recent wait for a tally (merged heartbeats), from which the timeout is derived. A wait counts only if
-  /// the expected writer sent the tally, because a delay due to that writer's failure says nothing about the load.
+  /// the expected collector sent the tally. Otherwise it may include a failover, which says nothing about the load.
   private var longestWait: UInt64 = 0
   private var expectedCollector: OriginIndex?
   private var clockOffsets: (wall: Int64, lead: Int64)?

@@ -60,8 +60,7 @@ struct LossEstimator: Sendable {
   /// Loss is so high that this node asks its peers to push every batch to it over all its gossip links. With less loss,
   /// the node only requests the batches that it misses.
   private(set) var isHeavy = false
-  /// Loss is high enough to affect repair requests too. The node then sends each small request to two peers, waits less
-  /// before requesting, and runs anti-entropy rounds more often.
+  /// Loss is high enough to affect repair requests too, so the node repairs gaps more eagerly. See `Repairs.isLossy`.
   private(set) var isLossy = false
   /// Whether a frame was lost since the last call of `hasExpired`.
   private var hasNewLoss = false

@@ -51,8 +51,8 @@ public struct Frontier: Sendable {
 
   var earlyAcks: Int { logs.reduce(0) { $0 + $1.early.count } }
 
-  /// An upper limit on `final` in this view. It is set to the timestamp at which a member's log forks, if that member
-  /// has signed two conflicting logs.
+  /// An upper limit on `final` in this view. If a member has signed two conflicting logs, the limit lies just below the
+  /// first conflicting entry, so that the entry cannot become final before a view change resolves the conflict.
   public private(set) var cap = Stamp(UInt64.max)
 
   /// The length of the longest per-member queue of timestamp promises (`Beat`) that wait for their entries to arrive

@@ -89,7 +89,7 @@ extension Gossip {
     let pendingSince = isUpdate ? peers[index].updatePendingSinceMicroseconds ?? now : nil
     peers[index].updatePendingSinceMicroseconds = pendingSince
     let last = peers[index].lastHeartbeatMicroseconds
-    // Never delay the first heartbeat to a peer, because the peer needs it to get started.
+    // The peer needs the first heartbeat to get started, so do not hold that one back to batch it with later updates.
     let isGathering = last > 0 && now < (pendingSince ?? 0) + gatheringMicroseconds
     return now >= last + interval && !isGathering
   }
@@ -140,9 +140,8 @@ extension Gossip {
     send(beat, [], clock: clock, to: peer.int, &actions)
   }
 
-  /// The interval between unchanged heartbeats while entries wait to become final. Every node sends to every other
-  /// node, so the interval grows with the square of the number of peers, up to the idle interval. That keeps the
-  /// cluster's total heartbeat traffic from growing with its size.
+  /// The interval between unchanged direct heartbeats while entries wait to become final. All-to-all traffic grows with
+  /// the square of the cluster's size. To offset this, the interval grows too, until it reaches the idle interval.
   private var busyHeartbeatMicroseconds: UInt64 {
     let interval = configuration.heartbeatMicroseconds
     let count = UInt64(peers.count)

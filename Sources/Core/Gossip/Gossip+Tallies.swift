@@ -4,8 +4,8 @@ import Primitives
 
 /// Sends and receives tallies, the merged heartbeats that large views use. `Collecting` decides when they are due.
 extension Gossip {
-  /// The writer that merges all heartbeats reports a member as alive if it has received a message from that member
-  /// within this time.
+  /// The writer that merges all heartbeats reports another writer as alive if it has received a heartbeat or a tally
+  /// directly from that writer within this time.
   static let tallyHeardWindowMicroseconds: UInt64 = 300_000
 
   static func collecting(in view: View, as me: OriginIndex?, before: Collecting? = nil) -> Collecting? {
@@ -74,7 +74,8 @@ extension Gossip {
   /// Processes a tally (the merged heartbeats of all writers): adds its promises and acks to the `Frontier`, which
   /// computes finality.
   /// - Parameter isOwn: whether the hash in an ack matches the entries that this node holds.
-  /// - Returns: false if the tally was ignored, because it belongs to another view or its sender is not a writer.
+  /// - Returns: false if the tally was ignored: it belongs to another view, its sender is not a writer, or this node is
+  ///   not a member.
   package mutating func receive(
     _ tally: Tally, from peer: PeerIndex, nowMicroseconds now: UInt64, held: (OriginIndex) -> UInt64,
     isOwn: (Ack) -> Bool

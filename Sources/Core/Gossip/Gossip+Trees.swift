@@ -17,8 +17,8 @@ struct TreeLink: Sendable {
   /// Whether an announcement must be sent at once, even an empty one. An empty announcement (a greeting) notifies the
   /// peer that this link is in use, and whether this node is losing frames.
   var needsGreeting = false
-  /// The logs that the peer receives faster over another link, and has therefore pruned on this one. This node only
-  /// announces their batches to the peer, and does not push them.
+  /// The logs that the peer receives faster over another link, and has therefore pruned on this one. This node
+  /// announces their batches instead of pushing them, unless the peer reports heavy loss (`losesFrames`).
   var announceOnly = OriginFlags()
   /// The logs that this node has pruned on this link: it has asked the peer only to announce their batches, not to push
   /// them. Each direction has its own flags, because only the receiver knows which other paths it has.
@@ -27,7 +27,7 @@ struct TreeLink: Sendable {
   /// of each per log.
   var announcements: [LogRange] = []
   var prunes: [OriginIndex] = []
-  /// The peer has reported heavy frame loss. This node pushes every batch to it, and announces each batch as well.
+  /// The peer has reported heavy frame loss. This node then pushes pruned logs too, and also announces what it pushes.
   var losesFrames = false
   /// For a peer that loses frames: the ranges that were already pushed or announced once, and that the next
   /// announcement repeats.
@@ -104,7 +104,7 @@ extension [LogRange] {
 extension Gossip {
   // MARK: Spreading
 
-  /// Forwards a batch to this node's gossip neighbours. Each neighbour gets either the batch itself, or only an
+  /// Forwards a batch to the gossip neighbours that may lack it. Each gets either the batch itself, or only an
   /// announcement of it.
   mutating func spread(
     _ batch: Batch, _ message: PeerMessage, from source: PeerIndex?, _ actions: inout [GossipAction]
@@ -131,7 +131,8 @@ extension Gossip {
   }
 
   /// Handles a batch that this node already held. If another peer reliably pushes that origin's batches, prunes this
-  /// link, so that the sender only announces them from now on.
+  /// link, so that the sender only announces them from now on. Prunes nothing in a small cluster, under heavy frame
+  /// loss, or while a request for this log is in flight to the sender.
   public mutating func receiveDuplicate(_ origin: OriginIndex, through sequence: UInt64, from peer: PeerIndex) {
     guard isConnected(peer), origin.int < origins else { return }
     peers[peer.int].sent[origin] = max(peers[peer.int].sent[origin], sequence)
@@ -139,8 +140,8 @@ extension Gossip {
       parents[origin.int] != nil
     else { return }
     guard isPushed(origin, byOtherThan: peer) else {
-      // The peer that delivered the first copy will not push later batches. The sender of this duplicate is the next
-      // fastest, so let it keep pushing.
+      // No other peer is known to push this log's next batch. Pruning the sender could cut this node off from the tree,
+      // so make the sender the parent instead.
       if mesh.contains(peer) { parents[origin.int] = peer }
       return
     }
@@ -161,14 +162,14 @@ extension Gossip {
   /// announcements of them.
   public mutating func receivePrune(_ list: [OriginIndex], from peer: PeerIndex) {
     guard isConnected(peer) else { return }
-    // A peer never sends a prune while it is losing many frames. So this peer's frame loss has ended, even if its
-    // message saying so did not arrive.
+    // A peer does not prune links while it is losing many frames. So assume that its frame loss has ended, even if the
+    // announcement that says so did not arrive.
     peers[peer.int].link.losesFrames = false
     for origin in list where origin.int < origins {
       peers[peer.int].link.announceOnly[origin] = true
       // For a peer with an older binary, a prune (a request to stop pushing) applies to both directions of the link.
       if !peers[peer.int].supportsRelease { peers[peer.int].link.pruned[origin] = true }
-      // Also ask the peer to stop pushing this log to this node, which saves a duplicate batch in that direction.
+      // If another peer pushes this log to this node, prune the opposite direction too, to avoid a duplicate batch.
       if !loss.isHeavy, !peers[peer.int].link.pruned[origin], isPushed(origin, byOtherThan: peer) {
         peers[peer.int].link.prune(origin)
       }

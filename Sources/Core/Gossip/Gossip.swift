@@ -7,15 +7,16 @@ public struct GossipConfiguration: Hashable, Sendable {
   /// Controls the number of gossip neighbours: a node forwards batches over about twice this many random links. If the
   /// fanout is at least the number of other members, each author pushes its batches directly to all members instead.
   public var fanout = 3
-  /// The interval between anti-entropy rounds. In each round the node exchanges a digest with one random peer.
+  /// The interval between anti-entropy rounds, in each of which the node sends a digest to one random peer. Rounds run
+  /// more often while frames are being lost, or while the node urgently needs entries.
   public var roundMicroseconds: UInt64 = 100_000
   /// How long batches are buffered so that several can be sent to a peer together. With 0, each batch is sent at once.
   public var pushMicroseconds: UInt64 = 0
   /// How long announcements (notices that this node holds a batch) are buffered so that several can be sent to a peer
   /// together. The delay should be long enough that an announcement does not arrive before the batch that it announces.
   public var announceMicroseconds: UInt64 = 50_000
-  /// The heartbeat interval while entries wait to become final. It is also the minimum interval between two heartbeats
-  /// with new content, unless a heartbeat is urgent.
+  /// The minimum interval between two direct heartbeats to a peer, unless a heartbeat is urgent. While entries wait to
+  /// become final, unchanged heartbeats repeat at this interval in a small cluster, and less often in a large one.
   public var heartbeatMicroseconds: UInt64 = 10_000
   /// In a large cluster, how long new heartbeat content is delayed so that one message carries several updates. It
   /// applies to direct heartbeats, and to merged heartbeats (tallies) that make nothing final.
@@ -39,8 +40,8 @@ public enum GossipAction: Equatable, Sendable {
 /// In a small cluster the author of a batch pushes it to every node. In a larger cluster, batches travel along one
 /// broadcast tree per origin, built from randomly chosen links. The other links carry only announcements, and a node
 /// requests any announced batch that it lacks (see `TreeLink`). Acks from peers also reveal gaps, which requests then
-/// fill. One digest exchange per round (anti-entropy) finds all remaining gaps. A batch is never sent to a peer that is
-/// known to hold it.
+/// fill. One digest exchange per round (anti-entropy) finds all remaining gaps. A node does not push a batch to a peer
+/// that is known to hold it.
 ///
 /// Source: `docs/internals/protocol.md`, which cites the papers.
 public struct Gossip: Sendable {
@@ -122,8 +123,8 @@ public struct Gossip: Sendable {
     }
   }
 
-  /// In a view with at most this many members, each member sends a heartbeat as soon as it has a new `Beat` or ack.
-  /// Larger views delay these updates, to send several together.
+  /// The largest view that counts as small. Its members send a new `Beat` or ack without the batching delay
+  /// (`gatheringMicroseconds`) that larger views add, and always send heartbeats directly to each other.
   static let promptMembersMax = 6
   public var isPrompt: Bool { view.members.count <= Self.promptMembersMax }
 
@@ -137,9 +138,10 @@ public struct Gossip: Sendable {
 
   public var connectedMembers: Int { peers.indices.count { peers[$0].isConnected && peers[$0].isMember } }
 
-  /// The latest time T such that a majority of the members, including this node, has been heard in this view at or
-  /// after T.
-  /// - Returns: nil if too few members are connected, or if a peer is in a later view.
+  /// The latest time since which this node has heard from a majority of the members (counting itself) in this view. If
+  /// heartbeats arrive merged in tallies, the result is backdated by `tallyHeardWindowMicroseconds`, because a tally's
+  /// report that a member is alive may already be that old.
+  /// - Returns: nil if too few connected members have been heard in this view, or if a peer is in a later view.
   package func majorityHeardMicroseconds(now: UInt64) -> UInt64? {
     withUnsafeTemporaryAllocation(of: UInt64.self, capacity: peers.count + 1) { buffer in
       var count = 0
@@ -203,7 +205,8 @@ public struct Gossip: Sendable {
     }
     let message = PeerMessage.batch(batch.sealed)
     if authorReachesAll {
-      // The author pushes to every member. A non-member receives the batch once from each node that it is connected to.
+      // The author pushes to every peer. Other nodes forward the batch only to non-members, and to members that have
+      // asked for a relay because they cannot hear the author.
       for index in peers.indices where source == nil || !peers[index].isMember || mustForward(batch.origin, to: index) {
         push(batch, message, to: PeerIndex(UInt32(index)), &actions)
       }
@@ -217,8 +220,8 @@ public struct Gossip: Sendable {
   ) {
     let knownHeld = peers[peer.int].knownHeld(batch.origin)
     guard peers[peer.int].isConnected, peers[peer.int].isWritable, knownHeld < batch.lastSequence else { return }
-    // Count the batch as sent only if the peer has all earlier batches. Otherwise the peer cannot use it yet, and will
-    // request the whole range.
+    // `sent` describes a prefix without gaps, so advance it only if the peer is known to hold all earlier batches. A
+    // peer that lacks some of them buffers this batch and requests the gap.
     if knownHeld + 1 >= batch.firstSequence {
       peers[peer.int].sent[batch.origin] = batch.lastSequence
     }
@@ -292,8 +295,8 @@ public struct Gossip: Sendable {
     }
   }
 
-  /// Handles a peer's request for a range of a log. The request also puts the link back into that log's broadcast tree,
-  /// so later batches are pushed to the peer.
+  /// Handles a peer's request for a range of a log. If this node can serve any of it, the link also rejoins that log's
+  /// broadcast tree, so later batches are pushed to the peer.
   public mutating func receiveRequest(
     _ range: LogRange, from peer: PeerIndex, held: UInt64, _ actions: inout [GossipAction]
   ) {

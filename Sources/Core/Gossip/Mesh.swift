@@ -13,8 +13,7 @@ struct Mesh: Sendable {
   /// After a node has decided to remove a link from the mesh, the link keeps carrying batches for this long, while the
   /// broadcast trees move to other links.
   static let leavingMicroseconds: UInt64 = 1_000_000
-  /// If a peer picks a link again while it is being removed, the peer needs it. This node then keeps the link for at
-  /// least this long.
+  /// How long this node refrains from releasing a link again after the peer has restored it. See `Link.State.needed`.
   static let neededMicroseconds: UInt64 = 2_000_000
   /// A node replaces one of its links once this much time has passed and it has also handled
   /// `replacingBatchesPerMember` batches per member. Both values are averages of random thresholds. A new link causes a
@@ -40,8 +39,8 @@ struct Mesh: Sendable {
       case normal
       /// One of the two nodes has decided to remove the link. It still carries batches for `leavingMicroseconds`.
       case leaving
-      /// The peer picked this link again while it was being removed, which shows that the peer currently has no
-      /// alternative.
+      /// The peer picked this link again while it was being removed. A node does that only when it has so few peers
+      /// that it needs a link to each (see `missingLinks`), so releasing the link again at once would be futile.
       case needed
     }
 
@@ -131,9 +130,9 @@ struct Mesh: Sendable {
     isChanged = false
     for peer in added { setState(peer, .normal) }
     for peer in released { release(peer) }
-    // Start the removal timers now, so that a removed link expires here before it expires at the peer. Otherwise, if
-    // the peer later picked the link again, this node would wrongly conclude that the peer has no alternative
-    // (`needed`).
+    // Start the removal timers now rather than at the next draw, so that a released link expires here first. Once it
+    // has expired at the peer, the peer may pick it again by chance. If the link were still `leaving` here, `accept`
+    // would mistake that random pick for a sign that the peer cannot do without the link (`needed`).
     expireStates(now)
     return (added, released)
   }

@@ -8,7 +8,7 @@ import Primitives
 /// 0x10 batch      sealed batch
 /// 0x11 heartbeat  view varint, flags u8 (1 speaker, 2 beat, 4 clock, 8 unheard, 16 wants signed heartbeats,
 ///                 32 awaited, 64 lead, 128 wants direct heartbeats),
-///                 [speaker varint], [promise varint, sequence varint, hash 32], [clock varint],
+///                 [speaker varint], [promise varint, sequence varint, hash 32], [clock varint], [lead signed varint],
 ///                 [count varint, origin varint…], [awaited varint], count varint, (origin varint, sequence varint,
 ///                 hash 32)…
 /// 0x12 announce   number varint, flags u8 (1 loses frames), count varint, (origin varint, from varint,

@@ -61,10 +61,10 @@ public struct ClockReading: Equatable, Sendable {
   }
 }
 
-/// A message with a member's changed acks and its promise (`Beat`) to log nothing more at or below a timestamp. A
-/// member sends it after each disk commit, and periodically.
+/// A message with a member's acks and, from a writer, its promise (`Beat`) to log nothing more at or below a timestamp.
+/// A node sends it periodically, and sooner when it has an update. Most heartbeats carry only the acks that changed.
 ///
-/// A heartbeat without a promise and without acks only shows that the sender is alive, and which view it is in.
+/// A heartbeat without a promise and without acks still shows that the sender is alive, and which view it is in.
 public struct Heartbeat: Equatable, Sendable, ByteRecord {
   public var view: UInt64
   /// The sender's member id, which also identifies its log. Nil if the sender is not a member.
@@ -82,8 +82,8 @@ public struct Heartbeat: Equatable, Sendable, ByteRecord {
   /// Read requests on the sender wait until all entries up to this timestamp are final. So the receiver should promise
   /// to log nothing more up to this timestamp, even if it is idle. Zero if no request is waiting.
   public var awaited: Stamp
-  /// Asks the receiver to send its heartbeats directly to the sender, because the usual route through one writer that
-  /// merges them (see `Tally`) is not working for the sender.
+  /// Asks the receiver to send its heartbeats directly to the sender, not only through the writer that merges them (see
+  /// `Tally`). The sender asks when tallies stop, when a link is silent, or when it needs its peers' clock readings.
   public var wantsDirect: Bool
   public init(
     view: UInt64, speaker: OriginIndex?, beat: Beat?, acks: [Ack], clock: ClockReading? = nil,
@@ -125,16 +125,18 @@ public struct Heartbeat: Equatable, Sendable, ByteRecord {
   }
 }
 
-/// A summary of a replica's state at one instant. Two peers exchange digests in each anti-entropy round.
+/// A summary of a replica's state at one instant. A node sends one to a random peer in each anti-entropy round.
 public struct Digest: Equatable, Sendable, ByteRecord {
   public var view: UInt64
   public var finalStamp: Stamp
-  /// The number and hash of the newest checkpoint. Both are zero if there is no checkpoint.
+  /// The number and hash of the newest checkpoint. Both are zero if there is none, or if the sender's health keeps it
+  /// from serving.
   public var checkpointNumber: UInt64
   public var checkpointHash: Hash256
   /// A hash that identifies which entries of each log the replica has applied.
   public var appliedHash: Hash256
-  /// The hash of the book after exactly the entries that `appliedHash` identifies. Nil if it has not been computed yet.
+  /// The hash of the book after exactly the entries that `appliedHash` identifies. Nil if the sender has not computed
+  /// it, or if the sender's health keeps it from serving.
   public var bookHash: Hash256?
   /// True if this digest is a reply to another digest. A reply gets no further reply.
   public var isAnswer: Bool

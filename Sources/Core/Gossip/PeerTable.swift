@@ -21,8 +21,8 @@ struct HeartbeatRequests: Equatable, Sendable {
   var wantsWord = false
   /// Read requests on the sender wait until all entries up to this timestamp are final.
   var awaited = Stamp.zero
-  /// Asks the receiver to send its heartbeats directly to the sender, because the usual route through one writer that
-  /// merges them (see `Tally`) is not working for the sender.
+  /// Asks the receiver to send its heartbeats directly to the sender, not only through the writer that merges them. See
+  /// `Heartbeat.wantsDirect`.
   var wantsDirect = false
 
   var concernsRelay: Bool { wantsWord || !unheard.isEmpty }
@@ -37,8 +37,8 @@ struct HeartbeatRequests: Equatable, Sendable {
 /// The gossip state for one peer: what the peer holds, what this node has sent to it, and when it was last heard.
 struct PeerState: Sendable {
   var isConnected = false
-  /// Whether the peer is a member of the current view. Non-members receive the same data as members, but this node
-  /// never waits for them.
+  /// Whether the peer is a member of the current view. Non-members receive batches too, but finality never waits for
+  /// them.
   var isMember = false
   /// `isNew` is true if the peer has connected, or become a member, since this node last picked gossip neighbours.
   /// `supportsRelease` is true if the peer understands the message that removes a gossip link.
@@ -52,7 +52,7 @@ struct PeerState: Sendable {
   /// How much of each log the peer is assumed to hold, because this node sent it over the current connection or the
   /// peer's messages showed it. Entries covered by `sent` or `acked` need not be sent again.
   var sent = VersionVector()
-  /// This node's acks that have been sent over the current connection.
+  /// This node's acks that have been sent over the current connection. Cleared to make the node resend them all.
   var acksSent = VersionVector()
   /// The timestamp in the last `Beat` sent to the peer: this node has promised to log nothing more at or below it.
   var promiseSent = Stamp.zero

@@ -11,7 +11,7 @@ import Primitives
 /// ```
 /// a  receives no heartbeats from x, and reports that to up to three peers, among them r
 /// r  asks x for signed heartbeats (`wantsWord`)
-/// x  signs its promise and acks when they change, at most every 10 ms, and sends them to r
+/// x  signs its promise and acks when they change, normally at most every 10 ms, and sends them to r
 /// r  verifies the signature, and forwards the heartbeat to a if it contains anything new
 /// ```
 /// Every heartbeat repeats these requests for as long as they apply. While all links work, no node signs heartbeats. A
@@ -19,16 +19,17 @@ import Primitives
 ///
 /// Source: `docs/internals/wire.md`.
 struct Relay: Sendable {
-  /// A link counts as silent after this long without a heartbeat. Members send a heartbeat at least every 200 ms.
+  /// How long a link must go without an expected heartbeat to count as silent. It exceeds the default idle heartbeat
+  /// interval. `detectSilence` waits longer if load is delaying frames.
   static let silenceMicroseconds: UInt64 = 300_000
-  /// The minimum interval between two signed heartbeats of one member. The minimum interval for forwarding them is
-  /// shorter, to allow for jitter.
+  /// The rate limits for signing a member's heartbeats (`mustSign` has one exception) and for forwarding them. The
+  /// forwarding interval is shorter, so that a relay does not hold back a heartbeat that jitter has made arrive early.
   static let signIntervalMicroseconds: UInt64 = 10_000
   static let forwardIntervalMicroseconds: UInt64 = 6_000
   /// An unchanged signed heartbeat is resent after this long, in case it was lost.
   static let repeatMicroseconds: UInt64 = 200_000
-  /// A peer that was asked to relay a member's heartbeats is replaced if it has delivered nothing new for this long
-  /// while entries wait to become final.
+  /// How often this node reviews the peers that relay a member's heartbeats. If some delivered anything new, it drops
+  /// the others. If none did, although entries were waiting to become final throughout, it picks new relays.
   static let reviewMicroseconds: UInt64 = 300_000
   /// How many peers are initially asked to relay a member's heartbeats, and how many of those are kept as relays.
   static let initialRelaysMax = 3
@@ -270,8 +271,9 @@ extension Gossip {
   /// An exclusive upper bound on the values of `PeerIndex` that are in use.
   package var peerCount: UInt32 { UInt32(peers.count) }
 
-  /// Whether a peer is connected and has sent a heartbeat within the last `span` microseconds, whichever member id it
-  /// used.
+  /// Whether a peer is connected and was heard within the last `span` microseconds, by its own heartbeat or through a
+  /// `Tally`. The check is per connection, not per member id, so it also works for a voter that is not a member, such
+  /// as a node that has lost its disk.
   public func isHeard(_ peer: PeerIndex, inLast span: UInt64, nowMicroseconds now: UInt64) -> Bool {
     isConnected(peer) && peers[peer.int].heardMicroseconds > 0 && now < peers[peer.int].heardMicroseconds + span
   }

@@ -2,25 +2,25 @@ import Primitives
 
 /// Detects gaps in the local logs, and decides when to request the missing entries and from which peer.
 ///
-/// Each origin has at most one request in flight, and the total number of requests is bounded. A request goes to a
-/// random peer that holds the entries.
+/// It tracks at most one request per origin, and bounds the total number. A request goes to a random peer that holds
+/// the entries. While frames are being lost, a second peer may get a copy of the request.
 struct Repairs: Sendable {
-  /// The grace period before a gap is requested, in which pushes that are in flight may still fill it. The actual
-  /// period is this value or three response times, whichever is longer.
+  /// The minimum grace period before this node requests a gap that no peer has announced. It lets pushes that are in
+  /// flight fill the gap first. `isDue` lengthens it where pushes take longer to arrive.
   static let graceMicroseconds: UInt64 = 20_000
-  /// The grace period before this node requests a batch that a peer has announced, because another copy may be in
-  /// flight. The actual period is this value or half a response time, whichever is longer.
+  /// The minimum grace period before this node requests a batch that a peer has announced, because another copy may be
+  /// in flight. With broadcast trees, `isDue` lengthens it to the estimated time of one hop.
   static let offerGraceMicroseconds: UInt64 = 3_000
-  /// The timeout after which a request that has delivered nothing is sent to another peer. It applies until a response
-  /// time has been measured, and always in a small cluster. Otherwise the timeout is about 1.5 response times, doubled
-  /// after four failures, and within the two bounds below.
+  /// How long a request may make no progress before it is retried, with another peer if possible. This value applies
+  /// until a response time has been measured, and always in a small cluster. Otherwise the timeout follows the measured
+  /// response time and backs off after repeated failures, within the two bounds below.
   static let timeoutMicroseconds: UInt64 = 300_000
   static let timeoutMicrosecondsMin: UInt64 = 50_000
   static let timeoutMicrosecondsMax: UInt64 = 2_000_000
   /// Measured response times are capped at this value.
   static let responseMicrosecondsMax: UInt64 = 1_000_000
-  /// The node measures a link's round trip from sending a digest to receiving the reply. A peer whose state matches the
-  /// digest sends no reply. So after this long the node abandons the measurement, and starts again with a later digest.
+  /// The node measures a round trip from sending a digest to receiving a version vector in reply. A peer whose state
+  /// matches the digest sends no vector. So after this long, a later digest may start a new measurement.
   static let digestMicrosecondsMax: UInt64 = 500_000
   /// While frames are being lost, a request for at most this many entries is sent to two peers.
   static let duplicateRequestEntriesMax: UInt64 = 1_000
@@ -68,14 +68,14 @@ struct Repairs: Sendable {
     var request: Request?
     /// A request that has timed out, but whose response may still arrive.
     var timedOut: Request?
-    /// The number of requests for this gap that timed out without delivering anything.
+    /// The number of timeouts since a request for this gap last made progress. Stays 0 in a small cluster.
     var failures: UInt64 = 0
   }
 
   private var states: [FetchState] = []
   /// The indices of the `states` that may have a gap, ascending.
   private var open: [Int] = []
-  /// How long each node may buffer a batch before pushing it. The grace periods are extended by this delay.
+  /// How long each node may buffer a batch before pushing it. `isDue` uses it to estimate how late a push may arrive.
   private let pushMicroseconds: UInt64
   /// The moving average of the response time. It is 0 until the first response has been measured.
   private(set) var responseMicroseconds: UInt64 = 0
@@ -84,8 +84,8 @@ struct Repairs: Sendable {
   /// The send times of the requests whose responses ended only after their timeout. They raise the estimated response
   /// time.
   private var answeredLate: [UInt64] = []
-  /// Whether frames are being lost. The node then sends each small request to two peers, uses a shorter grace period,
-  /// and runs anti-entropy rounds more often.
+  /// Whether frames are being lost. The node then sends each small request to two peers if it can, and runs
+  /// anti-entropy rounds more often. With broadcast trees, it also waits less for pushes to fill a gap.
   var isLossy = false
   /// The node measures round trips by timing the reply to one anti-entropy digest at a time. These fields describe that
   /// digest: its receiver, its send time, and whether the reply has arrived.
@@ -283,10 +283,11 @@ struct Repairs: Sendable {
     return false
   }
 
-  /// Whether the gap has outlasted its grace period, so that the missing entries should be requested.
+  /// Whether to request the missing entries now: the gap has outlasted its grace period, or an earlier request has left
+  /// it unfilled.
   private func isDue(_ state: inout FetchState, _ heldSequence: UInt64, _ isDirect: Bool, _ now: UInt64) -> Bool {
-    // Batches that keep arriving through other peers need no request, so the grace period restarts whenever the gap
-    // shrinks.
+    // With broadcast trees, a shrinking gap suggests that the rest is still on its way through other peers, so progress
+    // restarts the grace period. If authors push directly (`isDirect`), it does not.
     if state.missingSince == nil || (!isDirect && heldSequence > state.heldWhenMissing) {
       state.heldWhenMissing = heldSequence
       state.missingSince = now

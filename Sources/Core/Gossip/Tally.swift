@@ -62,15 +62,15 @@ public struct Tally: Equatable, Sendable, ByteRecord {
   /// The writers take turns at collecting heartbeats. This counter determines which writer collects from now on. In a
   /// writer's last message of its turn, the counter already points to the next writer.
   public var turn: UInt64
-  /// The members from which the sender of this message has recently received a heartbeat directly.
+  /// The sender itself, and the writers from which it has recently received a heartbeat or a tally directly.
   public var heard: MemberSet
   /// Read requests on the sender wait until all entries up to this timestamp are final; see `Heartbeat.awaited`.
   public var awaited: Stamp
   /// The writers' promises to log nothing more up to a timestamp. Each writer has up to two: its newest promise whose
   /// preceding entries a majority has acked, followed by its newest promise overall.
   public var beats: [WriterBeat]
-  /// The acks for each log that has received new acks since the sender's previous `Tally`. When a writer takes over
-  /// collecting heartbeats, its first message has the acks for all logs.
+  /// The acks for each log that has received new acks since the sender's previous `Tally`. The sender includes all logs
+  /// in the first message of its turn, and after a peer has reconnected or entered the view.
   public var acks: [SharedAck]
 
   public init(

@@ -99,7 +99,7 @@ public struct JoinMutex: Sendable {
     released = max(released ?? ballot, ballot)
   }
 
-  /// Whether a higher ballot has been granted. Requests with this ballot are then refused.
+  /// Whether this member has granted a higher ballot. If so, it refuses requests that carry `ballot`.
   func isStale(_ ballot: LeaseBallot) -> Bool {
     guard let highest else { return false }
     return ballot < highest

@@ -5,7 +5,7 @@ import Primitives
 ///
 /// ```
 /// backingOff ─ timer ─▶ requesting ─ majority of grants ─▶ holding ─ admitted ─▶ done
-///     ▲                     │ no majority in 200 ms           │ lease expired
+///     ▲                     │ refused, or timed out           │ lease expired, or refused
 ///     └─────────────────────┴─────────────────────────────────┘
 /// ```
 /// After a failed attempt the joiner backs off for a random time. A member that refuses reports how long its vote stays
@@ -32,14 +32,14 @@ struct Joiner: Sendable {
   var nextRequestMicroseconds: UInt64 = 0
   /// The highest ballot round that any refusal has reported.
   private(set) var roundSeen: UInt64 = 0
-  /// The number of failed attempts. The back-off and the request timeout grow with it.
+  /// The number of failed attempts. The back-off and the request timeout grow with it, each up to a limit.
   var attempts: UInt64 = 0
   /// Selects the member that is asked to propose this node's admission. It advances round robin with each request.
   var sponsor: Int
 
   struct Denial: Sendable {
     var member: OriginIndex
-    /// Until when the member's vote is leased to another joiner, according to its refusal.
+    /// Until when the member cannot grant its vote, because it has leased it to another joiner or has just restarted.
     var untilMicroseconds: UInt64
   }
 
@@ -73,7 +73,7 @@ struct Joiner: Sendable {
   mutating func backOff(
     leftMicroseconds remaining: UInt64?, nowMicroseconds now: UInt64, _ generator: inout SeededGenerator
   ) {
-    // Each failed attempt doubles the random range, so that even many competing joiners eventually succeed one by one.
+    // Exponential back-off with a cap: a wider random range makes competing joiners less likely to collide again.
     let spread = ViewLimits.leaseBackoffMicroseconds << min(attempts, ViewLimits.leaseBackoffDoublingsMax)
     var wait = ViewLimits.leaseBackoffMicroseconds + generator.below(spread)
     // Retry sooner if the other joiners' leases expire sooner. Never wait longer for them to expire, because their

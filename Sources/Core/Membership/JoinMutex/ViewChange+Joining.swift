@@ -40,7 +40,7 @@ extension ViewChange {
     else { return }
     let admission = Admission(publicKey: key, name: name, token: token, leaseRound: ballot.round)
     if proposer.wish.admissions.contains(admission) { return }
-    // Admit one joiner at a time. Any previous joiner has lost the mutex by now.
+    // Admit one joiner at a time. This joiner has just shown a majority's votes, so it replaces any previous joiner.
     proposer.wish.admissions.removeAll { $0.publicKey != key }
     propose(MembershipRequest(admissions: [admission]), fence: ballot)
   }
@@ -53,8 +53,8 @@ extension ViewChange {
     guard isProposing, let me, let name = register[me]?.name else { return }
     chooseSuccessor(fresh)
     let token = records.successorToken ?? fresh
-    // A Paxos round that is in progress may propose this request at once. In that case, wait until the disk id
-    // (`StoreToken`) in the request is durable.
+    // If a view change is already in progress (`isWedged`), its Paxos round may propose this request at once. So the
+    // new disk id (`StoreToken`) must be durable first, or a crash could lose an id that the next view names.
     guard !isWedged || commits.isDurable(commits.last) else { return }
     propose(
       MembershipRequest(admissions: [Admission(publicKey: signatures.publicKey, name: name, token: token)]), fence: nil)
@@ -140,8 +140,8 @@ extension ViewChange {
     requestVotes()
   }
 
-  /// Sends the lease request to every voter that has not answered the current attempt. Resending is safe: a voter that
-  /// has already granted this ballot grants it again.
+  /// Sends the lease request to every voter that has not answered the current attempt. The request is idempotent: a
+  /// voter repeats its grant for as long as the lease lasts.
   private mutating func requestVotes() {
     guard let joiner else { return }
     self.joiner?.nextRequestMicroseconds = now + ViewLimits.leaseResendMicroseconds
@@ -186,7 +186,7 @@ extension ViewChange {
   /// Once a majority has granted its votes, takes the mutex and asks a member to propose this node's admission.
   private mutating func proceedIfQuorum(since: UInt64) {
     guard let joiner, certified(joiner.votes, needed: view.majority, since: since) != nil else { return }
-    // Measure the lease from the start of the attempt, which is before any member can have granted it.
+    // Measure the lease from the start of the attempt. No voter can have granted it earlier, so it expires here first.
     let until = since + ViewLimits.leaseMicroseconds - ViewLimits.leaseMarginMicroseconds
     guard now < until else { return }
     effects.append(.leaseTaken(joiner.ballot))

@@ -42,9 +42,9 @@ enum HashTag {
   static let dotIDKind: UInt8 = 3
   static let cancelAllIDKind: UInt8 = 4
 
-  /// Orders and records are hashed in blocks. Returns whether the one with this id is the last of its block, which
-  /// holds for about one id in 16. Block boundaries thus depend on content, so removing an order does not shift all
-  /// later boundaries.
+  /// Whether the order or record with this id ends its hash block, which is true of about one id in 16. Boundaries thus
+  /// depend on content, so removing an order does not shift all later ones. A block can also end for other reasons,
+  /// such as reaching `blockMax`.
   @inline(__always) static func endsBlock(_ dot: Dot) -> Bool { dot.mix & 15 == 0 }
 }
 
@@ -80,16 +80,16 @@ extension MatchingEngine {
 
   /// Rehashes part of what has changed, within a work budget, so that the next `bookHash` has less to do. The book may
   /// change between two calls.
-  /// - Parameter unitsMax: the budget in `SliceUnits`; must be positive. A call may exceed it by the cost of one
-  ///   level's cached blocks.
+  /// - Parameter unitsMax: the budget in `SliceUnits`; must be positive. It is a soft limit: a call finishes the step
+  ///   that it has begun, such as hashing one block or reading one level's cached blocks.
   /// - Returns: whether all changes have been rehashed.
   package mutating func hashSlice(unitsMax: Int) -> Bool {
     var unitsLeft = unitsMax
     return StateParts.all.allSatisfy { $0.hashSome(&self, &unitsLeft) }
   }
 
-  /// Hashes new client order ids and new transfers ahead of the next `bookHash`, if many have accumulated. These
-  /// records never change, so the work is not wasted.
+  /// Hashes new client order ids and new transfers ahead of the next `bookHash`, if many have accumulated. Later
+  /// entries do not modify these records, so the hashes normally stay valid unless a rollback removes the records.
   /// - Parameter minimumRecords: how many unhashed records of one kind must have accumulated.
   package mutating func hashAhead(minimumRecords: Int = 2_048) {
     if ids.total - ids.unchangedBelow >= UInt64(minimumRecords) {

@@ -108,6 +108,6 @@ extension BookHasher {
   }
 
   /// The index of the first cached block that ends after the record `ordinal`, or `idBlocks.count` if there is none.
-  /// Callers must allow for a block whose `end` is corrupted in memory.
+  /// Memory corruption can leave the blocks unsorted, so callers must not assume that this block contains `ordinal`.
   func firstBlock(after ordinal: UInt64) -> Int { idBlocks.indices.firstInOrder { idBlocks[$0].end > ordinal } }
 }

@@ -4,8 +4,8 @@ import Primitives
 /// A node's diagnostic record of when each batch arrived and from which peer, when timestamps became final, and which
 /// entries were rolled back. Order traces read it.
 ///
-/// Records are kept for an hour by this node's own clock, or until their size limit is reached. They describe only this
-/// node and differ from node to node. The protocol does not depend on them.
+/// Records are evicted as new ones arrive, once they are an hour old by this node's clock or exceed their size limit.
+/// They describe only this node and differ from node to node. The protocol does not depend on them.
 public struct ArrivalHistory: Sendable {
   public static let keptMilliseconds: UInt64 = 3_600_000
   public static let arrivalsMax = 262_144
@@ -20,13 +20,15 @@ public struct ArrivalHistory: Sendable {
     public var origin: OriginIndex
     public var firstSequence: UInt64
     public var lastSequence: UInt64
-    /// The member that delivered the batch. Nil for this node's own batches.
+    /// The member that delivered the batch. Nil for this node's own batches, and if the sender has no member id. If
+    /// several peers delivered batches of one log in the same event-loop iteration, all are attributed to the last
+    /// peer.
     public var source: OriginIndex?
     /// The arrival time by this node's clock, in milliseconds since 1970.
     public var milliseconds: UInt64
   }
 
-  /// A range of applied entries that were rolled back because an earlier entry arrived late.
+  /// A range of applied entries that were rolled back, usually because an earlier entry arrived late.
   public struct Rollback: Hashable, Sendable {
     /// The sort key of the first entry that was rolled back.
     public var first: OrderKey
@@ -67,8 +69,8 @@ public struct ArrivalHistory: Sendable {
     rollbacks.append(Rollback(first: first, last: last, depth: UInt64(depth), milliseconds: milliseconds).row)
   }
 
-  /// Records the number of the view that ended an origin's log, temporarily or for good. The log was last open in view
-  /// `openIn`, and only the first view that ended it after that is kept.
+  /// Records that `view` ended an origin's log, temporarily or for good. `openIn` is the last view in which the log was
+  /// open. An end that is already recorded is replaced only if the log has been reopened since.
   mutating func recordEnd(of origin: OriginIndex, view: UInt64, openIn: UInt64) {
     if ends[origin] ?? 0 <= openIn { ends[origin] = view }
   }
@@ -91,8 +93,8 @@ public struct ArrivalHistory: Sendable {
   /// not ended, or ended before this node started.
   public func end(of origin: OriginIndex) -> UInt64? { ends[origin] }
 
-  /// The local time at which this timestamp became final on this node, at most 10 ms late. Nil if the timestamp is not
-  /// final yet, or if its record is no longer kept.
+  /// The local time of the first sample in which this timestamp was final. Samples are at least 10 ms apart. Nil if no
+  /// sample covers the timestamp yet, or if its record is no longer kept.
   /// - Complexity: O(log finals).
   public func finalMilliseconds(of stamp: Stamp) -> UInt64? {
     let block = finals.blocks.indices.firstInOrder { finals.blocks[$0].last[1] >= stamp.value }
@@ -103,7 +105,7 @@ public struct ArrivalHistory: Sendable {
     return block > 0 || position > 0 || rows[0][1] == stamp.value ? rows[position][0] : nil
   }
 
-  /// The rollbacks that undid the entry with this sort key, oldest first.
+  /// The recorded rollbacks whose range covers this sort key, oldest first. Some may predate the entry's arrival.
   public func rollbacks(of key: OrderKey) -> [Rollback] {
     rollbacks.blocks.flatMap { block in
       rollbacks.rows(of: block).map(Rollback.init(row:)).filter { !(key < $0.first) && !($0.last < key) }

@@ -7,10 +7,11 @@ package enum Effort {
   static let ofCommand = 32
   /// Most entries cost less than this. For such entries, a limit on their number is enough to bound their cost.
   static let ordinaryMax = 2 * ofCommand
-  /// The node applies no further entry in an event-loop iteration once that iteration has used this much effort.
+  /// The budget for applying entries in one event-loop iteration. Cheap entries count at a discount; see `charge`.
   static let perTurnMax = 65_536
-  /// The effort limit for all entries that are applied but not final. A single event-loop iteration may have to undo,
-  /// reapply or finalise all of them.
+  /// The effort limit for entries that are applied ahead of finality, because a single event-loop iteration may have to
+  /// undo, reapply or finalise all of them. While finality is stalled, only effort beyond `ordinaryMax` per entry
+  /// counts.
   static let aheadMax = perTurnMax
   /// The effort limit for the dry runs of one event-loop iteration. A dry run applies commands and rolls them back to
   /// learn their cost. A dry run stores and sends nothing, so this limit is higher than `perTurnMax`.
@@ -23,8 +24,8 @@ package enum Effort {
   ///     stage after the engine has to read the events.
   @inline(__always) static func of(work: UInt64, words: UInt64) -> Int { Int(truncatingIfNeeded: work &+ 2 &* words) }
 
-  /// How much these entries use up of the budget of one event-loop iteration. Cheap entries are charged only a third of
-  /// their effort, because applying fewer of them per iteration would only make batches smaller.
+  /// How much these entries use up of the budget of one event-loop iteration. Expensive entries count almost in full.
+  /// Cheap entries get a discount, because applying fewer of them per iteration would only make batches smaller.
   static func charge(_ effort: Int, entries: Int) -> Int { max(effort / 3, effort - entries * ofCommand / 2) }
 
   /// The excess cost of expensive entries: how far `effort` exceeds `ordinaryMax` per entry. The result is in units of

@@ -63,7 +63,7 @@ extension Replica {
     let source = BatchSource(peer: peer, origin: peers.origin(of: peer))
     if header.firstSequence > held + 1 {
       orderedLog[origin].bufferOrphan(sealed, first: header.firstSequence, last: header.lastSequence, from: source)
-      // The sender must also hold all earlier batches, so the gap can be requested from it.
+      // A node forwards a batch only once it holds all earlier ones, so the gap can be requested from the sender.
       let range = LogRange(origin: origin, from: header.firstSequence, through: header.lastSequence)
       return gossip.offered([range], by: peer)
     }
@@ -217,8 +217,8 @@ struct Quarantine: Sendable {
   /// Batches with timestamps too far in the future are held back, and each episode of this is reported only once. An
   /// episode ends when no batch has been held back for this long.
   static let episodeMicroseconds: UInt64 = 10_000_000
-  /// If a member's batches are held back for longer than this because of their future timestamps, the node proposes to
-  /// drop or remove that member.
+  /// The minimum time for which a member's batches must be held back for their future timestamps before this node
+  /// proposes to drop or remove that member. `membersTooFarAhead` has the other conditions.
   static let timeoutMicroseconds: UInt64 = 1_000_000
 
   /// Since when batches with future timestamps have been held back without interruption. Nil while no batch is held

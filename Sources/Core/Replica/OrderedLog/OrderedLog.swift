@@ -14,8 +14,8 @@ import Primitives
 /// as `IncomingBatches`. This type holds one `OriginLog` for each origin. The module `EventLog` defines entries,
 /// batches and their encoding.
 struct OrderedLog: ~Copyable {
-  /// After a rollback, the node stops applying tentative entries for this long per undone entry. An expensive entry,
-  /// such as an order with many fills, counts as several.
+  /// After a rollback, the node pauses speculative execution for this long per undone entry, up to the maximum below.
+  /// An expensive entry, such as an order with many fills, counts as several.
   static let rollbackPauseMicroseconds: UInt64 = 20
   static let rollbackPauseMicrosecondsMax: UInt64 = 100_000
   /// If more than this many entries wait to be applied, the node applies them only once no earlier entry can still
@@ -27,8 +27,8 @@ struct OrderedLog: ~Copyable {
 
   var engine = MatchingEngine()
   var logs: [OriginLog]
-  /// Indices of the logs that may still grow or that hold entries which are not final, ascending. Hot loops iterate
-  /// over this list, and so skip the logs that ended long ago.
+  /// Indices of the logs that the merge visits, ascending. It includes every log with entries that are not final.
+  /// `pruneLive` removes idle logs to keep hot loops short, and `append` puts a log back when it grows.
   private(set) var live: [Int]
   /// Indices of all logs except the retired ones, ascending. A retired log has ended, is entirely final, and was freed
   /// from memory. Periodic work and view changes visit only the logs in this list.
@@ -295,8 +295,8 @@ struct OrderedLog: ~Copyable {
     version += 1
   }
 
-  /// Pauses tentative application after a rollback. The deeper the rollback, the longer the pause. Late entries can
-  /// arrive during the pause, so under load each entry is applied only about once.
+  /// Pauses speculative execution after a rollback, for longer after a deeper one. Further late entries can then arrive
+  /// before the undone entries are reapplied, which avoids rolling the same entries back repeatedly.
   mutating func pauseTentative(depth: Int, nowMicroseconds now: UInt64) {
     let pause = min(UInt64(depth) * Self.rollbackPauseMicroseconds, Self.rollbackPauseMicrosecondsMax)
     tentativePausedUntil = max(tentativePausedUntil, now + pause)

@@ -13,7 +13,7 @@ struct OriginLog: Sendable {
     var entry = 0
   }
 
-  /// How many batches stay in memory after they are final, so that most requests from peers need no disk read.
+  /// Final batches stay in memory within these two limits, so that most requests from peers need no disk read.
   static let retainedBatchesDefault = 512
   static let retainedEntriesMax = 65_536
 
@@ -27,7 +27,7 @@ struct OriginLog: Sendable {
   /// The last sequence number that is on this node's disk.
   private(set) var durable: UInt64 = 0
   /// The position up to which this node acknowledges the log to its peers: the end of the newest batch that is on disk
-  /// and is not held back because of a future timestamp.
+  /// and is not held back because of a future timestamp. It stops advancing once the log is known to fork (`freeze`).
   private(set) var acked: Head
   private(set) var applied: UInt64 = 0
   private(set) var final: UInt64 = 0
@@ -178,7 +178,8 @@ struct OriginLog: Sendable {
   }
 
   /// The end of the newest batch on disk, including batches that are held back because of future timestamps. It covers
-  /// every ack that this node has sent. `acked` may cover less, because a restart can hold back an acked batch again.
+  /// every acked entry that is still in the log. `acked` may cover less, because after a restart an acked batch can be
+  /// held back again.
   var onDisk: Head { head(upTo: durable) }
 
   mutating func finishRecovery() { recovered = onDisk }
@@ -362,8 +363,8 @@ struct OriginLog: Sendable {
     isRetired = true
   }
 
-  /// Evicts the oldest batches that are final and on disk, while memory holds more than `batchesMax` batches or more
-  /// than `retainedEntriesMax` entries.
+  /// Evicts the oldest batches that are final and that this node has acked, while memory holds more than `batchesMax`
+  /// batches or more than `retainedEntriesMax` entries.
   mutating func evict(beyond batchesMax: Int) {
     while let first = batches.first, first.lastSequence <= min(final, acked.sequence),
       batches.count > batchesMax || entriesInMemory > Self.retainedEntriesMax

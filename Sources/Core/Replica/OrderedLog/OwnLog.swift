@@ -13,8 +13,9 @@ struct OwnLog: Sendable {
   var sealed: [Batch] = []
   /// The last promise that this node sent: it will write no further entry at or below that timestamp.
   var lastBeat: Beat? { didSet { hasSentBeat = hasSentBeat || lastBeat != nil } }
-  /// Whether this node has sent a `Beat` (a promise to log nothing more at or below a timestamp) since it started. A
-  /// node that loses its role as a writer before its first beat was merely down, and is not penalised as a slow node.
+  /// Whether this node has sent a `Beat` (a promise to log nothing more at or below a timestamp) since it started. If
+  /// it is dropped as a writer before its first beat, it counts as having been down rather than slow, so its probation
+  /// is not lengthened.
   private(set) var hasSentBeat = false
   /// Resubmits the commands that this node had logged, but that a view change discarded when it truncated the node's
   /// log.
@@ -68,8 +69,9 @@ struct DiskConfirmation: Sendable {
   /// True if this node joined the cluster since the process started. Its log is then new, so peers need not confirm
   /// that its disk has lost none of that log.
   private var hasJoined = false
-  /// True once enough members have confirmed that this node's disk holds its entire log, and the node has acted on
-  /// that. Members that join later need not confirm it again.
+  /// Latches the confirmation that this node's disk holds its entire log. Set when the node first relies on it, to
+  /// prepare a `Beat` or to request a new log. From then on a change of members needs no new confirmations, although a
+  /// pending `claim` still blocks writing.
   private var isSettled = false
   /// A member's pending claim that it holds more of this node's log than the local disk does.
   private(set) var claim: Claim?
@@ -126,9 +128,9 @@ struct DiskConfirmation: Sendable {
   /// together with this node. A node that has lost its entire disk needs no such check: the disk's random id
   /// (`StoreToken`) is gone too, so the node is no longer a member.
   ///
-  /// From protocol version 2 on, unreachable members stay in the view, and any majority must still be able to continue.
-  /// So confirmations from all other writers are enough as well. The writers, including this node, are a majority, and
-  /// an unreachable writer soon loses its role as a writer.
+  /// From protocol version 2 on, unreachable members stay in the view, so the rule above could block this node although
+  /// a majority is up. Confirmations from all other writers are therefore enough as well. The writers, including this
+  /// node, are a majority, and an unreachable writer soon loses its role as a writer.
   func isComplete(in view: View, me: OriginIndex?) -> Bool {
     guard claim == nil else { return false }
     return hasJoined || isSettled || view.members.count == 1 || count(in: view) > view.members.count - view.majority

@@ -3,8 +3,8 @@ import Primitives
 
 /// A compact, bounded time series in memory. Each row holds a time and a few integers, and the oldest rows are evicted.
 ///
-/// Rows are delta-encoded, so a number takes one or two bytes. They are stored in small blocks and evicted a block at a
-/// time, so growing never copies the whole series.
+/// Rows are delta-encoded, so a number that changes little takes only a byte or two. They are stored in small blocks
+/// and evicted a block at a time, so growing never copies the whole series.
 struct TimedRows: Sendable {
   /// Column 0 is the time in milliseconds.
   typealias Row = SIMD8<UInt64>
