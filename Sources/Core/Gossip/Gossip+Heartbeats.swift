@@ -132,7 +132,7 @@ extension Gossip {
 
   /// Immediately sends a heartbeat to a peer that is waiting for this node's promise to log nothing more up to a
   /// timestamp. The heartbeat carries that promise and no acks.
-  public mutating func tell(
+  public mutating func sendPromise(
     _ beat: Beat, to peer: PeerIndex, clock: ClockReading, _ actions: inout [GossipAction]
   ) {
     guard isConnected(peer), me != nil else { return }

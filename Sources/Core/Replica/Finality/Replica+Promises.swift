@@ -108,7 +108,9 @@ extension Replica {
       orderedLog.tentative <= Self.tentativeEntriesEager, let beat = promise(isHurried: true)
     else { return }
     own.lastBeat = beat
-    for case let peer? in grown.lazy.map(\.author) { gossip.tell(beat, to: peer, clock: clock.reading, &actions) }
+    for case let peer? in grown.lazy.map(\.author) {
+      gossip.sendPromise(beat, to: peer, clock: clock.reading, &actions)
+    }
   }
 
   // MARK: Stamps that somebody waits for
