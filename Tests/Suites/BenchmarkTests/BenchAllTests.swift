@@ -136,7 +136,8 @@ struct BenchAllTests {
     #expect(page.contains("](figures.md#stages)") && tables.contains("\n## stages\n"))
     #expect(tables.contains("| nats | 112,000 | 12,400 | 8.03 | NATS \\| R3 |"))
     #expect(
-      tables.contains("| hash | 3 | 62.50 | 60.00 | 1.0 | 187.50 |") && tables.contains("by a batch | SHA-256 of it |"))
+      tables.contains("| hash | 3 | 62.50 | 60.00 | 1.0 | 187.50 |")
+        && tables.contains("| hash | the hash chain is extended by a batch | SHA-256 of it |"))
     #expect(tables.contains("| 1,000,000 | 610.00 | 51.00 | 20 |"))
     #expect(tables.contains("aabbccddeeff0011…") && page.contains("Some &lt;CPU&gt;") && tables.contains("1.42"))
     #expect(page.contains("Nothing was measured"), "most commands printed nothing here")
