@@ -60,7 +60,7 @@ struct Collecting: Sendable {
   /// The oldest `Beat` timestamp that this writer has sent to the collecting writer, and has not yet seen echoed in the
   /// merged heartbeats. The echo shows that this writer's heartbeats get through.
   private var unconfirmedPromise: Stamp?
-  private var servedMicroseconds: UInt64 = 0
+  private var confirmedMicroseconds: UInt64 = 0
   private var busySince: UInt64?
   /// The longest recent wait for a tally (merged heartbeats), from which the timeout is derived. A wait counts only if
   /// the expected collector sent the tally. Otherwise it may include a failover, which says nothing about the load.
@@ -90,7 +90,7 @@ struct Collecting: Sendable {
   ///   collector.
   mutating func advance(isBusy: Bool, needsDirect: Bool, clock: ClockReading, nowMicroseconds now: UInt64) {
     guard let since = turnSince else {
-      servedMicroseconds = now
+      confirmedMicroseconds = now
       return beginTurn(turn, now)
     }
     if now >= since + Self.turnMicrosecondsMax { beginTurn(turn &+ 1, now) }
@@ -105,7 +105,7 @@ struct Collecting: Sendable {
     min(max(3 * longestWait, Self.tallyTimeoutMicroseconds.lowerBound), Self.tallyTimeoutMicroseconds.upperBound)
   }
 
-  private var waitingSince: UInt64 { min(busySince ?? .max, servedMicroseconds + Self.idleMicroseconds) }
+  private var waitingSince: UInt64 { min(busySince ?? .max, confirmedMicroseconds + Self.idleMicroseconds) }
 
   private mutating func beginTurn(_ next: UInt64, _ now: UInt64) {
     (turn, turnSince, lastTally, lastTallyMicroseconds, changedSince, isUrgent) = (next, now, nil, now, nil, false)
@@ -121,17 +121,17 @@ struct Collecting: Sendable {
     clockOffsets = (wall, lead)
   }
 
-  private mutating func recordServed(by writer: OriginIndex, _ now: UInt64) {
+  private mutating func recordConfirmation(by writer: OriginIndex, _ now: UInt64) {
     let wait = min(now - min(now, waitingSince), Self.tallyTimeoutMicroseconds.upperBound)
     if writer == expectedCollector { longestWait = max(longestWait, wait) }
-    (servedMicroseconds, busySince, unconfirmedPromise, expectedCollector) = (now, nil, nil, collector)
+    (confirmedMicroseconds, busySince, unconfirmedPromise, expectedCollector) = (now, nil, nil, collector)
   }
 
   /// Whether the rate limit allows this writer to send a heartbeat or a tally (merged heartbeats) now. After an idle
   /// period it allows a burst of two.
   func maySend(nowMicroseconds now: UInt64) -> Bool { now >= pausedUntil }
 
-  private mutating func pause(_ now: UInt64) {
+  private mutating func chargeRateLimit(_ now: UInt64) {
     pausedUntil = max(now, pausedUntil + UInt64(view.writers.count) * Self.pauseMicrosecondsPerWriter)
   }
 
@@ -139,7 +139,7 @@ struct Collecting: Sendable {
 
   mutating func recordHeartbeatSent(promise: Stamp?, nowMicroseconds now: UInt64) {
     unconfirmedPromise = unconfirmedPromise ?? promise
-    if maySend(nowMicroseconds: now) { pause(now) }
+    if maySend(nowMicroseconds: now) { chargeRateLimit(now) }
   }
 
   /// Processes a tally (merged heartbeats) from `writer`, which collected them.
@@ -153,7 +153,7 @@ struct Collecting: Sendable {
     if tally.turn > turn { beginTurn(tally.turn, now) }
     (self.version, hasOwnTally) = (version, false)
     let promise = tally.beats.last { $0.writer == me }?.promise ?? .zero
-    if hearsMe, promise >= unconfirmedPromise ?? .zero { recordServed(by: writer, now) }
+    if hearsMe, promise >= unconfirmedPromise ?? .zero { recordConfirmation(by: writer, now) }
     return true
   }
 
@@ -180,8 +180,8 @@ struct Collecting: Sendable {
   mutating func recordTallySent(of frontier: Frontier, awaited: Stamp, heard: MemberSet, nowMicroseconds now: UInt64) {
     (lastTally, version) = ((frontier.version, frontier.final, awaited), frontier.version)
     (lastTallyMicroseconds, changedSince, isUrgent, hasOwnTally) = (now, nil, false, true)
-    pause(now)
+    chargeRateLimit(now)
     if let turnSince, now >= turnSince + Self.turnMicroseconds { beginTurn(turn &+ 1, now) }
-    if heard.count > view.writers.count / 2 { recordServed(by: me, now) }
+    if heard.count > view.writers.count / 2 { recordConfirmation(by: me, now) }
   }
 }

@@ -160,7 +160,7 @@ public struct Frontier: Sendable {
   ///   - ack: if this node holds the acked entries, the caller must have checked that the hash matches them.
   ///   - held: the highest contiguous sequence number that this node holds of the acked log.
   public mutating func receive(_ ack: Ack, from member: OriginIndex, held: UInt64 = .max) {
-    if let position = memberPosition(member) { receive(SharedAck(ack, by: MemberSet(place: position)), held: held) }
+    if let position = memberPosition(member) { receive(SharedAck(ack, by: MemberSet(position: position)), held: held) }
   }
 
   mutating func receive(_ shared: SharedAck, held: UInt64 = .max) {
@@ -194,7 +194,7 @@ public struct Frontier: Sendable {
   /// - Returns: true if `final` advanced.
   /// - Complexity: O(members + waiting beats and acks).
   public mutating func update(held: (OriginIndex) -> UInt64, isOwn: (Ack) -> Bool = { _ in true }) -> Bool {
-    let moves = look(held: held, isOwn: isOwn)
+    let moves = wouldAdvance(held: held, isOwn: isOwn)
     complete = reached.complete
     if moves { final = min(reached.final, cap) }
     return moves
@@ -202,7 +202,7 @@ public struct Frontier: Sendable {
 
   /// Whether `update` would advance `final`. This method leaves `final` unchanged, because the caller must finalise the
   /// entries in the same step in which `final` advances.
-  public mutating func look(held: (OriginIndex) -> UInt64, isOwn: (Ack) -> Bool = { _ in true }) -> Bool {
+  public mutating func wouldAdvance(held: (OriginIndex) -> UInt64, isOwn: (Ack) -> Bool = { _ in true }) -> Bool {
     if hasEarlyAcks { countEarlyAcks(held: held, isOwn: isOwn) }
     let heldNow = view.writers.reduce(0) { $0 &+ held($1) }
     guard isDirty || heldNow != heldBefore else { return min(reached.final, cap) > final }

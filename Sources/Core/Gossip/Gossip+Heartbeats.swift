@@ -112,11 +112,11 @@ extension Gossip {
     let requests = peers[index].requestsSent
     let heartbeat = Heartbeat(
       view: view.number, speaker: me, beat: beat, acks: acks, clock: clock,
-      unheard: requests.unheard, wantsWord: requests.wantsWord, awaited: requests.awaited,
+      unheard: requests.unheard, wantsSignature: requests.wantsSignature, awaited: requests.awaited,
       wantsDirect: requests.wantsDirect)
     // If the only ack is for the receiver's own log, the receiver's clients are waiting for it. So in a small cluster,
     // send this heartbeat before all other messages.
-    let isForAuthor = isPrompt && acks.count == 1 && acks[0].origin == peers[index].speaker
+    let isForAuthor = hasFewMembers && acks.count == 1 && acks[0].origin == peers[index].speaker
     actions.insert(.send(to: PeerIndex(UInt32(index)), .heartbeat(heartbeat)), at: isForAuthor ? 0 : actions.count)
   }
 
@@ -148,7 +148,7 @@ extension Gossip {
     return min(max(interval, interval * count * count / 25), max(interval, configuration.idleHeartbeatMicroseconds))
   }
 
-  private var gatheringMicroseconds: UInt64 { isPrompt ? 0 : configuration.gatheringMicroseconds }
+  private var gatheringMicroseconds: UInt64 { hasFewMembers ? 0 : configuration.gatheringMicroseconds }
 
   /// The interval at which all acks are resent. It grows with the number of peers, so the cost stays negligible in a
   /// large cluster.

@@ -9,7 +9,7 @@ extension Gossip {
   static let tallyHeardWindowMicroseconds: UInt64 = 300_000
 
   static func collecting(in view: View, as me: OriginIndex?, before: Collecting? = nil) -> Collecting? {
-    guard let me, view.members.count > promptMembersMax, view.rules >= .shares, view.isWriter(me) else { return nil }
+    guard let me, view.members.count > fewMembersMax, view.rules >= .shares, view.isWriter(me) else { return nil }
     return Collecting(view: view, me: me, before: before)
   }
 
@@ -56,14 +56,14 @@ extension Gossip {
     let writers = peers.indices.filter {
       peers[$0].isConnected && peers[$0].writerPosition != nil && peers[$0].heardView == view.number
     }
-    var tally = Tally(view: view.number, turn: 0, heard: MemberSet(place: ownPosition), awaited: awaited)
+    var tally = Tally(view: view.number, turn: 0, heard: MemberSet(position: ownPosition), awaited: awaited)
     for index in writers where now < peers[index].heardDirectlyMicroseconds + Self.tallyHeardWindowMicroseconds {
-      if let position = peers[index].writerPosition { tally.heard.formUnion(MemberSet(place: position)) }
+      if let position = peers[index].writerPosition { tally.heard.formUnion(MemberSet(position: position)) }
     }
     (tally.beats, tally.acks) = (frontier.beats, frontier.acks(after: collecting?.lastTally?.version ?? 0))
     if isSilent {
       tally.beats.removeAll { $0.writer == me }
-      for index in tally.acks.indices { tally.acks[index].members.subtract(MemberSet(place: ownPosition)) }
+      for index in tally.acks.indices { tally.acks[index].members.subtract(MemberSet(position: ownPosition)) }
     }
     collecting?.recordTallySent(of: frontier, awaited: awaited, heard: tally.heard, nowMicroseconds: now)
     tally.turn = collecting?.turn ?? 0
@@ -92,7 +92,7 @@ extension Gossip {
     for beat in tally.beats where beat.writer != me && frontier.receive(beat) {
       if beat.sequence > held(beat.writer) { repairs.learn(beat.writer, exists: beat.sequence) }
     }
-    let others = MemberSet(first: view.members.count).subtracting(MemberSet(place: ownPosition))
+    let others = MemberSet(first: view.members.count).subtracting(MemberSet(position: ownPosition))
     for shared in tally.acks where frontier.memberPosition(shared.ack.origin) != nil {
       let (ack, held) = (shared.ack, held(shared.ack.origin))
       guard ack.head.sequence > held || isOwn(ack) else { continue }
@@ -102,7 +102,9 @@ extension Gossip {
       for link in mesh.links { peers[link.peer.int].recordAck(shared) }
       peers[peer.int].recordAck(shared)
     }
-    let (hearsMe, version, writer) = (tally.heard.contains(place: ownPosition), frontier.version, view.members[sender])
+    let (hearsMe, version, writer) = (
+      tally.heard.contains(position: ownPosition), frontier.version, view.members[sender]
+    )
     if collecting?.receive(tally, from: writer, hearsMe: hearsMe, version: version, nowMicroseconds: now) == true {
       recordHeard(tally.heard, now)
     }
@@ -110,11 +112,11 @@ extension Gossip {
   }
 
   private mutating func recordHeard(_ heard: MemberSet, _ now: UInt64) {
-    for position in view.members.indices where heard.contains(place: position) {
+    for position in view.members.indices where heard.contains(position: position) {
       relay.recordHeardInTally(position, nowMicroseconds: now)
     }
     for index in peers.indices {
-      guard let position = peers[index].writerPosition, heard.contains(place: position),
+      guard let position = peers[index].writerPosition, heard.contains(position: position),
         !relay.members[position].isUnheard
       else {
         continue
@@ -133,7 +135,7 @@ extension Gossip {
 
 extension PeerState {
   fileprivate mutating func recordAck(_ shared: SharedAck) {
-    guard let writerPosition, shared.members.contains(place: writerPosition) else { return }
+    guard let writerPosition, shared.members.contains(position: writerPosition) else { return }
     if shared.ack.head.sequence > acked[shared.ack.origin] { acked[shared.ack.origin] = shared.ack.head.sequence }
   }
 }

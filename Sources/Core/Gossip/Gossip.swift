@@ -115,8 +115,8 @@ public struct Gossip: Sendable {
   public mutating func grow(origins count: Int) { origins = max(origins, count) }
 
   /// Records that an origin's log ends at `sequence`. Pass `.max` to let the log grow again.
-  public mutating func cut(_ origin: OriginIndex, at sequence: UInt64) {
-    repairs.cut(origin, at: sequence)
+  public mutating func endLog(_ origin: OriginIndex, at sequence: UInt64) {
+    repairs.endLog(origin, at: sequence)
     for index in peers.indices {
       peers[index].forgetHeld(past: sequence, of: origin)
       if peers[index].acksSent[origin] > sequence { peers[index].acksSent[origin] = sequence }
@@ -125,8 +125,8 @@ public struct Gossip: Sendable {
 
   /// The largest view that counts as small. Its members send a new `Beat` or ack without the batching delay
   /// (`gatheringMicroseconds`) that larger views add, and always send heartbeats directly to each other.
-  static let promptMembersMax = 6
-  public var isPrompt: Bool { view.members.count <= Self.promptMembersMax }
+  static let fewMembersMax = 6
+  public var hasFewMembers: Bool { view.members.count <= Self.fewMembersMax }
 
   // MARK: Links
 
@@ -246,7 +246,7 @@ public struct Gossip: Sendable {
     peers[peer.int].speaker = origin
     peers[peer.int].writerPosition = origin.flatMap(frontier.writerPosition)
     peers[peer.int].requestsReceived = HeartbeatRequests(
-      unheard: heartbeat.unheard, wantsWord: heartbeat.wantsWord, awaited: heartbeat.awaited,
+      unheard: heartbeat.unheard, wantsSignature: heartbeat.wantsSignature, awaited: heartbeat.awaited,
       wantsDirect: heartbeat.wantsDirect)
     let isCurrentView = seam(.heartbeatView, heartbeat.view == view.number)
     if let beat = heartbeat.beat, let origin, isCurrentView {
@@ -283,7 +283,7 @@ public struct Gossip: Sendable {
     guard isConnected(peer) else { return }
     for head in heads where head.origin.int < origins {
       peers[peer.int].sent.raise(head.origin, to: head.through)
-      repairs.learn(head.origin, exists: head.through, offered: true)
+      repairs.learn(head.origin, exists: head.through, isAnnounced: true)
     }
   }
 
@@ -322,8 +322,8 @@ public struct Gossip: Sendable {
   public mutating func promise(_ beat: Beat) { if let me { frontier.receive(beat, from: me) } }
 
   /// Records that an origin's log reaches at least `sequence` on some node.
-  public mutating func learn(_ origin: OriginIndex, exists sequence: UInt64, offered: Bool = false) {
-    repairs.learn(origin, exists: sequence, offered: offered)
+  public mutating func learn(_ origin: OriginIndex, exists sequence: UInt64, isAnnounced: Bool = false) {
+    repairs.learn(origin, exists: sequence, isAnnounced: isAnnounced)
   }
 
   // MARK: Timers
@@ -335,9 +335,9 @@ public struct Gossip: Sendable {
     let links = authorReachesAll ? [] : mesh.links
     let requests = repairs.dueRequests(
       nowMicroseconds: now, isDirect: authorReachesAll, held: held,
-      holders: { origin, heldSequence, isOffered in
+      holders: { origin, heldSequence, isAnnounced in
         // Prefer a gossip neighbour (a peer in the mesh), because it will also push the batches that follow.
-        if isOffered {
+        if isAnnounced {
           let meshHolders = links.filter { !$0.isLeaving && table[$0.peer.int].knownHeld(origin) > heldSequence }.map(
             \.peer.int)
           if !meshHolders.isEmpty { return Self.preferRecentlyHeard(meshHolders, table, nowMicroseconds: now) }
@@ -387,7 +387,7 @@ public struct Gossip: Sendable {
 
   /// Whether `updateFrontier` would advance the timestamp up to which entries are final.
   public mutating func canFinalize(held: (OriginIndex) -> UInt64, isOwn: (Ack) -> Bool) -> Bool {
-    frontier.look(held: held, isOwn: isOwn)
+    frontier.wouldAdvance(held: held, isOwn: isOwn)
   }
 
   public mutating func updateFrontier(

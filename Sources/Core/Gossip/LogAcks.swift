@@ -12,7 +12,7 @@ struct LogAcks: Sendable {
   private(set) var majority: UInt64 = 0
 
   func sequence(of position: Int) -> UInt64 {
-    counted.last { $0.members.contains(place: position) }?.ack.head.sequence ?? 0
+    counted.last { $0.members.contains(position: position) }?.ack.head.sequence ?? 0
   }
 
   /// - Returns: whether the ack is higher than the previous ack of at least one of its members.

@@ -78,7 +78,7 @@ public struct Heartbeat: Equatable, Sendable, ByteRecord {
   public var unheard: [OriginIndex]
   /// Asks the receiver to sign its heartbeats so that they can be relayed, because some node does not receive them
   /// directly.
-  public var wantsWord: Bool
+  public var wantsSignature: Bool
   /// Read requests on the sender wait until all entries up to this timestamp are final. So the receiver should promise
   /// to log nothing more up to this timestamp, even if it is idle. Zero if no request is waiting.
   public var awaited: Stamp
@@ -87,7 +87,7 @@ public struct Heartbeat: Equatable, Sendable, ByteRecord {
   public var wantsDirect: Bool
   public init(
     view: UInt64, speaker: OriginIndex?, beat: Beat?, acks: [Ack], clock: ClockReading? = nil,
-    unheard: [OriginIndex] = [], wantsWord: Bool = false, awaited: Stamp = .zero, wantsDirect: Bool = false
+    unheard: [OriginIndex] = [], wantsSignature: Bool = false, awaited: Stamp = .zero, wantsDirect: Bool = false
   ) {
     self.view = view
     self.speaker = speaker
@@ -95,14 +95,14 @@ public struct Heartbeat: Equatable, Sendable, ByteRecord {
     self.acks = acks
     self.clock = clock
     self.unheard = unheard
-    self.wantsWord = wantsWord
+    self.wantsSignature = wantsSignature
     self.awaited = awaited
     self.wantsDirect = wantsDirect
   }
 
   private var flags: UInt8 {
     let fields: UInt8 = (speaker == nil ? 0 : 1) | (beat == nil ? 0 : 2) | (clock == nil ? 0 : 4)
-    let requests: UInt8 = (unheard.isEmpty ? 0 : 8) | (wantsWord ? 16 : 0) | (awaited == .zero ? 0 : 32)
+    let requests: UInt8 = (unheard.isEmpty ? 0 : 8) | (wantsSignature ? 16 : 0) | (awaited == .zero ? 0 : 32)
     return fields | requests | (clock?.leadMilliseconds ?? 0 == 0 ? 0 : 64) | (wantsDirect ? 128 : 0)
   }
 
@@ -115,7 +115,7 @@ public struct Heartbeat: Equatable, Sendable, ByteRecord {
     let lead: Int64 = flags & 64 == 0 ? 0 : try field { $0.clock?.leadMilliseconds ?? 0 }
     clock = wall.map { ClockReading(wallMilliseconds: $0, leadMilliseconds: lead) }
     unheard = flags & 8 == 0 ? [] : try field.list(\.unheard, "unheard count", max: Limits.membersMax)
-    wantsWord = flags & 16 != 0
+    wantsSignature = flags & 16 != 0
     wantsDirect = flags & 128 != 0
     awaited = flags & 32 == 0 ? .zero : try field(\.awaited)
     acks = try field.list(\.acks, "ack count", max: Limits.originsMax)
@@ -201,7 +201,7 @@ public struct SignedHeartbeat: Equatable, Sendable, ByteRecord {
   }
 
   private static func mayBeSigned(_ heartbeat: Heartbeat) -> Bool {
-    heartbeat.speaker != nil && heartbeat.unheard.isEmpty && !heartbeat.wantsWord && !heartbeat.wantsDirect
+    heartbeat.speaker != nil && heartbeat.unheard.isEmpty && !heartbeat.wantsSignature && !heartbeat.wantsDirect
       && heartbeat.awaited == .zero && heartbeat.acks.count <= Limits.membersMax
   }
 

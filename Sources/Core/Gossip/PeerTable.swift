@@ -18,19 +18,20 @@ struct HeartbeatRequests: Equatable, Sendable {
   var unheard: [OriginIndex] = []
   /// Asks the receiver to sign its heartbeats so that they can be relayed, because some node does not receive them
   /// directly.
-  var wantsWord = false
+  var wantsSignature = false
   /// Read requests on the sender wait until all entries up to this timestamp are final.
   var awaited = Stamp.zero
   /// Asks the receiver to send its heartbeats directly to the sender, not only through the writer that merges them. See
   /// `Heartbeat.wantsDirect`.
   var wantsDirect = false
 
-  var concernsRelay: Bool { wantsWord || !unheard.isEmpty }
+  var concernsRelay: Bool { wantsSignature || !unheard.isEmpty }
 
   /// Whether these requests differ from those last sent. The timestamp that readers wait for (`awaited`) counts only if
   /// it has increased.
   func needsSending(after sent: HeartbeatRequests) -> Bool {
-    unheard != sent.unheard || wantsWord != sent.wantsWord || awaited > sent.awaited || wantsDirect != sent.wantsDirect
+    unheard != sent.unheard || wantsSignature != sent.wantsSignature || awaited > sent.awaited
+      || wantsDirect != sent.wantsDirect
   }
 }
 

@@ -10,7 +10,7 @@ import Primitives
 ///
 /// ```
 /// a  receives no heartbeats from x, and reports that to up to three peers, among them r
-/// r  asks x for signed heartbeats (`wantsWord`)
+/// r  asks x for signed heartbeats (`wantsSignature`)
 /// x  signs its promise and acks when they change, normally at most every 10 ms, and sends them to r
 /// r  verifies the signature, and forwards the heartbeat to a if it contains anything new
 /// ```
@@ -295,7 +295,7 @@ extension Gossip {
   func heartbeatRequests(for index: Int, wanted: [OriginIndex], awaited: Stamp) -> HeartbeatRequests {
     HeartbeatRequests(
       unheard: relay.wanted(of: PeerIndex(UInt32(index))),
-      wantsWord: peers[index].speaker.map { wanted.contains($0) } ?? false, awaited: awaited)
+      wantsSignature: peers[index].speaker.map { wanted.contains($0) } ?? false, awaited: awaited)
   }
 
   /// Whether this node must forward an origin's batches to the peer at `index`. It must if the peer has no working link
@@ -308,7 +308,7 @@ extension Gossip {
 
   /// Whether any connected peer has asked this node for signed heartbeats, because some node does not hear it directly.
   public var isAskedForSignedHeartbeat: Bool {
-    peers.indices.contains { peers[$0].requestsReceived.wantsWord && peers[$0].isConnected }
+    peers.indices.contains { peers[$0].requestsReceived.wantsSignature && peers[$0].isConnected }
   }
 
   /// Signs a heartbeat with this node's `Beat` and acks, if they have changed. Sends it to the peers that have asked
@@ -328,7 +328,7 @@ extension Gossip {
       relay.storeOwn(SignedHeartbeat(heartbeat: heartbeat, signature: sign(heartbeat)), nowMicroseconds: now)
     }
     guard let signed = relay.own else { return }
-    for index in peers.indices where peers[index].isConnected && peers[index].requestsReceived.wantsWord {
+    for index in peers.indices where peers[index].isConnected && peers[index].requestsReceived.wantsSignature {
       guard peers[index].isRelayDue(me, relay.ownVersion, nowMicroseconds: now) else { continue }
       actions.append(.send(to: PeerIndex(UInt32(index)), .word(signed)))
     }

@@ -10,7 +10,7 @@ struct Repairs: Sendable {
   static let graceMicroseconds: UInt64 = 20_000
   /// The minimum grace period before this node requests a batch that a peer has announced, because another copy may be
   /// in flight. With broadcast trees, `isDue` lengthens it to the estimated time of one hop.
-  static let offerGraceMicroseconds: UInt64 = 3_000
+  static let announcedGraceMicroseconds: UInt64 = 3_000
   /// How long a request may make no progress before it is retried, with another peer if possible. This value applies
   /// until a response time has been measured, and always in a small cluster. Otherwise the timeout follows the measured
   /// response time and backs off after repeated failures, within the two bounds below.
@@ -59,9 +59,9 @@ struct Repairs: Sendable {
     /// The last sequence number that this node held when it noticed the gap, or when the gap last shrank.
     var heldWhenMissing: UInt64 = 0
     /// A peer has announced the missing entries, so the shorter grace period applies. That period starts at
-    /// `offeredSince`.
-    var isOffered = false
-    var offeredSince: UInt64?
+    /// `announcedSince`.
+    var isAnnounced = false
+    var announcedSince: UInt64?
     /// The last response may have stopped at its size limit, so any remaining entries are requested without a grace
     /// period.
     var isContinuing = false
@@ -99,17 +99,17 @@ struct Repairs: Sendable {
     while states.count <= origin.int { states.append(FetchState()) }
   }
 
-  mutating func learn(_ origin: OriginIndex, exists sequence: UInt64, offered: Bool = false) {
+  mutating func learn(_ origin: OriginIndex, exists sequence: UInt64, isAnnounced: Bool = false) {
     reserve(origin)
     states[origin.int].known = max(states[origin.int].known, min(sequence, states[origin.int].end))
-    if offered { states[origin.int].isOffered = true }
+    if isAnnounced { states[origin.int].isAnnounced = true }
     guard !states[origin.int].isOpen else { return }
     states[origin.int].isOpen = true
     open.insert(origin.int, at: open.leadingCount { $0 < origin.int })
   }
 
   /// Records that an origin's log ends at `sequence`, whatever peers report. Pass `.max` to let the log grow again.
-  mutating func cut(_ origin: OriginIndex, at sequence: UInt64) {
+  mutating func endLog(_ origin: OriginIndex, at sequence: UInt64) {
     reserve(origin)
     states[origin.int].end = sequence
     states[origin.int].known = min(states[origin.int].known, sequence)
@@ -219,7 +219,7 @@ struct Repairs: Sendable {
       guard !isInFlight(&state, heldSequence, isDirect, now), isDue(&state, heldSequence, isDirect, now) else {
         continue
       }
-      var candidates = holders(origin, heldSequence, state.isOffered || state.failures > 0)
+      var candidates = holders(origin, heldSequence, state.isAnnounced || state.failures > 0)
       if candidates.count > 1, let avoided = state.avoided { candidates.removeAll { $0 == avoided } }
       guard !candidates.isEmpty else {
         // No connected peer holds the entries, or a peer claimed to and then failed to deliver them. Forget the gap
@@ -234,8 +234,8 @@ struct Repairs: Sendable {
         isRepeated: state.timedOut?.peer == peer, deadline: now + timeout(failures: state.failures, isDirect),
         held: heldSequence)
       if state.timedOut?.peer == peer { state.timedOut = nil }
-      state.isOffered = false
-      state.offeredSince = nil
+      state.isAnnounced = false
+      state.announcedSince = nil
       state.isContinuing = false
       requests.append((peer, range))
       if isLossy, candidates.count > 1, range.through - range.from < Self.duplicateRequestEntriesMax {
@@ -291,17 +291,17 @@ struct Repairs: Sendable {
     if state.missingSince == nil || (!isDirect && heldSequence > state.heldWhenMissing) {
       state.heldWhenMissing = heldSequence
       state.missingSince = now
-      state.offeredSince = nil
+      state.announcedSince = nil
     }
-    if state.isOffered, state.offeredSince == nil { state.offeredSince = now }
+    if state.isAnnounced, state.announcedSince == nil { state.announcedSince = now }
     let trip = responseMicroseconds / 2 + pushMicroseconds
     // If authors push directly to all members, no batch is in flight through other peers, and the message that revealed
     // the gap was sent after the batch. So the grace period need not grow with the response time.
     let grace =
       isDirect ? Self.graceMicroseconds + pushMicroseconds : max(Self.graceMicroseconds, isLossy ? trip : 6 * trip)
-    let offerGrace = isDirect ? Self.offerGraceMicroseconds : max(Self.offerGraceMicroseconds, trip)
-    let offeredSince = isDirect && state.isOffered ? state.missingSince : state.offeredSince
+    let announcedGrace = isDirect ? Self.announcedGraceMicroseconds : max(Self.announcedGraceMicroseconds, trip)
+    let announcedSince = isDirect && state.isAnnounced ? state.missingSince : state.announcedSince
     return state.isContinuing || state.failures > 0 || state.missingSince.map { now >= $0 + grace } ?? false
-      || offeredSince.map { now >= $0 + offerGrace } ?? false
+      || announcedSince.map { now >= $0 + announcedGrace } ?? false
   }
 }

@@ -5,12 +5,12 @@ public struct MemberSet: OptionSet, Hashable, Sendable, ByteRecord {
   public let rawValue: UInt128
 
   public init(rawValue: UInt128) { self.rawValue = rawValue }
-  public init(place: Int) { rawValue = 1 << place }
+  public init(position: Int) { rawValue = 1 << position }
   /// The set of all members of a view that has `count` members.
   public init(first count: Int) { rawValue = ~(.max << count) }
 
   public var count: Int { rawValue.nonzeroBitCount }
-  public func contains(place: Int) -> Bool { rawValue >> place & 1 == 1 }
+  public func contains(position: Int) -> Bool { rawValue >> position & 1 == 1 }
 
   public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
     let low = try field { UInt64(truncatingIfNeeded: $0.rawValue) }

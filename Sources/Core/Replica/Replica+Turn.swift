@@ -114,11 +114,11 @@ extension Replica {
   /// Checks, stores and passes on what came in, and asks for what is missing.
   private mutating func takeInBatches() {
     var actions = spareActions.take()
-    var grown = incoming.drainGrown()
-    accept(grown, &actions)
+    var deliveries = incoming.drainDeliveries()
+    accept(deliveries, &actions)
     makeEntriesVisible()
-    promiseEarly(toAuthorsOf: grown, &actions)
-    incoming.spare.keep(&grown)
+    promiseEarly(toAuthorsOf: deliveries, &actions)
+    incoming.spare.keep(&deliveries)
     gossip.repair(nowMicroseconds: now.monotonicMicroseconds, held: orderedLog.heldSequence, &actions)
     emit(&actions)
   }
@@ -171,7 +171,8 @@ extension Replica {
     // The other writers' batches may overtake a new own one, whose reports wait for its commit anyway.
     let isEarly = commits.mayStart && round.awaitsWriters
     if !isCatchingUp, !isEarly,
-      orderedLog.mayApplyTentative(complete: complete, isPrompt: isPrompt, nowMicroseconds: now.monotonicMicroseconds)
+      orderedLog.mayApplyTentative(
+        complete: complete, hasFewMembers: hasFewMembers, nowMicroseconds: now.monotonicMicroseconds)
     {
       applyAhead(through: Stamp(UInt64.max), atMost: applicationsLeft(since: start))
     }
@@ -213,7 +214,7 @@ extension Replica {
   }
 
   /// Whether a turn ended before all was done that it could do.
-  var hasMoreToDo: Bool { viewStamp < gossip.frontier.final || hasBacklog || isWriter && !own.voidTails.isDone }
+  var hasMoreToDo: Bool { viewStamp < gossip.frontier.final || hasBacklog || isWriter && !own.resubmitter.isDone }
 
   // MARK: Commits
 
@@ -249,7 +250,7 @@ extension Replica {
     endIfForked(number)
     guard orderedLog.hasRecovered else { return }
     // Where much waits, batches are large, and promises that come late make entries be applied twice.
-    let isUrgent = gossip.isPrompt || gossip.collector == nil && orderedLog.tentative > Self.tentativeEntriesEager
+    let isUrgent = gossip.hasFewMembers || gossip.collector == nil && orderedLog.tentative > Self.tentativeEntriesEager
     heartbeat(force: !heads.isEmpty && isUrgent)
     checkBases()
     // A backlog gets its next slice in the next turn.

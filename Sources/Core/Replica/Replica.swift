@@ -142,7 +142,7 @@ public struct Replica: ~Copyable {
       guard case .heartbeat = message, canFinalize() else { break }
       isTurnDue = true
       // Before the batches of this turn: the reports would wait for their commit.
-      if gossip.isPrompt, orderedLog.hasRecovered, orderedLog.tentative <= Self.tentativeEntriesEager { advance() }
+      if gossip.hasFewMembers, orderedLog.hasRecovered, orderedLog.tentative <= Self.tentativeEntriesEager { advance() }
     case .linkUp(let peer, let key, let address, let ends):
       linkUp(peer, key: key, address: address, ends)
     case .linkDown(let peer): linkDown(peer)
@@ -162,7 +162,7 @@ public struct Replica: ~Copyable {
     case .stop: closeTerm()
     case .departed(let origins): membership.departed = Set(origins)
     case .keysRemoved(let accounts): revoke(accounts)
-    case .keysCompared(let areCompared): own.areKeysCompared = areCompared
+    case .keysCompared(let areCompared): own.areKeysSynced = areCompared
     case .leave: membership.leave()
     case .stay: membership.stay()
     case .logRead(let piece): receive(piece)

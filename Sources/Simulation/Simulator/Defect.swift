@@ -246,7 +246,7 @@ package enum Defect: Sendable {
     guard case .tally(var tally) = message, let me = process.replica.member,
       let place = process.replica.viewValue.members.firstIndex(where: { $0.origin == me })
     else { return message }
-    for index in tally.acks.indices where tally.acks[index].members.contains(place: place) {
+    for index in tally.acks.indices where tally.acks[index].members.contains(position: place) {
       if self == .tallyAcksForAll { tally.acks[index].members.formUnion(tally.heard) }
       if self == .collectorAcksEarly { tally.acks[index].ack.head.sequence += 1 }
     }

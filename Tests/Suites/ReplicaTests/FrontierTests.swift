@@ -71,14 +71,14 @@ import Testing
     var frontier = Frontier(view: view)
     beat(&frontier, 100)
     frontier.receive(ack(5, a), from: OriginIndex(1))
-    #expect(!frontier.look(held: { _ in 5 }) && frontier.final == .zero)
+    #expect(!frontier.wouldAdvance(held: { _ in 5 }) && frontier.final == .zero)
     frontier.receive(ack(5, a), from: OriginIndex(2))
     for _ in 0..<2 {
-      #expect(frontier.look(held: { _ in 5 }) && frontier.final == .zero && frontier.complete == .zero)
+      #expect(frontier.wouldAdvance(held: { _ in 5 }) && frontier.final == .zero && frontier.complete == .zero)
     }
     // A fork that is proven meanwhile still holds it back.
     frontier.capFinal(at: Stamp(60))
     #expect(frontier.update(held: { _ in 5 }) && frontier.final == Stamp(60) && frontier.complete == Stamp(100))
-    #expect(!frontier.look(held: { _ in 5 }) && frontier.final == Stamp(60))
+    #expect(!frontier.wouldAdvance(held: { _ in 5 }) && frontier.final == Stamp(60))
   }
 }

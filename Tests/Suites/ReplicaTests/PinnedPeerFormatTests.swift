@@ -62,7 +62,7 @@ import Testing
       clock: ClockReading(wallMilliseconds: 900))
     let asking = Heartbeat(
       view: 7, speaker: nil, beat: nil, acks: [], clock: ClockReading(wallMilliseconds: 900, leadMilliseconds: -3),
-      unheard: [two], wantsWord: true, awaited: Stamp(5))
+      unheard: [two], wantsSignature: true, awaited: Stamp(5))
     let digests = [nil, Self.hash(7)].map {
       Digest(
         view: 1, finalStamp: Stamp(99), checkpointNumber: 2, checkpointHash: Self.hash(5), appliedHash: Self.hash(6),

@@ -118,7 +118,8 @@ import Testing
       let sequence = step + generator.below(20)
       let places = table.indices.filter { _ in generator.below(4) == 0 }
       let ack = Ack(origin: OriginIndex(0), head: Head(sequence: sequence, hash: .zero))
-      let isNews = acks.count(SharedAck(ack, by: MemberSet(places.map(MemberSet.init(place:)))), quorum: count / 2 + 1)
+      let isNews = acks.count(
+        SharedAck(ack, by: MemberSet(places.map(MemberSet.init(position:)))), quorum: count / 2 + 1)
       #expect(isNews == places.contains { table[$0] < sequence })
       for place in places { table[place] = max(table[place], sequence) }
       #expect(table.indices.map(acks.sequence) == table && acks.majority == table.sorted(by: >)[count / 2])

@@ -109,7 +109,7 @@ import Testing
     let signature = try #require(Signature(bytes: Array(repeating: 9, count: Signature.byteCount)))
     let word = PeerMessage.word(SignedHeartbeat(heartbeat: heartbeat, signature: signature))
     heartbeat.unheard = [OriginIndex(2), OriginIndex(300)]
-    heartbeat.wantsWord = true
+    heartbeat.wantsSignature = true
     heartbeat.awaited = Stamp(98)
     heartbeat.clock?.leadMilliseconds = -40
     let plain = PeerMessage.heartbeat(heartbeat)

@@ -134,7 +134,7 @@ extension Replica {
     }
     // It has applied exactly as much of this node's log as was applied here.
     if let speaker = peers.speaker(of: peer) { own.confirmation.confirm(speaker) }
-    let canWait = !isPrompt && digest.bookHash == nil
+    let canWait = !hasFewMembers && digest.bookHash == nil
     guard health.state.serves,
       let mine = health.books.forDigest(
         digest.appliedHash, of: &orderedLog, canWait: canWait, units: configuration.bookUnitsPerSlice,

@@ -38,7 +38,8 @@ extension Replica {
   package var unrest: String {
     let second = audit.checkpoints.interval.number ?? 0
     return "\(orderedLog.tentative) tentative, second \(second) open, \(unpublished) unpublished, "
-      + "\(audit.publisher.pending.count) of them attestations, void tail \(own.voidTails.isDone ? "done" : "not done")"
+      + "\(audit.publisher.pending.count) of them attestations, "
+      + "void tail \(own.resubmitter.isDone ? "done" : "not done")"
   }
 
   // MARK: Closing

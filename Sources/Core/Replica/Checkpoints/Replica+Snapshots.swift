@@ -282,7 +282,7 @@ extension Replica {
       let isCovered = covers(snapshot.bases, as: newest.value)
       records = isCovered ? member : records + [.store(StoreToken(generator.next() | 1))]
     }
-    records.append(.resubmission(own.voidTails.record))
+    records.append(.resubmission(own.resubmitter.record))
     stopActingAsMember()
     let pages = newest.value.archiveRecords(after: views.value)
     effects.append(.install(snapshot, ends: ends, records: pages + records.map { ($0.key.rawValue, $0.bytes) }))

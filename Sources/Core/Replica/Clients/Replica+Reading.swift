@@ -61,7 +61,7 @@ extension Replica {
 
   /// Whether the view is so small that members say at once what others wait for. In a larger one ticks need come every
   /// 10 ms only.
-  public var isPrompt: Bool { gossip.isPrompt }
+  public var hasFewMembers: Bool { gossip.hasFewMembers }
 
   /// Everything up to here is final.
   public var finalStamp: Stamp { gossip.frontier.final }
@@ -242,7 +242,7 @@ extension Replica {
   var mayLog: Bool {
     seam(.serving, health.state.serves) && mayWrite && clock.median.isSet
       && !membership.isLeaving && standby.stoppingSinceMicroseconds == nil && !membership.isApplyingBase
-      && own.voidTails.isDone
+      && own.resubmitter.isDone
   }
 
   /// Whether this node is a writer whose clock and disk cannot contradict what it wrote before a restart.

@@ -9,7 +9,7 @@ import Primitives
 /// up its id.
 extension Replica {
   /// Whether void commands of this node wait to be resubmitted or to be answered.
-  package var hasVoidCommands: Bool { !own.voidTails.isDone || !clients.voids.isEmpty || own.catchUpStamp != nil }
+  package var hasVoidCommands: Bool { !own.resubmitter.isDone || !clients.voids.isEmpty || own.catchUpStamp != nil }
 
   mutating func reportVoid(_ batch: Batch) {
     for (place, entry) in batch.entries.enumerated() {
@@ -101,7 +101,7 @@ extension Replica {
   /// Handles an entry that becomes final while void commands wait for their resubmitted copies.
   mutating func noteFinalCopy(_ entry: Entry, _ dot: Dot, _ events: [EngineEvent]) {
     guard case .command(let command) = entry.payload else { return }
-    let void = own.voidTails.finalized(command, at: entry.stamp)
+    let void = own.resubmitter.finalized(command, at: entry.stamp)
     if case .cancel = command, let void { clients.orders.finishCancel(void, as: dot, events) }
     // A list's orders are settled together, at the last entry of the list.
     guard !command.firstDot.isNone, command.followers == 0 else { return }

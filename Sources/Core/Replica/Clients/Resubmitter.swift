@@ -148,9 +148,9 @@ extension Replica {
   /// Like `wasVoided`, but the caller writes the record, in the transaction that sets the entries aside.
   mutating func noteVoided(_ batches: [Batch]) {
     for batch in batches { reportVoid(batch) }
-    if own.areKeysCompared != nil { awaitPresent() }
+    if own.areKeysSynced != nil { awaitPresent() }
     let isOwn = mayBeOwn
-    guard let given = own.voidTails.voided(batches, isOwn: isOwn) else { return }
+    guard let given = own.resubmitter.voided(batches, isOwn: isOwn) else { return }
     for sequence in given.first...given.last {
       clients.rejections.forget(void: Dot(origin: given.origin, sequence: sequence))
     }
@@ -158,7 +158,7 @@ extension Replica {
   }
 
   private mutating func persistResubmission() {
-    let record = ViewRecord.resubmission(own.voidTails.record)
+    let record = ViewRecord.resubmission(own.resubmitter.record)
     persist(record.key.rawValue, record.bytes)
   }
 
@@ -166,13 +166,13 @@ extension Replica {
   mutating func recoverVoid(_ batch: Batch) {
     precondition(!orderedLog.hasRecovered)
     let isOwn = mayBeOwn
-    if seam(.voidTail, true) { own.voidTails.recover(batch, isOwn: isOwn) }
+    if seam(.voidTail, true) { own.resubmitter.recover(batch, isOwn: isOwn) }
   }
 
   /// After the log has been read.
   mutating func noticeLostVoidTail() {
-    let missing = own.voidTails.missing
-    guard seam(.voidTail, missing > 0), let origin = own.voidTails.origin else { return }
+    let missing = own.resubmitter.missing
+    guard seam(.voidTail, missing > 0), let origin = own.resubmitter.origin else { return }
     notify(.voidTailLost(origin, entries: missing))
   }
 
@@ -183,30 +183,30 @@ extension Replica {
   mutating func resubmitVoidTail() {
     guard hasVoidCommands else { return }
     settleVoids()
-    guard !own.voidTails.isDone else { return }
+    guard !own.resubmitter.isDone else { return }
     if hasSeenOldCopies(), knowsRemovedKeys {
       if mayWrite {
         let room = min(configuration.resubmittedPerTurnMax, tentativeRoom)
-        for item in own.voidTails.takeNext(atMost: room) { resubmit(item) }
+        for item in own.resubmitter.takeNext(atMost: room) { resubmit(item) }
       } else if !isWriter, me != nil, view.rules >= .writers {
         askWriter()
       }
     }
     var hasChanged = false
-    while let tail = own.voidTails.takeDoneTail() {
+    while let tail = own.resubmitter.takeDoneTail() {
       notify(.resubmitted(tail.record.origin, again: tail.again, told: tail.told))
       hasChanged = true
     }
-    if own.voidTails.updateRecord() || hasChanged { persistResubmission() }
+    if own.resubmitter.updateRecord() || hasChanged { persistResubmission() }
   }
 
   /// After a long absence the node first catches up: a writer may have logged copies before this node could see them.
   private mutating func hasSeenOldCopies() -> Bool {
     guard clock.median.isSet else { return false }
-    let (seen, limit) = (max(finalThrough, own.voidTails.firstStamp), Self.unseenCopyMillisecondsMax)
+    let (seen, limit) = (max(finalThrough, own.resubmitter.firstStamp), Self.unseenCopyMillisecondsMax)
     let hasSeen = seen.milliseconds + limit >= now.wallMilliseconds
     // An idle cluster makes a timestamp final only if some node waits for it.
-    own.voidTails.awaited = hasSeen ? nil : Stamp(milliseconds: now.wallMilliseconds / limit * limit)
+    own.resubmitter.awaited = hasSeen ? nil : Stamp(milliseconds: now.wallMilliseconds / limit * limit)
     return hasSeen
   }
 
@@ -214,7 +214,7 @@ extension Replica {
     // The view that made the tail void may still be on its way to the disk.
     let links = views.newestKnown.value.view.writers.compactMap { peer(of: $0) }
     guard !links.isEmpty,
-      let (commands, attempt) = own.voidTails.nextRequest(
+      let (commands, attempt) = own.resubmitter.nextRequest(
         atMost: configuration.resubmittedPerTurnMax, nowMicroseconds: now.monotonicMicroseconds)
     else { return }
     send(.voids(VoidCommands(commands.items.map(own.revocations.applied))), to: links[attempt % links.count])

@@ -57,7 +57,7 @@ package struct Revocations: Equatable, Sendable, ByteRecord, ByteMessage {
 
 extension Replica {
   /// The last `Input.keysCompared`.
-  package var areKeysCompared: Bool? { own.areKeysCompared }
+  package var areKeysSynced: Bool? { own.areKeysSynced }
 
   /// The host MUST NOT forget on disk whose key it has removed before this holds.
   package var hasStoredRevocations: Bool { commits.isDurable(own.revocationsCommit) }
@@ -65,7 +65,7 @@ extension Replica {
   /// Whether this node knows of every key that a majority had removed when its entries became void.
   ///
   /// A link that has only stalled counts as compared, and the removal may still be on its way there.
-  var knowsRemovedKeys: Bool { own.areKeysCompared.map { $0 && own.catchUpStamp == nil } ?? true }
+  var knowsRemovedKeys: Bool { own.areKeysSynced.map { $0 && own.catchUpStamp == nil } ?? true }
 
   mutating func revoke(_ accounts: [AccountID?]) {
     let (stamp, final) = (max(clock.last, Stamp(milliseconds: now.wallMilliseconds)), finalThrough)

@@ -143,7 +143,7 @@ extension Replica {
   }
 
   func isTurnToPublish(inMilliseconds ahead: UInt64 = 0) -> Bool {
-    guard !isPrompt else { return true }
+    guard !hasFewMembers else { return true }
     guard let me, let place = view.writers.firstIndex(of: me) else { return false }
     return Publisher.isTurn(of: place, among: view.writers.count, wallMilliseconds: now.wallMilliseconds + ahead)
       && !(audit.publisher.maySkipTurn(among: view.writers.count, now) && unpublished == audit.publisher.pending.count)

@@ -24,7 +24,7 @@ extension Replica {
     var count = 0
     while let final = orderedLog.finalizeNext(at: count, through: stamp) {
       orderedLog.appendToFinalRun(final, at: count)
-      if !own.voidTails.isDone || clients.rejections.followsVoids {
+      if !own.resubmitter.isDone || clients.rejections.followsVoids {
         for (offset, place) in final.positions.enumerated() {
           let index = count + offset
           noteFinalCopy(final.batch.entries[place], orderedLog.tail[index].dot, Array(orderedLog.events(ofTail: index)))
@@ -34,7 +34,7 @@ extension Replica {
         for place in final.positions {
           let events = orderedLog.events(ofTail: count)
           takeFinal(entries + place, of: final.batch, events)
-          clients.activity.note(entries + place, of: final.batch, effort: orderedLog.tail[count].ownEffort)
+          clients.activity.note(entries + place, of: final.batch, effort: orderedLog.tail[count].senderEffort)
           if clients.orders.count > 0 { clients.orders.finalized(entries[place].entryDot, events: events) }
           if clients.rejections.isFollowing(entries[place].entryDot) {
             clients.rejections.finalized(entries[place].entryDot, events: events)

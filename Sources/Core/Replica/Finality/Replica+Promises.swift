@@ -18,7 +18,8 @@ extension Replica {
     let newest = orderedLog.live.reduce(Stamp.zero) { max($0, orderedLog.logs[$1].heldStamp) }
     // A peer that waits for a time, and not for an entry, needs the newest promise.
     let needed = orderedLog.tentative > 0 ? newest : own.lastBeat?.promise ?? newest
-    sendHeartbeats(force: force || isAwaited && gossip.isPrompt && !awaitsPromise(), needed: needed, isIdle: isIdle)
+    sendHeartbeats(
+      force: force || isAwaited && gossip.hasFewMembers && !awaitsPromise(), needed: needed, isIdle: isIdle)
   }
 
   /// Whether this writer's promise in this view reaches as far as is final here. The first one after its return is held
@@ -103,12 +104,12 @@ extension Replica {
 
   /// While little is in flight in a small view, authors get a promise before their batches are synced here. An order is
   /// then final once its author and the fastest other member have it on disk.
-  mutating func promiseEarly(toAuthorsOf grown: [IncomingBatches.Growth], _ actions: inout [GossipAction]) {
-    guard grown.contains(where: { $0.author != nil }), gossip.isPrompt, gossip.authorReachesAll,
+  mutating func promiseEarly(toAuthorsOf deliveries: [IncomingBatches.Delivery], _ actions: inout [GossipAction]) {
+    guard deliveries.contains(where: { $0.author != nil }), gossip.hasFewMembers, gossip.authorReachesAll,
       orderedLog.tentative <= Self.tentativeEntriesEager, let beat = promise(isHurried: true)
     else { return }
     own.lastBeat = beat
-    for case let peer? in grown.lazy.map(\.author) {
+    for case let peer? in deliveries.lazy.map(\.author) {
       gossip.sendPromise(beat, to: peer, clock: clock.reading, &actions)
     }
   }
@@ -119,7 +120,7 @@ extension Replica {
   private var awaited: Stamp? {
     let final = viewStamp
     let others = gossip.awaitedByOthers(beyond: final)
-    let ofVoids = own.catchUpStamp ?? own.voidTails.awaited
+    let ofVoids = own.catchUpStamp ?? own.resubmitter.awaited
     guard awaitedStamp != nil || ofVoids != nil || !clients.captures.isEmpty else { return others }
     let stamps: [Stamp?] = [awaitedStamp, ofVoids, others]
     return (stamps.compactMap(\.self) + clients.captures.map(\.stamp)).filter { $0 > final }.min()

@@ -27,7 +27,7 @@ extension Replica {
     guard let me else { return round }
     (round.newest, round.final, round.applied) = (orderedLog[me].heldStamp, gossip.frontier.final, viewStamp)
     round.awaitsFinality = round.final < round.newest
-    guard gossip.isPrompt, gossip.authorReachesAll else {
+    guard gossip.hasFewMembers, gossip.authorReachesAll else {
       if isWriter { round.gossipingWriters = view.writers.count }
       return round
     }

@@ -176,7 +176,7 @@ extension Replica {
         continue
       }
       // In a large cluster the others' word comes when it is their turn.
-      let round = isPrompt ? 0 : Publisher.roundMillisecondsMax * 1_000
+      let round = hasFewMembers ? 0 : Publisher.roundMillisecondsMax * 1_000
       if micros >= since + Disputes.patienceMicroseconds + round { health.disputes.wantsCheck = true }
       kept.append(contrary)
     }

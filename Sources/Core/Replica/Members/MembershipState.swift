@@ -127,7 +127,7 @@ extension Replica {
     guard let me else {
       // A node that was removed before it could leave may have orders that nobody else has. It joins again, sends them,
       // and then leaves.
-      if membership.isLeaving, membership.former == nil, own.voidTails.isDone {
+      if membership.isLeaving, membership.former == nil, own.resubmitter.isDone {
         effects.append(.left)
       } else if mayJoin {
         askToJoin()
@@ -193,7 +193,7 @@ extension Replica {
 
   /// Whether every command that this member has taken is final. Then it loses nothing if the others remove it.
   public var areOwnCommandsFinal: Bool {
-    guard let me, own.open.isEmpty, own.sealed.isEmpty, own.voidTails.isDone else { return false }
+    guard let me, own.open.isEmpty, own.sealed.isEmpty, own.resubmitter.isDone else { return false }
     let final = orderedLog[me].final
     return orderedLog[me].batches.allSatisfy { $0.lastSequence <= final || $0.entries.attestations == $0.entries.count }
   }
@@ -201,7 +201,7 @@ extension Replica {
   mutating func isReadyToLeave(_ me: OriginIndex, _ micros: UInt64) -> Bool {
     let deadline = membership.leaveDeadlineMicroseconds ?? micros + Self.leavePatienceMicroseconds
     membership.leaveDeadlineMicroseconds = deadline
-    return orderedLog[me].final == orderedLog[me].held.sequence && own.open.isEmpty && own.voidTails.isDone
+    return orderedLog[me].final == orderedLog[me].held.sequence && own.open.isEmpty && own.resubmitter.isDone
       || micros >= deadline
   }
 

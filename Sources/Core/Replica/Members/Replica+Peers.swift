@@ -109,7 +109,7 @@ extension Replica {
     // Whether it can prove that or not, it has not confirmed this disk; nor does a claim that expires.
     if !isConfirmed, let origin = peers.origin(of: peer) { own.confirmation.withdraw(origin, holds: sequence) }
     if own.confirmation.registerClaim(sequence, from: peer, nowMicroseconds: now.monotonicMicroseconds) {
-      gossip.learn(me, exists: sequence, offered: true)
+      gossip.learn(me, exists: sequence, isAnnounced: true)
     }
   }
 

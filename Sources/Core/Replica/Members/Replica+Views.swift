@@ -121,7 +121,7 @@ extension Replica {
   private mutating func end(_ origin: OriginIndex, at cut: UInt64?) {
     guard orderedLog[origin].end != cut else { return }
     orderedLog[origin].end = cut
-    gossip.cut(origin, at: cut ?? .max)
+    gossip.endLog(origin, at: cut ?? .max)
   }
 
   // MARK: Base
@@ -136,7 +136,7 @@ extension Replica {
 
   private mutating func learn(_ value: ViewValue) {
     for origin in activeOrigins(of: value) where value.base[origin.int].sequence > 0 {
-      gossip.learn(origin, exists: value.base[origin.int].sequence, offered: true)
+      gossip.learn(origin, exists: value.base[origin.int].sequence, isAnnounced: true)
     }
   }
 
@@ -188,7 +188,7 @@ extension Replica {
     let base = views.value.base
     for origin in activeOrigins(of: views.value) where orderedLog[origin].durable < base[origin.int].sequence {
       membership.holdsBase = false
-      gossip.learn(origin, exists: base[origin.int].sequence, offered: true)
+      gossip.learn(origin, exists: base[origin.int].sequence, isAnnounced: true)
     }
   }
 
@@ -231,7 +231,7 @@ extension Replica {
   private mutating func cut(_ value: ViewValue) {
     // Settle this turn's batches first: they may be part of what is cut.
     var actions = spareActions.take()
-    accept(incoming.drainGrown(), &actions)
+    accept(incoming.drainDeliveries(), &actions)
     emit(&actions)
     // Likewise what this node took as the writer that it no longer is; nobody needs it from here on.
     if membership.former != nil || standby.isClosing { storeSealed() }

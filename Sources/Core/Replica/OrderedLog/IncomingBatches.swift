@@ -8,7 +8,7 @@ import Primitives
 struct IncomingBatches: Sendable {
   /// The batches that one log received in this event-loop iteration, and the sender of the newest batch. It also holds
   /// the log's previous end, so that the batches can be removed if a signature is bad.
-  struct Growth: Sendable {
+  struct Delivery: Sendable {
     var origin: OriginIndex
     var headBefore: Head
     var stampBefore: Stamp
@@ -19,21 +19,21 @@ struct IncomingBatches: Sendable {
     var author: PeerIndex? { source.origin == origin ? source.peer : nil }
   }
 
-  private(set) var grown: [Growth] = []
+  private(set) var deliveries: [Delivery] = []
   var duplicates: UInt64 = 0
-  var spare = Spare<Growth>()
+  var spare = Spare<Delivery>()
 
   mutating func add(_ batch: Batch, after head: Head, _ stamp: Stamp, from source: BatchSource) {
-    if let position = grown.firstIndex(where: { $0.origin == batch.origin }) {
-      grown[position].batches.append(batch)
-      grown[position].source = source
+    if let position = deliveries.firstIndex(where: { $0.origin == batch.origin }) {
+      deliveries[position].batches.append(batch)
+      deliveries[position].source = source
     } else {
-      grown.append(
-        Growth(origin: batch.origin, headBefore: head, stampBefore: stamp, source: source, batches: [batch]))
+      deliveries.append(
+        Delivery(origin: batch.origin, headBefore: head, stampBefore: stamp, source: source, batches: [batch]))
     }
   }
 
-  mutating func drainGrown() -> [Growth] { grown.isEmpty ? [] : exchange(&grown, with: spare.take()) }
+  mutating func drainDeliveries() -> [Delivery] { deliveries.isEmpty ? [] : exchange(&deliveries, with: spare.take()) }
 }
 
 /// The receive path for batches: decodes them, verifies them, and appends them to their origin's log.
@@ -124,27 +124,27 @@ extension Replica {
   ///
   /// A log is a hash chain, so the signature of its newest batch covers all earlier batches. One signature check per
   /// log and iteration is therefore enough. No batch is stored, acked, applied or forwarded before this check.
-  mutating func accept(_ grown: [IncomingBatches.Growth], _ actions: inout [GossipAction]) {
-    for growth in grown {
-      var batches = growth.batches
+  mutating func accept(_ deliveries: [IncomingBatches.Delivery], _ actions: inout [GossipAction]) {
+    for delivery in deliveries {
+      var batches = delivery.batches
       if !isSigned(batches[batches.count - 1]) {
         // The author may have signed two conflicting logs (a fork), and batches of both may have arrived together. Keep
         // the batches before the first bad signature.
         batches.removeSubrange((batches.firstIndex { !isSigned($0) } ?? 0)...)
         let last = batches.last
-        orderedLog[growth.origin].truncate(
-          to: last?.head ?? growth.headBefore, stamp: last?.lastStamp ?? growth.stampBefore)
+        orderedLog[delivery.origin].truncate(
+          to: last?.head ?? delivery.headBefore, stamp: last?.lastStamp ?? delivery.stampBefore)
         // If the author forked its log, the rejected batches may belong to the other branch. If the members have agreed
         // on that branch in a view change, discard the branch that this node holds.
-        if batches.isEmpty, awaitsMore(of: growth.origin), dropBranch(of: growth.origin) { continue }
-        if !searchFork(of: growth.origin, with: growth.source.peer, isOnProbation: true) {
-          refuse(growth.source.peer, badSignatureOf: growth.origin, reason: "batch with a bad signature")
+        if batches.isEmpty, awaitsMore(of: delivery.origin), dropBranch(of: delivery.origin) { continue }
+        if !searchFork(of: delivery.origin, with: delivery.source.peer, isOnProbation: true) {
+          refuse(delivery.source.peer, badSignatureOf: delivery.origin, reason: "batch with a bad signature")
         }
       }
       for batch in batches {
         append(batch)
-        arrivals.recordArrival(batch, from: growth.source.origin, clock.ownMilliseconds)
-        gossip.offer(batch, from: growth.source.peer, &actions)
+        arrivals.recordArrival(batch, from: delivery.source.origin, clock.ownMilliseconds)
+        gossip.offer(batch, from: delivery.source.peer, &actions)
       }
     }
   }

@@ -39,7 +39,7 @@ struct OrderedLog: ~Copyable {
   private var retiredEntries: UInt64 = 0
   /// The maximum number of final batches that stay in memory for each origin.
   var retainedBatchesMax = OriginLog.retainedBatchesDefault
-  private(set) var tail = ApplicationTail()
+  private(set) var tail = TentativeTail()
   private(set) var tape = EventTape()
   /// The total estimated cost (`Effort`) of all applied entries.
   private(set) var effort = 0
@@ -243,9 +243,9 @@ struct OrderedLog: ~Copyable {
         let (all, foreign) = (work &- before.work, foreignWork &- before.foreignWork)
         let spent = Effort.of(work: all, words: tape.end &- before.tape)
         tail.append(
-          Application(
+          TentativeEntry(
             key: entry.pointee.key, sequence: sequence, mark: before.mark, tapeStart: before.tape, effortStart: effort,
-            ownEffort: foreign == 0 ? spent : spent - spent * Int(foreign) / Int(max(all, foreign))))
+            senderEffort: foreign == 0 ? spent : spent - spent * Int(foreign) / Int(max(all, foreign))))
         effort &+= spent
         position += 1
       }
@@ -308,12 +308,12 @@ struct OrderedLog: ~Copyable {
   /// Returns false during the pause after a rollback. Also returns false while the backlog is so large that late
   /// entries would roll most of it back; `complete` will soon pass those entries anyway. If `complete` stalls beyond a
   /// timeout, the backlog is applied regardless.
-  /// - Parameter isPrompt: false in a large cluster, where `complete` advances less often under load. The timeout is
-  ///   then longer.
-  mutating func mayApplyTentative(complete: Stamp, isPrompt: Bool, nowMicroseconds now: UInt64) -> Bool {
+  /// - Parameter hasFewMembers: false in a large cluster, where `complete` advances less often under load. The timeout
+  ///   is then longer.
+  mutating func mayApplyTentative(complete: Stamp, hasFewMembers: Bool, nowMicroseconds now: UInt64) -> Bool {
     guard now >= tentativePausedUntil else { return false }
     if complete != completeSeen.stamp { completeSeen = (complete, now) }
-    let wait = isPrompt ? Self.completionMicroseconds : Self.slowCompletionMicroseconds
+    let wait = hasFewMembers ? Self.completionMicroseconds : Self.slowCompletionMicroseconds
     return now >= completeSeen.microseconds + wait || unapplied <= Self.eagerUnappliedMax
   }
 

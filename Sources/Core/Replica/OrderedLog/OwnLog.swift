@@ -19,7 +19,7 @@ struct OwnLog: Sendable {
   private(set) var hasSentBeat = false
   /// Resubmits the commands that this node had logged, but that a view change discarded when it truncated the node's
   /// log.
-  var voidTails: Resubmitter
+  var resubmitter: Resubmitter
   /// The time at which this node learnt that a view change had discarded some of its entries. Clients may have retried
   /// those commands on other nodes. So the node waits until all entries up to this time are final before it reports the
   /// outcomes. Nil if it is not waiting.
@@ -30,14 +30,14 @@ struct OwnLog: Sendable {
   var revocationsCommit: CommitNumber = 0
   /// Whether this node has synchronised the accounts' API keys with its peers, and so knows which keys were revoked. It
   /// must know that before it resubmits discarded orders. Nil if this node does not share keys with its peers.
-  var areKeysCompared: Bool?
+  var areKeysSynced: Bool?
   var confirmation = DiskConfirmation()
   var term = Term.plain
   var queuePace = QueuePace()
 
   init(_ origin: OriginIndex?, _ record: ResubmissionRecord) {
     open = BatchBuilder(origin: origin ?? OriginIndex(0), firstSequence: 1)
-    voidTails = Resubmitter(record)
+    resubmitter = Resubmitter(record)
   }
 
   mutating func begin(_ origin: OriginIndex, after sequence: UInt64) {

@@ -39,7 +39,7 @@ extension Replica {
   mutating func timeMembers() {
     guard let me, view.rules >= .writers else { return }
     writers.lag.advance(nowMicroseconds: now.monotonicMicroseconds)
-    if !gossip.isPrompt { timePromises(me) }
+    if !gossip.hasFewMembers { timePromises(me) }
     guard isWriter else { return writers.lag.end() }
     guard !views.isWedged else { return writers.lag.interrupt() }
     if let round = writers.lag.round {

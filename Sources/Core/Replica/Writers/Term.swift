@@ -50,7 +50,7 @@ extension Replica {
   // MARK: Ahead of the disk
 
   /// In a larger view the way to the others counts for more than a disk, and a crash of all would take many renewals.
-  private var gainsAhead: Bool { view.members.count > 1 && gossip.isPrompt }
+  private var gainsAhead: Bool { view.members.count > 1 && gossip.hasFewMembers }
 
   /// A term that is over takes an origin, and a member without one cannot write. Half are left for joins.
   var hasOriginsToSpare: Bool { register.count < views.value.originsMax / 2 }

@@ -44,7 +44,7 @@ final class KeySharing: NodePart, @unchecked Sendable {
     }
     let now = NIODeadline.now()
     let areCompared = replica.hasVoidCommands && hasKeysOfPeers(keyExchange)
-    if replica.areKeysCompared != areCompared { driver.input(.keysCompared(areCompared)) }
+    if replica.areKeysSynced != areCompared { driver.input(.keysCompared(areCompared)) }
     // In the file a removal replaces its key, and does not name the account.
     keyExchange.tend(replica.viewValue, mayStore: replica.hasStoredRevocations || phase.outage != nil, now: now)
     guard !keyExchange.calls.isEmpty else { return }

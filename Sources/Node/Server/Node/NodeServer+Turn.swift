@@ -101,7 +101,7 @@ extension NodeServer {
       if replica.mayDoze, !hasWorkForTicks { return Int64(Replica.dozeMicroseconds / 1_000) }
       if replica.isAtEase { return ReplicaDriver.idleTickMilliseconds }
     }
-    return replica.isPrompt ? ReplicaDriver.tickMilliseconds : Self.slowTickMilliseconds
+    return replica.hasFewMembers ? ReplicaDriver.tickMilliseconds : Self.slowTickMilliseconds
   }
 
   /// Whether something besides the replica advances one step with each tick.

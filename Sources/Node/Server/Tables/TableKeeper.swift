@@ -142,7 +142,7 @@ final class TableKeeper {
     guard !report.isAwake else { return }
     let lacking = isBehind ? .max : backlog.count(after: report.tables.auditPosition)
     if lacking == 0 { lastRun = now }
-    let isTrickle = !replica.isPrompt && lacking <= Self.trickle.entriesMax && report.lock == nil
+    let isTrickle = !replica.hasFewMembers && lacking <= Self.trickle.entriesMax && report.lock == nil
     let linger = TimeAmount.milliseconds(isTrickle ? Self.trickle.lingerMilliseconds : Self.lingerMilliseconds)
     let isRunFull = lacking >= min(AuditWriter.runItems, backlogMax / 6) || backlog.words >= AuditWriter.runWords
     let isRunDue = lacking > 0 && (isUrgent || isRunFull || now - lastRun >= linger)

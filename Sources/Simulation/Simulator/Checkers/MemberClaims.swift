@@ -34,6 +34,6 @@ struct MemberClaims {
   private init(_ tally: Tally, of collector: OriginIndex, place: Int) {
     (view, speaker) = (tally.view, collector)
     beats = tally.beats.filter { $0.writer == collector }.map { ($0.promise, $0.sequence) }
-    acks = tally.acks.filter { $0.members.contains(place: place) }.map(\.ack)
+    acks = tally.acks.filter { $0.members.contains(position: place) }.map(\.ack)
   }
 }

@@ -42,7 +42,7 @@ struct TallyChecker: Checker {
         WriterBeat(writer: speaker, promise: promise, sequence: sequence))
     }
     for ack in claims.acks {
-      sentByView[claims.view, default: Sent()].acks[ack, default: []].formUnion(MemberSet(place: place))
+      sentByView[claims.view, default: Sent()].acks[ack, default: []].formUnion(MemberSet(position: place))
     }
   }
 

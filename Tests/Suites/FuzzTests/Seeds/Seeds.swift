@@ -112,7 +112,7 @@ extension Seeds {
         Heartbeat(
           view: 3, speaker: OriginIndex(1), beat: nil, acks: [],
           clock: ClockReading(wallMilliseconds: 1_700_000_000_000),
-          unheard: [OriginIndex(0), OriginIndex(300)], wantsWord: true, awaited: Stamp(1 << 40))),
+          unheard: [OriginIndex(0), OriginIndex(300)], wantsSignature: true, awaited: Stamp(1 << 40))),
       .word(
         SignedHeartbeat(
           heartbeat: Heartbeat(
@@ -130,7 +130,8 @@ extension Seeds {
           view: 3, turn: 300, heard: MemberSet(first: 128), awaited: Stamp(900),
           beats: [WriterBeat(writer: OriginIndex(300), promise: Stamp(800), sequence: 5)],
           acks: [
-            SharedAck(Ack(origin: OriginIndex(300), head: Head(sequence: 5, hash: Self.hash)), by: MemberSet(place: 70))
+            SharedAck(
+              Ack(origin: OriginIndex(300), head: Head(sequence: 5, hash: Self.hash)), by: MemberSet(position: 70))
           ])),
       .snapshot(.query), .snapshot(.request(hash: Self.hash, offset: UInt64(Limits.snapshotPieceBytes))),
       .snapshot(.piece(hash: Self.hash, offset: 0, bytes: [1, 2, 3])),

@@ -1,7 +1,7 @@
 import Primitives
 
 /// The record of one entry that is applied to the book but not final, with the positions needed to roll it back.
-struct Application: Sendable {
+struct TentativeEntry: Sendable {
   var key: OrderKey
   var sequence: UInt64
   /// The position of the engine's undo log before this entry was applied.
@@ -12,7 +12,7 @@ struct Application: Sendable {
   var effortStart: Int
   /// The part of this entry's estimated CPU cost (`Effort`) that is charged to the account that sent it. It excludes
   /// work for other accounts, such as triggering their stop orders and expiring their orders.
-  var ownEffort: Int
+  var senderEffort: Int
   var dot: Dot { Dot(origin: key.origin, sequence: sequence) }
 }
 
@@ -20,8 +20,8 @@ struct Application: Sendable {
 ///
 /// Every entry passes through this buffer, so it uses raw memory. A `Deque` would make a copy-on-write check on each
 /// operation, although the buffer is never shared.
-struct ApplicationTail: ~Copyable {
-  private var ring: UnsafeMutablePointer<Application>
+struct TentativeTail: ~Copyable {
+  private var ring: UnsafeMutablePointer<TentativeEntry>
   private var mask: Int
   private var start = 0
   private(set) var count = 0
@@ -35,9 +35,9 @@ struct ApplicationTail: ~Copyable {
   deinit { ring.deallocate() }
 
   var isEmpty: Bool { count == 0 }
-  var first: Application? { isEmpty ? nil : self[0] }
+  var first: TentativeEntry? { isEmpty ? nil : self[0] }
 
-  @inline(__always) subscript(index: Int) -> Application {
+  @inline(__always) subscript(index: Int) -> TentativeEntry {
     unsafeAddress {
       precondition(UInt(bitPattern: index) < UInt(bitPattern: count), "no such entry is tentative")
       return UnsafePointer(ring + (start &+ index) & mask)
@@ -45,9 +45,9 @@ struct ApplicationTail: ~Copyable {
   }
 
   /// - Complexity: O(1); O(count) when the ring doubles.
-  @inline(__always) mutating func append(_ application: Application) {
+  @inline(__always) mutating func append(_ entry: TentativeEntry) {
     if count > mask { grow() }
-    (ring + (start &+ count) & mask).initialize(to: application)
+    (ring + (start &+ count) & mask).initialize(to: entry)
     count &+= 1
   }
 
@@ -66,7 +66,7 @@ struct ApplicationTail: ~Copyable {
   mutating func removeAll() { count = 0 }
 
   @inline(never) private mutating func grow() {
-    let wider = UnsafeMutablePointer<Application>.allocate(capacity: 2 * (mask + 1))
+    let wider = UnsafeMutablePointer<TentativeEntry>.allocate(capacity: 2 * (mask + 1))
     for index in 0..<count { (wider + index).initialize(to: self[index]) }
     ring.deallocate()
     ring = wider
