@@ -145,8 +145,9 @@ extension AllReport {
     if !comparisonParagraphs.isEmpty {
       page += [
         "## Rounds of throughput and latency",
-        "These are the rounds behind the [summary's tables](README.md#throughput-and-latency). The other columns are "
-          + "medians. Latency and CPU use at a fixed rate are in the summary.", roundDetails.markdown,
+        "This table has the throughput of each round behind the [summary's tables](README.md#throughput-and-latency). "
+          + "Its other figures are medians. Latency and CPU use at a fixed rate are in the summary.",
+        roundDetails.markdown,
       ]
     }
     let shown = Self.sections.flatMap(\.steps).compactMap(step)

@@ -79,8 +79,8 @@ extension Gossip {
   }
 
   private mutating func isDue(_ own: OwnProgress, at index: Int, _ now: UInt64) -> Bool {
-    // A writer that has not sent a timestamp promise (`Beat`) yet uses the fast heartbeat interval. Its peers need its
-    // clock reading before they can promise a timestamp themselves.
+    // A writer uses the fast heartbeat interval until it has sent this peer a timestamp promise (`Beat`). The peer
+    // needs this node's clock reading before it can promise a timestamp itself.
     let isUpdate = peers[index].promiseSent == .zero && me.map(view.isWriter) == true || hasUpdate(own, for: index)
     let interval =
       isUpdate

@@ -33,9 +33,9 @@ extension Gossip {
   /// so, it must not yet judge a silent writer to be late, because the next collector may still hear from that writer.
   package var awaitsNextCollector: Bool { collecting?.hasOwnTally == true && !hasFallenBack }
 
-  /// If this node is collecting the writers' heartbeats, and more has become final since it last sent the merged result
-  /// (a tally), makes the next tally due at once. Call it when something that the other writers wait for has become
-  /// final.
+  /// Makes the next tally (the writers' merged heartbeats) due as soon as the rate limit allows. Does nothing unless
+  /// this node merges the heartbeats, and finality has advanced since its last tally. Call it when something that the
+  /// other writers wait for has become final.
   package mutating func markTallyUrgent() {
     guard collecting?.isCollector == true, frontier.final > collecting?.lastTally?.final ?? .zero else { return }
     collecting?.isUrgent = true

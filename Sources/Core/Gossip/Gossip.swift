@@ -138,9 +138,9 @@ public struct Gossip: Sendable {
 
   public var connectedMembers: Int { peers.indices.count { peers[$0].isConnected && peers[$0].isMember } }
 
-  /// The latest time since which this node has heard from a majority of the members (counting itself) in this view. If
-  /// heartbeats arrive merged in tallies, the result is backdated by `tallyHeardWindowMicroseconds`, because a tally's
-  /// report that a member is alive may already be that old.
+  /// When this node last had contact with a quorum in this view, counting itself: it has heard from a majority of the
+  /// members at or after this time. If heartbeats arrive merged in tallies, the result is backdated by
+  /// `tallyHeardWindowMicroseconds`, because a tally's report that a member is alive may already be that old.
   /// - Returns: nil if too few connected members have been heard in this view, or if a peer is in a later view.
   package func majorityHeardMicroseconds(now: UInt64) -> UInt64? {
     withUnsafeTemporaryAllocation(of: UInt64.self, capacity: peers.count + 1) { buffer in

@@ -15,7 +15,8 @@ struct LogAcks: Sendable {
     counted.last { $0.members.contains(position: position) }?.ack.head.sequence ?? 0
   }
 
-  /// - Returns: whether the ack is higher than the previous ack of at least one of its members.
+  /// Counts an ack towards the quorum.
+  /// - Returns: whether any of `shared.members` had not acked this far before.
   mutating func count(_ shared: SharedAck, quorum: Int) -> Bool {
     let sequence = shared.ack.head.sequence
     let members = shared.members.subtracting(counted.members(reaching: sequence))
@@ -30,7 +31,8 @@ struct LogAcks: Sendable {
     return true
   }
 
-  /// - Returns: whether the ack is higher than the previous ack of at least one of its members.
+  /// Buffers an ack of entries that this node does not hold yet.
+  /// - Returns: whether any of `shared.members` had not acked this far before.
   mutating func bufferEarly(_ shared: SharedAck) -> Bool {
     let sequence = shared.ack.head.sequence
     let known = counted.members(reaching: sequence).union(early.members(reaching: sequence))

@@ -79,8 +79,9 @@ public struct Heartbeat: Equatable, Sendable, ByteRecord {
   /// Asks the receiver to sign its heartbeats so that they can be relayed, because some node does not receive them
   /// directly.
   public var wantsSignature: Bool
-  /// Read requests on the sender wait until all entries up to this timestamp are final. So the receiver should promise
-  /// to log nothing more up to this timestamp, even if it is idle. Zero if no request is waiting.
+  /// The next timestamp that the sender or one of its peers needs to become final, for example for a read. The receiver
+  /// should promise to log nothing more up to it, even if it is idle. Zero if nothing waits. Also zero while the sender
+  /// has tentative entries, because all writers then promise anyway.
   public var awaited: Stamp
   /// Asks the receiver to send its heartbeats directly to the sender, not only through the writer that merges them (see
   /// `Tally`). The sender asks when tallies stop, when a link is silent, or when it needs its peers' clock readings.

@@ -194,8 +194,9 @@ struct Repairs: Sendable {
   /// - Parameters:
   ///   - isDirect: the cluster is small, so authors push directly to all members.
   ///   - held: returns the highest contiguous sequence number that this node holds of an origin's log.
-  ///   - holders: returns, in ascending order, the connected peers that hold an origin's log beyond a given sequence
-  ///     number. Its Boolean argument is true if the entries were announced, or if an earlier request for them failed.
+  ///   - holders: returns the peers to ask for an origin's entries beyond a sequence number, in ascending order. Its
+  ///     Boolean argument asks it to prefer gossip neighbours, and is true if the entries were announced or an earlier
+  ///     request failed.
   mutating func dueRequests(
     nowMicroseconds now: UInt64, isDirect: Bool, held: (OriginIndex) -> UInt64,
     holders: (OriginIndex, UInt64, Bool) -> [PeerIndex],

@@ -64,7 +64,7 @@ public struct Tally: Equatable, Sendable, ByteRecord {
   public var turn: UInt64
   /// The sender itself, and the writers from which it has recently received a heartbeat or a tally directly.
   public var heard: MemberSet
-  /// Read requests on the sender wait until all entries up to this timestamp are final; see `Heartbeat.awaited`.
+  /// The next timestamp that some node needs to become final; see `Heartbeat.awaited`.
   public var awaited: Stamp
   /// The writers' promises to log nothing more up to a timestamp. Each writer has up to two: its newest promise whose
   /// preceding entries a majority has acked, followed by its newest promise overall.
