@@ -86,8 +86,8 @@ struct GrowthReport: BenchReport, Sendable {
       }
       fields.add("tables_bytes", "bytes written to SQLite per operation") { $0.perOperation(\.tablesBytes) }
       fields.table.note =
-        "The bytes include SQLite's write-ahead log and its main file, which also holds the stored log and "
-        + "snapshots. They exclude Rialto's journal."
+        "'Bytes written to SQLite' counts writes to its write-ahead log and to its main file, which also holds the "
+        + "stored log and snapshots. It excludes writes to Rialto's journal."
       fields.table.charts = [
         Chart(
           picture: "growth", title: "The cost of an operation as the history grows", x: ["orders"],

@@ -318,8 +318,8 @@ extension ReplicateReport {
     }
     fields.table.show("title", "settings", .text)
     fields.table.note =
-      "At peak throughput, each peer is measured twice: with values of 100 bytes, and with small values, which are as "
-      + "large as an order on Rialto's network."
+      "The peak throughput of each other system is measured twice: with values of 100 bytes, and with small values, "
+      + "the size of an order on Rialto's network."
     fields.table.rows = { result in
       var copies = ["writes_per_second": "orders_per_second", "cpu_ns_per_write": "cpu_ns_per_order"]
       // At the peak the other systems have none of these.

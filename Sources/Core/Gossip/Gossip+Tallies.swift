@@ -29,8 +29,9 @@ extension Gossip {
       && !repairs.isLossy && configuration.pushMicroseconds == 0
   }
 
-  /// Whether this writer was the last to collect and merge the heartbeats, and has not fallen back to direct ones. If
-  /// so, it must not yet judge a silent writer to be late, because the next collector may still hear from that writer.
+  /// Whether this node sent the most recent tally (merged heartbeats), and has not fallen back to direct heartbeats. If
+  /// so, it must not yet judge a silent writer to be late: writers take turns at collecting, and the next collector may
+  /// still hear from that writer.
   package var awaitsNextCollector: Bool { collecting?.hasOwnTally == true && !hasFallenBack }
 
   /// Makes the next tally (the writers' merged heartbeats) due as soon as the rate limit allows. Does nothing unless

@@ -9,9 +9,9 @@ package enum Effort {
   static let ordinaryMax = 2 * ofCommand
   /// The budget for applying entries in one event-loop iteration. Cheap entries count at a discount; see `charge`.
   static let perTurnMax = 65_536
-  /// The effort limit for entries that are applied ahead of finality, because a single event-loop iteration may have to
-  /// undo, reapply or finalise all of them. While finality is stalled, only effort beyond `ordinaryMax` per entry
-  /// counts.
+  /// The limit on the total effort of the entries that are applied but not final. It equals the budget of one event-
+  /// loop iteration, which may have to undo, reapply or finalise them all. While finality is stalled, only effort
+  /// beyond `ordinaryMax` per entry counts.
   static let aheadMax = perTurnMax
   /// The effort limit for the dry runs of one event-loop iteration. A dry run applies commands and rolls them back to
   /// learn their cost. A dry run stores and sends nothing, so this limit is higher than `perTurnMax`.
