@@ -59,6 +59,7 @@ import Testing
     let flipped = try #require(output.firstMatch(of: /filled quantity of order (\d+-\d+)/)?.1, "\(output)")
     #expect(output.firstMatch(of: /\norder +(\S+)/)?.1 == flipped, "\(output)")
     #expect(Set(output.matches(of: /n[12]  ([0-9a-f]{16})\n/).map(\.1)).count == 2, "\(output)")
+    #expect(output.contains("the same book and fills before the bit flip\n"), "\(output)")
     #expect(output.hasSuffix("diff now finds both equal\n"), "\(output)")
   }
 

@@ -48,7 +48,7 @@ import Testing
     }
     let first = status("n1", view: 3, hears: ["n2"])
     #expect(HealProgress.obstacle(among: [first, status("n2", view: 3, hears: ["n1"])]) == nil)
-    #expect(HealProgress.obstacle(among: [first, status("n2", view: 2, hears: [])]) == "n2 has not rejoined yet")
+    #expect(HealProgress.obstacle(among: [first, status("n2", view: 2, hears: [])]) == "n2 is not in view 3 yet")
     #expect(HealProgress.obstacle(among: [first, status("n2", view: 3, hears: [])]) == "n2 is not connected to n1")
     var busy = status("n2", view: 3, hears: ["n1"])
     busy.ready = false

@@ -144,7 +144,8 @@ struct ClusterSummary {
       missing > 0 ? "acknowledged entries are MISSING" : nil,
       audit?.isConserved == false ? "the audit of the money FAILED" : nil,
     ]
-    return (["yes, " + same] + faults.compactMap { $0 }).joined(separator: ", but ")
+    let time = corruption == nil ? "" : " before the bit flip"
+    return (["yes, " + same + time] + faults.compactMap { $0 }).joined(separator: ", but ")
   }
 
   private var throughputText: String {

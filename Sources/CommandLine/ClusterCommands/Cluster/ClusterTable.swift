@@ -42,9 +42,11 @@ struct ClusterTable: Sendable {
         continue
       }
       let status = node.reading.status
+      // The two sides of a partition still agree at their last common checkpoint, although their current books differ.
+      let verdict = node.verdict.rawValue + (node.checkpoint.map { " at checkpoint \($0.number)" } ?? "")
       table.add([
         name, status.entries.grouped, status.orders.grouped, status.fills.grouped, status.lagMilliseconds.grouped,
-        String(node.bookHash?.prefix(8) ?? "-"), node.verdict == .unknown ? "" : node.verdict.rawValue,
+        String(node.bookHash?.prefix(8) ?? "-"), node.verdict == .unknown ? "" : verdict,
       ])
     }
     table.note()

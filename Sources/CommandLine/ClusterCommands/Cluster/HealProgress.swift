@@ -52,7 +52,8 @@ struct HealProgress {
     for status in statuses {
       let others = statuses.map(\.name).filter { $0 != status.name }
       let unheard = others.filter { name in !status.peers.contains { $0.name == name && $0.connected } }
-      if status.view < view || status.origin == nil { return "\(status.name) has not rejoined yet" }
+      if status.origin == nil { return "\(status.name) has not rejoined yet" }
+      if status.view < view { return "\(status.name) is not in view \(view) yet" }
       if let awaited = status.awaited { return "\(status.name) waits for \(awaited)" }
       if !unheard.isEmpty { return "\(status.name) is not connected to \(unheard.joined(separator: ", "))" }
       if status.isWedged { return "a view change is in progress" }

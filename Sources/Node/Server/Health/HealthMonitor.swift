@@ -158,7 +158,8 @@ final class HealthMonitor {
     if leave.isHandingOver { return refusal("this node is stopping; send orders to another member") }
     if leave.isUnderWay { return refusal("this node is leaving the cluster; send orders to another member") }
     if let awaited = replica.awaitedNodes(now) {
-      return refusal("this node takes no orders before it hears from \(awaited); start what is down")
+      return refusal(
+        "this node takes no orders before it hears from \(awaited); start what is down, or repair the network")
     }
     if replica.isClusterFull { return refusal("\(Notice.clusterFull); send orders to a member") }
     if replica.member == nil {
