@@ -37,8 +37,7 @@ public struct Frontier: Sendable {
   private var isDirty = true
   private var heldBefore: UInt64 = 0
   public private(set) var final: Stamp
-  /// The timestamps up to which entries will be final, and will all have arrived, after the next `update`. The upper
-  /// limit `cap` is not applied to them yet.
+  /// The values that `final` and `complete` will have after the next `update`, before `cap` limits `final`.
   private var reached: (final: Stamp, complete: Stamp)
 
   /// The maximum number of a member's timestamp promises (`Beat`) that can wait for their entries to arrive and be

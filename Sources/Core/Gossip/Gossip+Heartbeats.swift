@@ -5,12 +5,14 @@ import Primitives
 /// The local state from which a node builds its heartbeats.
 package struct OwnProgress: Sendable {
   package var beat: Beat?
-  /// The position up to which this node's disk holds each log that may still grow, sorted by origin.
+  /// The position up to which this node acks each writer's log, sorted by origin. Acked entries are on disk, but the
+  /// disk may hold more (see `OriginLog.acked`). Empty while this node must send no acks.
   package var durable: [(origin: OriginIndex, head: Head)] = []
   /// Entries or other work are waiting for this node to promise that it will log nothing more at or below this
   /// timestamp.
   package var promiseNeeded = Stamp.zero
-  /// Read requests on this node wait until all entries up to this timestamp are final. Zero if no request is waiting.
+  /// The next timestamp that this node or a peer needs to become final, for example to answer a read. Zero if there is
+  /// none. Also zero while any entry is tentative, because all writers then promise anyway.
   package var awaited = Stamp.zero
   /// Whether no entry is waiting to become final.
   package var isIdle = true

@@ -215,9 +215,9 @@ extension Gossip {
 
   // MARK: Pending pushes
 
-  /// Sends the buffered batches, announcements and prunes (requests to stop pushing) that are due. These messages may
-  /// refer to this node's own batches that are not on disk yet. The caller must hold the messages back until those
-  /// batches are on disk.
+  /// Appends a send action to `actions` for each buffered batch, announcement and prune (request to stop pushing) that
+  /// is due. These messages may refer to this node's own batches that are not on disk yet, so the caller must not send
+  /// them until those batches are on disk.
   public mutating func flush(nowMicroseconds now: UInt64, _ actions: inout [GossipAction]) {
     guard !authorReachesAll else {
       guard configuration.pushMicroseconds > 0 else { return }

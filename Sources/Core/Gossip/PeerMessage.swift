@@ -46,7 +46,7 @@ public enum PeerMessage: Equatable, Sendable {
   case vector(VersionVector)
   case addresses([AddressRecord])
   case served(origin: OriginIndex, through: UInt64)
-  /// "Announce the batches of these origins to me from now on: I get them sooner from others."
+  /// "Stop pushing the batches of these origins to me, and only announce them: I get them sooner from others."
   case prune([OriginIndex])
   /// "Push the batches of these origins to me again."
   case graft([OriginIndex])

@@ -306,7 +306,8 @@ extension Gossip {
 
   // MARK: This node's signed heartbeat
 
-  /// Whether any connected peer has asked this node for signed heartbeats, because some node does not hear it directly.
+  /// Whether a connected peer has asked for this node's signed heartbeats, to relay them to a node that cannot hear
+  /// this node directly.
   public var isAskedForSignedHeartbeat: Bool {
     peers.indices.contains { peers[$0].requestsReceived.wantsSignature && peers[$0].isConnected }
   }
@@ -314,7 +315,7 @@ extension Gossip {
   /// Signs a heartbeat with this node's `Beat` and acks, if they have changed. Sends it to the peers that have asked
   /// for it in order to relay it.
   /// - Parameters:
-  ///   - durable: the position on disk of each log that may still grow, as in `OwnProgress`.
+  ///   - durable: the position up to which this node acks each writer's log, as in `OwnProgress`.
   ///   - sign: signs a heartbeat. Normally called at most every 10 ms; see `Relay.mustSign`.
   public mutating func relaySignedHeartbeat(
     beat: Beat?, durable: [(origin: OriginIndex, head: Head)], clock: ClockReading, nowMicroseconds now: UInt64,

@@ -408,8 +408,8 @@ struct OrderedLog: ~Copyable {
   mutating func finalizeNext(at index: Int, through stamp: Stamp) -> FinalEntries? {
     guard index < tail.count, tail[index].key.stamp <= stamp else { return nil }
     if index == 0, keepsFinalRun, finalRun.isEmpty {
-      // When order history collects a long `finalRun`, it keeps the buffer too, so the next `finalRun` starts with no
-      // capacity. Reserve the capacity in one step.
+      // `takeFinalRun` hands the buffer of `finalRun` to the history tables, which do not give a large buffer back. So
+      // `finalRun` may have no capacity here. Reserve it in one step.
       finalRun.reserve(items: tailIndex(above: OrderKey(stamp: stamp, origin: OriginIndex(.max))))
     }
     let origin = tail[index].key.origin
