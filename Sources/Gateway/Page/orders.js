@@ -23,7 +23,7 @@ const reasonWords = {
   UNFILLED_FOK_ORDER_EXPIRED: "it could not fill completely", OCO_TRIGGER: "the other leg traded, triggered or closed",
   OTO_PHASE_ONE_EXPIRED: "the first order closed unfilled", RELEASE_UNFUNDED: "insufficient balance on activation",
   RELEASE_REFUSED: "rejected on activation", REJECTED: "rejected on activation",
-  LEG_PRICES: "the last trade is not between the legs", TOO_MANY_STEPS: "it reached the limit of fills per order",
+  LEG_PRICES: "the last trade is not between the legs", TOO_MANY_STEPS: "it reached the limit on matching work",
   STOPS_WAITING: "triggered stops of other accounts have priority",
 };
 const listWords = { OCO: "OCO", OTO: "OTO", OTOCO: "bracket" };
