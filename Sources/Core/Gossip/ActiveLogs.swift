@@ -7,8 +7,8 @@ public struct ActiveLogs: Equatable, Sendable, ByteRecord {
   /// The number of origins (log authors) that the sender knows, including those whose logs have ended and are omitted
   /// from `ends`.
   public var originCount: Int
-  /// For each log, the highest contiguous sequence number that the sender holds, even if that is 0. Sorted by origin.
-  /// Omits the logs that have ended for good and that the sender holds entirely.
+  /// For each log, the sequence number up to which the sender acks it, even if that is 0. Sorted by origin. Omits the
+  /// logs that have ended for good and that the sender holds entirely.
   public var ends: [Dot]
 
   public init(originCount: Int, ends: [Dot]) {
@@ -22,8 +22,8 @@ public struct ActiveLogs: Equatable, Sendable, ByteRecord {
     try field.require(zip(ends, ends.dropFirst()).allSatisfy { $0.origin < $1.origin }, "active logs")
   }
 
-  /// The last sequence number that the sender holds of an origin's log. Nil if the sender omitted that log because it
-  /// has ended for good and the sender holds all of it.
+  /// The sequence number up to which the sender acks an origin's log. Nil if the sender omitted that log because it has
+  /// ended for good and the sender holds all of it.
   public subscript(origin: OriginIndex) -> UInt64? {
     let position = ends.leadingCount { $0.origin < origin }
     if position < ends.count, ends[position].origin == origin { return ends[position].sequence }

@@ -23,8 +23,8 @@ struct Collecting: Sendable {
   /// writer moves on to the next collector after this long. This is longer than a normal turn, so a partitioned writer
   /// falls behind in the rotation and never runs ahead.
   static let turnMicrosecondsMax: UInt64 = 1_000_000
-  /// The interval between two tallies (merged heartbeats) when nothing has changed: `busyMicroseconds` while entries
-  /// wait to become final, and `idleMicroseconds` otherwise.
+  /// The interval between two tallies (merged heartbeats) when nothing has changed: `idleMicroseconds` while the node
+  /// is idle (see `OwnProgress.isIdle`), and `busyMicroseconds` otherwise.
   static let busyMicroseconds: UInt64 = 50_000
   static let idleMicroseconds: UInt64 = 200_000
   /// The bounds of the timeout for a tally (the writers' merged heartbeats). Within them, the timeout is three times

@@ -124,7 +124,7 @@ public struct Frontier: Sendable {
 
   /// Whether a writer has promised to log nothing more at or below `stamp`, and this node holds all entries that the
   /// writer had logged before that promise.
-  /// - Parameter held: the highest contiguous sequence number that this node holds of the writer's log.
+  /// - Parameter held: how far this node holds the writer's log, without quarantined entries, as in `update`.
   public func hasPromised(_ stamp: Stamp, _ writer: OriginIndex, held: UInt64) -> Bool {
     guard let position = memberPosition(writer) else { return false }
     return usable[position].promise >= stamp
@@ -135,8 +135,8 @@ public struct Frontier: Sendable {
     _ = receive(WriterBeat(writer: member, promise: beat.promise, sequence: beat.head.sequence))
   }
 
-  /// - Returns: whether the sender is a writer, and its promise (to log nothing more up to a timestamp) goes further
-  ///   than its earlier promises.
+  /// - Returns: whether `beat.writer` is a writer in this view, and its promise (to log nothing more up to a timestamp)
+  ///   goes further than its earlier promises.
   mutating func receive(_ beat: WriterBeat) -> Bool {
     guard let position = writerPosition(beat.writer), beat.promise > newestPromise[position] else { return false }
     version += 1
@@ -183,12 +183,13 @@ public struct Frontier: Sendable {
     }
   }
 
-  /// The sequence number up to which a majority (a quorum) of the members has the log of `origin` on disk.
+  /// The sequence number up to which a majority (a quorum) of the members has acked the log of `origin`.
   public func majorityAcked(_ origin: OriginIndex) -> UInt64 { memberPosition(origin).map { logs[$0].majority } ?? 0 }
 
   /// Advances the timestamps up to which entries are final (`final`) and have all arrived (`complete`).
   /// - Parameters:
-  ///   - held: returns the highest contiguous sequence number that this node holds of an origin's log.
+  ///   - held: returns how far this node holds an origin's log, without the entries that are quarantined because their
+  ///     timestamps are too far in the future (see `OriginLog.visible`).
   ///   - isOwn: whether an ack's hash matches the local copy of the log, rather than a fork by the same author.
   /// - Returns: true if `final` advanced.
   /// - Complexity: O(members + waiting beats and acks).

@@ -14,7 +14,8 @@ package struct OwnProgress: Sendable {
   /// The next timestamp that this node or a peer needs to become final, for example to answer a read. Zero if there is
   /// none. Also zero while any entry is tentative, because all writers then promise anyway.
   package var awaited = Stamp.zero
-  /// Whether no entry is waiting to become final.
+  /// Whether nothing is waiting for finality: no entry, and no timestamp that a read, an order's expiry or a checkpoint
+  /// needs, for example.
   package var isIdle = true
   var clock: ClockReading
   /// Whether this node has received enough clock readings from its peers to know the cluster time, which follows the
@@ -26,8 +27,8 @@ package struct OwnProgress: Sendable {
 
 /// Decides which peers get a heartbeat, and when.
 extension Gossip {
-  /// Sends a heartbeat to each peer for which one is due. It carries this node's promise to log nothing more up to a
-  /// timestamp, and the acks that the peer has not been sent yet.
+  /// Adds a heartbeat to `actions` for each peer for which one is due. The heartbeat carries this node's promise to log
+  /// nothing more up to a timestamp, and the acks that the peer has not been sent yet.
   /// - Parameter force: sends a heartbeat now to every peer that this node sends heartbeats to, however recent the last
   ///   one was.
   package mutating func heartbeats(
@@ -122,8 +123,8 @@ extension Gossip {
     actions.insert(.send(to: PeerIndex(UInt32(index)), .heartbeat(heartbeat)), at: isForAuthor ? 0 : actions.count)
   }
 
-  /// The lowest timestamp above `promised` that read requests on other nodes are waiting to see become final. Nil if
-  /// there is none.
+  /// The lowest timestamp above `promised` that a peer needs to become final (see `Heartbeat.awaited`). Nil if there is
+  /// none.
   public func awaitedByOthers(beyond promised: Stamp) -> Stamp? {
     var next: Stamp?
     for index in peers.indices where peers[index].isConnected && peers[index].requestsReceived.awaited > promised {
@@ -132,8 +133,8 @@ extension Gossip {
     return next
   }
 
-  /// Immediately sends a heartbeat to a peer that is waiting for this node's promise to log nothing more up to a
-  /// timestamp. The heartbeat carries that promise and no acks.
+  /// Adds a heartbeat to `actions`, even if none is due, for a peer that is waiting for this node's promise to log
+  /// nothing more up to a timestamp. The heartbeat carries that promise and no acks.
   public mutating func sendPromise(
     _ beat: Beat, to peer: PeerIndex, clock: ClockReading, _ actions: inout [GossipAction]
   ) {
@@ -142,8 +143,8 @@ extension Gossip {
     send(beat, [], clock: clock, to: peer.int, &actions)
   }
 
-  /// The interval between unchanged direct heartbeats while entries wait to become final. All-to-all traffic grows with
-  /// the square of the cluster's size. To offset this, the interval grows too, until it reaches the idle interval.
+  /// The interval between unchanged direct heartbeats while the node is not idle. All-to-all traffic grows with the
+  /// square of the cluster's size. To offset this, the interval grows too, until it reaches the idle interval.
   private var busyHeartbeatMicroseconds: UInt64 {
     let interval = configuration.heartbeatMicroseconds
     let count = UInt64(peers.count)

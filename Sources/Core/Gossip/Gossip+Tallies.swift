@@ -42,7 +42,7 @@ extension Gossip {
     collecting?.isUrgent = true
   }
 
-  /// Sends the merged heartbeats (a tally) to the other writers, if this node is collecting them and a tally is due.
+  /// Adds a tally (merged heartbeats) for the other writers to `actions`, if this node is the collector and one is due.
   /// - Parameter isSilent: this node has stopped sending promises and acks, as during a view change. The tally then
   ///   carries only those of the other members.
   package mutating func tallyIfDue(

@@ -131,8 +131,8 @@ extension Gossip {
   }
 
   /// Handles a batch that this node already held. If another peer reliably pushes that origin's batches, prunes this
-  /// link, so that the sender only announces them from now on. Prunes nothing in a small cluster, under heavy frame
-  /// loss, or while a request for this log is in flight to the sender.
+  /// link, so that `peer` only announces them from now on. Prunes nothing if authors push directly to all members,
+  /// under heavy frame loss, or while a request for this log is in flight to `peer`.
   public mutating func receiveDuplicate(_ origin: OriginIndex, through sequence: UInt64, from peer: PeerIndex) {
     guard isConnected(peer), origin.int < origins else { return }
     peers[peer.int].sent[origin] = max(peers[peer.int].sent[origin], sequence)
@@ -215,9 +215,9 @@ extension Gossip {
 
   // MARK: Pending pushes
 
-  /// Appends a send action to `actions` for each buffered batch, announcement and prune (request to stop pushing) that
-  /// is due. These messages may refer to this node's own batches that are not on disk yet, so the caller must not send
-  /// them until those batches are on disk.
+  /// Updates the mesh if a draw is due. Appends a send action to `actions` for each `queued` message, and for each
+  /// buffered batch, announcement and prune (request to stop pushing) that is due. These messages may refer to this
+  /// node's own batches that are not on disk yet, so the caller must not send them until those batches are on disk.
   public mutating func flush(nowMicroseconds now: UInt64, _ actions: inout [GossipAction]) {
     guard !authorReachesAll else {
       guard configuration.pushMicroseconds > 0 else { return }

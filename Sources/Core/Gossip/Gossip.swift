@@ -37,11 +37,11 @@ public enum GossipAction: Equatable, Sendable {
 /// The gossip protocol. It decides which peers receive each batch and which peers are asked for missing batches, and it
 /// tracks what each peer holds.
 ///
-/// In a small cluster the author of a batch pushes it to every node. In a larger cluster, batches travel along one
-/// broadcast tree per origin, built from randomly chosen links. The other links carry only announcements, and a node
-/// requests any announced batch that it lacks (see `TreeLink`). Acks from peers also reveal gaps, which requests then
-/// fill. One digest exchange per round (anti-entropy) finds all remaining gaps. A node does not push a batch to a peer
-/// that is known to hold it.
+/// If the fanout covers all other members, the author of a batch pushes it to every node. In a larger cluster, batches
+/// travel along one broadcast tree per origin, built from randomly chosen links. The other links carry only
+/// announcements, and a node requests any announced batch that it lacks (see `TreeLink`). Acks from peers also reveal
+/// gaps, which requests then fill. One digest exchange per round (anti-entropy) finds all remaining gaps. A node does
+/// not push a batch to a peer that is known to hold it.
 ///
 /// Source: `docs/internals/protocol.md`, which cites the papers.
 public struct Gossip: Sendable {
@@ -56,7 +56,7 @@ public struct Gossip: Sendable {
   var peers: [PeerState] = []
   var relay: Relay
   /// The state for sending heartbeats through one writer that merges them. Nil unless this node is a writer in a large
-  /// view that does so.
+  /// view with protocol version 4 or later.
   var collecting: Collecting?
   var repairs: Repairs
   var loss = LossEstimator()
@@ -362,8 +362,8 @@ public struct Gossip: Sendable {
   }
 
   /// Picks a random peer to exchange a digest with, if an anti-entropy round is due.
-  /// - Parameter isUrgent: starts a round now. Use it when entries are missing and no peer is known to hold them,
-  ///   because the reply may reveal a peer that does.
+  /// - Parameter isUrgent: starts a round now. Use it while entries that a view starts from (its base) are missing.
+  ///   Members send no acks during a view change, but the reply to a digest shows what a peer holds.
   public mutating func roundPeer(nowMicroseconds now: UInt64, isUrgent: Bool = false) -> PeerIndex? {
     forgetOldLoss(nowMicroseconds: now)
     guard isUrgent || now >= nextRoundMicroseconds else { return nil }

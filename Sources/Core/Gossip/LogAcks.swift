@@ -8,7 +8,7 @@ struct LogAcks: Sendable {
   /// Acks of entries that this node does not hold yet, so that it cannot check their hashes. Oldest first, and bounded
   /// in number.
   private(set) var early: [SharedAck] = []
-  /// The highest sequence number that a majority of the members has on disk.
+  /// The highest sequence number that a majority of the members has acked.
   private(set) var majority: UInt64 = 0
 
   func sequence(of position: Int) -> UInt64 {

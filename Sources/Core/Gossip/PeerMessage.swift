@@ -16,7 +16,7 @@ import Primitives
 /// 0x13 request    origin varint, from varint, through varint
 /// 0x14 digest     view varint, final varint, checkpoint varint, checkpoint hash 32, applied hash 32, flags u8
 ///                 (1 book hash, 2 answer), [book hash 32]
-/// 0x15 vector     version vector of the entries that the sender holds
+/// 0x15 vector     version vector of the entries that the sender acks
 /// 0x16 addresses  count varint, address records
 /// 0x17 served     origin varint, last sequence varint: ends the response to a request
 /// 0x17 version    65,535 varint, 2^62 + protocol version varint

@@ -28,8 +28,7 @@ struct HeartbeatRequests: Equatable, Sendable {
 
   var concernsRelay: Bool { wantsSignature || !unheard.isEmpty }
 
-  /// Whether these requests differ from those last sent. The timestamp that readers wait for (`awaited`) counts only if
-  /// it has increased.
+  /// Whether these requests differ from those last sent. The `awaited` timestamp counts only if it has increased.
   func needsSending(after sent: HeartbeatRequests) -> Bool {
     unheard != sent.unheard || wantsSignature != sent.wantsSignature || awaited > sent.awaited
       || wantsDirect != sent.wantsDirect
@@ -77,7 +76,8 @@ struct PeerState: Sendable {
   var speaker: OriginIndex?
   /// The peer's position in `View.members`. Nil unless the peer is a writer.
   var writerPosition: Int?
-  /// The requests in the peer's last heartbeat, and those in this node's last heartbeat to the peer.
+  /// The requests in the peer's last heartbeat, and those in this node's last heartbeat to the peer. A `Tally` from the
+  /// peer also sets `requestsReceived.awaited`.
   var requestsReceived = HeartbeatRequests()
   var requestsSent = HeartbeatRequests()
   /// For each member, which of its signed heartbeats this node last relayed to the peer, and when. Used to limit

@@ -312,8 +312,8 @@ extension Gossip {
     peers.indices.contains { peers[$0].requestsReceived.wantsSignature && peers[$0].isConnected }
   }
 
-  /// Signs a heartbeat with this node's `Beat` and acks, if they have changed. Sends it to the peers that have asked
-  /// for it in order to relay it.
+  /// Signs a heartbeat with this node's `Beat` and acks, if they have changed. Adds the newest signed heartbeat to
+  /// `actions` for each peer that has asked to relay it, if a send is due.
   /// - Parameters:
   ///   - durable: the position up to which this node acks each writer's log, as in `OwnProgress`.
   ///   - sign: signs a heartbeat. Normally called at most every 10 ms; see `Relay.mustSign`.
@@ -345,7 +345,7 @@ extension Gossip {
 
   /// Counts a signed heartbeat towards finality, and forwards it to the peers that asked for it. The heartbeat may come
   /// from a relay, or directly from its signer.
-  /// - Parameter genuine: those of its acks that do not conflict with the logs that this node holds.
+  /// - Parameter genuine: the heartbeat's acks that do not conflict with the logs that this node holds.
   /// - Precondition: `isNews` is true for the heartbeat, and the caller has verified its signature.
   public mutating func receive(
     _ signed: SignedHeartbeat, genuine: [Ack], from peer: PeerIndex, nowMicroseconds now: UInt64,
@@ -365,7 +365,7 @@ extension Gossip {
     forwardSignedHeartbeats(nowMicroseconds: now, &actions)
   }
 
-  /// Sends each peer the signed heartbeats that it asked for, if they are new or due to be resent.
+  /// Adds to `actions` the signed heartbeats that each peer asked for, if they are new or due to be resent.
   private mutating func forwardSignedHeartbeats(nowMicroseconds now: UInt64, _ actions: inout [GossipAction]) {
     for index in peers.indices where peers[index].isConnected && !peers[index].requestsReceived.unheard.isEmpty {
       for origin in peers[index].requestsReceived.unheard {

@@ -12,8 +12,8 @@ struct Repairs: Sendable {
   /// in flight. With broadcast trees, `isDue` lengthens it to the estimated time of one hop.
   static let announcedGraceMicroseconds: UInt64 = 3_000
   /// How long a request may make no progress before it is retried, with another peer if possible. This value applies
-  /// until a response time has been measured, and always in a small cluster. Otherwise the timeout follows the measured
-  /// response time and backs off after repeated failures, within the two bounds below.
+  /// until a response time has been measured, and always if authors push directly to all members. Otherwise the timeout
+  /// follows the measured response time and backs off after repeated failures, within the two bounds below.
   static let timeoutMicroseconds: UInt64 = 300_000
   static let timeoutMicrosecondsMin: UInt64 = 50_000
   static let timeoutMicrosecondsMax: UInt64 = 2_000_000
@@ -58,8 +58,8 @@ struct Repairs: Sendable {
     var missingSince: UInt64?
     /// The last sequence number that this node held when it noticed the gap, or when the gap last shrank.
     var heldWhenMissing: UInt64 = 0
-    /// A peer has announced the missing entries, so the shorter grace period applies. That period starts at
-    /// `announcedSince`.
+    /// The shorter grace period applies, from `announcedSince`. A peer has announced the missing entries or pushed a
+    /// later batch, or the caller of `learn` needs them soon, for example for a view change.
     var isAnnounced = false
     var announcedSince: UInt64?
     /// The last response may have stopped at its size limit, so any remaining entries are requested without a grace
@@ -68,7 +68,8 @@ struct Repairs: Sendable {
     var request: Request?
     /// A request that has timed out, but whose response may still arrive.
     var timedOut: Request?
-    /// The number of timeouts since a request for this gap last made progress. Stays 0 in a small cluster.
+    /// The number of timeouts since a request for this gap last made progress. Stays 0 if authors push directly to all
+    /// members.
     var failures: UInt64 = 0
   }
 
@@ -151,7 +152,8 @@ struct Repairs: Sendable {
     isDigestAnswered = false
   }
 
-  /// Records the arrival of a version vector, which is a peer's reply to a digest that differs from its own state.
+  /// Records the arrival of a version vector. A peer sends one when it connects, and in reply to a digest that differs
+  /// from its own state.
   mutating func vectorReceived(from peer: PeerIndex) {
     if digestPeer == peer { isDigestAnswered = true }
   }
