@@ -69,7 +69,7 @@ struct Joiner: Sendable {
   }
 
   /// Ends a failed attempt, and schedules the next attempt after a random back-off.
-  /// - Parameter remaining: the time until a majority of the votes is free again, if other joiners hold them now.
+  /// - Parameter remaining: the time until a majority of the votes is free again. Nil if it is free now.
   mutating func backOff(
     leftMicroseconds remaining: UInt64?, nowMicroseconds now: UInt64, _ generator: inout SeededGenerator
   ) {

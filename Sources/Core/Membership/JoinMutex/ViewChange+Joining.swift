@@ -140,7 +140,7 @@ extension ViewChange {
     requestVotes()
   }
 
-  /// Sends the lease request to every voter that has not answered the current attempt. The request is idempotent: a
+  /// Queues the lease request for every voter that has not answered the current attempt. The request is idempotent: a
   /// voter repeats its grant for as long as the lease lasts.
   private mutating func requestVotes() {
     guard let joiner else { return }

@@ -48,8 +48,8 @@ enum HashTag {
   @inline(__always) static func endsBlock(_ dot: Dot) -> Bool { dot.mix & 15 == 0 }
 }
 
-/// The relative costs of the steps of hashing and saving the books. They are used to split that work into slices of
-/// bounded duration.
+/// The relative costs of the steps of hashing, saving and copying the engine's state. They are used to split that work
+/// into slices of bounded duration.
 enum SliceUnits {
   /// Hashing runs in slices with a budget of cost units. Reading this many cached block hashes costs one unit. That
   /// deliberately understates the cost: after each rollback a price level must read all its cached blocks again, so
@@ -66,7 +66,8 @@ enum SliceUnits {
 }
 
 extension MatchingEngine {
-  /// The hash of the current state of all books. Two engines that applied the same entries return the same hash.
+  /// The hash of the engine's whole state, including books, client order ids and the ledger. Two engines that applied
+  /// the same entries return the same hash.
   ///
   /// - Complexity: O(k log n) hashes for k levels, balances and blocks that changed since the last call, and one pass
   ///   over instruments, assets, cancel-afters and the buckets of client order ids.
@@ -82,7 +83,7 @@ extension MatchingEngine {
   /// change between two calls.
   /// - Parameter unitsMax: the budget in `SliceUnits`; must be positive. It is a soft limit: a call finishes the step
   ///   that it has begun, such as hashing one block or reading one level's cached blocks.
-  /// - Returns: whether all changes have been rehashed.
+  /// - Returns: whether no slice is left. Some parts, such as client order ids and transfers, are not hashed in slices.
   package mutating func hashSlice(unitsMax: Int) -> Bool {
     var unitsLeft = unitsMax
     return StateParts.all.allSatisfy { $0.hashSome(&self, &unitsLeft) }

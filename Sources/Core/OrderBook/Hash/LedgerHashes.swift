@@ -17,8 +17,8 @@ public struct LedgerHashes: Hashable, Sendable, ByteRecord {
 }
 
 extension MatchingEngine {
-  /// Whether any asset, transfer or cancel-after (dead man's switch) exists. If none does, the book hash and the
-  /// snapshot are the same as in version 0.1.0.
+  /// Whether any asset, transfer or cancel-after (dead man's switch) exists. If none does, the book hash omits the
+  /// ledger's three parts.
   var hasLedger: Bool { !ledger.assets.isEmpty || transfers.count > 0 || deadlines.count > 0 }
 
   /// The current hashes of the ledger, computed incrementally.

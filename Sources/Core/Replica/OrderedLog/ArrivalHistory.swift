@@ -28,7 +28,8 @@ public struct ArrivalHistory: Sendable {
     public var milliseconds: UInt64
   }
 
-  /// A range of applied entries that were rolled back, usually because an earlier entry arrived late.
+  /// A range of applied entries that were rolled back because an earlier entry arrived late or a log was truncated.
+  /// Other rollbacks, such as those for a checkpoint, are not recorded.
   public struct Rollback: Hashable, Sendable {
     /// The sort key of the first entry that was rolled back.
     public var first: OrderKey
@@ -89,8 +90,8 @@ public struct ArrivalHistory: Sendable {
     return nil
   }
 
-  /// The number of the view (cluster configuration) that closed an origin's log to further entries. Nil if the log has
-  /// not ended, or ended before this node started.
+  /// The number of the view (cluster configuration) that last closed an origin's log to further entries, even if the
+  /// log was reopened later. Nil if no view has closed the log since this node started.
   public func end(of origin: OriginIndex) -> UInt64? { ends[origin] }
 
   /// The local time of the first sample in which this timestamp was final. Samples are at least 10 ms apart. Nil if no

@@ -38,8 +38,8 @@ package enum Effort {
 struct TurnBudget {
   var applying = Int.max
   var dryRuns = Int.max
-  /// The book hash is computed in slices of bounded work. This is how many more slices may run in this event-loop
-  /// iteration. A slice that finishes the hash is not counted.
+  /// The book hash is computed in slices of bounded work. This is how many more slices `Replica.prepareBookHash` may
+  /// run in this event-loop iteration. A checkpoint's slice counts too, but a slice that finishes the hash does not.
   var hashSlices = Int.max
   /// A query for the whole book is answered from a copy that is made in slices. This says whether another slice may be
   /// copied in this event-loop iteration.

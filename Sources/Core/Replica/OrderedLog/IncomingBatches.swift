@@ -119,8 +119,8 @@ extension Replica {
     return signatures.isValid(signature, of: message, by: author.publicKey)
   }
 
-  /// Verifies the batches that arrived in this event-loop iteration, then stores the valid ones and offers them to
-  /// peers.
+  /// Verifies the batches that arrived in this event-loop iteration, then queues the valid ones to be stored and
+  /// offered to peers.
   ///
   /// A log is a hash chain, so the signature of its newest batch covers all earlier batches. One signature check per
   /// log and iteration is therefore enough. No batch is stored, acked, applied or forwarded before this check.

@@ -45,9 +45,10 @@ struct OrderedLog: ~Copyable {
   private(set) var effort = 0
   private(set) var finalKey = OrderKey.zero
   private(set) var counters = ApplicationCounts()
-  /// Entries that have become final, with their events. They wait here until the node collects them for order history.
+  /// Entries that have become final, with their events. They wait here until the node collects them for its read model,
+  /// its subscribers and order history.
   var finalRun = AppliedRun()
-  /// Whether final entries are added to `finalRun`. False if their consumer recomputes them from the log instead.
+  /// Whether final entries are added to `finalRun`. Only benchmarks set it to false.
   var keepsFinalRun = true
   var finalFills: UInt64 = 0
   private(set) var finalOrders: UInt64 = 0
@@ -364,8 +365,8 @@ struct OrderedLog: ~Copyable {
     return result
   }
 
-  /// Rolls back the tentative entries so that a checkpoint can hash the final book. They are applied again later, in
-  /// the same order.
+  /// Rolls back the tentative entries so that a checkpoint can hash the final book, or a query can copy it. They are
+  /// applied again later, in the same order.
   mutating func rollBackForCheckpoint() {
     guard !tail.isEmpty else { return }
     let (before, depth) = (counters, tail.count)

@@ -109,7 +109,7 @@ struct OriginLog: Sendable {
     heldStamp = batch.lastStamp
   }
 
-  /// Removes the batches after `head`. None of them may have been applied or written to disk yet.
+  /// Removes the batches after `head`. They must not be visible or written to disk yet.
   mutating func truncate(to head: Head, stamp: Stamp) {
     precondition(head.sequence >= visible && head.sequence >= applied)
     while let last = batches.last, last.lastSequence > head.sequence {
@@ -120,7 +120,7 @@ struct OriginLog: Sendable {
     heldStamp = stamp
   }
 
-  /// Ends the log at `head`, and discards (voids) all later entries, even if they are already on disk.
+  /// Discards (voids) all entries after `head`, even if they are already on disk.
   /// - Precondition: no entry after `head` is applied.
   /// - Returns: the discarded batches, in order.
   mutating func voidEntries(after head: Head) -> [Batch] {

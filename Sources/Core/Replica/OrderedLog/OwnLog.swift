@@ -7,11 +7,11 @@ import Primitives
 /// which the node has promised to log nothing more.
 struct OwnLog: Sendable {
   var open: BatchBuilder
-  /// The number of clients' commands in the batch that is being filled.
+  /// The number of commands in the batch that is being filled, including this node's own, such as ticks.
   var openCount = 0
   /// The batches that were closed and signed in this event-loop iteration.
   var sealed: [Batch] = []
-  /// The last promise that this node sent: it will write no further entry at or below that timestamp.
+  /// This node's last promise in the current view: it will write no further entry at or below that timestamp.
   var lastBeat: Beat? { didSet { hasSentBeat = hasSentBeat || lastBeat != nil } }
   /// Whether this node has sent a `Beat` (a promise to log nothing more at or below a timestamp) since it started. If
   /// it is dropped as a writer before its first beat, it counts as having been down rather than slow, so its probation
@@ -22,14 +22,16 @@ struct OwnLog: Sendable {
   var resubmitter: Resubmitter
   /// The time at which this node learnt that a view change had discarded some of its entries. Clients may have retried
   /// those commands on other nodes. So the node waits until all entries up to this time are final before it reports the
-  /// outcomes. Nil if it is not waiting.
+  /// outcomes. A node that shares API keys with its peers also waits that long before it resubmits the commands. Nil if
+  /// it is not waiting.
   var catchUpStamp: Stamp?
   var revocations = Revocations()
   /// The number of the disk write that stores `revocations`, the accounts whose keys were recently revoked. Used to
   /// check whether that list is durable yet.
   var revocationsCommit: CommitNumber = 0
   /// Whether this node has synchronised the accounts' API keys with its peers, and so knows which keys were revoked. It
-  /// must know that before it resubmits discarded orders. Nil if this node does not share keys with its peers.
+  /// must know that before it resubmits discarded commands or reports their outcomes. Nil if this node does not share
+  /// keys with its peers.
   var areKeysSynced: Bool?
   var confirmation = DiskConfirmation()
   var term = Term.plain
@@ -50,10 +52,10 @@ struct OwnLog: Sendable {
 /// Tracks whether other members have confirmed that this node's disk holds the node's entire own log.
 ///
 /// The disk may have been restored from an older copy. The node would then sign different entries under sequence
-/// numbers that it has already used. So until enough members confirm, it accepts no orders and sends no promises
+/// numbers that it has already used. So until enough members confirm, it logs no new entries and sends no promises
 /// (statements that it will log nothing more up to a timestamp).
 struct DiskConfirmation: Sendable {
-  /// How long a member has to prove its claim that it holds more of this node's log than this node does.
+  /// How long a peer has to prove its claim that it holds more of this node's log than this node does.
   static let claimMicroseconds: UInt64 = 2_000_000
 
   struct Claim: Sendable {
@@ -64,16 +66,17 @@ struct DiskConfirmation: Sendable {
 
   /// The members that have reported, since this node started, that they hold no more of its log than its disk does.
   private(set) var confirmedBy: Set<OriginIndex> = []
-  /// The members that hold more of this node's log than its disk does, each with the last sequence number it holds.
+  /// The members that have claimed to hold more of this node's log than its disk does, each with the claimed sequence
+  /// number.
   private var holders: [(member: OriginIndex, sequence: UInt64)] = []
-  /// True if this node joined the cluster since the process started. Its log is then new, so peers need not confirm
-  /// that its disk has lost none of that log.
+  /// True if this node got a new origin since the process started, by joining or by renewing its origin. Its log is
+  /// then new, so peers need not confirm that its disk has lost none of that log.
   private var hasJoined = false
   /// Latches the confirmation that this node's disk holds its entire log. Set when the node first relies on it, to
   /// prepare a `Beat` or to request a new log. From then on a change of members needs no new confirmations, although a
   /// pending `claim` still blocks writing.
   private var isSettled = false
-  /// A member's pending claim that it holds more of this node's log than the local disk does.
+  /// A peer's pending claim that it holds more of this node's log than the local disk does.
   private(set) var claim: Claim?
   /// A peer may claim to hold more of this node's log than the local disk does. This is the sequence number of the last
   /// such claim that was not proven in time. Later claims up to this number are ignored.
