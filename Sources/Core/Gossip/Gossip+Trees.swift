@@ -162,8 +162,8 @@ extension Gossip {
   /// announcements of them.
   public mutating func receivePrune(_ list: [OriginIndex], from peer: PeerIndex) {
     guard isConnected(peer) else { return }
-    // A peer does not prune links while it is losing many frames. So assume that its frame loss has ended, even if the
-    // announcement that says so did not arrive.
+    // The peer has sent a prune, which it does not do while it is losing many frames. So assume that its frame loss has
+    // ended, even if the announcement that says so did not arrive.
     peers[peer.int].link.losesFrames = false
     for origin in list where origin.int < origins {
       peers[peer.int].link.announceOnly[origin] = true

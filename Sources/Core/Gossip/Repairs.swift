@@ -50,8 +50,8 @@ struct Repairs: Sendable {
     /// The sequence number at which a view change has ended the log. Later entries are discarded, and are never
     /// requested.
     var end = UInt64.max
-    /// The peer whose last request timed out. The next request avoids it, because its link may be broken in one
-    /// direction.
+    /// The peer that did not answer this node's last request in time. The next request avoids that peer, because its
+    /// link may be broken in one direction.
     var avoided: PeerIndex?
     /// Whether this log is listed in `open`, the logs that may have a gap.
     var isOpen = false

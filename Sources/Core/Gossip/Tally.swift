@@ -64,7 +64,7 @@ public struct Tally: Equatable, Sendable, ByteRecord {
   public var turn: UInt64
   /// The sender itself, and the writers from which it has recently received a heartbeat or a tally directly.
   public var heard: MemberSet
-  /// The next timestamp that some node needs to become final; see `Heartbeat.awaited`.
+  /// The next timestamp whose finality some node is waiting for; see `Heartbeat.awaited`.
   public var awaited: Stamp
   /// The writers' promises to log nothing more up to a timestamp. Each writer has up to two: its newest promise whose
   /// preceding entries a majority has acked, followed by its newest promise overall.

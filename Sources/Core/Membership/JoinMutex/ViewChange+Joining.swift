@@ -81,8 +81,8 @@ extension ViewChange {
       return
     }
     if records.store != token {
-      // The node rejoins under a new disk id, but its disk is the same. So it keeps the Paxos promises that it made
-      // under its former member id.
+      // A disk id is admitted only once, so a former member rejoins under a new one. If it still has the disk that was
+      // admitted, it keeps the Paxos promises that it made under its former member id.
       if let identity = records.identity, identity.token == records.store {
         let kept = ViewMember(origin: identity.origin, token: token.unadmitted)
         persist([.store(token), .identity(kept)])

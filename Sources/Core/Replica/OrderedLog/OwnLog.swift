@@ -92,8 +92,8 @@ struct DiskConfirmation: Sendable {
     holders.append((member, sequence))
   }
 
-  /// Records that this node has recovered its own log up to `sequence`. A member that holds no more than that now
-  /// counts as confirming that the local copy is complete.
+  /// Records that this node has recovered its own log up to `sequence`. Each member whose copy ends at or
+  /// before `sequence` then counts as confirming that the local copy is complete.
   mutating func caughtUp(through sequence: UInt64) {
     for holder in holders where holder.sequence <= sequence { confirm(holder.member) }
     if let claimed = claim?.sequence, claimed <= sequence { claim = nil }
