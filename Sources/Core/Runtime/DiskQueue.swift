@@ -88,7 +88,7 @@ struct DiskQueue {
 
   /// The commit that was in flight is durable.
   mutating func finish() -> CommitNumber {
-    guard let number = underWay.take() else { preconditionFailure("a commit is under way") }
+    guard let number = underWay.take() else { preconditionFailure("a commit is in flight") }
     while let first = milestones.first, first.commit <= number {
       storedFinal = first.final ?? storedFinal
       milestones.removeFirst()

@@ -57,7 +57,7 @@ extension Simulation {
     check(node) { $0.accepted(submission: submission, entries, self) }
     let after = clients.submissions[submission].after
     if let early = stamps.first(where: { $0 <= after }) {
-      fail("stamps", "\(first) has the stamp \(early), its client had asked for one after \(after)")
+      fail("stamps", "\(first) has the timestamp \(early), but its client had asked for one after \(after)")
     }
     let client = clients.submissions[submission].client
     if client != hostileClient { clients.wasTold(entries, client: client) }

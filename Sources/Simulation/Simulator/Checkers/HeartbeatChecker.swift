@@ -37,7 +37,7 @@ struct HeartbeatChecker: Checker {
     guard let beat = claims[node.index].beat else { return nil }
     for entry in acknowledged[compared...] where entry.dot.origin == claims[node.index].origin {
       guard entry.dot.sequence > beat.sequence, entry.stamp <= beat.promise else { continue }
-      return "\(entry.dot) has the stamp \(entry.stamp), after \(node.name) has promised \(beat.promise)"
+      return "\(entry.dot) has the timestamp \(entry.stamp), after \(node.name) has promised \(beat.promise)"
     }
     return nil
   }

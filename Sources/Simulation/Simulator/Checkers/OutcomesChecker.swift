@@ -111,7 +111,7 @@ struct OutcomesChecker: Checker {
       let other = report.state == .rejected ? report.other : .none
       let outcome = Outcome(state: report.state, reason: report.reason, other: other)
       guard let truth = contradiction(to: outcome, of: report.entry, world) else { continue }
-      return "\(world.nodes[node].name) has told \(report.entry) as \(outcome), final; \(truth)"
+      return "\(world.nodes[node].name) has reported \(report.entry) as \(outcome), final; \(truth)"
     }
     return nil
   }

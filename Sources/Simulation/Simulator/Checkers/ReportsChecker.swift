@@ -130,7 +130,7 @@ struct ReportsChecker: Checker {
           return "\(dot) was last reported as \(last.state), \(last.filledLots) filled; it is \(account.status), "
             + "\(account.lots.filled) filled"
         }
-        if !last.isFinal { return "\(dot) is \(account.status) for good, and its client was not told that it is final" }
+        if !last.isFinal { return "\(dot) is \(account.status) for good, but was not reported to its client as final" }
       }
     }
     return nil

@@ -22,7 +22,7 @@ struct SharesChecker: Checker {
         isWrong = stops <= AccountTerms().unbackedOrdersMax
       }
     }
-    return isWrong ? "\(item.dot) is rejected as \(reason), although its account is within its share" : nil
+    return isWrong ? "\(item.dot) is rejected as \(reason), although its account is within its quota" : nil
   }
 
   private func maySeal(_ order: Order, at stamp: Stamp, _ usage: ShareUsage) -> Bool {
@@ -43,7 +43,7 @@ struct SharesChecker: Checker {
       if transfers >= AccountTerms().refusedPaymentsMax { return nil }
     default: return nil
     }
-    return "client \(submission.client + 1) is refused with \(reason), although it is within its share"
+    return "client \(submission.client + 1) is refused with \(reason), although it is within its quota"
   }
 
   private func sent(by client: Int, _ world: Simulation, where isMeant: (EngineCommand) -> Bool) -> Int {

@@ -36,7 +36,7 @@ extension Simulation {
     let time = process.replica.time(node.clock.read(now)).wallMilliseconds
     let age = time - min(time, oldest.milliseconds)
     guard age > Self.ageMillisecondsMax else { return nil }
-    return "an entry stamped \(oldest) is \(age) ms old at \(node.name) and not final: "
+    return "an entry with the timestamp \(oldest) is \(age) ms old at \(node.name) and not final: "
       + obstacles(to: oldest, process)
   }
 

@@ -65,7 +65,7 @@ struct WritersChecker: Checker {
     guard let opening = openings[item.dot.origin], item.dot.sequence > opening.after,
       item.entry.stamp <= opening.floor
     else { return nil }
-    return "\(item.dot) has the stamp \(item.entry.stamp), but its log was opened at the floor \(opening.floor)"
+    return "\(item.dot) has the timestamp \(item.entry.stamp), but its log was opened at the floor \(opening.floor)"
   }
 }
 
