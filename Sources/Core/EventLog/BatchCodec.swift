@@ -95,7 +95,7 @@ public struct BatchBuilder: Sendable {
     let dot = Dot(origin: origin, sequence: nextSequence)
     let gap = advance(to: stamp)
     if gap > 0 { body.writeVarint(gap) }
-    body.write(payload: protection.take(from: payload, at: entries.count), &context)
+    body.write(payload: protection.strip(from: payload, at: entries.count), &context)
     entries.append(payload, at: dot, stamp)
   }
 

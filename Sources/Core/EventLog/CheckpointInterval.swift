@@ -33,13 +33,13 @@ public struct CheckpointInterval: ~Copyable {
 
   public init() {}
 
-  /// The bytes of entries that were taken and not hashed yet; all of them while they are few. For tests.
+  /// The bytes of entries that were added and not hashed yet; all of them while they are few. For tests.
   var logBytes: [UInt8] { logBuffer.bytes }
 
-  /// Takes the next final entry.
+  /// Adds the next final entry.
   /// - Precondition: it lies in the same second as those before it, after them in key order.
   /// - Complexity: O(bytes + fills).
-  public mutating func take(_ dot: Dot, _ entry: Entry) {
+  public mutating func addEntry(_ dot: Dot, _ entry: Entry) {
     if number == nil { begin(entry.stamp) }
     entries += 1
     if case .command = entry.payload { holdsCommands = true }
@@ -51,7 +51,7 @@ public struct CheckpointInterval: ~Copyable {
   }
 
   /// As above, for an entry that is packed whole.
-  public mutating func take(_ entry: UnsafePointer<PackedEntry>) {
+  public mutating func addEntry(_ entry: UnsafePointer<PackedEntry>) {
     if number == nil { begin(entry.pointee.entryStamp) }
     entries += 1
     if !entry.pointee.isFill { holdsCommands = true }
@@ -60,19 +60,19 @@ public struct CheckpointInterval: ~Copyable {
   }
 
   /// Records all events of the last entry. They count only after the adoption of protocol version 5.
-  package mutating func take(_ events: EngineEvents, budgetsSince: Stamp?) {
-    if let budgetsSince, budgetsSince < lastStamp { outcomes.take(events, ofEntry: entries) }
+  package mutating func addEvents(_ events: EngineEvents, budgetsSince: Stamp?) {
+    if let budgetsSince, budgetsSince < lastStamp { outcomes.absorb(events, ofEntry: entries) }
   }
 
-  /// Takes the next fill of the entry that was taken last.
-  public mutating func take(_ fill: FillAttestation) {
+  /// Adds the next fill of the entry that was added last.
+  public mutating func addFill(_ fill: FillAttestation) {
     fillCount += 1
     fillsBuffer.write(atMost: ByteCursor.fillBytesMax) { $0.write(fill, &fillsContext) }
     if fillsBuffer.count >= Self.bufferBytes { Self.drain(&fillsBuffer, into: fills) }
   }
 
   /// Ends the interval, and starts a new one.
-  /// - Precondition: something was taken.
+  /// - Precondition: something was added.
   /// - Parameter fillsBefore: since the beginning of the log.
   public mutating func close(
     previous: Hash256, bookHash: Hash256, fillsBefore: UInt64, _ sha: SHA256

@@ -17,7 +17,7 @@ struct OutcomesHash: ~Copyable {
   deinit { buffer.deallocate() }
 
   /// - Parameter entry: its place in the interval, from 1.
-  @inline(__always) mutating func take(_ events: EngineEvents, ofEntry entry: UInt64) {
+  @inline(__always) mutating func absorb(_ events: EngineEvents, ofEntry entry: UInt64) {
     let words = events.words
     guard !words.isEmpty else { return }
     put(entry &<< 32 | UInt64(words.count))

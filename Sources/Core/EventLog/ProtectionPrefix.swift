@@ -55,9 +55,9 @@ struct ProtectionPrefix: Sendable {
     return out.bytes
   }
 
-  /// Takes the part of an entry that released programs cannot read.
+  /// Moves the part of an entry that released programs cannot read into this prefix.
   /// - Returns: the rest.
-  mutating func take(from payload: Payload, at place: Int) -> Payload {
+  mutating func strip(from payload: Payload, at place: Int) -> Payload {
     switch payload {
     case .command(.list(let list)):
       records.writeFields(place, Protection(), list)

@@ -36,7 +36,7 @@ extension PresentState {
     orders.owners[owner].firstStamp = stamp
   }
 
-  /// Counts a trade through `position`. Trades come in order, and before any `take`.
+  /// Counts a trade through `position`. Trades come in order, and before any `apply`.
   package func replay(_ trade: OwnedFill) {
     record(trade, maker: orders.makeOwner(trade.maker.account), taker: orders.makeOwner(trade.taker.account))
     for dot in [trade.fill.maker, trade.fill.taker] {

@@ -104,13 +104,13 @@ package final class PresentState {
     package var isOfAllAccounts: Bool { room > 0 }
   }
 
-  /// Takes final entries, and passes over those that it has taken.
+  /// Applies final entries, and skips those that it has already applied.
   /// - Parameters:
   ///   - room: the news are of all accounts if they have fewer changes and steps than this.
   ///   - onStep: gets the steps of the changes in order. A step is too large to keep, and one entry may have many.
   /// - Precondition: the run leaves no gap after `position`.
   /// - Complexity: O(events).
-  package func take(
+  package func apply(
     _ run: AppliedRun, room: Int = 0, onStep: @escaping (borrowing Change.Step) -> Void = { _ in }
   ) -> News {
     var news = News(onStep: onStep)
@@ -131,7 +131,7 @@ package final class PresentState {
           }
           let events = rest.take(words: item.pointee.eventsEnd - start)
           start = item.pointee.eventsEnd
-          if item.pointee.packed.key > position { take(item, events, &news) }
+          if item.pointee.packed.key > position { applyEntry(item, events, &news) }
           if (place + 1).isMultiple(of: Self.entriesPerTrim) { orders.trim(to: bounds) }
         }
       }
@@ -151,7 +151,7 @@ package final class PresentState {
     if steps >= news.room { news.room = 0 }
   }
 
-  /// While an entry is taken, the order of the one this much later is asked for.
+  /// While an entry is applied, the order of the one this much later is asked for.
   private static var lookahead: Int { 8 }
   private static var lookaheadWords: Int { 128 }
   private static var longRunWords: Int { 131_072 }
@@ -161,7 +161,7 @@ package final class PresentState {
   /// A pointer to an item of a run. Items are large, so they are read in place instead of being copied.
   private typealias Item = UnsafePointer<AppliedRun.Item>
 
-  @inline(__always) private func take(_ item: Item, _ events: EngineEvents, _ news: inout News) {
+  @inline(__always) private func applyEntry(_ item: Item, _ events: EngineEvents, _ news: inout News) {
     position = item.pointee.packed.key
     entries += 1
     news.entryStart = news.changes.count
@@ -182,7 +182,7 @@ package final class PresentState {
       : item.pointee.cause
     var events = events
     if let placed, let dot = events.nextAccepted() {
-      take(.accepted(order: dot), of: dot == cause.entry ? placed : orders.slot(of: dot), cause, &news)
+      applyOrderEvent(.accepted(order: dot), of: dot == cause.entry ? placed : orders.slot(of: dot), cause, &news)
     }
     while true {
       if let (dot, lots) = events.nextRested() {
@@ -191,9 +191,9 @@ package final class PresentState {
           _ = update(slot, by: .rested(order: dot, openLots: lots), cause, 0)
         }
       } else if let (dot, reason, lots) = events.nextCancelled() {
-        take(.cancelled(order: dot, reason: reason, openLots: lots), of: orders.slot(of: dot), cause, &news)
+        applyOrderEvent(.cancelled(order: dot, reason: reason, openLots: lots), of: orders.slot(of: dot), cause, &news)
       } else if !events.words.isEmpty, let event = events.next() {
-        take(event, by: item, cause, &news)
+        applyEvent(event, by: item, cause, &news)
       } else {
         return
       }
@@ -216,8 +216,8 @@ package final class PresentState {
     return orders.add(FinalOrder(state), owner: owner, changedEntry: entries)
   }
 
-  /// Takes an event that concerns one order.
-  @inline(__always) private func take(
+  /// Applies an event that concerns one order.
+  @inline(__always) private func applyOrderEvent(
     _ event: @autoclosure () -> EngineEvent, of slot: Int?, _ cause: OrderState.Cause, _ news: inout News
   ) {
     if let slot, update(slot, by: event(), cause, news.room) { tell(event(), of: slot, cause, trade: nil, &news) }
@@ -238,12 +238,12 @@ package final class PresentState {
     _ = change(of: author, by: cause, &news)
   }
 
-  /// Takes any event.
-  @inline(never) private func take(
+  /// Applies any event.
+  @inline(never) private func applyEvent(
     _ event: EngineEvent, by item: Item, _ cause: OrderState.Cause, _ news: inout News
   ) {
     switch event {
-    case .filled(let fill): take(fill, event, cause, &news)
+    case .filled(let fill): applyFill(fill, event, cause, &news)
     case .instrumentDefined(let dot, _):
       guard case .command(.instrument(let instrument)) = item.pointee.entry.payload else { return }
       define(dot, instrument.symbol, isFunded: instrument.funding != nil)
@@ -256,10 +256,10 @@ package final class PresentState {
       if item.pointee.packed.otherPlace != nil, let amend = item.pointee.renaming {
         orders.records[slot].state.order.clientOrderID = amend.newClientOrderID
       }
-      take(event, of: slot, cause, &news)
+      applyOrderEvent(event, of: slot, cause, &news)
     case .accepted, .waiting, .triggered, .rested, .refreshed, .cancelled, .expired, .reduced, .rejected, .sized,
       .tracking, .held, .released, .adjusted:
-      take(event, of: event.subjects.first.flatMap { orders.slot(of: $0) }, cause, &news)
+      applyOrderEvent(event, of: event.subjects.first.flatMap { orders.slot(of: $0) }, cause, &news)
     }
   }
 
@@ -285,7 +285,7 @@ package final class PresentState {
     }
   }
 
-  private func take(_ fill: Fill, _ event: EngineEvent, _ cause: OrderState.Cause, _ news: inout News) {
+  private func applyFill(_ fill: Fill, _ event: EngineEvent, _ cause: OrderState.Cause, _ news: inout News) {
     fills += 1
     let stored = StoredFill(fill, number: fills, stamp: cause.stamp)
     if news.fills.isEmpty { news.fills.reserveCapacity(4) }
@@ -388,7 +388,7 @@ package final class PresentState {
 
   // MARK: Following
 
-  /// From now on `take` reports the account's changes, and memory keeps more of its closed orders and trades.
+  /// From now on `apply` reports the account's changes, and memory keeps more of its closed orders and trades.
   package func follow(_ account: AccountID) {
     let owner = orders.makeOwner(account)
     guard !orders.owners[owner].isFollowed else { return }

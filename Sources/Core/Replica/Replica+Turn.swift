@@ -220,7 +220,7 @@ extension Replica {
 
   mutating func append(_ batch: Batch) {
     effects.append(.append(batch))
-    commits.take(batch)
+    commits.add(batch)
   }
 
   /// Writes the batches sealed in this turn before this node's log ends, without offering them to peers.

@@ -81,7 +81,7 @@ package struct TablesPace: Sendable {
   // MARK: Reading
 
   /// - Parameter reading: nil if the node is down.
-  mutating func take(_ reading: NodeProgress?, from index: Int, now: Int64) {
+  mutating func record(_ reading: NodeProgress?, from index: Int, now: Int64) {
     if let reading, var node = nodes[index], now > node.readAt, reading.finalEntries >= node.reading.finalEntries {
       if node.marks.count == Self.marksMax { node.marks.removeLast() }
       node.marks.append((now, reading.finalEntries))

@@ -36,6 +36,6 @@ package final class TablesPacer: Sendable {
 
   private func read(_ node: Int, _ client: RialtoClient) async {
     let reading = try? await client.progress()
-    pace.withLock { $0.take(reading, from: node, now: now) }
+    pace.withLock { $0.record(reading, from: node, now: now) }
   }
 }

@@ -57,7 +57,7 @@ struct Assets: Sendable {
   /// The assets whose balance is credit.
   var onCredit: [String] { names.filter { !inLedger.contains($0) } }
 
-  mutating func take(_ markets: Markets) {
+  mutating func update(from markets: Markets) {
     (decimals, inLedger) = ([:], inFinalLedger)
     for market in markets.includingDelisted {
       decimals[market.base] = max(decimals[market.base] ?? 0, market.quantityDecimals)
@@ -68,7 +68,7 @@ struct Assets: Sendable {
   }
 
   /// - Parameter ledger: assets of the final ledger.
-  mutating func take(_ ledger: [Asset]) {
+  mutating func add(ledgerAssets ledger: [Asset]) {
     let (count, added) = (inLedger.count, ledger.map(\.description))
     inFinalLedger.formUnion(added)
     inLedger.formUnion(added)

@@ -59,7 +59,7 @@ private struct JSONScanner {
     while let byte = next, byte == 0x20 || byte == 0x0a || byte == 0x0d || byte == 0x09 { position += 1 }
   }
 
-  private mutating func take(_ byte: Unicode.Scalar) -> Bool {
+  private mutating func accept(_ byte: Unicode.Scalar) -> Bool {
     guard next == UInt8(ascii: byte) else { return false }
     position += 1
     return true
@@ -85,29 +85,29 @@ private struct JSONScanner {
     var members: [JSONValue.Member] = []
     position += 1
     skipSpace()
-    if take("}") { return .object([]) }
+    if accept("}") { return .object([]) }
     repeat {
       skipSpace()
       guard next == UInt8(ascii: "\""), let name = string() else { return nil }
       skipSpace()
-      guard take(":"), let value = value(depth: depth) else { return nil }
+      guard accept(":"), let value = value(depth: depth) else { return nil }
       members.append(JSONValue.Member(name: name, value: value))
       skipSpace()
-    } while take(",")
-    return take("}") ? .object(members) : nil
+    } while accept(",")
+    return accept("}") ? .object(members) : nil
   }
 
   private mutating func array(depth: Int) -> JSONValue.Content? {
     var elements: [JSONValue] = []
     position += 1
     skipSpace()
-    if take("]") { return .array([]) }
+    if accept("]") { return .array([]) }
     repeat {
       guard let value = value(depth: depth) else { return nil }
       elements.append(value)
       skipSpace()
-    } while take(",")
-    return take("]") ? .array(elements) : nil
+    } while accept(",")
+    return accept("]") ? .array(elements) : nil
   }
 
   private mutating func word(_ word: StaticString, _ content: JSONValue.Content) -> JSONValue.Content? {
@@ -120,11 +120,11 @@ private struct JSONScanner {
   // MARK: Numbers
 
   private mutating func number() -> JSONValue.Content? {
-    _ = take("-")
-    if !take("0") { guard digits() else { return nil } }
-    if take(".") { guard digits() else { return nil } }
-    if take("e") || take("E") {
-      if !take("+") { _ = take("-") }
+    _ = accept("-")
+    if !accept("0") { guard digits() else { return nil } }
+    if accept(".") { guard digits() else { return nil } }
+    if accept("e") || accept("E") {
+      if !accept("+") { _ = accept("-") }
       guard digits() else { return nil }
     }
     return .number
@@ -143,7 +143,7 @@ private struct JSONScanner {
     position += 1
     let start = position
     while let byte = next, byte != UInt8(ascii: "\""), byte != UInt8(ascii: "\\"), byte >= 0x20 { position += 1 }
-    if take("\"") { return String(utf8: text[start..<(position - 1)]) }
+    if accept("\"") { return String(utf8: text[start..<(position - 1)]) }
     var bytes = Array(text[start..<position])
     while let byte = next, byte >= 0x20 {
       position += 1
@@ -171,7 +171,7 @@ private struct JSONScanner {
     case UInt8(ascii: "u"):
       guard let first = codeUnit() else { return nil }
       guard UTF16.isLeadSurrogate(first) else { return Unicode.Scalar(first) }
-      guard take("\\"), take("u"), let second = codeUnit(), UTF16.isTrailSurrogate(second) else { return nil }
+      guard accept("\\"), accept("u"), let second = codeUnit(), UTF16.isTrailSurrogate(second) else { return nil }
       return UTF16.decode(UTF16.EncodedScalar([first, second]))
     default: return nil
     }

@@ -5,7 +5,7 @@ struct NodeChanges {
   private var findings: [NodeFinding]?
 
   /// The first look gives the view and the newest checkpoint, and no findings: they are not new.
-  mutating func take(
+  mutating func detect(
     _ status: NodeStatus, _ checkpoints: [CheckpointHashes], _ findings: [NodeFinding]
   ) -> [(name: String, data: JSONLine)] {
     var changes: [(name: String, data: JSONLine)] = []
@@ -155,7 +155,7 @@ actor ClusterReporter: LoopActor {
         let status = ServerEvent("status", at: now, JSON(reading.status.json(at: reportedAddress)))
         lastStatus = status
         for stream in streams where stream.isWritable { stream.send(status) }
-        for (name, data) in changes.take(reading.status, reading.checkpoints ?? [], reading.findings) {
+        for (name, data) in changes.detect(reading.status, reading.checkpoints ?? [], reading.findings) {
           let event = ServerEvent(name, at: now, JSON(data))
           for stream in streams { stream.send(event) }
         }

@@ -16,7 +16,7 @@ final class Upstream: Sendable {
 
     init(home: Address?, _ logger: Logger) { (self.home, self.logger) = (home, logger) }
 
-    func take(_ event: SharedConnection.Event) {
+    func handle(_ event: SharedConnection.Event) {
       switch event {
       case .moved(let old, home, _): logger.notice("the gateway switches back from \(old) to its own node")
       case .moved(let old, let new, let reason):
@@ -25,12 +25,12 @@ final class Upstream: Sendable {
       case .dialled(let node, nil):
         complaints.withLock { $0[node] = nil }
         fault.withLock { if $0 == .credential { $0 = nil } }
-      case .dialled(let node, .refused(let refusal)?): take(refusal, of: node)
+      case .dialled(let node, .refused(let refusal)?): report(refusal, of: node)
       case .dialled: break
       }
     }
 
-    private func take(_ refusal: Refusal, of node: Address) {
+    private func report(_ refusal: Refusal, of node: Address) {
       var text =
         "the node at \(node) belongs to another cluster, and is not used" + (home == nil ? "; correct --to" : "")
       if home == nil, let found = GatewayFault(refusal) {
@@ -55,7 +55,7 @@ final class Upstream: Sendable {
     connection = SharedConnection(
       to: home.map(NodeChoice.home) ?? list, name: "gateway", credential: configuration.credential, on: loop,
       patienceMilliseconds: Int64(configuration.moveMilliseconds)
-    ) { observer.take($0) }
+    ) { observer.handle($0) }
     self.observer = observer
   }
 

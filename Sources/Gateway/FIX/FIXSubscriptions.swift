@@ -29,7 +29,7 @@ final class FIXSubscriptions: @unchecked Sendable {
       owner.connection.wake()
     }
 
-    func take(_ trades: ArraySlice<StoredFill>) {
+    func receive(_ trades: ArraySlice<StoredFill>) {
       if wantsTrades, phase == .follows { owner.connection.send(view.increment(with: trades)) }
     }
 

@@ -134,7 +134,7 @@ struct CandleBook: Sendable {
   }
 
   /// - Parameter page: the answer to `question`.
-  mutating func take(_ page: [StoredFill], for window: HistoryWindow) {
+  mutating func backfill(_ page: [StoredFill], for window: HistoryWindow) {
     if window == edge?.window {
       for candle in [Candle](page, length: 1) { edge?.candles.add(candle) }
       edge?.window?.first = (page.last?.number ?? 0) + 1
@@ -143,7 +143,7 @@ struct CandleBook: Sendable {
     }
     for interval in CandleInterval.allCases
     where series[interval]?.older.isDone == false && series[interval]?.older.window == window {
-      series[interval]?.take(page, interval)
+      series[interval]?.backfill(page, interval)
     }
   }
 

@@ -28,8 +28,8 @@ struct CandleSeries: Sendable {
   }
 
   /// - Parameter page: the answer to `older.window`.
-  mutating func take(_ page: [StoredFill], _ interval: CandleInterval) {
-    add(older: [Candle]([Candle](older.take(page), length: 1_000), interval))
+  mutating func backfill(_ page: [StoredFill], _ interval: CandleInterval) {
+    add(older: [Candle]([Candle](older.advance(past: page), length: 1_000), interval))
   }
 
   mutating func add(_ newer: [Candle]) {

@@ -25,14 +25,14 @@ final class MarketCatalog: @unchecked Sendable {
     }
   }
 
-  func take(_ listings: [Listing]) {
+  func update(from listings: [Listing]) {
     if knows(listings) { return }
     (markets, revision) = (Markets(listings), revision + 1)
     descriptions = markets.all.map { $0.description(showsPermissionSets: true) }
-    assets.take(markets)
+    assets.update(from: markets)
   }
 
-  func take(ledgerAssets: [Asset]) { assets.take(ledgerAssets) }
+  func add(ledgerAssets: [Asset]) { assets.add(ledgerAssets: ledgerAssets) }
 
   /// Nil if only the node can resolve the name.
   func liveMarket(_ name: String) -> Market? { markets[name].flatMap { $0.status == .delisted ? nil : $0 } }

@@ -64,7 +64,7 @@ extension MarketData {
       candleBooks[instrument]?.endSeed(pages)
     } else if let window {
       let page = try await client.tradeHistory(of: instrument, window)
-      candleBooks[instrument]?.take(page, for: window)
+      candleBooks[instrument]?.backfill(page, for: window)
     }
     return true
   }

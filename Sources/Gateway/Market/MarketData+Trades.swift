@@ -9,7 +9,7 @@ extension MarketData {
     // The oldest row may lack its first trades, so read one more than is wanted.
     while rows.count <= window.count, !older.isDone {
       let page = try await trades(of: asked, older.window)
-      var joined = [AggregateTrade](older.take(page))
+      var joined = [AggregateTrade](older.advance(past: page))
       for row in rows { joined.add(row) }
       rows = joined
     }

@@ -129,11 +129,11 @@ actor MarketData: LoopActor {
     (recentTrades, candleBooks) = ([:], [:])
     catalog.clock = try await client.clock()
     catalog.finalListings = nil
-    catalog.take(try await client.listings(level: .tentative))
+    catalog.update(from: try await client.listings(level: .tentative))
     if client.keepsMoney {
       _ = try await client.followCatalog { [weak self] result in
         switch result {
-        case .success(let catalog): self?.assumeIsolated { $0.take(catalog) }
+        case .success(let catalog): self?.assumeIsolated { $0.updateCatalog(from: catalog) }
         case .failure(let error): end.yield(error)
         }
       }
@@ -153,7 +153,7 @@ actor MarketData: LoopActor {
       ids.append(
         try await client.followLevels { [weak self] result in
           switch result {
-          case .success(let event): self?.assumeIsolated { $0.take(event) }
+          case .success(let event): self?.assumeIsolated { $0.updateBook(with: event) }
           case .failure(let error):
             // A refusal to begin is thrown, and leaves the connection usable.
             if error.refusalCode == nil || self?.assumeIsolated({ $0.followsMarketData }) == true { end.yield(error) }
@@ -163,7 +163,7 @@ actor MarketData: LoopActor {
         try await client.follow(.tape) { [weak self] result in
           do {
             let update = try TapeUpdate(bytes: try result.get())
-            self?.assumeIsolated { $0.take(update) }
+            self?.assumeIsolated { $0.receive(update) }
           } catch {
             end.yield(error as? ClientError ?? .protocolViolation("\(error)"))
           }
@@ -231,8 +231,8 @@ actor MarketData: LoopActor {
 
   // MARK: Updates from the node
 
-  private func take(_ final: Catalog) {
-    catalog.take(ledgerAssets: final.assets)
+  private func updateCatalog(from final: Catalog) {
+    catalog.add(ledgerAssets: final.assets)
     catalog.finalListings = final.listings
     renewListings()
   }
@@ -243,7 +243,7 @@ actor MarketData: LoopActor {
     if catalog.differsFromFinal { Task { try await synchronize(withInstruments: true) } }
   }
 
-  private func take(_ event: MarketEvent) {
+  private func updateBook(with event: MarketEvent) {
     let symbol: Symbol
     let now = catalog.milliseconds
     switch event {
@@ -267,19 +267,19 @@ actor MarketData: LoopActor {
     for feed in followers.feed(asked.dot, .bookTicker) { publish(feed, asked, now) }
   }
 
-  private func take(_ update: TapeUpdate) {
-    take(tape.take(update), mayContinue: update.trades.count == ClientLimits.tradesMax)
+  private func receive(_ update: TapeUpdate) {
+    distribute(tape.merge(update), mayContinue: update.trades.count == ClientLimits.tradesMax)
   }
 
   /// - Parameter mayContinue: more trades of the same entry may follow.
-  private func take(_ trades: [StoredFill], mayContinue: Bool = false) {
+  private func distribute(_ trades: [StoredFill], mayContinue: Bool = false) {
     var rest = trades[...]
     while let first = rest.first {
       let run = rest.prefix { $0.instrument == first.instrument }
       rest = rest.dropFirst(run.count)
       recentTrades[first.instrument, default: RecentTrades()].add(run)
       candleBooks[first.instrument]?.add(run)
-      for (_, watcher) in watchers[first.instrument] ?? [:] { watcher.take(run) }
+      for (_, watcher) in watchers[first.instrument] ?? [:] { watcher.receive(run) }
       publish(run, of: first.instrument, mayContinue: mayContinue && rest.isEmpty)
     }
   }
@@ -295,7 +295,7 @@ actor MarketData: LoopActor {
     guard let client else { return }
     Task {
       let id = try await client.followLevels(of: symbol) { [weak self] result in
-        if case .success(let event) = result { self?.assumeIsolated { $0.take(event) } }
+        if case .success(let event) = result { self?.assumeIsolated { $0.updateBook(with: event) } }
       }
       defer { client.unfollow(id) }
       try await client.ping()
@@ -316,7 +316,7 @@ actor MarketData: LoopActor {
       (recentTrades, candleBooks) = ([:], [:])
       for watcher in watchers.values.flatMap(\.values) { watcher.missTrades() }
     }
-    take(tape.fill(trades ?? []))
+    distribute(tape.fill(trades ?? []))
   }
 
   private func readTrades(
@@ -400,7 +400,7 @@ actor MarketData: LoopActor {
         do throws(ClientError) {
           if wantsInstruments {
             wantsInstruments = false
-            catalog.take(try await client.listings(level: .tentative))
+            catalog.update(from: try await client.listings(level: .tentative))
           }
           await beginMarketDataIfNeeded(client)
           try await client.ping()

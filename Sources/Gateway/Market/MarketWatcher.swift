@@ -3,7 +3,7 @@ protocol MarketWatcher: AnyObject, Sendable {
   /// It reads the book when it has time.
   func noteBookChange()
   /// Final trades, each once and in order.
-  func take(_ trades: ArraySlice<StoredFill>)
+  func receive(_ trades: ArraySlice<StoredFill>)
   /// Some trades happened while no node was connected, and will never be delivered.
   func missTrades()
 }

@@ -25,9 +25,9 @@ struct OlderTrades: Sendable {
 
   /// - Parameter page: the answer to `window`.
   /// - Returns: those that have not been read, ascending.
-  mutating func take(_ page: [StoredFill]) -> ArraySlice<StoredFill> {
+  mutating func advance(past page: [StoredFill]) -> ArraySlice<StoredFill> {
     let new = page.prefix { $0.number < first }
-    if reach > 0 { return takeByNumber(new) }
+    if reach > 0 { return advanceByNumber(new) }
     isDone = page.count < Self.pageMax
     if let oldest = new.first {
       (first, milliseconds) = (oldest.number, oldest.stamp.milliseconds)
@@ -39,7 +39,7 @@ struct OlderTrades: Sendable {
     return new
   }
 
-  private mutating func takeByNumber(_ new: ArraySlice<StoredFill>) -> ArraySlice<StoredFill> {
+  private mutating func advanceByNumber(_ new: ArraySlice<StoredFill>) -> ArraySlice<StoredFill> {
     guard let oldest = new.first else {
       isDone = reach >= first - 1
       reach *= 2

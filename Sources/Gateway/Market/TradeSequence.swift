@@ -17,7 +17,7 @@ struct TradeSequence: Sendable {
   var isAheadOfNode: Bool { through < last ?? 0 }
 
   /// - Returns: what comes next; nothing while trades are missing.
-  mutating func take(_ update: TapeUpdate) -> [StoredFill] {
+  mutating func merge(_ update: TapeUpdate) -> [StoredFill] {
     through = update.through
     let before = update.through - min(update.through, UInt64(update.trades.count))
     if exchange(&isDistrusted, with: false) { self.last = self.last.map { min($0, before) } }

@@ -49,7 +49,7 @@ package final class ProbeServer: Sendable {
           }
         }
         .childChannelOption(.allowRemoteHalfClosure, value: true)
-        .childChannelInitializer { channel in channel.eventLoop.makeCompletedFuture { try self.take(channel, tls) } }
+        .childChannelInitializer { channel in channel.eventLoop.makeCompletedFuture { try self.accept(channel, tls) } }
         .bind(to: .makeAddressResolvingHost(address.host, port: Int(address.port))).get()
       return Address(host: address.host, port: UInt16(channel.localAddress?.port ?? Int(address.port)))
     } catch {
@@ -73,7 +73,7 @@ package final class ProbeServer: Sendable {
   /// Frees the address and ends all connections.
   package func close() async { try? await group.shutdownGracefully() }
 
-  private func take(_ channel: any Channel, _ tls: TLSContext?) throws {
+  private func accept(_ channel: any Channel, _ tls: TLSContext?) throws {
     if let tls { try channel.pipeline.syncOperations.addHandler(TLSHandler(tls)) }
     try channel.pipeline.syncOperations.addHandlers([ByteToMessageHandler(RequestDecoder()), ProbeConnection(self)])
     let oldest = state.withLock { state in

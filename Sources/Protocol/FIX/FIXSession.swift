@@ -154,7 +154,7 @@ package struct FIXSession: Sendable {
     case nil: return nil
     case .garbled: return .handled
     case .tooLong: return end("A message's body may have at most \(FIXLimits.bodyBytesMax) bytes.", now)
-    case .message(let message): return take(message, now)
+    case .message(let message): return handle(message, now)
     }
   }
 
@@ -181,7 +181,7 @@ package struct FIXSession: Sendable {
     return .logon(logon)
   }
 
-  private mutating func take(_ message: FIXMessage, _ now: Moment) -> Step {
+  private mutating func handle(_ message: FIXMessage, _ now: Moment) -> Step {
     guard message.isVersion44 else { return end("BeginString (8) must be FIX.4.4.", now) }
     guard let number = message.integer(.msgSeqNum) else { return end("MsgSeqNum (34) is missing or malformed.", now) }
     let flaw = message.flaw ?? flaw(inHeaderOf: message, now) ?? message.flawAsDuplicate

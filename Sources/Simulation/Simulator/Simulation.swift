@@ -345,7 +345,7 @@ package final class Simulation {
     // From here on its runs come from the rebuilt book.
     if run.rewind != nil || node.damage?.foundAt != nil { node.damage?.isReplaced = true }
     let known = history.entries.count
-    if let text = history.take(run, from: node) { fail("convergence", text, node: node.index) }
+    if let text = history.record(run, from: node) { fail("convergence", text, node: node.index) }
     for entry in history.entries[known...] {
       stopQueues?.follow(entry)
       check(node) { $0.finalised(entry, node, self) }

@@ -17,7 +17,7 @@ import Testing
 
   private func liveFeed() -> AccountFeed {
     var feed = AccountFeed()
-    _ = feed.take(Self.open)
+    _ = feed.buffer(Self.open)
     #expect(feed.release(at: at(0)) == [.opened([], through: .zero)])
     return feed
   }
@@ -28,11 +28,15 @@ import Testing
     for end in 0...frames.count {
       var (feed, events) = (liveFeed(), [AccountFeedEvent]())
       for (entry, isPosition) in frames[..<end] {
-        if isPosition { events += feed.release(at: at(entry.entry.sequence)) } else { _ = feed.take(.entries([entry])) }
+        if isPosition {
+          events += feed.release(at: at(entry.entry.sequence))
+        } else {
+          _ = feed.buffer(.entries([entry]))
+        }
       }
       #expect(feed.interrupt(told: nil) == [.interrupted])
       let after = try #require(feed.position).entries
-      _ = feed.take(.entries(Self.entries.filter { $0.entry.sequence > after }))
+      _ = feed.buffer(.entries(Self.entries.filter { $0.entry.sequence > after }))
       events += feed.release(at: at(4))
       let told = events.flatMap { event -> [AccountEntry] in if case .entries(let some) = event { some } else { [] } }
       #expect(told == Self.entries && events.last == .resumed, "after \(end) frames")
@@ -43,10 +47,10 @@ import Testing
     var feed = liveFeed()
     let updates = Self.entries.map { AccountUpdate.entries([$0]).bytes }
     let told: [AccountFeedEvent] = [.entries(Array(Self.entries[..<2])), .moreEntries(Array(updates[2...]))]
-    for bytes in updates { try feed.take(bytes: bytes) }
+    for bytes in updates { try feed.buffer(bytes: bytes) }
     _ = feed.interrupt(told: nil)
     for expected in [told + [.resumed], told] {
-      for bytes in updates { try feed.take(bytes: bytes) }
+      for bytes in updates { try feed.buffer(bytes: bytes) }
       #expect(feed.release(at: at(4)) == expected)
     }
   }
@@ -89,7 +93,7 @@ import Testing
     feed.distrust()
     _ = feed.interrupt(told: at(7))
     #expect(feed.position == nil)
-    _ = feed.take(Self.open)
+    _ = feed.buffer(Self.open)
     #expect(feed.release(at: at(8)) == [.opened([], through: .zero)])
   }
 }

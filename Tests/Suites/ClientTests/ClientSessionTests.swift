@@ -34,7 +34,7 @@ import Wire
   @Test func callsOfOneTurnShareFrames() throws {
     let session = session()
     let query = ClientCall.query(.status, Reply())
-    session.take(
+    session.enqueue(
       [
         call([anOrder(1)]), call([anOrder(2), anOrder(3)]), call([anOrder(4)], after: Stamp(9)), query,
         call([anOrder(5)], after: Stamp(9)),
@@ -66,7 +66,7 @@ import Wire
       order.protection = Protection(isTakeProfit: true, trailingBasisPoints: 65_535)
       wide.append(.order(order))
     }
-    session.take([call(wide)], nowMilliseconds: 0)
+    session.enqueue([call(wide)], nowMilliseconds: 0)
     session.pump()
     var splitter = FrameSplitter(bytesMax: Limits.clientFrameBytesMax)
     splitter.append(ByteBuffer(bytes: session.output.bytes))
@@ -79,7 +79,7 @@ import Wire
     let isSame = commands == wide
     #expect(isSame)
     session.output.bytes = []
-    session.take([call(Array(repeating: anOrder(1), count: 9_000))], nowMilliseconds: 0)
+    session.enqueue([call(Array(repeating: anOrder(1), count: 9_000))], nowMilliseconds: 0)
     #expect(
       try sent(session).map { if case .submit(let submit) = $0 { submit.engineCommands.count } else { 0 } }
         == [4_096, 4_096, 808])
@@ -92,10 +92,10 @@ import Wire
       try sent(session).map { if case .submit(let submit) = $0 { submit.engineCommands.count } else { 0 } }
     }
     let orders = Array(repeating: anOrder(1), count: Limits.requestsPerFrameMax - 2)
-    session.take([call(orders + list), call(Array(orders.dropLast(4))), call(list)], nowMilliseconds: 0)
+    session.enqueue([call(orders + list), call(Array(orders.dropLast(4))), call(list)], nowMilliseconds: 0)
     #expect(try counts() == [orders.count, orders.count, list.count])
     let rest = Array(repeating: anOrder(1), count: max - session.inFlight - 3)
-    session.take([call(rest + list)], nowMilliseconds: 0)
+    session.enqueue([call(rest + list)], nowMilliseconds: 0)
     #expect(try counts().reduce(0, +) == rest.count)
     try session.receive(.refused(RefusedRun(firstRequest: 1, refusal: RequestRefusal(.busy, ""))), nowMilliseconds: 1)
     #expect(try counts() == [list.count] && session.inFlight == max)
@@ -104,7 +104,7 @@ import Wire
   @Test func theWindowOpensAsAnswersCome() throws {
     let session = session()
     let max = Limits.clientRequestsInFlightMax
-    session.take([call(Array(repeating: anOrder(1), count: max + 5)), .query(.status, Reply())], nowMilliseconds: 0)
+    session.enqueue([call(Array(repeating: anOrder(1), count: max + 5)), .query(.status, Reply())], nowMilliseconds: 0)
     _ = try sent(session)
     #expect(session.inFlight == max)
     #expect(try sent(session) == [])
@@ -128,7 +128,7 @@ import Wire
     let outcomes = Mutex<[Outcome]>([])
     let sink = SubmitBatch.Sink.callback { _, outcome in outcomes.withLock { $0.append(outcome) } }
     let many = Array(repeating: anOrder(1), count: Limits.clientRequestsInFlightMax + 10)
-    session.take([.submit(commands: many, after: .zero, sink: sink), .query(.status, Reply())], nowMilliseconds: 0)
+    session.enqueue([.submit(commands: many, after: .zero, sink: sink), .query(.status, Reply())], nowMilliseconds: 0)
     _ = try sent(session)
     try session.tick(nowMilliseconds: 999)
     #expect(outcomes.withLock { $0.isEmpty })
@@ -179,7 +179,7 @@ import Wire
       }
       calls.append(.submit(commands: Array(repeating: anOrder(1), count: count), after: .zero, sink: sink))
     }
-    session.take(calls, nowMilliseconds: 0)
+    session.enqueue(calls, nowMilliseconds: 0)
     _ = try sent(session)
     var runs: [Response] = []
     var next = 1

@@ -91,7 +91,7 @@ import Testing
   /// Starts an execution, with own updates off, and accepts its command.
   private func execute(in session: ClientSession) throws -> Reply<FinalOutcome> {
     let reply = Reply<FinalOutcome>()
-    session.take(
+    session.enqueue(
       [.ownUpdates(false), .execute([.transfer(Self.deposit)], caller: nil, timeoutMilliseconds: 500, reply)],
       nowMilliseconds: 0)
     session.pump()

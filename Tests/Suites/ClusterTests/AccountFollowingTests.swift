@@ -12,7 +12,7 @@ private struct FollowedAccount {
   private(set) var orders: [Dot: AccountOrder] = [:]
   private(set) var isWhole = false
 
-  mutating func take(_ update: AccountUpdate) {
+  mutating func apply(_ update: AccountUpdate) {
     switch update {
     case .open(let open, let isTruncated, _, _):
       #expect(!isWhole, "open orders are told once")
@@ -40,7 +40,7 @@ private struct FollowedAccount {
 
     func followOrders(at client: RialtoClient) async throws {
       let updates = try await client.accountUpdates()
-      tasks.withLock { $0.append(Task { for try await update in updates { account.withLock { $0.take(update) } } }) }
+      tasks.withLock { $0.append(Task { for try await update in updates { account.withLock { $0.apply(update) } } }) }
     }
 
     func followTape(at client: RialtoClient) async throws {

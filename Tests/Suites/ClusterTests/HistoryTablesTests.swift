@@ -265,9 +265,9 @@ import Testing
         let (previous, fills) = (list.newest?.hash ?? .zero, list.newest?.fills ?? 0)
         list.append(interval.close(previous: previous, bookHash: .zero, fillsBefore: fills, SHA256()))
       }
-      interval.take(item.dot, item.entry)
+      interval.addEntry(item.dot, item.entry)
       for case .filled(let fill) in run.events(at: place) {
-        interval.take(
+        interval.addFill(
           FillAttestation(
             maker: fill.maker, taker: fill.taker, priceTicks: fill.priceTicks, quantityLots: fill.quantityLots))
       }

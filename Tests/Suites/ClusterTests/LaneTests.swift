@@ -129,11 +129,11 @@ import Testing
       try await Task(executorPreference: executor) { [self] in
         connection?.start()
         try await connection?.node()
-        lane = connection?.open(AccountID(7), onUpdates: { _ in }, onEvent: take)
+        lane = connection?.open(AccountID(7), onUpdates: { _ in }, onEvent: record)
       }.value
     }
 
-    private func take(_ event: AccountFeedEvent) {
+    private func record(_ event: AccountFeedEvent) {
       var words = ["\(event)"]
       if case .opened(let orders, _, _) = event { words = ["opened \(orders.count)"] }
       if case .entries(let entries) = event {

@@ -54,7 +54,7 @@ import Testing
     var flow = CommandFlow(seed: seed)
     try runIntoList(&flow) { run in
       try whole.store.tables.writeAudit(run)
-      _ = present.take(run)
+      _ = present.apply(run)
     }
     let (joined, open, pending) = (try HistoryTables(joining: flow, whole), flow.openOrders, flow.pendingOrders)
     let fromBook = PresentState(
@@ -69,7 +69,7 @@ import Testing
 
     let run = flow.run(20)
     for tables in [whole, joined] { try tables.store.tables.writeAudit(run) }
-    for state in copies + [present] { _ = state.take(run) }
+    for state in copies + [present] { _ = state.apply(run) }
     for order in pending {
       let row = try #require(try whole.store.reader.order(order.dot))
       #expect(try row.status != .pending && joined.store.reader.order(order.dot) == row)
@@ -117,7 +117,7 @@ import Testing
     var (answered, refused) = (0, 0)
     for lag in [300, 20, 100, 600, 3, 40, 7] {
       let run = flow.run(lag)
-      _ = present.take(run)
+      _ = present.apply(run)
       let questions = try (0..<20).map { _ -> (AccountID, HistoryWindow, [ListState]?) in
         let (account, count) = (Self.accounts[generator.pick(0...3)], generator.pick(1...12))
         let time = present.position.stamp.milliseconds - generator.below(15_000)

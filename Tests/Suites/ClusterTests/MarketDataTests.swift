@@ -14,7 +14,7 @@ private struct MirroredBook {
   private(set) var trades: [MarketTrade] = []
   private(set) var snapshots = 0
 
-  mutating func take(_ event: MarketEvent) {
+  mutating func apply(_ event: MarketEvent) {
     switch event {
     case .snapshot(let snapshot):
       snapshots += 1
@@ -53,7 +53,7 @@ private struct MirroredBook {
       // The listener is at one node, the flow comes by the others.
       let mirror = Mutex(MirroredBook())
       let stream = try await clients[2].subscribe(symbol: TestCluster.symbol)
-      let reader = Task { for try await event in stream { mirror.withLock { $0.take(event) } } }
+      let reader = Task { for try await event in stream { mirror.withLock { $0.apply(event) } } }
       defer { reader.cancel() }
       try await withThrowingTaskGroup(of: Void.self) { group in
         for index in 0..<2 {
@@ -101,7 +101,7 @@ private struct MirroredBook {
       try await client.accepted(.limit(instrument, .buy, 10, 2))
       try await eventually("the level has been told") {
         var mirror = MirroredBook()
-        for event in events.withLock({ $0 }) { mirror.take(event) }
+        for event in events.withLock({ $0 }) { mirror.apply(event) }
         return mirror.snapshots == 1 && mirror.sides.bids.map(\.quantityLots) == [2]
       }
     }

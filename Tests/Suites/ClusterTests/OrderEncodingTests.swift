@@ -118,7 +118,7 @@ import Testing
 
       // 7. The saved present.
       let present = PresentState()
-      _ = present.take(run)
+      _ = present.apply(run)
       #expect(try PresentState(bytes: present.bytes).order(Self.dot)?.state.order == taken, "present")
     }
   }

@@ -58,7 +58,7 @@ import Testing
       for _ in 0..<12 {
         let run = flow.run(300)
         let encoded = EncodedNews(taking: run, into: present)
-        #expect(present.take(run).changes.isEmpty, "entries were taken twice")
+        #expect(present.apply(run).changes.isEmpty, "entries were taken twice")
         #expect(encoded.news.changes.allSatisfy { followed.contains($0.account) })
         try store.tables.writeAudit(run)
         events += try entries(of: encoded).flatMap(\.events)
@@ -80,7 +80,7 @@ import Testing
       #expect(told.count == expected && Set(told.map { [$0.number, $0.isMaker ? 1 : 0] }).count == expected)
 
       present.unfollow(followed[0])
-      #expect(Set(present.take(flow.run(100)).changes.map(\.account)) == [followed[1]])
+      #expect(Set(present.apply(flow.run(100)).changes.map(\.account)) == [followed[1]])
     }
   }
 
@@ -90,13 +90,13 @@ import Testing
       var flow = CommandFlow(seed: seed)
       let whole = small()
       let first = flow.run(3_000)
-      _ = whole.take(first)
+      _ = whole.apply(first)
       try store.tables.writeAudit(first)
       try store.tables.savePresent(whole.bytes)
       let saved = try PresentState(bytes: try store.reader.savedPresent())
       let derived = try PresentState(tables: store.reader, beginning: nil)
       let second = flow.run(1_000)
-      _ = (whole.take(second), saved.take(second), derived.take(second))
+      _ = (whole.apply(second), saved.apply(second), derived.apply(second))
       expectSame(whole, saved)
       expectSame(whole, derived)
 
@@ -121,12 +121,12 @@ import Testing
   @Test(arguments: [1, 2, 3, 4, 101] as [UInt64]) func anImageShowsThePresentOfItsLastStep(seed: UInt64) {
     var flow = CommandFlow(seed: seed)
     let present = small()
-    _ = present.take(flow.run(500))
+    _ = present.apply(flow.run(500))
     #expect(present.continueImage(bytes: 5_000) == nil)
     present.dropImage()
     var images: [(image: PresentImage, bytes: [UInt8])] = []
     for _ in 0..<200 {
-      _ = present.take(flow.run(10))
+      _ = present.apply(flow.run(10))
       if let image = present.continueImage(bytes: 5_000) { images.append((image, present.bytes)) }
     }
     #expect((2...40).contains(images.count) && images.allSatisfy { $0.image.bytes == $0.bytes })
@@ -143,14 +143,14 @@ import Testing
     for _ in 0..<2 {
       present.bounds.stored = (present.entries, present.fills)
       let run = flow.run(2_500)
-      _ = (present.take(run), all.take(run))
+      _ = (present.apply(run), all.apply(run))
     }
     let stored = present.bounds.stored
     #expect(ended(present, after: 0) == ended(all, after: stored.entries))
     #expect(Self.accounts.allSatisfy { (1...stored.entries).contains(present.entriesForgotten(of: $0)) })
     #expect(present.recentFills(of: Self.instrument).forgotten.number == stored.fills)
     present.bounds.stored = (present.entries, present.fills)
-    _ = present.take(flow.run(1))
+    _ = present.apply(flow.run(1))
     #expect(ended(present, after: 0).count == 512)
   }
 
@@ -158,7 +158,7 @@ import Testing
     var flow = CommandFlow(seed: seed)
     let present = small()
     var generator = SeededGenerator(seed: seed)
-    _ = present.take(flow.run(300))
+    _ = present.apply(flow.run(300))
     let bytes = present.bytes
     for _ in 0..<50 {
       var damaged = bytes
@@ -181,7 +181,7 @@ import Testing
       var (answered, refused) = (0, 0)
       for lag in [300, 20, 100, 600, 40, 900, 60] {
         let run = flow.run(lag)
-        _ = present.take(run)
+        _ = present.apply(run)
         let questions = (0..<30).map { _ in
           (account: Self.accounts[generator.pick(0...3)], window: window(present, &generator))
         }
@@ -262,10 +262,10 @@ import Testing
     var flow = CommandFlow(seed: 3)
     let present = small()
     for account in Self.accounts {
-      _ = present.take(flow.run(500))
+      _ = present.apply(flow.run(500))
       let draft = OpeningDraft(of: account, in: present)
-      while !draft.advance(by: 2) { _ = present.take(flow.run(10)) }
-      _ = present.take(flow.run(10))
+      while !draft.advance(by: 2) { _ = present.apply(flow.run(10)) }
+      _ = present.apply(flow.run(10))
       #expect(draft.finish().map(\.bytes) == OpeningDraft(of: account, in: present).finish().map(\.bytes))
     }
   }

@@ -21,7 +21,7 @@ import Testing
     for round in 0..<500 {
       let run = flow.run(1 + round % 12)
       try tables.store.tables.writeAudit(run)
-      _ = (present.take(run), try tables.store.reader.tradesHash())
+      _ = (present.apply(run), try tables.store.reader.tradesHash())
       for order in flow.openOrders where !order.clientOrderID.isNone {
         let row = try tables.store.reader.order(account: order.account, clientOrderID: order.clientOrderID)
         try #require(row?.dot == order.dot && row == present.order(order.dot)?.state)

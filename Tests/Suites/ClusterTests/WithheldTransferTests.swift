@@ -45,7 +45,7 @@ import Testing
     var feed = FundsFeed(account: account)
     var told: [[TransferRecord]] = []
     for (taken, unstored) in [([records[0]], Stamp(1)), ([records[1]], Stamp(1)), ([], Stamp(2)), ([], nil)] {
-      feed.take(taken)
+      feed.append(taken)
       told.append(feed.look(at: book, stamp: Stamp(2), unstoredFrom: unstored).flatMap(\.transfers))
       #expect(feed.isStale == (unstored != nil))
     }

@@ -26,8 +26,8 @@ struct TablesPaceTests {
         let entries = sent * 9 / 8
         if now % 100_000 == 0 { (written, writing) = (writing, min(entries, writing + speed / 10 * 9 / 8)) }
         guard now % 90_000 == 0 else { continue }
-        pace.take(.init(finalEntries: UInt64(entries), behindEntries: UInt64(entries - written)), from: 0, now: now)
-        if let reading = other(UInt64(entries)) { pace.take(reading, from: 1, now: now) }
+        pace.record(.init(finalEntries: UInt64(entries), behindEntries: UInt64(entries - written)), from: 0, now: now)
+        if let reading = other(UInt64(entries)) { pace.record(reading, from: 1, now: now) }
       }
       return (sent - before) / seconds
     }
@@ -47,7 +47,7 @@ struct TablesPaceTests {
   @Test func aSlowRunStopsTheFlowBeforeASecondIsOver() {
     var pace = TablesPace()
     let rates = (0...8 as ClosedRange<UInt64>).map { tenth in
-      pace.take(.init(finalEntries: tenth, behindEntries: tenth), from: 0, now: Int64(tenth) * 100_000)
+      pace.record(.init(finalEntries: tenth, behindEntries: tenth), from: 0, now: Int64(tenth) * 100_000)
       return pace.perSecond
     }
     #expect(rates[4] > 10_000 && rates[6] == TablesPace.brakedPerSecondMin)
@@ -76,7 +76,7 @@ struct TablesPaceTests {
   @Test func anEntryWaitsUntilAReadingShowsItWritten() {
     var pace = TablesPace()
     for (tenth, behind) in [0, 50, 150, 0, 0].enumerated() {
-      pace.take(
+      pace.record(
         .init(finalEntries: UInt64(tenth * 100), behindEntries: UInt64(behind)), from: 0, now: Int64(tenth) * 100_000)
     }
     #expect(pace.worst == .init(entries: 150, milliseconds: 250))

@@ -73,7 +73,7 @@ import Testing
   @Test func aCheckpointCoversTheAuthor() throws {
     let hashed = try [alice, Author(alice.key), nil].map { author in
       var interval = CheckpointInterval()
-      interval.take(Dot(origin: OriginIndex(0), sequence: 1), try read(bytes(author))[0])
+      interval.addEntry(Dot(origin: OriginIndex(0), sequence: 1), try read(bytes(author))[0])
       return interval.logBytes
     }
     #expect(Set(hashed).count == 3)

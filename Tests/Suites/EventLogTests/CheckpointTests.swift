@@ -49,8 +49,8 @@ import Testing
     ]
     let payloads: [Payload] = [.command(.order(order)), .fill(fill), .command(.order(order))]
     for index in 0..<3 {
-      interval.take(dots[index], Entry(stamp: stamps[index], payload: payloads[index]))
-      if index == 0 { interval.take(fill) }
+      interval.addEntry(dots[index], Entry(stamp: stamps[index], payload: payloads[index]))
+      if index == 0 { interval.addFill(fill) }
     }
     #expect(interval.number == 6 && interval.entries == 3 && interval.fillCount == 1 && interval.holdsCommands)
     let closed = interval.close(previous: hash("previous"), bookHash: hash("book"), fillsBefore: 40, sha)
@@ -74,7 +74,7 @@ import Testing
     func log(_ dots: [(UInt32, UInt64)]) -> Hash256 {
       var interval = CheckpointInterval()
       for (place, dot) in dots.enumerated() {
-        interval.take(
+        interval.addEntry(
           Dot(origin: OriginIndex(dot.0), sequence: dot.1),
           Entry(stamp: Stamp(milliseconds: 3_000, counter: UInt16(place)), payload: .command(.order(order))))
       }
@@ -92,10 +92,10 @@ import Testing
   @Test func everyIntervalStartsFromScratch() {
     func close(_ interval: inout CheckpointInterval, second: UInt64, count: Int) -> Checkpoint {
       for index in 0..<count {
-        interval.take(
+        interval.addEntry(
           Dot(origin: OriginIndex(0), sequence: UInt64(index + 1)),
           Entry(stamp: Stamp(milliseconds: second * 1_000, counter: UInt16(index)), payload: .command(.order(order))))
-        interval.take(fill)
+        interval.addFill(fill)
       }
       return interval.close(previous: .zero, bookHash: .zero, fillsBefore: 0, sha)
     }
@@ -111,7 +111,7 @@ import Testing
     var interval = CheckpointInterval()
     let payloads: [Payload] = [.fill(fill), .checkpoint(checkpoint(4).attestation)]
     for (index, payload) in payloads.enumerated() {
-      interval.take(
+      interval.addEntry(
         Dot(origin: OriginIndex(0), sequence: UInt64(index + 1)), Entry(stamp: Stamp(UInt64(index)), payload: payload))
     }
     #expect(!interval.holdsCommands && interval.number == 1)

@@ -73,10 +73,10 @@ enum GoldenCheckpoints {
       var stream = ByteWriter()
       var items: [String] = []
       for (dot, entry, made) in seconds(first)[index] {
-        interval.take(dot, entry)
+        interval.addEntry(dot, entry)
         items.append("item \(dot) \(GoldenFormat.text(entry))")
         for fill in made {
-          interval.take(fill)
+          interval.addFill(fill)
           items.append("made \(GoldenFormat.text(.fill(fill)))")
         }
       }

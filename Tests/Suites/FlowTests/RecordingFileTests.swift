@@ -8,7 +8,7 @@ import Testing
 func readRecording(_ bytes: some Sequence<UInt8>, pieceBytes: Int = .max) throws(FlowFileError) -> Recording {
   var (reader, rest) = (RecordingReader(), Array(bytes)[...])
   while !rest.isEmpty {
-    try reader.take(rest.prefix(pieceBytes))
+    try reader.append(rest.prefix(pieceBytes))
     rest = rest.dropFirst(pieceBytes)
   }
   return try reader.finish()
@@ -115,8 +115,8 @@ func readRecording(_ bytes: some Sequence<UInt8>, pieceBytes: Int = .max) throws
 
   @Test func aRowWithoutEndIsRefusedEarly() throws {
     var reader = RecordingReader()
-    try reader.take(Array("time,price,note\n60,1,\"".utf8)[...])
-    let error = #expect(throws: FlowFileError.self) { try reader.take(ArraySlice(repeating: 65, count: 1 << 20)) }
+    try reader.append(Array("time,price,note\n60,1,\"".utf8)[...])
+    let error = #expect(throws: FlowFileError.self) { try reader.append(ArraySlice(repeating: 65, count: 1 << 20)) }
     #expect(error?.description.hasPrefix("2: the row has more than 1 MiB") == true)
   }
 

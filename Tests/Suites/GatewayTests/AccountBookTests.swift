@@ -15,7 +15,7 @@ import Testing
   /// `BTC 999998.50000000 0.75000000`, free and locked.
   private static func balances(_ book: AccountBook, credit: UInt64 = 1_000_000) -> [String] {
     var assets = Assets()
-    assets.take(markets)
+    assets.update(from: markets)
     return book.balances(assets.names, assets, markets, credit: credit).map {
       "\($0.asset) \($0.free.text(decimals: $0.decimals)) \($0.locked.text(decimals: $0.decimals))"
     }

@@ -120,7 +120,7 @@ import Testing
     var changes = NodeChanges()
     var finding = NodeFinding(number: 1, cause: "book_damage", state: "noticed", noticedAt: 1, changedAt: 1, text: "")
     func names(view: UInt64, _ numbers: [UInt64], _ findings: [NodeFinding]) -> [String] {
-      changes.take(Self.status("n1", view: view), numbers.map { Self.checkpoint($0) }, findings).map(\.name)
+      changes.detect(Self.status("n1", view: view), numbers.map { Self.checkpoint($0) }, findings).map(\.name)
     }
     #expect(names(view: 0, [4, 5], [finding]) == ["view", "checkpoint"])
     #expect(names(view: 0, [4, 5], [finding]) == [])

@@ -43,9 +43,9 @@ import Testing
   @Test func exactFeesReachTheCatalogAndTheCommission() throws {
     var listing = try Self.funded()
     let catalog = MarketCatalog()
-    catalog.take([listing])
+    catalog.update(from: [listing])
     listing.apply(try InstrumentChange(Self.parameters("fees=EXACT"), of: catalog.markets.all[0]))
-    catalog.take([listing])
+    catalog.update(from: [listing])
     let market = catalog.markets.all[0]
     var trade = AccountOrder.limit("0-7", .buy, priceTicks: 1_000, lots: 1_001).trade(1, lots: 1_001, priceTicks: 1_000)
     trade.feeRate = market.makerFee
@@ -77,9 +77,9 @@ import Testing
 
   @Test func anAssetInTheLedgerHasNoCredit() throws {
     var assets = Assets()
-    assets.take(Markets([try Self.funded(), Self.unfunded("0-2", "ETH-USD"), Self.unfunded("0-3", "SOL-EUR")]))
+    assets.update(from: Markets([try Self.funded(), Self.unfunded("0-2", "ETH-USD"), Self.unfunded("0-3", "SOL-EUR")]))
     #expect(assets.onCredit == ["ETH", "EUR", "SOL"])
-    assets.take([Asset("EUR")!, Asset("GOLD")!])
+    assets.add(ledgerAssets: [Asset("EUR")!, Asset("GOLD")!])
     #expect(assets.onCredit == ["ETH", "SOL"])
     #expect(assets.names == ["BTC", "ETH", "EUR", "GOLD", "SOL", "USD"])
   }
@@ -87,10 +87,10 @@ import Testing
   @Test func aVoidDefinitionHidesNoCredit() throws {
     let unfunded = Self.unfunded("0-2", "BTC-EUR")
     var assets = Assets()
-    assets.take(Markets([try Self.funded(), unfunded]))
-    assets.take([Self.usd])
+    assets.update(from: Markets([try Self.funded(), unfunded]))
+    assets.add(ledgerAssets: [Self.usd])
     #expect(assets.onCredit == ["EUR"])
-    assets.take(Markets([unfunded]))
+    assets.update(from: Markets([unfunded]))
     #expect(assets.onCredit == ["BTC", "EUR"] && assets.inLedger == ["USD"])
   }
 
@@ -98,9 +98,9 @@ import Testing
     let state = MarketCatalog()
     let (trading, halted) = ([try Self.funded()], [try Self.funded("0-1", .cancelOnly)])
     state.finalListings = trading
-    state.take(halted)
+    state.update(from: halted)
     #expect(state.differsFromFinal)
-    state.take(trading)
+    state.update(from: trading)
     #expect(!state.differsFromFinal)
   }
 

@@ -66,7 +66,7 @@ import Testing
       for _ in 0..<100 {
         rows = book.rows(interval, periods)
         guard rows == nil, let window = book.question() else { break }
-        book.take(node.answer(window), for: window)
+        book.backfill(node.answer(window), for: window)
       }
       #expect(rows == candles(node.trades, interval, periods))
     }
@@ -99,7 +99,7 @@ import Testing
       #expect(book.rows(interval, last...last) == candles(node.trades, interval, last...last), "it needs no trades")
       let periods = last - min(last, 900)...last
       while book.rows(interval, periods) == nil, let window = book.question() {
-        book.take(node.answer(window), for: window)
+        book.backfill(node.answer(window), for: window)
       }
       #expect(book.rows(interval, periods) == candles(node.trades, interval, periods))
     }
@@ -118,7 +118,7 @@ import Testing
       for _ in 0..<100 {
         day = book.day(until: now)
         guard day == nil, let window = book.question() else { break }
-        book.take(node.answer(window), for: window)
+        book.backfill(node.answer(window), for: window)
       }
       let found = try #require(day)
       let since = now - CandleInterval.dayMilliseconds

@@ -91,7 +91,7 @@ import Testing
 
   @Test func aClosingSocketLeavesAllItsStreams() async throws {
     func subscribeAndClose(_ gateway: isolated Gateway) {
-      gateway.marketData.catalog.take(Self.markets.all.map { Listing(dot: $0.dot, instrument: $0.instrument) })
+      gateway.marketData.catalog.update(from: Self.markets.all.map { Listing(dot: $0.dot, instrument: $0.instrument) })
       let session = StreamSession(
         ClientAddress(nil), [], isCombined: false, gateway.access, gateway.marketData, gateway.subscriptions)
       let request = #"{"method":"SUBSCRIBE","params":["btcusd@trade","btcusd@depth","gold@trade"],"id":1}"#

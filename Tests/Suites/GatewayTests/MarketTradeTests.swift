@@ -54,7 +54,7 @@ import Testing
     var read: [UInt64] = []
     var pages = 0
     while !older.isDone, pages < 100 {
-      read = older.take(history.answer(older.window)).map(\.number) + read
+      read = older.advance(past: history.answer(older.window)).map(\.number) + read
       pages += 1
     }
     #expect(older.isDone)
@@ -87,17 +87,17 @@ import Testing
     func update(_ range: Range<Int>) -> TapeUpdate {
       TapeUpdate(through: UInt64(range.upperBound), trades: Array(trades[range]))
     }
-    handed += sequence.take(update(sent..<sent))
+    handed += sequence.merge(update(sent..<sent))
     while sent < trades.count {
       if random.chance(1, of: 10) {
         // Another connection, to a node that is ahead or behind.
         sequence.disconnect()
         sent = min(max(start, sent + random.pick(-50...50)), trades.count)
-        handed += sequence.take(update(sent..<sent))
+        handed += sequence.merge(update(sent..<sent))
         #expect(sequence.isAheadOfNode == (sent < sequence.last ?? 0))
       }
       let next = min(sent + random.pick(0...40), trades.count)
-      handed += sequence.take(update(sent..<next))
+      handed += sequence.merge(update(sent..<next))
       sent = next
       if let missing = sequence.missing, random.chance(1, of: 2) {
         handed += sequence.fill(trades.filter { missing.contains($0.number) })

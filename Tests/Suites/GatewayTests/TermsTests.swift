@@ -13,9 +13,9 @@ import Testing
     let definition = "symbol=BTC-USD&tick=0.01&lot=0.00000001&funded=true&makerFee=0.001&takerFee=0.002"
     var listing = Listing(dot: Market.bitcoin.dot, instrument: try Instrument(parameters(definition)))
     let catalog = MarketCatalog()
-    catalog.take([listing])
+    catalog.update(from: [listing])
     listing.apply(try InstrumentChange(parameters(change), of: .bitcoin))
-    catalog.take([listing])
+    catalog.update(from: [listing])
     return catalog.markets.all[0]
   }
 

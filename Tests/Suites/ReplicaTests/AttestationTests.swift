@@ -14,7 +14,7 @@ import Testing
   private let command = Payload.command(.cancelAll(CancelAll(account: AccountID(1), instrument: .none)))
 
   private func close(_ keeper: inout CheckpointKeeper, second: UInt64) -> Checkpoint {
-    keeper.take(
+    keeper.addEntry(
       Dot(origin: OriginIndex(0), sequence: second),
       Entry(stamp: Stamp(milliseconds: second * 1_000), payload: command))
     return keeper.close(bookHash: book, sha).checkpoint
@@ -53,7 +53,7 @@ import Testing
     var early = second.attestation
     early.number = 12
     #expect(keeper.compare(early, by: member) == nil && keeper.differences == 4)
-    keeper.take(
+    keeper.addEntry(
       Dot(origin: OriginIndex(0), sequence: 11), Entry(stamp: Stamp(milliseconds: 11_000), payload: command))
     let (third, isAttested, differences) = keeper.close(bookHash: book, sha)
     #expect(isAttested && differences.map(\.number) == [12] && differences.map(\.mine) == [third.hash])

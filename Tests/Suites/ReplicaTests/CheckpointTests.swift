@@ -32,13 +32,13 @@ import Testing
     for item in node.final.items {
       if let number = interval.number, item.entry.stamp >= Checkpoint.boundary(number) { close() }
       tape.removeAll()
-      interval.take(item.dot, item.entry)
+      interval.addEntry(item.dot, item.entry)
       if case .command(let command) = item.entry.payload {
         engine.apply(command, at: item.dot, stamp: item.entry.stamp, into: &tape)
       } else {
         engine.apply(nil, at: item.dot, stamp: item.entry.stamp, into: &tape)
       }
-      for case .filled(let fill) in tape.all { interval.take(FillAttestation(fill)) }
+      for case .filled(let fill) in tape.all { interval.addFill(FillAttestation(fill)) }
     }
     close()
     return checkpoints

@@ -104,7 +104,7 @@ import Testing
     let origin = OriginIndex(1)
     var builder = BatchBuilder(origin: origin, firstSequence: 10)
     builder.append(.instrument(Instrument(symbol: Symbol("A-B")!)), stamp: Stamp(milliseconds: 1))
-    commits.take(
+    commits.add(
       Batch(
         origin: origin, firstSequence: 10, entries: builder.entries, bytes: [], hash: .zero, view: 0,
         signature: Signature(bytes: Array(repeating: 0, count: 64))!))

@@ -108,7 +108,7 @@ import Testing
     let rebuild = Rebuild(
       purpose: .check, cluster: id, chainStarts: [.zero, .zero, .zero], target: [24, 0, 1], closedThrough: .zero,
       from: nil, SHA256())
-    rebuild.take(LogPiece(rebuild: 0, batches: batches, isEnd: true))
+    rebuild.load(LogPiece(rebuild: 0, batches: batches, isEnd: true))
     let isRebuilt = rebuild.advance(cluster.nodes[0].replica.checkpoints, FollowedOrders())
     let counts = [replay.fills, rebuild.history.fills]
     #expect(!isReplayed && !isRebuilt && counts.allSatisfy { $0 >= 1_000 && $0 <= 4_000 })

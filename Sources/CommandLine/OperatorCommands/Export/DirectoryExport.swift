@@ -75,7 +75,7 @@ struct DirectoryExport {
       if let problem = sink.problem(answer, at: directory) { throw problem }
       if case .searching(let mark) = answer { sink.resumeSearch(at: mark) }
       guard case .page(let page) = answer else { continue }
-      try sink.take(page)
+      try sink.writePage(page)
       if !page.hasMore { return }
     }
   }

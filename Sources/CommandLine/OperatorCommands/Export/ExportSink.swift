@@ -28,7 +28,7 @@ final class ExportSink {
   }
 
   /// - Throws: `ExitCode.good` if the reader has closed the pipe.
-  func take(_ page: ExportPage) throws {
+  func writePage(_ page: ExportPage) throws {
     if writesHeader, !hasBegun { try write(question.columns.joined(separator: ",") + "\n") }
     hasBegun = true
     if page.last.number == question.after.number, page.last != question.after {

@@ -126,7 +126,7 @@ final class NodeExport {
     let arrival = ContinuousClock.now
     while true {
       let page = try await nextPage(client, name)
-      try sink.take(page)
+      try sink.writePage(page)
       let (keepsUp, isDrained) = (page.stall.isEmpty, page.completeThrough >= page.finalStamp)
       if !page.text.isEmpty || page.completeThrough > completeThrough || keepsUp && isDrained {
         if keepsUp, !shown.isEmpty {

@@ -78,7 +78,7 @@ package struct LogCommand: AsyncParsableCommand, ReviewsOptions {
     for instrument in try file.store.instruments() { printer.text.learn(instrument.dot, instrument.entry) }
     var isStopped = false
     let damages = try file.readLog(from: file.bases) { batch in
-      if try !printer.take(batch, wholeBatches: batches) { isStopped = true }
+      if try !printer.add(batch, wholeBatches: batches) { isStopped = true }
       return !isStopped
     }
     if !isStopped { try printer.finish() }
@@ -124,7 +124,7 @@ package struct LogCommand: AsyncParsableCommand, ReviewsOptions {
     logs = logs.filter { !$0.batches.isEmpty }.sorted { $0.batches[0].firstKey > $1.batches[0].firstKey }
     var wantsMore = true
     while wantsMore, var log = logs.popLast() {
-      wantsMore = try printer.take(log.batches.removeFirst(), wholeBatches: batches)
+      wantsMore = try printer.add(log.batches.removeFirst(), wholeBatches: batches)
       if wantsMore { try await log.fill(client) }
       guard let key = log.batches.first?.firstKey else { continue }
       logs.insert(log, at: logs.leadingCount { $0.batches[0].firstKey > key })

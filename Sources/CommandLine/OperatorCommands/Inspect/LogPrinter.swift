@@ -20,7 +20,7 @@ struct LogPrinter {
   var merge = EntryMerge()
 
   /// - Returns: false when nothing more is wanted.
-  mutating func take(_ batch: Batch, wholeBatches: Bool) throws -> Bool {
+  mutating func add(_ batch: Batch, wholeBatches: Bool) throws -> Bool {
     guard origin == nil || batch.origin == origin else { return true }
     guard wholeBatches else {
       guard try drain(below: batch.firstKey) else { return false }

@@ -44,7 +44,7 @@ public struct MembershipRequest: Equatable, Sendable {
   }
 
   /// Makes a writer of a member, in the way that it has offered.
-  public mutating func take(_ offer: WriterOffer, in value: ViewValue) {
+  public mutating func accept(_ offer: WriterOffer, in value: ViewValue) {
     guard !leavers.contains(offer.member), let node = value.register[offer.member] else { return }
     guard let token = offer.token else { return merge(MembershipRequest(resumptions: [offer.member])) }
     // A node that asks to join under this key has lost the disk that made the offer.

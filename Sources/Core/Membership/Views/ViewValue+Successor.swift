@@ -46,7 +46,7 @@ extension ViewValue {
       let writers = remaining.count { writes($0.origin, after: request) } + admitted
       if writers > (remaining.count + admitted) / 2 { return request }
       guard let offer = offers.popFirst() else { return nil }
-      request.take(offer, in: self)
+      request.accept(offer, in: self)
     }
   }
 

@@ -70,13 +70,13 @@ extension MatchingEngine {
 
   /// Remembers the client id of a list, and then those of its orders.
   mutating func takeNames(of list: OrderList, _ dot: Dot) -> [ListMember] {
-    func take(_ id: ClientOrderID, _ dot: Dot, _ fingerprint: UInt64) -> UInt32 {
+    func addNameIfNew(_ id: ClientOrderID, _ dot: Dot, _ fingerprint: UInt64) -> UInt32 {
       let account = list.orders[0].account.value
       return id.isNone || remembered(account, id) != nil ? noSlot : addName(id, dot, account, fingerprint, of: noSlot)
     }
-    let listRecord = take(list.clientID, dot, list.fingerprint)
+    let listRecord = addNameIfNew(list.clientID, dot, list.fingerprint)
     return zip(list.orders, list.kind.roles).map { order, role in
-      let record = take(order.clientOrderID, role.order(of: dot), order.fingerprint)
+      let record = addNameIfNew(order.clientOrderID, role.order(of: dot), order.fingerprint)
       return ListMember(order: order, dot: role.order(of: dot), record: record, listRecord: listRecord)
     }
   }
@@ -111,8 +111,8 @@ extension OrderList {
   /// As `Order.fingerprint`. It leaves out the client ids of the orders, which a gateway may make up for each copy.
   var fingerprint: UInt64 {
     var print = Fingerprint()
-    print.take(UInt64(kind.rawValue))
-    for order in members { print.take(order.fingerprint) }
+    print.combine(UInt64(kind.rawValue))
+    for order in members { print.combine(order.fingerprint) }
     return print.bits
   }
 

@@ -84,11 +84,11 @@ extension MatchingEngine {
       leaveTerms(slot)
     }
     index.clear(cell, order.pointee.dot, from: slot)
-    take(slot, order)
+    removeFromLevel(slot, order)
   }
 
   /// Takes an order that does not wait out of its level. The index and the account's count are the caller's.
-  @inline(__always) mutating func take(_ slot: UInt32, _ order: UnsafeMutablePointer<OrderSlot>) {
+  @inline(__always) mutating func removeFromLevel(_ slot: UInt32, _ order: UnsafeMutablePointer<OrderSlot>) {
     restingCount &-= 1
     let isUnfinished = ladder.leave(slot, order, order.pointee.side, orders)
     // Whatever calls comes last, so that nothing has to be kept for what follows.

@@ -13,7 +13,7 @@ extension MatchingEngine {
 
     var isOver: Bool { wantedLots == 0 || obstacle != nil }
 
-    mutating func take(_ lots: Int64) {
+    mutating func fill(_ lots: Int64) {
       wantedLots &-= lots
       value &+= notional(ticks, lots)
     }
@@ -50,7 +50,7 @@ extension MatchingEngine {
     // Before protocol version 5, no budget limits a dry run, so it consumes a whole level at once where it can.
     if !hasBudgets, !incoming.flags.preventsSelfTrade {
       trial.steps &+= 1
-      return trial.take(min(Int64(clamping: ladder.pages[level].total), trial.wantedLots))
+      return trial.fill(min(Int64(clamping: ladder.pages[level].total), trial.wantedLots))
     }
     refreshed.removeAll()
     var (next, metAgain) = (ladder.pages[level].head, 0)
@@ -74,7 +74,7 @@ extension MatchingEngine {
         if incoming.flags.selfTradePrevention != .cancelOldest { trial.obstacle = .fillOrKill }
         continue
       }
-      trial.take(lots)
+      trial.fill(lots)
       if lots < open, !trial.isOver { refreshed.append((slot, open &- lots)) }
     }
   }

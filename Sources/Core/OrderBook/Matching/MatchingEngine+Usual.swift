@@ -144,7 +144,7 @@ extension MatchingEngine {
     tape.put(.cancelled(order: target, reason: .requested, openLots: order.pointee.openLots))
     index.clear(cell, target, from: slot)
     controls.add(openOrders: -1, of: entry.pointee.account)
-    take(slot, order)
+    removeFromLevel(slot, order)
     return .plain
   }
 
@@ -198,7 +198,7 @@ extension MatchingEngine {
         order: target, by: entry.pointee.dot, priceTicks: ticks, openLots: open, reducedLots: openBefore &- open))
     tape.put(.rested(order: target, openLots: open))
     let (flags, record, balance) = (order.pointee.flags, order.pointee.clientRecord, order.pointee.balance)
-    take(slot, order)
+    removeFromLevel(slot, order)
     let moved = put(
       target, account: entry.pointee.account, book: book, ticks: ticks, openLots: open, filledLots: filled,
       flags: flags, clientRecord: record, balance: balance)

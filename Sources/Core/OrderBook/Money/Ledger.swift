@@ -26,12 +26,12 @@ struct BalanceSlot {
   var contentMix: UInt64 {
     guard !isEmpty else { return 0 }
     var print = Fingerprint()
-    print.take(UInt64(asset))
-    print.take(account)
-    print.take(UInt64(truncatingIfNeeded: free))
-    print.take(UInt64(truncatingIfNeeded: free &>> 64))
-    print.take(UInt64(truncatingIfNeeded: locked))
-    print.take(UInt64(truncatingIfNeeded: locked &>> 64))
+    print.combine(UInt64(asset))
+    print.combine(account)
+    print.combine(UInt64(truncatingIfNeeded: free))
+    print.combine(UInt64(truncatingIfNeeded: free &>> 64))
+    print.combine(UInt64(truncatingIfNeeded: locked))
+    print.combine(UInt64(truncatingIfNeeded: locked &>> 64))
     return print.bits
   }
 }

@@ -352,12 +352,12 @@ extension Order {
   var fingerprint: UInt64 {
     var print = Fingerprint(instrument, account.value, OrderFlags(self), priceTicks, quantityLots)
     if stopPriceTicks | displayLots != 0 || expiry != .zero {
-      print.take(UInt64(bitPattern: stopPriceTicks))
-      print.take(UInt64(bitPattern: displayLots))
-      print.take(expiry.value)
+      print.combine(UInt64(bitPattern: stopPriceTicks))
+      print.combine(UInt64(bitPattern: displayLots))
+      print.combine(expiry.value)
     }
-    if quoteValue != 0 { print.take(UInt64(bitPattern: quoteValue)) }
-    if !protection.isNone { print.take(UInt64(protection.word)) }
+    if quoteValue != 0 { print.combine(UInt64(bitPattern: quoteValue)) }
+    if !protection.isNone { print.combine(UInt64(protection.word)) }
     return print.bits
   }
 }
@@ -368,15 +368,15 @@ struct Fingerprint {
 
   init() {}
 
-  /// Takes the fields that every order has.
+  /// Combines the fields that every order has.
   @inline(__always) init(_ instrument: Dot, _ account: UInt64, _ flags: OrderFlags, _ ticks: Int64, _ lots: Int64) {
-    take(instrument.sequence)
-    take(UInt64(instrument.origin.value))
-    take(account)
-    take(UInt64(flags.bits & OrderFlags.ofEveryOrder))
-    take(UInt64(bitPattern: ticks))
-    take(UInt64(bitPattern: lots))
+    combine(instrument.sequence)
+    combine(UInt64(instrument.origin.value))
+    combine(account)
+    combine(UInt64(flags.bits & OrderFlags.ofEveryOrder))
+    combine(UInt64(bitPattern: ticks))
+    combine(UInt64(bitPattern: lots))
   }
 
-  @inline(__always) mutating func take(_ value: UInt64) { bits = mixed(bits &* 0x9E37_79B9_7F4A_7C15 &+ value &+ 1) }
+  @inline(__always) mutating func combine(_ value: UInt64) { bits = mixed(bits &* 0x9E37_79B9_7F4A_7C15 &+ value &+ 1) }
 }

@@ -90,9 +90,9 @@ extension Amend {
   var fingerprint: UInt64 {
     let packed = PackedEntry(self, noDot, .zero)
     var print = Fingerprint()
-    print.take(UInt64(packed.traits &>> PackedEntry.Trait.shift))
-    print.take(UInt64(bitPattern: packed.priceTicks))
-    print.take(UInt64(bitPattern: packed.lots))
+    print.combine(UInt64(packed.traits &>> PackedEntry.Trait.shift))
+    print.combine(UInt64(bitPattern: packed.priceTicks))
+    print.combine(UInt64(bitPattern: packed.lots))
     return print.bits
   }
 }

@@ -53,12 +53,12 @@ struct ListRecord {
   /// Used by the self-check, and part of the book hash in protocol version 4.
   var contentMix: UInt64 {
     var print = Fingerprint()
-    print.take(second)
-    print.take(account)
-    print.take(value)
-    print.take(sequence)
-    print.take(UInt64(origin))
-    print.take(id)
+    print.combine(second)
+    print.combine(account)
+    print.combine(value)
+    print.combine(sequence)
+    print.combine(UInt64(origin))
+    print.combine(id)
     return print.bits
   }
 }
@@ -338,20 +338,20 @@ struct NameLists: ~Copyable {
 }
 
 extension Fingerprint {
-  /// Takes a name's kind as the book hash numbers it, and then its words.
-  fileprivate mutating func take(_ id: ClientOrderID) {
+  /// Combines a name's kind as the book hash numbers it, and then its words.
+  fileprivate mutating func combine(_ id: ClientOrderID) {
     if id.holdsDot {
-      take(UInt64(id.namesDot ? HashTag.dotIDKind : HashTag.cancelAllIDKind))
-      take(id.word0)
-      return take(UInt64(id.tail))
+      combine(UInt64(id.namesDot ? HashTag.dotIDKind : HashTag.cancelAllIDKind))
+      combine(id.word0)
+      return combine(UInt64(id.tail))
     }
-    take(UInt64(id.kind.rawValue))
-    take(id.word0)
+    combine(UInt64(id.kind.rawValue))
+    combine(id.word0)
     guard id.kind == .text else { return }
-    take(id.word1)
-    take(id.word2)
-    take(id.word3)
-    take(UInt64(id.tail))
-    take(UInt64(id.length))
+    combine(id.word1)
+    combine(id.word2)
+    combine(id.word3)
+    combine(UInt64(id.tail))
+    combine(UInt64(id.length))
   }
 }

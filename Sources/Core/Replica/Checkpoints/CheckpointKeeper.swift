@@ -51,27 +51,29 @@ package struct CheckpointKeeper: ~Copyable {
     members = state.members
   }
 
-  /// Takes the next final entry.
+  /// Adds the next final entry.
   /// - Precondition: not below what is closed.
   /// - Complexity: O(bytes).
-  mutating func take(_ dot: Dot, _ entry: Entry) {
+  mutating func addEntry(_ dot: Dot, _ entry: Entry) {
     precondition(entry.stamp > closedThrough, "an entry came after its second was closed")
-    interval.take(dot, entry)
+    interval.addEntry(dot, entry)
   }
 
   /// As above, for an entry that is packed whole.
-  mutating func take(_ entry: UnsafePointer<PackedEntry>) {
+  mutating func addEntry(_ entry: UnsafePointer<PackedEntry>) {
     precondition(entry.pointee.entryStamp > closedThrough, "an entry came after its second was closed")
-    interval.take(entry)
+    interval.addEntry(entry)
   }
 
-  /// Takes the events of the entry that was taken last.
-  mutating func take(_ events: EngineEvents, budgetsSince: Stamp?) { interval.take(events, budgetsSince: budgetsSince) }
+  /// Adds the events of the entry that was added last.
+  mutating func addEvents(_ events: EngineEvents, budgetsSince: Stamp?) {
+    interval.addEvents(events, budgetsSince: budgetsSince)
+  }
 
-  /// Takes the next fill of the entry that was taken last.
-  mutating func take(_ fill: FillAttestation) { interval.take(fill) }
+  /// Adds the next fill of the entry that was added last.
+  mutating func addFill(_ fill: FillAttestation) { interval.addFill(fill) }
 
-  /// Closes the open interval: everything in it is final, and nothing later was taken.
+  /// Closes the open interval: everything in it is final, and nothing later was added.
   /// - Parameter bookHash: of the book at the boundary.
   /// - Returns: the checkpoint, whether members attest it, and attestations that came before it and are wrong.
   mutating func close(

@@ -164,18 +164,18 @@ extension Replica {
     let isLate = entry.pointee.entryStamp <= audit.checkpoints.closedThrough && !seam(.openCheckpoint, true)
     if !isLate {
       if entry.pointee.otherPlace == nil {
-        audit.checkpoints.take(entry)
+        audit.checkpoints.addEntry(entry)
       } else {
-        audit.checkpoints.take(dot, batch.entries[Int(dot.sequence - batch.firstSequence)])
+        audit.checkpoints.addEntry(dot, batch.entries[Int(dot.sequence - batch.firstSequence)])
       }
-      audit.checkpoints.take(events, budgetsSince: orderedLog.engine.budgetsSince)
+      audit.checkpoints.addEvents(events, budgetsSince: orderedLog.engine.budgetsSince)
     }
     while let fill = events.nextFill() {
       orderedLog.finalFills += 1
       if isLate { continue }
       let attestation = FillAttestation(fill)
       if leavesOut(dot, attestation) { continue }
-      audit.checkpoints.take(attestation)
+      audit.checkpoints.addFill(attestation)
       if seam(.fill, true, with: (fill, me)) {
         audit.fills.derive(attestation, at: entry.pointee.entryStamp, sharesSince: orderedLog.engine.sharesSince)
       }

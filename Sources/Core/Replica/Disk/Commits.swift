@@ -46,7 +46,7 @@ struct Commits: Sendable {
   /// The next commit does not wait for those before it.
   mutating func close() { isClosing = isDue }
 
-  mutating func take(_ batch: Batch) {
+  mutating func add(_ batch: Batch) {
     heads.append((batch.origin, batch.lastSequence))
     isDue = true
   }

@@ -22,18 +22,18 @@ struct FinalHistory: ~Copyable {
     fills = state.finalFills
   }
 
-  /// Takes the next final entry and its events.
+  /// Appends the next final entry and its events.
   /// - Returns: the difference, if the entry attests something that the log does not lead to.
-  mutating func take(
+  mutating func append(
     _ dot: Dot, _ entry: Entry, _ events: EngineEvents, of engine: borrowing MatchingEngine
   ) -> HistoryDifference? {
-    keeper.take(dot, entry)
-    keeper.take(events, budgetsSince: engine.budgetsSince)
+    keeper.addEntry(dot, entry)
+    keeper.addEvents(events, budgetsSince: engine.budgetsSince)
     for case .filled(let fill) in events {
       fills += 1
       if fills == omittedFill { continue }
       let attestation = FillAttestation(fill)
-      keeper.take(attestation)
+      keeper.addFill(attestation)
       ledger.derive(attestation, at: entry.stamp, sharesSince: engine.sharesSince)
     }
     switch entry.payload {

@@ -138,7 +138,7 @@ package struct HistoryReplay: ~Copyable {
     let isFinal = entry.stamp <= finalThrough
     let events = tape.run(from: tape.start, to: tape.end)
     if isFinal {
-      let difference = history.take(dot, entry, events, of: engine)
+      let difference = history.append(dot, entry, events, of: engine)
       if case .checkpoint(let attestation) = entry.payload { try observer.attested(attestation, in: dot) }
       if let difference { try observer.differs(difference) }
     } else {

@@ -75,7 +75,7 @@ struct LogRepair: Sendable {
   }
 
   /// - Returns: the batch, if what has come is enough to be put in place.
-  mutating func take(_ sealed: SealedBatch, _ sha: SHA256) -> Batch? {
+  mutating func receive(_ sealed: SealedBatch, _ sha: SHA256) -> Batch? {
     guard let batch = filler.next(sealed, sha) else { return nil }
     filler.batches.append(batch)
     bytes += batch.bytes.count
@@ -233,7 +233,7 @@ extension Replica {
   /// - Returns: whether the batch is a part of what is missing.
   mutating func takeForRepair(_ sealed: SealedBatch, _ header: BatchHeader) -> Bool {
     guard let index = health.logRepairs.place(for: header) else { return false }
-    guard let last = health.logRepairs.list[index].take(sealed, sha) else { return true }
+    guard let last = health.logRepairs.list[index].receive(sealed, sha) else { return true }
     let isSigned = isSigned(last)
     if let (hole, batches) = health.logRepairs.list[index].finishPiece(isSigned: isSigned, sha) {
       effects.append(.repairLog(hole, batches))

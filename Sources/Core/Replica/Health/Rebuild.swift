@@ -75,7 +75,7 @@ final class Rebuild {
 
   // MARK: Reading
 
-  func take(_ piece: LogPiece) {
+  func load(_ piece: LogPiece) {
     for batch in piece.batches {
       floor = max(floor, Stamp(batch.firstStamp.value - 1))
       guard batch.origin.int < target.count, batch.firstSequence <= target[batch.origin.int] else { continue }
@@ -126,7 +126,7 @@ final class Rebuild {
     for index in orderedLog.finalRun.items.indices {
       let item = orderedLog.finalRun.items[index]
       let found = orderedLog.finalRun.withEvents(of: index..<index + 1) {
-        history.take(item.dot, item.entry, $0, of: orderedLog.engine)
+        history.append(item.dot, item.entry, $0, of: orderedLog.engine)
       }
       if case .attestation(let difference) = found { note(difference) }
       guard purpose == .repair, orders.count > 0 else { continue }

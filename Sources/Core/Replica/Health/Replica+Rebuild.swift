@@ -38,7 +38,7 @@ extension Replica {
       return health.bookRepair.pause(nowMicroseconds: now.monotonicMicroseconds)
     }
     let made = health.bookRepair.made.take() ?? makeRebuild(piece.base)
-    if !made.isAtTarget || !made.isEnd { made.take(piece) }
+    if !made.isAtTarget || !made.isEnd { made.load(piece) }
     if !made.advance(audit.checkpoints.list, clients.orders) {
       health.bookRepair.made = made
       return read(0)

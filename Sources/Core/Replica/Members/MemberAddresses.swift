@@ -203,7 +203,7 @@ extension Replica {
         if let peer { notify(.badAddress(origin: record.origin, from: peer)) }
         continue
       }
-      take(record, of: origin.publicKey)
+      storeAddress(record, of: origin.publicKey)
       news.append(record)
     }
     guard !news.isEmpty else { return }
@@ -217,7 +217,7 @@ extension Replica {
     addresses.book.all.contains { $0.origin > origin && register[$0.origin]?.publicKey == register[origin]?.publicKey }
   }
 
-  private mutating func take(_ record: AddressRecord, of key: PublicKey) {
+  private mutating func storeAddress(_ record: AddressRecord, of key: PublicKey) {
     // Records from an earlier start.
     for old in addresses.book.records(of: record.origin) where old.bootMilliseconds != record.bootMilliseconds {
       if old.address != record.address { addresses.dialer.remove(old.address) }

@@ -18,7 +18,7 @@ extension Replica {
     guard case .decided(let decision) = signed.message, !decision.value.isWhole else { return change(.message(signed)) }
     guard decision.value.rules <= configuration.rulesMax else { return }
     let (known, micros) = (views.newestKnown.value, now.monotonicMicroseconds)
-    take(archiveFetch.receive(decision, from: peer, known: known, nowMicroseconds: micros), peer)
+    performArchiveStep(archiveFetch.receive(decision, from: peer, known: known, nowMicroseconds: micros), peer)
   }
 
   mutating func receive(_ message: ArchiveMessage, from peer: PeerIndex) {
@@ -26,11 +26,12 @@ extension Replica {
     switch message {
     case .request(let first): send(.archive(ArchiveMessage(answering: first, from: known)), to: peer)
     case .pages(let first, let pages):
-      take(archiveFetch.receive(pages, first: first, from: peer, known: known, nowMicroseconds: micros), peer)
+      performArchiveStep(
+        archiveFetch.receive(pages, first: first, from: peer, known: known, nowMicroseconds: micros), peer)
     }
   }
 
-  private mutating func take(_ step: ArchiveFetch<PeerIndex>.Step, _ peer: PeerIndex) {
+  private mutating func performArchiveStep(_ step: ArchiveFetch<PeerIndex>.Step, _ peer: PeerIndex) {
     switch step {
     case .wait: break
     case .ask(let request): send(.archive(request), to: peer)

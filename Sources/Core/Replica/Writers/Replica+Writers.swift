@@ -172,7 +172,7 @@ extension Replica {
     }
     if isWriter {
       for offer in writers.offers(in: view, isProven: true, nowMicroseconds: micros - min(micros, stagger)) {
-        request.take(offer, in: views.value)
+        request.accept(offer, in: views.value)
       }
     }
     if request.isEmpty { request.rules = rulesToPropose(micros, after: stagger) }

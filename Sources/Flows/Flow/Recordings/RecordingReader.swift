@@ -35,7 +35,7 @@ package struct RecordingReader {
     return Int64(units)
   }
 
-  package mutating func take(_ bytes: ArraySlice<UInt8>) throws(FlowFileError) {
+  package mutating func append(_ bytes: ArraySlice<UInt8>) throws(FlowFileError) {
     unconverted += bytes
     if unconverted.count >= Self.pieceBytesMin { try readPiece(isLast: false) }
   }

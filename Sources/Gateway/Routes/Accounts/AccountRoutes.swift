@@ -19,7 +19,7 @@ actor AccountRoutes: LoopActor {
       client.keepsMoney ? try await client.funds() : nil
     }
     let terms = try await sessions.conditions(of: account).usage.terms
-    marketData.catalog.take(ledgerAssets: funds?.balances.map(\.asset) ?? [])
+    marketData.catalog.add(ledgerAssets: funds?.balances.map(\.asset) ?? [])
     let session =
       marketData.catalog.assets.onCredit.isEmpty
       ? try await sessions.session(account) : try await credit.sessionWithBalances(account)

@@ -76,7 +76,7 @@ final class ClientLanes {
       let session = lane.session
       lane.isActive = false
       var calls = lane.outbox.take()
-      session.take(calls, nowMilliseconds: now)
+      session.enqueue(calls, nowMilliseconds: now)
       lane.outbox.reuse(&calls)
       if lane.id != 0, !exchange(&lane.isTimed, with: true) { timed.append(lane) }
       if hasRoom { session.pump() } else if !session.isIdle { activate(lane) }
@@ -98,7 +98,7 @@ final class ClientLanes {
     guard let lane = lanes.removeValue(forKey: id) else { return }
     if reading === lane { reading = nil }
     lane.outbox.end(error)
-    lane.session.take(lane.outbox.take(), nowMilliseconds: 0)
+    lane.session.enqueue(lane.outbox.take(), nowMilliseconds: 0)
     lane.session.failAll(error)
     lane.session.output = ByteWriter()
     Request.closeLane.write(to: &lane.session.output)

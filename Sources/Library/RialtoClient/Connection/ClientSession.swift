@@ -117,7 +117,7 @@ final class ClientSession {
 // MARK: - Calls
 
 extension ClientSession {
-  func take(_ calls: [ClientCall], nowMilliseconds now: UInt64) {
+  func enqueue(_ calls: [ClientCall], nowMilliseconds now: UInt64) {
     let deadline = now + requestTimeoutMilliseconds
     for call in calls {
       switch call {
@@ -291,7 +291,7 @@ extension ClientSession {
   }
 
   private func receive(_ updates: [OrderUpdate]) {
-    executions.take(updates)
+    executions.resolve(with: updates)
     if wantsUpdates { return onUpdates(updates) }
     adjustUpdates()
     let rejections = updates.filter { wantsRejections && $0.state == .rejected && $0.flags.contains(.final) }

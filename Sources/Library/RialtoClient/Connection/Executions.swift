@@ -53,7 +53,7 @@ final class Executions: Sendable {
     }
   }
 
-  func take(_ updates: [OrderUpdate]) {
+  func resolve(with updates: [OrderUpdate]) {
     state.withLock { state in
       guard !state.idByEntry.isEmpty else { return }
       for update in updates where update.flags.contains(.final) {

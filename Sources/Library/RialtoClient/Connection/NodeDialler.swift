@@ -129,7 +129,7 @@ struct NodeDialler: Sendable {
           let established = channel.eventLoop.makePromise(of: Handshake.Established.self)
           let handler = ClientHandler(
             handshake: handshake, address: address, timeouts: timeouts, established: established,
-            onUpdates: { updates.take($0) }, onEnd: { updates.finish() })
+            onUpdates: { updates.deliver($0) }, onEnd: { updates.finish() })
           let bound = NIOLoopBound(handler, eventLoop: channel.eventLoop)
           let outbox = handler.makeOutbox(ofLane: 0, on: channel.eventLoop)
           handler.outbox = outbox

@@ -34,7 +34,7 @@ final class OwnUpdates: Sendable {
 
   var dropped: UInt64 { droppedCount.load(ordering: .relaxed) }
 
-  func take(_ updates: [OrderUpdate]) {
+  func deliver(_ updates: [OrderUpdate]) {
     if let callback { return callback(updates) }
     let writer = state.withLock { $0.current.writer }
     for update in updates {

@@ -56,17 +56,17 @@ extension RialtoClient {
         connectMilliseconds: timeoutMilliseconds, requestMilliseconds: requestTimeoutMilliseconds),
       credential: credential)
     let updates = OwnUpdates(callback: onUpdates)
-    let take: @Sendable ([OrderUpdate]) -> Void = { updates.take($0) }
+    let deliver: @Sendable ([OrderUpdate]) -> Void = { updates.deliver($0) }
     let found = try await NodeSearch.choose(among: addresses, statusMilliseconds: timeoutMilliseconds) {
       [dialler] address throws(ClientError) in
-      try await dialler.connect(to: address, onUpdates: reconnect == nil ? onUpdates : take)
+      try await dialler.connect(to: address, onUpdates: reconnect == nil ? onUpdates : deliver)
     }
     guard let reconnect else { return found }
     dialler.clusterID = found.clusterID
     let connection = MovingConnection(first: found, dialler, reconnect)
     let router = CallRouter(account, connection, updates)
     let nodes = KnownNodes(.any { addresses }, dialler) { dialler, address throws(ClientError) in
-      let client = try await dialler.connect(to: address, onUpdates: take)
+      let client = try await dialler.connect(to: address, onUpdates: deliver)
       guard client.keepsMoney || !router.latestLink.features.contains(.money) else {
         throw .refused(Refusal(.version, "the node at \(address) keeps no money; upgrade it"))
       }

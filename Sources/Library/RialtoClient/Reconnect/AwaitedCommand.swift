@@ -46,13 +46,13 @@ final class AwaitedCommand: RoutedCall, @unchecked Sendable {
     if outcome?.doubt != nil { waiter.noteRepeat() }
     guard !router.isOvertaken(ticket) else { return giveUp(nil) }
     router.commandsInFlight += 1
-    let sink = SubmitBatch.Sink.callback { if $0 == self.commands.count - 1 { self.take($1) } }
+    let sink = SubmitBatch.Sink.callback { if $0 == self.commands.count - 1 { self.finishAttempt($1) } }
     if let error = link.putIfKnown(.submit(commands: commands, after: router.stampFloor, sink: sink)) {
-      take(Outcome(unsent: error))
+      finishAttempt(Outcome(unsent: error))
     }
   }
 
-  private func take(_ attempt: Outcome) {
+  private func finishAttempt(_ attempt: Outcome) {
     guard let error = router.endAttempt(ticket, with: attempt, soFar: &outcome) else { return tell(attempt) }
     if router.mayRetry(self, after: error) { router.requeue(self, after: error) } else { giveUp(nil) }
   }

@@ -247,15 +247,15 @@ final class CallRouter: @unchecked Sendable {
     guard !exchange(&isOpeningLane, with: true) else { return }
     connection.beginOpening { [self] in
       guard endReason == nil, connection.node === node else {
-        return connection.loop.execute { self.take(.failure(.closed), from: node) }
+        return connection.loop.execute { self.finishOpeningLane(.failure(.closed), from: node) }
       }
       node.link.openLane(
-        for: account, connection.dialler, onUpdates: { [updates] in updates.take($0) },
-        then: { self.take($0, from: node) })
+        for: account, connection.dialler, onUpdates: { [updates] in updates.deliver($0) },
+        then: { self.finishOpeningLane($0, from: node) })
     }
   }
 
-  private func take(_ opened: Result<RialtoClient, ClientError>, from node: RialtoClient) {
+  private func finishOpeningLane(_ opened: Result<RialtoClient, ClientError>, from node: RialtoClient) {
     isOpeningLane = false
     connection.endOpening()
     guard endReason == nil, connection.node === node else { return retry() }

@@ -45,18 +45,18 @@ struct AccountFeed {
   private var decodedUpdates = 0
   private var encoded: [[UInt8]] = []
 
-  /// Takes an update from a node that names positions.
-  mutating func take(bytes: [UInt8]) throws(ClientError) {
+  /// Buffers an update from a node that names positions.
+  mutating func buffer(bytes: [UInt8]) throws(ClientError) {
     if decodedUpdates < Self.decodedUpdatesMax {
       decodedUpdates += 1
-      _ = take(try AccountUpdate(received: bytes))
+      _ = buffer(try AccountUpdate(received: bytes))
     } else {
       encoded.append(bytes)
     }
   }
 
   /// - Returns: whether the update is whole.
-  mutating func take(_ update: AccountUpdate) -> Bool {
+  mutating func buffer(_ update: AccountUpdate) -> Bool {
     switch update {
     case .open(let orders, let isTruncated, _, let through):
       if opening == nil { opening = ([], through) }
@@ -118,18 +118,18 @@ final class RoutedAccount: RoutedCall, @unchecked Sendable {
         ? .followAccount(request: $0, after: after)
         : .subscribe(SubscribeRequest(request: $0, symbol: nil, content: .accountOrders))
     }
-    let call = ClientCall.follow(id: 0, request, { self.take($0) }, attempt)
+    let call = ClientCall.follow(id: 0, request, { self.receive($0) }, attempt)
     if let error = link.outbox.put(call) { fail(error) }
   }
 
-  private func take(_ result: Result<FeedMessage, ClientError>) {
+  private func receive(_ result: Result<FeedMessage, ClientError>) {
     do throws(ClientError) {
       switch try result.get() {
       case .position(let position?): release(at: position)
       case .position(nil): feed.distrust()
       case .update(let bytes) where link?.features.contains(.lanes) == false:
-        if feed.take(try AccountUpdate(received: bytes)) { release(at: nil) }
-      case .update(let bytes): try feed.take(bytes: bytes)
+        if feed.buffer(try AccountUpdate(received: bytes)) { release(at: nil) }
+      case .update(let bytes): try feed.buffer(bytes: bytes)
       }
     } catch {
       fail(error)

@@ -34,12 +34,12 @@ final class RoutedSubmission: RoutedCall, @unchecked Sendable {
     router.commandsInFlight += positions.count
     let call = ClientCall.submit(
       commands: positions.count == commands.count ? commands : positions.map { commands[$0] },
-      after: max(after, router.stampFloor), sink: .callback { self.take($1, at: positions[$0]) })
+      after: max(after, router.stampFloor), sink: .callback { self.finishAttempt($1, at: positions[$0]) })
     guard let error = link.putIfKnown(call) else { return }
-    for position in positions { take(Outcome(unsent: error), at: position) }
+    for position in positions { finishAttempt(Outcome(unsent: error), at: position) }
   }
 
-  private func take(_ outcome: Outcome, at position: Int) {
+  private func finishAttempt(_ outcome: Outcome, at position: Int) {
     guard let error = router.endAttempt(ticket + UInt64(position), with: outcome, soFar: &outcomes[position]),
       outcome.doubt == nil || commands[position + commands[position].followers].isIdempotent,
       router.mayRetry(self, after: error)
@@ -111,14 +111,14 @@ final class RoutedExecution: RoutedCall, @unchecked Sendable {
     guard ticket >= router.commandTicketMin else { return giveUp(nil) }
     // A move need not wait for a command that can be sent again.
     if !isIdempotent { router.commandsInFlight += 1 }
-    let attempt = Reply<FinalOutcome> { self.take($0) }
+    let attempt = Reply<FinalOutcome> { self.finishAttempt($0) }
     let call = ClientCall.execute(
       commands, after: router.stampFloor, caller: link.features.readable(caller),
       timeoutMilliseconds: timeoutMilliseconds, attempt)
     if let error = link.putIfKnown(call) { attempt.resolve(.failure(error)) }
   }
 
-  private func take(_ result: Result<FinalOutcome, ClientError>) {
+  private func finishAttempt(_ result: Result<FinalOutcome, ClientError>) {
     if !isIdempotent { router.commandsInFlight -= 1 }
     switch result {
     case .success(let outcome):

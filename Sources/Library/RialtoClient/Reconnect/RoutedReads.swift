@@ -22,11 +22,11 @@ final class RoutedRead<Value: Sendable>: RoutedCall, @unchecked Sendable {
 
   func send(on link: NodeLink) {
     guard !reply.isResolved else { return giveUp(.cancelled) }
-    let attempt = Reply<Value> { self.take($0) }
+    let attempt = Reply<Value> { self.finishAttempt($0) }
     if let error = link.putIfKnown(make(attempt)) { attempt.resolve(.failure(error)) }
   }
 
-  private func take(_ result: Result<Value, ClientError>) {
+  private func finishAttempt(_ result: Result<Value, ClientError>) {
     guard case .failure(let error) = result, router.mayRetry(self, after: error) else { return finish(result) }
     lastError = error
     router.requeue(self, after: error)
@@ -74,14 +74,14 @@ final class RoutedMarket: RoutedCall, @unchecked Sendable {
       switch result {
       case .success(let event): return self.mailbox.put(event)
       case .failure(let error):
-        self.take(error)
+        self.retryOrGiveUp(after: error)
         return false
       }
     }
     // A failure reaches the relay, too.
     let attempt = Reply<Void> { if case .success = $0 { self.answer($0) } }
     let call = ClientCall.subscribe(id: id, symbol: symbol, content: content, mailbox: relay, attempt)
-    if let error = link.outbox.put(call) { take(error) }
+    if let error = link.outbox.put(call) { retryOrGiveUp(after: error) }
   }
 
   private func answer(_ result: Result<Void, ClientError>) {
@@ -91,7 +91,7 @@ final class RoutedMarket: RoutedCall, @unchecked Sendable {
     reply.resolve(result)
   }
 
-  private func take(_ error: ClientError) {
+  private func retryOrGiveUp(after error: ClientError) {
     // A node that has fallen silent lets a new attempt time out.
     let isLate = reply == nil && error == .timedOut(milliseconds: router.timeouts.requestMilliseconds)
     if isLate || router.mayRetry(self, after: error) { router.requeue(self, after: error) } else { giveUp(error) }

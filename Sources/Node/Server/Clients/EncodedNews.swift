@@ -61,7 +61,7 @@ struct EncodedNews {
       return bytes
     }
 
-    fileprivate func take(_ step: borrowing PresentState.Change.Step) {
+    fileprivate func encode(_ step: borrowing PresentState.Change.Step) {
       guard let present else { preconditionFailure("a run has begun") }
       if summaries.isEmpty { summaries.reserveCapacity(8) }
       while summaries.count <= step.change { summaries.append(Summary()) }
@@ -79,10 +79,10 @@ struct EncodedNews {
     }
   }
 
-  /// As `PresentState.take`.
+  /// As `PresentState.apply`.
   init(taking run: AppliedRun, into present: PresentState, room: Int = 0, with encoder: Encoder = Encoder()) {
     encoder.present = present
-    news = present.take(run, room: room) { encoder.take($0) }
+    news = present.apply(run, room: room) { encoder.encode($0) }
     var summaries = exchange(&encoder.summaries, with: [])
     summaries += repeatElement(Summary(), count: news.changes.count - summaries.count)
     // A counting sort: the events of an entry may alternate between accounts.

@@ -167,7 +167,7 @@ final class FinalSubscriptions {
     let news = encoded.news
     func note(_ account: AccountID?, _ record: TransferRecord? = nil) {
       for subscription in account.flatMap({ ofAccount[$0] }) ?? [] {
-        if let record { subscription.funds?.take([record]) } else { subscription.funds?.isStale = true }
+        if let record { subscription.funds?.append([record]) } else { subscription.funds?.isStale = true }
         noteIfStale(subscription)
       }
     }
@@ -181,7 +181,7 @@ final class FinalSubscriptions {
     }
     guard !news.transfers.isEmpty || news.changesListings else { return }
     for subscription in ofMarket {
-      subscription.catalog?.take(news.transfers)
+      subscription.catalog?.markStale(ifNewAssetIn: news.transfers)
       if news.changesListings { subscription.catalog?.isStale = true }
       noteIfStale(subscription)
     }

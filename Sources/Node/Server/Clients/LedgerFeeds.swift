@@ -13,7 +13,7 @@ struct FundsFeed {
 
   init(account: AccountID) { self.account = account }
 
-  mutating func take(_ records: [TransferRecord]) {
+  mutating func append(_ records: [TransferRecord]) {
     transfers += records.filter { $0.concerns(account) }
     isStale = isStale || !transfers.isEmpty
   }
@@ -51,7 +51,7 @@ struct CatalogFeed {
   private var sentListings: [Dot: Listing]?
   private var sentAssets: Set<Asset> = []
 
-  mutating func take(_ records: [TransferRecord]) {
+  mutating func markStale(ifNewAssetIn records: [TransferRecord]) {
     isStale = isStale || records.contains { $0.rejectCause == nil && !sentAssets.contains($0.transfer.asset) }
   }
 

@@ -160,7 +160,7 @@ final class HistoryFetcher {
     } then: { [self, generation = pace.generation] outcome in
       guard generation == pace.generation else { return }
       for peer in outcome.unreachable { logger.info("\(peer) did not answer a request for older history") }
-      if let reply = outcome.value { take(reply) } else { endAttempt() }
+      if let reply = outcome.value { handle(reply) } else { endAttempt() }
     }
   }
 
@@ -169,7 +169,7 @@ final class HistoryFetcher {
     case tradesHash(TradesHashState)
   }
 
-  private func take(_ reply: Reply) {
+  private func handle(_ reply: Reply) {
     switch reply {
     case .page(let request, let page):
       if fetchingBefore == nil {

@@ -95,14 +95,14 @@ final class TableRepair {
   func tend(finalEntries: UInt64, peers: [PeerQueries.Peer]?, isLogSound: Bool) -> Event? {
     self.isLogSound = isLogSound
     if case .writing(let poll) = state, let next = poll() { state = next }
-    if case .due(let step) = state { take(step, finalEntries: finalEntries, peers) }
+    if case .due(let step) = state { perform(step, finalEntries: finalEntries, peers) }
     guard case .reporting(let event) = state else { return nil }
     switch event {
     case .lostSnapshot: state = .waiting
     case .corrected: state = .due(.cleanUp)
     case .finished(let present):
       state = .idle
-      for run in exchange(&kept, with: AuditBacklog()).runs { _ = present?.take(run) }
+      for run in exchange(&kept, with: AuditBacklog()).runs { _ = present?.apply(run) }
       if present?.entries != finalEntries { return .finished(nil) }
     }
     return event
@@ -110,7 +110,7 @@ final class TableRepair {
 
   // MARK: Steps
 
-  private func take(_ step: Step, finalEntries: UInt64, _ peers: [PeerQueries.Peer]?) {
+  private func perform(_ step: Step, finalEntries: UInt64, _ peers: [PeerQueries.Peer]?) {
     let end = base == 0 ? Stamp.zero : Checkpoint.lastStamp(base)
     switch step {
     case .rewind: rewind(finalEntries: finalEntries)

@@ -108,7 +108,7 @@ final class NodePresent {
 
   // MARK: Final entries, and a peer's present
 
-  func take(_ run: AppliedRun, room: Int = 0) -> EncodedNews {
+  func apply(_ run: AppliedRun, room: Int = 0) -> EncodedNews {
     let news = EncodedNews(taking: run, into: state, room: room, with: encoder)
     switch exchange(&completion, with: .waiting(until: .distantFuture)) {
     case .waiting(let until): completion = .waiting(until: until)
@@ -117,7 +117,7 @@ final class NodePresent {
       kept?.append(run)
       completion = .asking(entries: entries, kept: kept)
     case .fetched(let whole):
-      _ = whole.take(run)
+      _ = whole.apply(run)
       completion = .fetched(whole)
     }
     return news
@@ -138,7 +138,7 @@ final class NodePresent {
       if fetched == nil { pauseMilliseconds = min(2 * pauseMilliseconds, Self.pauseMillisecondsMax) }
       return completion = .waiting(until: now + .milliseconds(pauseMilliseconds))
     }
-    for run in kept ?? [] { _ = whole.take(run) }
+    for run in kept ?? [] { _ = whole.apply(run) }
     completion = .fetched(whole)
   }
 

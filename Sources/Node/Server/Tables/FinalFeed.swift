@@ -36,7 +36,7 @@ final class FinalFeed: NodePart {
     if takeForRepair(run) { return }
     present.bounds.areTablesNear = tables.backlog.isKeeping
     present.bounds.stored = (disk.tables.counts.entries, disk.tables.counts.fills)
-    let encoded = present.take(run, room: followers.room)
+    let encoded = present.apply(run, room: followers.room)
     market.collect(run)
     if encoded.news.changesListings { market.requestRound() }
     if !tables.append(run) { replica.reuse(consume run) }

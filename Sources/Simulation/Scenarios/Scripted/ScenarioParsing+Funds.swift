@@ -5,12 +5,12 @@ extension ScenarioWords {
   /// `BTC-USD`, or `BTC-USD funded` and its fees.
   mutating func instrument() throws(ScenarioError) -> Instrument {
     let symbol = try symbol()
-    guard take("funded") else { return Instrument(symbol: symbol) }
+    guard accept("funded") else { return Instrument(symbol: symbol) }
     let assets = symbol.description.split(separator: "-").compactMap { Asset($0) }
     guard assets.count == 2 else { throw errorBefore("a symbol that names two assets, such as BTC-USD") }
     var funding = Funding(base: assets[0], quote: assets[1])
-    if take("maker-fee") { funding.makerFee = try feeRate() }
-    if take("taker-fee") { funding.takerFee = try feeRate() }
+    if accept("maker-fee") { funding.makerFee = try feeRate() }
+    if accept("taker-fee") { funding.takerFee = try feeRate() }
     return Instrument(symbol: symbol, tick: .one, lot: .one, funding: funding)
   }
 
@@ -24,14 +24,14 @@ extension ScenarioWords {
     }
     try expect("id")
     transfer.id = try id()
-    if take("account") { transfer.account = try account() }
+    if accept("account") { transfer.account = try account() }
     return transfer
   }
 
   /// `2 s`, perhaps with an account.
   mutating func cancelAfter(own: AccountID) throws(ScenarioError) -> CancelAfter {
     var after = CancelAfter(account: own, milliseconds: try time() / 1_000)
-    if take("account") { after.account = try account() }
+    if accept("account") { after.account = try account() }
     return after
   }
 
@@ -47,7 +47,7 @@ extension ScenarioWords {
   /// `400 USD locked 600 account 7`.
   mutating func balance() throws(ScenarioError) -> Balance {
     let (free, asset) = (try amount(), try asset())
-    let locked = take("locked") ? try amount() : .zero
+    let locked = accept("locked") ? try amount() : .zero
     try expect("account")
     return Balance(account: try account(), asset: asset, free: free, locked: locked)
   }

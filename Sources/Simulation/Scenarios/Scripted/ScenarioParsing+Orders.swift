@@ -5,13 +5,13 @@ import Primitives
 extension Scenario.OrderRequest {
   init(_ side: Side, _ account: AccountID, _ words: inout ScenarioWords) throws(ScenarioError) {
     order = Order(instrument: .none, account: account, side: side, priceTicks: 0, quantityLots: try words.lots())
-    let hasLimit = words.take("@")
+    let hasLimit = words.accept("@")
     if hasLimit { order.priceTicks = try words.ticks() }
-    let isMarket = !hasLimit && words.take("market")
+    let isMarket = !hasLimit && words.accept("market")
     if isMarket { order.type = .market }
-    order.protection.isTakeProfit = !isMarket && words.take("take-profit")
-    if order.protection.isTakeProfit || !isMarket && words.take("stop") { order.stopPriceTicks = try words.ticks() }
-    if !isMarket, words.take("trail") {
+    order.protection.isTakeProfit = !isMarket && words.accept("take-profit")
+    if order.protection.isTakeProfit || !isMarket && words.accept("stop") { order.stopPriceTicks = try words.ticks() }
+    if !isMarket, words.accept("trail") {
       order.protection.trailingBasisPoints = Int(try words.number("basis points", max: UInt64(UInt16.max)))
     }
     if order.stopPriceTicks != 0 || !order.protection.isNone {
@@ -50,8 +50,8 @@ extension Scenario.ListRequest {
   /// `id l account 7: sell 1 @ 110 post-only, sell 1 stop 90`.
   init(_ kind: ListKind, _ own: AccountID, _ words: inout ScenarioWords) throws(ScenarioError) {
     self.kind = kind
-    id = words.take("id") ? try words.id() : .none
-    account = words.take("account") ? try words.account() : own
+    id = words.accept("id") ? try words.id() : .none
+    account = words.accept("account") ? try words.account() : own
     for index in kind.roles.indices {
       try words.expect(index == 0 ? ":" : ",")
       orders.append(try Scenario.OrderRequest(try words.choice(["buy": .buy, "sell": .sell]), account, &words))

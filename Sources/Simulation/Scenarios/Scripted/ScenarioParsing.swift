@@ -22,7 +22,7 @@ extension Scenario {
     for (index, line) in lines.enumerated() {
       var words = ScenarioWords(line, line: index + 1)
       guard !words.isAtEnd else { continue }
-      if words.take("at") {
+      if words.accept("at") {
         try readStep(&words)
       } else {
         try readSetting(&words)
@@ -84,19 +84,19 @@ extension Scenario {
     var copy = words
     let text = try copy.rest("what happens")
     var condition: Expectation?
-    if words.take("once") {
+    if words.accept("once") {
       condition = try Expectation(&words, nodes: settings.machines)
-      guard words.take("then") else { throw words.error("then, and what happens") }
+      guard words.accept("then") else { throw words.error("then, and what happens") }
     }
     let action: Action
-    if words.take("expect") {
+    if words.accept("expect") {
       action = .expect(try Expectation(&words, nodes: settings.machines))
-    } else if words.take("heal") {
+    } else if words.accept("heal") {
       action = .heal
-    } else if words.take("start") {
+    } else if words.accept("start") {
       action = .start(node: try words.node(of: settings.machines))
     } else if let word = words.peek, let node = ScenarioWords.node(word, of: settings.machines) {
-      _ = words.take(word)
+      _ = words.accept(word)
       action = .request(node: node, try Request(&words, node: node))
     } else {
       action = .fault(try ScenarioFault(&words, nodes: settings.machines))
@@ -178,7 +178,7 @@ extension Scenario.Request {
       var account = AccountID.unsaid
       var isKnown = false
       while !words.isAtEnd {
-        if words.take("known") {
+        if words.accept("known") {
           isKnown = true
         } else {
           try words.expect("account")
@@ -191,7 +191,7 @@ extension Scenario.Request {
       var account = own
       var symbol: Symbol?
       while !words.isAtEnd {
-        if words.take("of") {
+        if words.accept("of") {
           symbol = try words.symbol()
         } else {
           try words.expect("account")
@@ -258,7 +258,7 @@ extension Scenario.ScenarioFault {
       try words.expect("-")
       detail = UInt64(try words.node(of: nodes))
     case "slow":
-      let isDisk = words.take("disk")
+      let isDisk = words.accept("disk")
       self.init(kind: .world(isDisk ? .slowDisk : .slow), node: try words.node(of: nodes))
       try words.expect("by")
       slowness = try words.time()
@@ -267,7 +267,7 @@ extension Scenario.ScenarioFault {
       self.init(kind: .world(.powerLoss))
     case "clock":
       let node = try words.node(of: nodes)
-      let isAhead = words.take("ahead")
+      let isAhead = words.accept("ahead")
       if !isAhead { try words.expect("back") }
       self.init(kind: .world(isAhead ? .clockAhead : .clockBack), node: node, detail: try words.time() / 1_000)
       guard detail <= Self.clockMillisecondsMax else { throw words.errorBefore("a day at most") }
@@ -282,14 +282,14 @@ extension Scenario.ScenarioFault {
       guard let (kind, next) = Self.ofOneNode[word] else { throw words.errorBefore(expected) }
       if let next { try words.expect(next) }
       self.init(kind: .world(kind), node: try words.node(of: nodes))
-      if kind == .upgrade { detail = UInt64((words.take("to") ? try words.rules() : .writers).rawValue) }
+      if kind == .upgrade { detail = UInt64((words.accept("to") ? try words.rules() : .writers).rawValue) }
     }
-    if words.take("for") { duration = try words.time() }
+    if words.accept("for") { duration = try words.time() }
   }
 
   private init(cut words: inout ScenarioWords, nodes: Int) throws(ScenarioError) {
     let from = try words.nodes(of: nodes)
-    if words.take("->") {
+    if words.accept("->") {
       let to = try words.nodes(of: nodes)
       guard Self.mask(from) & Self.mask(to) == 0 else { throw words.errorBefore("a node of the other side") }
       self.init(kind: .cut(from: from, to: to))
@@ -308,20 +308,20 @@ extension Scenario.ScenarioFault {
 
 extension Scenario.Expectation {
   fileprivate init(_ words: inout ScenarioWords, nodes count: Int) throws(ScenarioError) {
-    if words.take("agreement") {
+    if words.accept("agreement") {
       self = .agreement
-    } else if words.take("nothing") {
+    } else if words.accept("nothing") {
       try words.expect("tentative")
       self = .nothingTentative
-    } else if words.take("view") {
+    } else if words.accept("view") {
       let number = try words.number("a view's number")
       try words.expect("of")
       self = .view(number, writers: try words.nodes(of: count))
-    } else if words.take("writers") {
+    } else if words.accept("writers") {
       self = .view(nil, writers: try words.nodes(of: count))
-    } else if words.take("members") {
+    } else if words.accept("members") {
       self = .members(try words.nodes(of: count))
-    } else if words.take("rules") {
+    } else if words.accept("rules") {
       self = .rules(try words.rules())
     } else if let word = words.peek, word == "all" || ScenarioWords.node(word, of: count) != nil {
       let nodes = try words.nodes(of: count)
@@ -351,7 +351,7 @@ extension Scenario.Expectation {
   }
 
   private init(has words: inout ScenarioWords, _ nodes: [Int]) throws(ScenarioError) {
-    let isNone = words.take("no")
+    let isNone = words.accept("no")
     let expected = "bids, asks, trades\(isNone ? "" : ", balance, or an order's id or dot")"
     let word = try words.word(expected)
     switch word {
@@ -362,7 +362,7 @@ extension Scenario.Expectation {
           let quantity = try words.lots()
           try words.expect("@")
           levels.append(Scenario.Level(quantityLots: quantity, priceTicks: try words.ticks()))
-        } while words.take(",")
+        } while words.accept(",")
       }
       self =
         word == "trades"
@@ -386,9 +386,9 @@ extension Scenario.OrderExpectation {
       }
     }
     if let word = words.peek, UInt64(word) != nil { openLots = try words.lots() }
-    if words.take("tentative") {
+    if words.accept("tentative") {
       isFinal = false
-    } else if words.take("final") {
+    } else if words.accept("final") {
       isFinal = true
     }
   }

@@ -193,7 +193,7 @@ extension ScenarioRecorder: Checker {
       label(dot, run.items[index].entry.payload)
       if let first = run.items[index].entry.command?.copiedDot { finalByDot[first] = finalByDot[first] ?? dot }
       let events = run.events(at: index)
-      seen[node.index].finals.take(dot, events)
+      seen[node.index].finals.record(dot, events)
       guard seen[node.index].shownDots.insert(dot).inserted else { continue }
       let effects = events.compactMap { effect($0, of: dot) }
       news.append(name(dot) + (effects.isEmpty ? "" : ": " + effects.joined(separator: ", ")))
@@ -311,7 +311,7 @@ struct ScenarioFinals {
   func contains(_ dot: Dot) -> Bool { finalDots.contains(dot) }
   func report(_ dot: Dot) -> OrderReport { standingByDot[dot] ?? OrderReport(entry: dot, state: .pending) }
 
-  mutating func take(_ dot: Dot, _ events: some Sequence<EngineEvent>) {
+  mutating func record(_ dot: Dot, _ events: some Sequence<EngineEvent>) {
     finalDots.insert(dot)
     for event in events {
       if case .filled(let fill) = event {

@@ -38,15 +38,15 @@ struct ScenarioWords {
     return words[next - 1]
   }
 
-  /// Takes this word if it is next.
-  mutating func take(_ word: String) -> Bool {
+  /// Consumes this word if it is next.
+  mutating func accept(_ word: String) -> Bool {
     guard peek == word else { return false }
     next += 1
     return true
   }
 
   mutating func expect(_ word: String) throws(ScenarioError) {
-    guard take(word) else { throw error("‘\(word)’") }
+    guard accept(word) else { throw error("‘\(word)’") }
   }
 
   mutating func end() throws(ScenarioError) {
@@ -119,7 +119,7 @@ struct ScenarioWords {
   /// Two times with `to` between them, or one that is both.
   mutating func times() throws(ScenarioError) -> (UInt64, UInt64) {
     let low = try time()
-    guard take("to") else { return (low, low) }
+    guard accept("to") else { return (low, low) }
     let high = try time()
     guard low <= high else { throw errorBefore("a time that is not shorter") }
     return (low, high)
@@ -147,7 +147,7 @@ struct ScenarioWords {
 
   /// One node or more, or `all`.
   mutating func nodes(of count: Int) throws(ScenarioError) -> [Int] {
-    if take("all") { return Array(0..<count) }
+    if accept("all") { return Array(0..<count) }
     var nodes = [try node(of: count)]
     while let word = peek, let node = Self.node(word, of: count) {
       nodes.append(node)

@@ -22,10 +22,10 @@ struct DoubleEntryChecker: Checker {
 
   mutating func finalised(_ item: FinalEntry, _ node: SimulatedNode, _ world: Simulation) -> String? {
     if let amend = item.renaming?.amend {
-      return take(Name(account: amend.account, id: amend.newClientOrderID), as: item.dot, world)
+      return recordEffect(Name(account: amend.account, id: amend.newClientOrderID), as: item.dot, world)
     }
     if case .list(let list)? = item.entry.command, !list.clientID.isNone, item.rejection == nil,
-      let text = take(Name(account: list.account, id: list.clientID), as: item.dot, world)
+      let text = recordEffect(Name(account: list.account, id: list.clientID), as: item.dot, world)
     {
       return text
     }
@@ -51,10 +51,10 @@ struct DoubleEntryChecker: Checker {
       return "\(order.firstDot) was void, and took effect as \(first) and again as \(dot)"
     }
     if order.clientOrderID.isNone || !order.firstDot.isNone && isOver { return nil }
-    return take(Name(account: order.account, id: order.clientOrderID), as: dot, world)
+    return recordEffect(Name(account: order.account, id: order.clientOrderID), as: dot, world)
   }
 
-  private mutating func take(_ name: Name, as dot: Dot, _ world: Simulation) -> String? {
+  private mutating func recordEffect(_ name: Name, as dot: Dot, _ world: Simulation) -> String? {
     guard let first = effective.updateValue(dot, forKey: name),
       world.hostility?.usage.mayHaveLost(.client(name.id), of: name.account) != true
     else { return nil }

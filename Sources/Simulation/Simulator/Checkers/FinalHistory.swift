@@ -65,7 +65,7 @@ struct FinalHistory {
 
   /// Appends the new entries of a run and compares the others. Ignores a node while its book is damaged.
   /// - Returns: the first disagreement.
-  mutating func take(_ run: AppliedRun, from node: SimulatedNode) -> String? {
+  mutating func record(_ run: AppliedRun, from node: SimulatedNode) -> String? {
     let start = run.rewind.map { Int($0.entries) } ?? reported[node.index]
     reported[node.index] = start + run.items.count
     guard !node.tellsLies, start <= entries.count else { return nil }

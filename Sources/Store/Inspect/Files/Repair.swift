@@ -43,7 +43,7 @@ public struct Repair {
       for (source, sealed) in try await fetch(hole.origin, hole.before.sequence + 1, hole.through)
       where !filler.isComplete {
         let count = filler.batches.count
-        if let reason = take(sealed, into: &filler) { why = "\(source): \(reason)" }
+        if let reason = addBatches(sealed, into: &filler) { why = "\(source): \(reason)" }
         if filler.batches.count > count { sources.append(source) }
       }
       let (name, from) = ("log of \(file.name(hole.origin))", sources.joined(separator: ", "))
@@ -97,7 +97,7 @@ public struct Repair {
 
   /// Adds the batches that continue the filler and that their author has signed.
   /// - Returns: why the hole is still not filled; nil if it is.
-  private func take(_ sealed: [SealedBatch], into filler: inout HoleFiller) -> String? {
+  private func addBatches(_ sealed: [SealedBatch], into filler: inout HoleFiller) -> String? {
     for one in sealed where !filler.isComplete {
       guard let header = try? BatchHeader(canonicalBytes: one.bytes) else { return "its batch cannot be read" }
       if header.lastSequence <= filler.head.sequence { continue }

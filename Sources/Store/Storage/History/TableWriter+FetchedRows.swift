@@ -219,9 +219,9 @@ extension TableWriter {
       let from = max(first.fills, try reader.mark(at: before).fills) + 1
       // Only the hash of its fills is used.
       var interval = CheckpointInterval()
-      interval.take(.none, Entry(stamp: Stamp(before.value + 1), payload: .command(.tick)))
+      interval.addEntry(.none, Entry(stamp: Stamp(before.value + 1), payload: .command(.tick)))
       for fill in try reader.fills("WHERE number BETWEEN ? AND ? ORDER BY number", [from, next.fills]) {
-        interval.take(
+        interval.addFill(
           FillAttestation(
             maker: fill.maker, taker: fill.taker, priceTicks: fill.priceTicks, quantityLots: fill.quantityLots))
       }

@@ -42,7 +42,7 @@ struct AuditTally {
     for part in parts {
       for index in part.items {
         try part.run.withEvents(of: index..<index + 1) { (events) throws(StoreError) in
-          try take(part.run.items[index], events, stored)
+          try applyEntry(part.run.items[index], events, stored)
         }
       }
     }
@@ -54,7 +54,7 @@ struct AuditTally {
   /// An order that the run has changed.
   func state(of order: Dot) -> OrderState? { places[order].map { orders[$0].state } }
 
-  private mutating func take(
+  private mutating func applyEntry(
     _ item: AppliedRun.Item, _ events: EngineEvents, _ stored: StoredOrder
   ) throws(StoreError) {
     let cause = item.cause

@@ -84,7 +84,7 @@ extension ClientChecks {
   private static func busySession(_ told: Told) -> ClientSession {
     let session = ClientSession(nowMilliseconds: 0, requestTimeoutMilliseconds: 1_000, onUpdates: { _ in })
     let commands = Array(repeating: EngineCommand.cancelAll(CancelAll(account: AccountID(1))), count: told.counts.count)
-    session.take(
+    session.enqueue(
       [
         .subscribe(id: 1, symbol: nil, content: [.levels, .trades], mailbox: MarketMailbox(), Reply()),
         .submit(commands: commands, after: .zero, sink: .callback { position, _ in told.counts[position] += 1 }),

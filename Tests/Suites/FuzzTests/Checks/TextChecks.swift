@@ -25,7 +25,7 @@ enum TextChecks {
     var reader = RecordingReader()
     let recording: Recording
     do throws(FlowFileError) {
-      try reader.take(input[...])
+      try reader.append(input[...])
       recording = try reader.finish()
     } catch {
       try check(error, in: input, lineEnds: "\r\n]")

@@ -300,7 +300,7 @@ final class ViewWorld {
     if !other.machine.offers.contains(offer) { other.machine.offers.append(offer) }
     guard generator.chance(1, of: 30) else { return }
     var wish = MembershipRequest()
-    wish.take(offer, in: other.machine.value)
+    wish.accept(offer, in: other.machine.value)
     give(other, .propose(wish))
   }
 

@@ -41,7 +41,7 @@ enum MarketFiles {
       "with \(path), \(pair) is beyond the limit of \(limit)", advice: "take a shorter time, or longer candles")
     do {
       try file.read(bytesMax: bytesMax) { piece in
-        try reader.take(piece)
+        try reader.append(piece)
         guard reader.pointCount <= pointsMax else { throw tooMany }
         guard 2 * reader.pointCount * Recording.pointBytes <= room.bytes else {
           throw room.refusal("\(path) has more than \(reader.rowCount.grouped) rows")

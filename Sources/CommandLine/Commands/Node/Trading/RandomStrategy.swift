@@ -28,7 +28,7 @@ struct RandomStrategy {
   /// One new order, after a cancel of the oldest one if there are too many.
   /// - Parameter open: the account's open orders in this market.
   mutating func commands(book: MarketSides, open: [OrderDetail]) -> [Command] {
-    let (side, price) = take(from: book, open) ?? quote(in: book)
+    let (side, price) = crossSpread(in: book, open) ?? quote(in: book)
     let step = min(max(1, market.instrument.lot.count(near: Self.quantityStep)), Limits.quantityLotsMax / 100)
     let order = Order(
       instrument: market.dot, account: account, side: side, priceTicks: min(max(price, 1), Limits.priceTicksMax),
@@ -39,7 +39,7 @@ struct RandomStrategy {
     return [.cancel(Cancel(account: account, target: .dot(oldest.dot))), .order(order)]
   }
 
-  private mutating func take(from book: MarketSides, _ open: [OrderDetail]) -> (Side, Int64)? {
+  private mutating func crossSpread(in book: MarketSides, _ open: [OrderDetail]) -> (Side, Int64)? {
     guard quotesLeft == 0 else { return nil }
     let first = drawSide()
     let choices = [first, first.opposite].compactMap { side -> (side: Side, price: Int64, ownAhead: Int)? in
