@@ -11,7 +11,7 @@ package struct OwnProgress: Sendable {
   /// Entries or other work are waiting for this node to promise that it will log nothing more at or below this
   /// timestamp.
   package var promiseNeeded = Stamp.zero
-  /// The next timestamp that this node or a peer needs to become final, for example to answer a read. Zero if there is
+  /// The next timestamp whose finality this node or a peer waits for, for example to answer a read. Zero if there is
   /// none. Also zero while any entry is tentative, because all writers then promise anyway.
   package var awaited = Stamp.zero
   /// Whether nothing is waiting for finality: no entry, and no timestamp that a read, an order's expiry or a checkpoint
@@ -123,7 +123,7 @@ extension Gossip {
     actions.insert(.send(to: PeerIndex(UInt32(index)), .heartbeat(heartbeat)), at: isForAuthor ? 0 : actions.count)
   }
 
-  /// The lowest timestamp above `promised` that a peer needs to become final (see `Heartbeat.awaited`). Nil if there is
+  /// The lowest timestamp above `promised` whose finality a peer waits for (see `Heartbeat.awaited`). Nil if there is
   /// none.
   public func awaitedByOthers(beyond promised: Stamp) -> Stamp? {
     var next: Stamp?

@@ -79,7 +79,7 @@ public struct Heartbeat: Equatable, Sendable, ByteRecord {
   /// Asks the receiver to sign its heartbeats so that they can be relayed, because some node does not receive them
   /// directly.
   public var wantsSignature: Bool
-  /// The next timestamp that the sender or one of its peers needs to become final, for example for a read. The receiver
+  /// The next timestamp whose finality the sender or one of its peers waits for, for example for a read. The receiver
   /// should promise to log nothing more up to it, even if it is idle. Zero if nothing waits. Also zero while the sender
   /// has tentative entries, because all writers then promise anyway.
   public var awaited: Stamp

@@ -19,7 +19,7 @@ struct HeartbeatRequests: Equatable, Sendable {
   /// Asks the receiver to sign its heartbeats so that they can be relayed, because some node does not receive them
   /// directly.
   var wantsSignature = false
-  /// The next timestamp that the heartbeat's sender, or one of its peers, needs to become final, for example to answer
+  /// The next timestamp whose finality the heartbeat's sender or one of its peers waits for, for example to answer
   /// a read.
   var awaited = Stamp.zero
   /// Asks the receiver to send its heartbeats directly to the sender, not only through the writer that merges them. See

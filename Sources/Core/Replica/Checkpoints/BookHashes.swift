@@ -127,8 +127,8 @@ extension Replica {
   mutating func receive(_ digest: Digest, from peer: PeerIndex) {
     // In another view a log may end elsewhere: books are not compared, but what one side lacks it may ask for.
     guard digest.view == view.number, digest.appliedHash == comparedHash() else {
-      // Only a digest that started the round is answered, with what is held here: the other side asks for what it
-      // lacks, and the same happens the other way round when it is its turn.
+      // Answer only the digest that started the round, with this node's version vector. The peer then requests the
+      // entries that it lacks. This node catches up when it starts a round itself.
       if !digest.isAnswer { tellVector(to: peer) }
       return
     }

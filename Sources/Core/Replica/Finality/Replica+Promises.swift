@@ -5,7 +5,7 @@ import Primitives
 
 /// Acks and promises: what this node says of the logs, by which entries become final.
 extension Replica {
-  /// Tells the others what is on disk here, and promises not to write below this node's time while anything waits to
+  /// Sends this node's acks to the others, and promises not to write below this node's time while anything waits to
   /// become final: an entry, or the end of an order whose date has come.
   mutating func heartbeat(force: Bool) {
     let isAwaited = orderedLog.tentative == 0 && awaitsPromise()

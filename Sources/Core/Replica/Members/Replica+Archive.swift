@@ -62,7 +62,7 @@ extension Replica {
 
   var hasRetiredLogs: Bool { orderedLog.active.count < orderedLog.logs.count }
 
-  /// Tells a peer how much of each log is on disk here. With retired logs, that waits for the peer's version.
+  /// Sends a peer how far this node has acked each log. With retired logs, that waits for the peer's version.
   mutating func tellVector(to peer: PeerIndex) {
     guard hasRetiredLogs, peers.rules(of: peer) != .first else {
       return send(.vector(orderedLog.ackedVector), to: peer)
