@@ -12,10 +12,11 @@ import Testing
       let released = try #require(
         run.output.firstMatch(of: /\npaced by the tables: ([\d,]+) operations a second, final after/), "\(run)")
       let throughput = try #require(summary.dropFirst().first)
-      #expect(throughput.hasPrefix("throughput  \(released.1) operations per second for "))
+      #expect(throughput.hasPrefix("throughput  \(released.1) operations accepted per second for "))
       let keptUp = run.output.contains("order history stayed up to date")
       #expect(throughput.hasSuffix(keptUp ? ", with order history up to date" : ", while order history lags"))
-      #expect(summary.last?.contains(/^latency .* \(p99\) until an operation is final$/) == true, "\(summary)")
+      let latency = try #require(summary.last)
+      #expect(latency.contains(/^latency .* \(p99\) until an operation is final, in a sample of [1-9][\d,]*$/))
       #expect(run.output.contains("ms behind)") && run.output.contains("writers dropped: "), "\(run.output)")
       #expect(try await cluster.run("run", "--pace", "tables", "--rate", "5").errors.contains("leave --rate out"))
     }
@@ -27,7 +28,7 @@ import Testing
       defer { try? FileManager.default.removeItem(atPath: file) }
       #expect(try await rialto("flow", "random", "--count", "200", "--seed", "7", "--out", file).code == 0)
       let run = try await cluster.run("run", "--nodes", "1", "--flow", file)
-      #expect(run.output.contains(/\nthroughput  [\d,]+ operations per second for [\d.]+ [mµ]?s\n/), "\(run)")
+      #expect(run.output.contains(/\nthroughput  [\d,]+ operations accepted per second for [\d.]+ [mµ]?s\n/), "\(run)")
       #expect(run.output.hasSuffix("until an operation is accepted\n"), "\(run)")
     }
   }

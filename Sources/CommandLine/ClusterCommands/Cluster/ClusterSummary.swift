@@ -149,7 +149,7 @@ struct ClusterSummary {
   }
 
   private var throughputText: String {
-    let text = "\(report.acceptedPerSecond.counted("operation")) per second for \(report.duration.short)"
+    let text = "\(report.acceptedPerSecond.counted("operation")) accepted per second for \(report.duration.short)"
     if let rateLimit { return text + ", of \(rateLimit.grouped) requested" }
     if report.workload.tables?.keptUp == false { return text + ", while order history lags" }
     // Order history can also absorb a short burst, which says nothing about sustained throughput.
@@ -161,8 +161,8 @@ struct ClusterSummary {
 
   private var latencyText: String {
     guard report.total.accepted > 0 else { return "not measured: no operation was accepted" }
-    let (until, times) =
-      isPaced ? ("final", report.total.finality) : ("accepted", report.total.latency)
+    let times = isPaced ? report.total.finality : report.total.latency
+    let until = isPaced ? "final, in a sample of \(times.count.grouped)" : "accepted"
     return "\(times.percentile(permille: 500).short) (p50), \(times.percentile(permille: 990).short) (p99) "
       + "until an operation is \(until)"
   }
