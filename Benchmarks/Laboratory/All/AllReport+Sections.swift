@@ -20,7 +20,8 @@ extension AllReport {
     [
       Section(
         title: "Random order flow on three nodes", steps: ["cluster", "cluster-no-http"],
-        note: "Each node has a gateway, except with `--no-http`."),
+        note: "Each node has a gateway, except with `--no-http`. "
+          + "The rows *single account, sustained* above are from other runs of the first command."),
       Section(
         title: "Plain limit orders, compared with other systems",
         steps: ["replicate", "reads", "five", "ten", "audit", "secure"],
