@@ -20,7 +20,7 @@ package struct ReadOptions: ParsableArguments, ReviewsOptions {
       Wait until everything up to this timestamp is final, then show final state. `rialto order place --json` prints \
       an order's timestamp as `stamp`.
       """,
-      valueName: "stamp"))
+      valueName: "timestamp"))
   var atLeast: Stamp?
   @Option(
     help: ArgumentHelp("With --at-least: how long to wait for the timestamp to become final.", valueName: "time"),

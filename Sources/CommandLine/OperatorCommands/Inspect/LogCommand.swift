@@ -10,7 +10,7 @@ package struct LogCommand: AsyncParsableCommand, ReviewsOptions {
     commandName: "log",
     abstract: "Print the entries of a node's log in their total order.",
     discussion: """
-      PLACE is the data directory of a running or stopped node, or the address of a running node. The columns are sort \
+      NODE is the data directory of a running or stopped node, or the address of a running node. The columns are sort \
       key (timestamp@origin), entry id, author and content. An origin is the number of the node that wrote the entry. \
       --from and --to are inclusive, and accept 'final', a timestamp (1795287243123.4), timestamp@origin, an entry id \
       (2-1841) or a time (2026-11-21T22:19:07Z).
@@ -24,7 +24,10 @@ package struct LogCommand: AsyncParsableCommand, ReviewsOptions {
       Exit codes: 0 printed; 1 printed, but part of the log is damaged; 2 error.
       """)
 
-  @Argument(help: "Data directory of a node, or host:port of a running one.", completion: .directory) var place: String
+  @Argument(
+    help: ArgumentHelp("Data directory of a node, or host:port of a running one.", valueName: "node"),
+    completion: .directory)
+  var place: String
   @Option(help: ArgumentHelp("First entry.", valueName: "position")) var from: String?
   @Option(help: ArgumentHelp("Last entry.", valueName: "position")) var to: String?
   @Option(help: "Only the log of this origin: its index, or a node's name (its newest origin).")

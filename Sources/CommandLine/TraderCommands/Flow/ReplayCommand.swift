@@ -113,7 +113,7 @@ package struct ReplayCommand: ParsableCommand, ReviewsOptions {
       For a directory: the last entry to apply, as a timestamp, timestamp@origin, an entry id, a time, or 'final'. \
       (default: final)
       """,
-      valueName: "place"))
+      valueName: "position"))
   var until: String?
   @Option(help: "For a directory: the member list of the cluster. (default: genesis.json in it or above it)")
   var genesis: String?

@@ -43,7 +43,7 @@ package struct TradesCommand: AsyncParsableCommand {
     }
     await client.close()
     var table = TextTable([
-      ("stamp", .left), ("symbol", .left), ("taker", .left), ("price", .right), ("quantity", .right),
+      ("timestamp", .left), ("symbol", .left), ("taker", .left), ("price", .right), ("quantity", .right),
       ("maker order", .left), ("taker order", .left), ("", .left),
     ])
     var lines: [JSONLine] = []

@@ -111,7 +111,7 @@ final class ReadStages: NodePart, ReadProgress {
     case .final:
       return RequestRefusal(
         .timedOut,
-        "stamp \(Stamp(position)) is not final here yet, only \(replica.viewStamp) is; "
+        "timestamp \(Stamp(position)) is not final here yet, only \(replica.viewStamp) is; "
           + "retry, and check with `rialto status` that a majority of the members is connected")
     case .journalled, .transfersStored:
       return RequestRefusal(.storage, "the disk of \(configuration.name) has not stored all final entries: \(advice)")
