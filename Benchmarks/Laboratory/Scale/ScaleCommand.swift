@@ -51,8 +51,9 @@ extension BenchCommand {
       try require("--rate", rate, in: 1...10_000)
       try require("--seconds", seconds, in: 1...600)
       try require("--delay-us", delayUs, in: 0...200_000)
-      guard [Rules.writers, .shares, .budgets].contains(Rules(rawValue: rules)) else {
-        throw ValidationError("--rules must be \(Rules.writers), \(Rules.shares) or \(Rules.budgets).")
+      guard [Rules.writers, .shares, .budgets, .version6].contains(Rules(rawValue: rules)) else {
+        throw ValidationError(
+          "--rules must be \(Rules.writers), \(Rules.shares), \(Rules.budgets) or \(Rules.version6).")
       }
       guard try plans().allSatisfy({ $0.members * rate * seconds <= Self.storedOrdersMax }) else {
         throw ValidationError(

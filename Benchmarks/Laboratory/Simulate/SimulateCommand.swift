@@ -34,7 +34,8 @@ struct SimulateCommand: ParsableCommand, ReviewsOptions {
         swarm    a random subset of the above, except waves and shared-clock
         majority all stop, and three of five start again; 7,200 seeds in a
                  row have every order of both
-        upgrade  nodes start on protocol version 1, and are upgraded in turn
+        upgrade  nodes start on an older protocol version, and are upgraded in
+                 turn
         damage   bits flip in books, fills are skipped, stored rows are lost
         liars    a member signs two versions of its log
         attestations  a member attests books that it does not have
@@ -45,7 +46,9 @@ struct SimulateCommand: ParsableCommand, ReviewsOptions {
         renames  the same, and amends give orders new client order ids
 
       With --funds, clients also deposit, withdraw, pay, set cancel-afters and trade two funded instruments with \
-      insufficient balances, through several nodes at once. A seed has the same faults with and without --funds.
+      insufficient balances, through several nodes at once. A seed has the same faults with and without --funds. \
+      In swarm, upgrade, protection and renames, clients with funds also replace orders; --set replacements=0 or 1 \
+      overrides that.
 
       A violation is reported with the last steps of all nodes and with a command that replays it. --shrink looks \
       for a smaller run that fails in the same way. --without, --commands and --set change what the seed draws; \

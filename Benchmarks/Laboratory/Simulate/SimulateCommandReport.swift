@@ -24,6 +24,7 @@ struct SimulateSummary: Sendable {
   private var protection: [ProtectionCount: Int] = [:]
   private var budgets: [BudgetCount: Int] = [:]
   private var hostile: [HostileCount: Int] = [:]
+  private var replacements: [ReplacementCount: Int] = [:]
   private(set) var orders = 0
   private(set) var acknowledged = 0
   /// The hash of all runs, in the order of their seeds.
@@ -53,6 +54,7 @@ struct SimulateSummary: Sendable {
     protection.merge(outcome.protection, uniquingKeysWith: +)
     budgets.merge(outcome.budgets, uniquingKeysWith: +)
     hostile.merge(outcome.hostile, uniquingKeysWith: +)
+    replacements.merge(outcome.replacements, uniquingKeysWith: +)
     orders += outcome.orders
     acknowledged += outcome.acknowledged
     hash.mix(outcome.recipe.seed)
@@ -76,6 +78,7 @@ struct SimulateSummary: Sendable {
     }
     line.add("faults_by_kind", kinds)
     if !budgets.isEmpty { line.add("budgets", Self.json(counts: budgets)) }
+    if !replacements.isEmpty { line.add("replacements", Self.json(counts: replacements)) }
     guard plan.first.profile.hasFunds else { return line }
     let counts = JSONLine([
       "transfers": funds.transfers, "repeated_transfers": funds.repeats, "insufficient_funds": funds.uncovered,
@@ -140,6 +143,7 @@ struct SimulateSummary: Sendable {
     if !budgets.isEmpty { lines.append("small budgets: " + Self.text(counts: budgets)) }
     if !controls.isEmpty { lines.append("controls: " + Self.text(counts: controls)) }
     if !protection.isEmpty { lines.append("protection: " + Self.text(counts: protection)) }
+    if !replacements.isEmpty { lines.append("replacements: " + Self.text(counts: replacements)) }
     if isGood {
       let agreed = plan.seeds == 1 ? last?.agreedAfterMicroseconds : nil
       let after = agreed.map { ", \(Duration.microseconds(Int64(clamping: $0)).short) after all was healed" } ?? ""

@@ -47,6 +47,7 @@ struct SeedOutcome: Sendable {
   var protection: [ProtectionCount: Int] = [:]
   var budgets: [BudgetCount: Int] = [:]
   var hostile: [HostileCount: Int] = [:]
+  var replacements: [ReplacementCount: Int] = [:]
   /// For a person, if it failed or if it was asked for.
   var report: [String] = []
 }
@@ -190,6 +191,7 @@ private final class SeedQueue: Sendable {
     if profile.hasFunds { outcome.funds = simulation.fundsCounts }
     if profile.hasControls { outcome.controls = simulation.controlCounts }
     if profile.hasProtection { outcome.protection = simulation.protectionCounts }
+    if profile.hasReplacements { outcome.replacements = simulation.replacementCounts }
     outcome.budgets = simulation.budgetCounts
     outcome.hostile = simulation.hostileCounts
     if outcome.violation != nil {

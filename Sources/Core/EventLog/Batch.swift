@@ -98,10 +98,14 @@ public enum HashChain {
 
   private static let linkTag = Array("rialto.batch.1".utf8)
 
-  /// `SHA-256("rialto.batch.1" ‖ previous hash ‖ canonical bytes)`. A prefix is linked first, by itself.
+  /// `SHA-256("rialto.batch.1" ‖ previous hash ‖ canonical bytes)`. Each prefix is linked first, by itself.
   public static func link(previous: Hash256, bytes: [UInt8], _ sha: SHA256) -> Hash256 {
     guard let (prefix, rest) = splitPrefix(bytes) else { return link(previous, bytes, sha) }
-    return link(link(previous, prefix, sha), rest, sha)
+    let linked = link(previous, prefix, sha)
+    guard prefix[0] == ProtectionPrefix.replacementsMark, let (second, body) = splitPrefix(rest) else {
+      return link(linked, rest, sha)
+    }
+    return link(link(linked, second, sha), body, sha)
   }
 
   private static func link(_ previous: Hash256, _ bytes: [UInt8], _ sha: SHA256) -> Hash256 {

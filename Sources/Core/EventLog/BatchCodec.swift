@@ -207,10 +207,16 @@ extension ByteReader {
   mutating func readBatchHeader() throws(CodecError) -> BatchHeader { try readStart().header }
 
   /// - Returns: also the bytes of the records of a `ProtectionPrefix`, which last as long as the reader's.
-  private mutating func readStart() throws(CodecError) -> (header: BatchHeader, records: UnsafeRawBufferPointer?) {
+  private mutating func readStart() throws(CodecError) -> (
+    header: BatchHeader, records: UnsafeRawBufferPointer?, replacements: UnsafeRawBufferPointer?
+  ) {
     var version = try readByte("batch version")
     var author: Author?
-    var records: UnsafeRawBufferPointer?
+    var (records, replacements): (UnsafeRawBufferPointer?, UnsafeRawBufferPointer?)
+    if version == ProtectionPrefix.replacementsMark {
+      let length: UInt32 = try readFixed("protection")
+      (replacements, version) = try (readRaw(Int(length), "protection"), readByte("batch version"))
+    }
     if version == AuthorPrefix.mark {
       (author, version) = try (readAuthor(), readByte("batch version"))
     } else if version == ProtectionPrefix.mark {
@@ -226,7 +232,7 @@ extension ByteReader {
     let header = BatchHeader(
       origin: OriginIndex(UInt32(origin)), firstSequence: first, count: Int(count),
       firstStamp: Stamp(try readVarint("batch stamp")), author: author)
-    return (header, records)
+    return (header, records, replacements)
   }
 }
 
@@ -259,8 +265,8 @@ extension ByteReader {
   /// A whole batch: header, entries, and nothing after them.
   public mutating func readBatch() throws(CodecError) -> (BatchHeader, EntryList) {
     guard remaining <= Limits.batchBytesMax else { throw .invalid(field: "batch bytes") }
-    let (header, recordBytes) = try readStart()
-    let records = try recordBytes.map(ProtectionPrefix.records(in:)) ?? []
+    let (header, recordBytes, replacementBytes) = try readStart()
+    let records = try ProtectionPrefix.records(in: recordBytes, replacements: replacementBytes)
     guard records.last?.place ?? 0 < header.count else { throw .invalid(field: "protection") }
     // No entry is shorter than a byte: a count cannot make this reserve for more entries than could be there.
     guard header.count <= remaining else { throw .truncated(field: "batch entries") }

@@ -8,8 +8,12 @@ import Primitives
 /// orders. So the batch itself encodes each such command as the closest older command, and a record in the prefix adds
 /// the missing fields: `index varint · protection`, `index varint · 0 · list entry` for a tick, or `index varint · 16 ·
 /// id` for an amend. Like an `AuthorPrefix`, this prefix is a separate link in the hash chain.
+///
+/// Release 0.5.0 reads that prefix, but no replacement. So replacements have a prefix of their own, which comes first:
+/// `0xF2 · length u32 · (index varint · first entry id)…`. The batch itself encodes each as its cancel.
 struct ProtectionPrefix: Sendable {
   static let mark: UInt8 = 0xF1
+  static let replacementsMark: UInt8 = 0xF2
   static let headBytes = 5
 
   /// Begins the record of a new id. No protection has this bit.
@@ -19,6 +23,7 @@ struct ProtectionPrefix: Sendable {
     case protection(Protection)
     case list(ListEntry)
     case newID(ClientOrderID)
+    case replacement(firstDot: Dot)
   }
 
   struct Record {
@@ -29,6 +34,10 @@ struct ProtectionPrefix: Sendable {
     func completing(_ payload: Payload) throws(CodecError) -> Payload {
       switch (addition, payload) {
       case (.list(let list), .command(.tick)): return .command(.list(list))
+      case (.replacement(let firstDot), .command(.cancel(let cancel))):
+        var replacement = Replacement(cancel)
+        replacement.firstDot = firstDot
+        return .command(.replace(replacement))
       case (.protection(let protection), .command(.order(var order))) where order.protection.isNone:
         order.protection = protection
         return .command(.order(order))
@@ -41,17 +50,20 @@ struct ProtectionPrefix: Sendable {
   }
 
   private var records = ByteWriter()
+  private var replacements = ByteWriter()
 
   /// The size of its records.
-  var count: Int { records.count }
+  var count: Int { records.count + replacements.count }
 
   /// Empty if it has no record.
   var bytes: [UInt8] {
     if count == 0 { return [] }
-    var out = ByteWriter(reserving: Self.headBytes + count)
-    out.write(Self.mark)
-    out.writeFixed(UInt32(count))
-    out.write(records.bytes)
+    var out = ByteWriter(reserving: 2 * Self.headBytes + count)
+    for (mark, part) in [(Self.replacementsMark, replacements.bytes), (Self.mark, records.bytes)] where !part.isEmpty {
+      out.write(mark)
+      out.writeFixed(UInt32(part.count))
+      out.write(part)
+    }
     return out.bytes
   }
 
@@ -62,6 +74,10 @@ struct ProtectionPrefix: Sendable {
     case .command(.list(let list)):
       records.writeFields(place, Protection(), list)
       return .command(.tick)
+    case .command(.replace(let replacement)):
+      replacements.writeVarint(UInt64(place))
+      replacements.write(replacement.firstDot)
+      return .command(.cancel(replacement.cancel))
     case .command(.order(var order)) where !order.protection.isNone:
       records.writeFields(place, order.protection)
       order.protection = Protection()
@@ -75,9 +91,28 @@ struct ProtectionPrefix: Sendable {
     }
   }
 
-  /// Reads the bytes after the head.
-  static func records(in bytes: UnsafeRawBufferPointer) throws(CodecError) -> [Record] {
-    try bytes.decode { (reader) throws(CodecError) in
+  /// Reads the bytes after the heads of a batch's two prefixes.
+  /// - Returns: the records of both, by index.
+  static func records(
+    in bytes: UnsafeRawBufferPointer?, replacements: UnsafeRawBufferPointer?
+  ) throws(CodecError)
+    -> [Record]
+  {
+    let others = try records(in: bytes, readAddition)
+    if replacements == nil { return others }
+    let more = try records(in: replacements) { (reader) throws(CodecError) in
+      .replacement(firstDot: try Replacement.readFirstDot(&reader))
+    }
+    let all = (others + more).sorted { $0.place < $1.place }
+    guard zip(all, all.dropFirst()).allSatisfy({ $0.place < $1.place }) else { throw .invalid(field: "protection") }
+    return all
+  }
+
+  private static func records(
+    in bytes: UnsafeRawBufferPointer?, _ readAddition: (inout ByteReader) throws(CodecError) -> Addition
+  ) throws(CodecError) -> [Record] {
+    guard let bytes else { return [] }
+    return try bytes.decode { (reader) throws(CodecError) in
       var found: [Record] = []
       repeat {
         let place = Int(try reader.readVarint("protection", max: UInt64(Limits.batchEntriesMax - 1)))
@@ -108,7 +143,7 @@ extension Payload {
   /// Whether a batch must have a record for it in its `ProtectionPrefix`.
   var needsRecord: Bool {
     switch self {
-    case .command(.list): true
+    case .command(.list), .command(.replace): true
     case .command(.order(let order)): !order.protection.isNone
     case .command(.amend(let amend)): amend.renames
     case .command, .fill, .checkpoint: false
@@ -116,13 +151,18 @@ extension Payload {
   }
 }
 
+extension SealedBatch {
+  package var hasReplacements: Bool { bytes.first == ProtectionPrefix.replacementsMark }
+}
+
 extension HashChain {
-  /// A batch's `AuthorPrefix` or `ProtectionPrefix`, and the rest; nil if it does not begin with a whole one.
+  /// A batch's first prefix, and the rest; nil if it does not begin with a whole one.
   package static func splitPrefix(_ bytes: [UInt8]) -> (prefix: [UInt8], rest: [UInt8])? {
     let length: Int
     switch bytes.first {
     case AuthorPrefix.mark where bytes.count >= 2: length = 2 + Int(bytes[1])
-    case ProtectionPrefix.mark where bytes.count >= ProtectionPrefix.headBytes:
+    case ProtectionPrefix.mark, ProtectionPrefix.replacementsMark:
+      guard bytes.count >= ProtectionPrefix.headBytes else { return nil }
       length = ProtectionPrefix.headBytes + bytes[1...4].reversed().reduce(0) { $0 << 8 | Int($1) }
     default: return nil
     }

@@ -10,7 +10,8 @@ public struct VoidCommands: Hashable, Sendable, ByteCodable {
   public struct Item: Hashable, Sendable {
     /// When a node first took the command.
     public var stamp: Stamp
-    /// An order or list entry with its original entry id, a cancel, or a cancel-all with its original timestamp.
+    /// An order, list entry or replacement with its original entry id, a cancel, or a cancel-all with its original
+    /// timestamp.
     package var command: EngineCommand
 
     package init(stamp: Stamp, command: EngineCommand) { (self.stamp, self.command) = (stamp, command) }
@@ -52,6 +53,7 @@ public struct VoidCommands: Hashable, Sendable, ByteCodable {
     switch command {
     case .order(let order): !order.firstDot.isNone && order.voidAge == 0
     case .list(let list): !list.firstDot.isNone
+    case .replace(let replacement): !replacement.firstDot.isNone
     case .cancel: true
     case .cancelAll(let all): all.firstStamp == firstStamp && firstStamp != .zero
     case .instrument, .amend, .transfer, .change, .cancelAfter, .tick, .rememberIDs, .lockPayouts, .reconcile,

@@ -224,7 +224,7 @@ package final class PresentState {
   }
 
   /// An account that is followed hears of each of its own entries about orders, also of one without an effect.
-  /// A list counts as one entry, its last.
+  /// A list or a replacement counts as one entry, its last.
   @inline(never) private func tellAuthor(of item: Item, _ news: inout News) {
     guard let author = item.pointee.trader,
       news.room > 0 || orders.owner(author).map({ orders.owners[$0].isFollowed }) == true
@@ -250,7 +250,10 @@ package final class PresentState {
       news.changesListings = true
     case .done: conclude(item.pointee, rejection: nil, &news)
     case .rejected(let entry, let reason, let other) where orders.slot(of: entry) == nil:
-      if entry == cause.entry { conclude(item.pointee, rejection: (reason, other), &news) }
+      // A replacement's first entry is rejected with the entry of its new order.
+      if entry == cause.entry || item.pointee.order != nil && entry.origin == cause.entry.origin {
+        conclude(item.pointee, rejection: (reason, other), &news)
+      }
     case .amended(let order, _, _, _, _):
       guard let slot = orders.slot(of: order) else { return }
       if item.pointee.packed.otherPlace != nil, let amend = item.pointee.renaming {
@@ -263,7 +266,7 @@ package final class PresentState {
     }
   }
 
-  /// Notes the outcome of an entry that is no order.
+  /// Notes the outcome of an entry that is no order, or of the replacement that an order completes.
   private func conclude(
     _ item: borrowing AppliedRun.Item, rejection: (reason: RejectCause, order: Dot)?, _ news: inout News
   ) {
@@ -417,7 +420,6 @@ extension AppliedRun.Item {
     if packed.otherPlace == nil { return packed.isFill ? nil : packed.accountID }
     guard case .command(let command) = entry.payload else { return nil }
     if case .transfer = command { return nil }
-    if case .order(let order) = command, order.protection.role != nil { return nil }
-    return command.account
+    return command.followers == 0 ? command.account : nil
   }
 }

@@ -32,6 +32,8 @@
     case stopRest, exitSize, judgedOnce, loneStop
     // Budgets
     case queueFirst, queueTurns
+    // Replacements
+    case atomicReplace, voidReplace
     // Health
     case selfRepair, scrub, storedRow, serving, accusation, rebuildBase, rebuiltBook, rebuildProof
   }

@@ -160,7 +160,7 @@ extension RialtoClient {
       [command], for: command.takesAuthor ? caller : nil, timeoutMilliseconds: timeoutMilliseconds)
   }
 
-  /// - Parameter commands: one command, or those of one list.
+  /// - Parameter commands: one command, or those of one group.
   func execute(
     _ commands: [EngineCommand], for caller: KeyName?, timeoutMilliseconds: UInt64
   ) async throws(ClientError) -> FinalOutcome {
@@ -172,7 +172,7 @@ extension RialtoClient {
 
   /// Why these commands are not sent; nil if they may be.
   func refusal(of commands: [EngineCommand]) -> RequestRefusal? {
-    commands.hasWholeLists ? features.refusal(of: commands) : .partOfList
+    commands.hasWholeGroups ? features.refusal(of: commands) : .partOfList
   }
 
   /// Turns the updates of this connection's own entries on (the default) or off.

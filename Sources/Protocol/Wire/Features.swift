@@ -37,13 +37,15 @@ package struct Features: OptionSet, Hashable, Sendable, ByteMessage {
   package static let budgets = Features(rawValue: 1 << 14)
   /// The node previews what its book would do with an order.
   package static let previews = Features(rawValue: 1 << 15)
+  /// The sender supports the entries and reasons of protocol version 6.
+  package static let version6 = Features(rawValue: 1 << 16)
 
   /// Every client of this program names these.
-  package static let client: Features = [.namesFeatures, .money, .shares, .lists, .budgets]
+  package static let client: Features = [.namesFeatures, .money, .shares, .lists, .budgets, .version6]
   /// Every node of this program names these.
   static let node: Features = [
     .namesFeatures, .money, .rejections, .accounts, .briefStatus, .ordersByTime, .candles, .sharedKeys, .lanes, .shares,
-    .freshness, .progress, .lists, .budgets, .previews,
+    .freshness, .progress, .lists, .budgets, .previews, .version6,
   ]
 
   package let rawValue: UInt64

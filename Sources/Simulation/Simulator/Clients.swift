@@ -32,7 +32,7 @@ extension EngineCommand {
   var isLoggedOnce: Bool {
     switch self {
     case .transfer, .change, .cancelAfter, .rememberIDs, .lockPayouts, .reconcile, .account: true
-    case .instrument, .order, .cancel, .amend, .cancelAll, .tick, .adoptRules, .list: false
+    case .instrument, .order, .cancel, .amend, .cancelAll, .tick, .adoptRules, .list, .replace: false
     }
   }
 }
@@ -58,6 +58,8 @@ package struct Clients {
   var protective: ProtectiveTraders?
   /// Nil in a run without new client order ids.
   var renaming: RenamingTraders?
+  /// Nil in a run without replacements.
+  var replacing: ReplacingTraders?
   /// Nil in a run with the standard budget.
   var stopTraders: StopTraders?
   /// How often each command that is logged once has reached a node and was not refused. Looked up only.
@@ -87,6 +89,7 @@ package struct Clients {
       newest[client] = max(newest[client], entry.stamp)
       protective?.wasTold(entry)
       renaming?.wasTold(entry)
+      replacing?.wasTold(entry)
       guard case .order(let order) = entry.command else { continue }
       taken.append((order.account, entry.dot, entry.stamp))
     }
@@ -169,11 +172,12 @@ package struct Clients {
   }
 
   /// The submissions of the protective and the renaming traders: about one each for three ordinary commands.
-  /// The stop traders keep their own pace.
+  /// The replacing traders send half as many, and the stop traders keep their own pace.
   private mutating func addTraders(_ profile: SimulationProfile, client: Int, home: Int, _ now: UInt64) -> [Int] {
     var added: [Int] = []
     for _ in 0..<(profile.burstCommands + 2) / 3 {
-      let requests = (protective?.next(nowMilliseconds: now) ?? []) + (renaming?.next() ?? [])
+      var requests = (protective?.next(nowMilliseconds: now) ?? []) + (renaming?.next() ?? [])
+      requests += replacing?.next(nowMilliseconds: now) ?? []
       for request in requests + (stopTraders?.next(nowMilliseconds: now) ?? []) {
         let node = (home + request.node) % nodes
         added.append(add(request.commands, client: client, node: node, isRepeatable: request.isRepeatable))

@@ -193,6 +193,12 @@ package enum Defect: Sendable {
   /// An account keeps its turn until all its stops have entered.
   case keepsTurn
 
+  // Replacements
+  /// Cancels the old order although the book rejects the new one.
+  case replacesInPart
+  /// A void replacement cancels a stop.
+  case voidReplacementEndsStop
+
   // Shares
   /// Forgets every name that the shared room drops.
   case keepsNoOwnNames
@@ -381,6 +387,9 @@ package enum Defect: Sendable {
 
     case .overtakesQueue: return [.queueFirst: no]
     case .keepsTurn: return [.queueTurns: no]
+
+    case .replacesInPart: return [.atomicReplace: no]
+    case .voidReplacementEndsStop: return [.voidReplace: no]
 
     case .noScrub: return [.scrub: no]
     case .servesWhileRebuilding: return [.serving: yes]

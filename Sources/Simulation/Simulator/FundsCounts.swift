@@ -38,7 +38,7 @@ extension Simulation {
         if item.rejection == .repeated || item.rejection == .duplicateID { counts.repeats += 1 }
       default: break
       }
-      for event in item.events {
+      for event in item.countedEvents {
         switch event {
         case .rejected(_, .insufficientFunds, _), .cancelled(_, .insufficientFunds, _): counts.uncovered += 1
         case .filled(let fill) where funded.contains(fill.instrument): counts.fills += 1

@@ -72,7 +72,9 @@ extension Simulation {
     if let recorder { return recorder.refused(request, reason, node) }
     noteRefusal(of: clients.submissions[submission], reason, node)
     guard !clients.submissions[submission].isAnswered else { return }
-    if reason == .olderProgram || reason == .olderRules {
+    // Replacements are sent once protocol version 6 is final, so only a node that lags can lack it.
+    let isReplacement = clients.submissions[submission].commands.contains(where: \.isReplacement)
+    if reason == .olderProgram || reason == .olderRules, !isReplacement {
       if let rest = clients.withoutMoney(submission), !isHealing { post(rest) }
       return
     }

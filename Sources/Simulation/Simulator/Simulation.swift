@@ -87,6 +87,7 @@ package final class Simulation {
     if profile.hasControls { clients.venueOperator = VenueOperator(seed: seed, accounts: profile.clients) }
     if profile.hasProtection { clients.protective = ProtectiveTraders(seed: seed, accounts: profile.clients) }
     if profile.hasRenames { clients.renaming = RenamingTraders(seed: seed) }
+    if profile.hasReplacements { clients.replacing = ReplacingTraders(seed: seed) }
     if profile.stepBudget != .standard {
       (stopQueues, clients.stopTraders) = (FinalQueues(), StopTraders(seed: seed, hasFunds: profile.hasFunds))
     }
@@ -353,6 +354,7 @@ package final class Simulation {
       clients.venueOperator?.saw(entry)
       clients.protective?.saw(entry)
       clients.renaming?.saw(entry)
+      clients.replacing?.saw(entry)
       clients.stopTraders?.saw(entry)
       hostility?.saw(entry)
     }

@@ -86,7 +86,7 @@ extension SimulationProfile {
     return chosen
   }
 
-  /// The founders are upgraded in any order, from protocol version 1, 2 or 4. In some runs the last one is down
+  /// The founders are upgraded in any order, from protocol version 1, 2, 4 or 5. In some runs the last one is down
   /// meanwhile.
   private mutating func planUpgrades(seed: UInt64, _ generator: inout SeededGenerator) {
     (rules, isUpgraded) = (.first, true)
@@ -103,5 +103,6 @@ extension SimulationProfile {
     }
     if generator.chance(1, of: 2) { rules = .writers }
     if seed % 3 == 0 { rules = .shares }
+    if seed % 5 == 4 { rules = .budgets }
   }
 }

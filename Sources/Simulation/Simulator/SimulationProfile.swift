@@ -188,11 +188,13 @@ package struct SimulationProfile: Hashable, Sendable {
   package var hasProtection = false
   /// Clients also give their orders new client order ids.
   var hasRenames = false
+  /// Clients also replace their orders, once the cluster has protocol version 6.
+  package var hasReplacements = false
 
   // Limits of the nodes, small in some runs so that they are met
   package var retainedBatches = 512
   package var tentativeEntriesMax = 1_000_000
-  /// The most steps that an entry may take under protocol version 5.
+  /// The most steps that an entry may take from protocol version 5 on.
   package var stepsMax = StepBudget.standard.stepsMax
   var stepBudget: StepBudget {
     StepBudget(slicedSteps: min(stepsMax / 2, StepBudget.standard.slicedSteps), stepsMax: stepsMax)
@@ -249,7 +251,7 @@ package struct SimulationProfile: Hashable, Sendable {
     case majority
     /// Single nodes are slow, flap, or are restarted.
     case sick
-    /// Nodes begin under protocol version 1, 2 or 4, and get the newest binary one by one.
+    /// Nodes begin under protocol version 1, 2, 4 or 5, and get the newest binary one by one.
     case upgrade
     /// Each seed draws its own subset of everything.
     case swarm
@@ -431,13 +433,14 @@ package struct SimulationProfile: Hashable, Sendable {
   /// For a person, in a few lines.
   package var lines: [String] {
     let budget = stepBudget == .standard ? "" : ", \(stepsMax.counted("step")) an entry"
+    let extras = (hasReplacements ? " and replacements" : "") + (isHostile ? " and a hostile customer" : "")
     return [
       nodes.counted("node") + (spares > 0 ? " and \(spares) that join" : "")
         + ", \(seconds) s, fanout \(fanout), \(clients.counted("client")), "
         + "\(burstCommands.counted("command")) every \(burstMicroseconds / 1000) ms"
         + (hasFunds ? ", with funds" : "") + (hasControls ? " and controls" : "")
         + (hasProtection ? " and protective orders" : "") + (hasRenames ? " and renames" : "")
-        + (isHostile ? " and a hostile customer" : ""),
+        + extras,
       "\(transport.rawValue): latency \(latencyMin) to \(latencyMax) µs, \(tailPerMille) ‰ ten times that, loss "
         + "\(lossPerMille) ‰, duplicates \(duplicatePerMille) ‰; sync \(syncMin) to \(syncMax) µs",
       "memory: \(retainedBatches.counted("batch")) an origin, at most "

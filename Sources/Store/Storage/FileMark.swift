@@ -15,6 +15,8 @@ package enum FileMark: UInt8, Comparable, CaseIterable, Sendable {
   case shares
   /// A view, an entry or a snapshot of protocol version 5.
   case budgets
+  /// A view, an entry or a snapshot of protocol version 6.
+  case version6
 
   package static func < (left: Self, right: Self) -> Bool { left.rawValue < right.rawValue }
 
@@ -26,6 +28,7 @@ package enum FileMark: UInt8, Comparable, CaseIterable, Sendable {
     case .idLimit: Store.idLimitFormat
     case .shares: Store.sharesFormat
     case .budgets: Store.budgetsFormat
+    case .version6: Store.version6Format
     }
   }
 
@@ -40,7 +43,8 @@ package enum FileMark: UInt8, Comparable, CaseIterable, Sendable {
           guard packed[place].otherPlace != nil, case .command(let command) = entries[place].payload else {
             return mark
           }
-          if command.needsBudgets { return .budgets }
+          if command.needsVersion6 { return .version6 }
+          if command.needsBudgets { return max(mark, .budgets) }
           if command.needsShares { return max(mark, .shares) }
           return command.setsIDLimit ? max(mark, .idLimit) : mark
         }
@@ -51,7 +55,11 @@ package enum FileMark: UInt8, Comparable, CaseIterable, Sendable {
 
   /// The mark that a file needs before it takes a snapshot of this book.
   package init(_ engine: borrowing MatchingEngine) {
-    self = engine.hasBudgets ? .budgets : engine.hasShares ? .shares : engine.hasSetIDLimit ? .idLimit : .plain
+    if engine.hasBudgets {
+      self = engine.hasVersion6 ? .version6 : .budgets
+    } else {
+      self = engine.hasShares ? .shares : engine.hasSetIDLimit ? .idLimit : .plain
+    }
   }
 }
 

@@ -3,5 +3,7 @@ import Storage
 
 extension FileMark {
   /// The mark that a file needs once its view names these rules.
-  package init(_ rules: Rules) { self = rules >= .budgets ? .budgets : rules >= .shares ? .shares : .plain }
+  package init(_ rules: Rules) {
+    self = rules >= .version6 ? .version6 : rules >= .budgets ? .budgets : rules >= .shares ? .shares : .plain
+  }
 }

@@ -6,6 +6,7 @@ from itertools import groupby, pairwise
 from struct import pack, unpack
 
 import saved_book as saved
+from decode import varint
 from saved_book import Book, Dot, Name, Order, Record, SavedBook, Side
 
 U64 = (1 << 64) - 1
@@ -239,4 +240,6 @@ def book_hash(state: SavedBook) -> bytes:
         out += bytes([26]) + state.incidents_data
     if state.rules >= 5:
         out += bytes([23]) + state.budget_data
+    if state.rules_6_since:
+        out += bytes([28]) + varint(state.rules_6_since)
     return digest(11, out)

@@ -1,4 +1,4 @@
-"""Checks the vectors of saved books: their hashes, and that the one of rules 5 has every kind of state."""
+"""Checks the vectors of saved books: their hashes, and that those from rules 5 on have every kind of state."""
 import saved_book as saved
 from book_hash import book_hash, locks, mix_dot
 from decode import Refused
@@ -33,7 +33,8 @@ def lacking(state: saved.SavedBook) -> list[str]:
         "list without an id": any(order.role and not order.list_id for order in orders),
         "covered leg": any(order.covered for order in orders),
         "reduced order": any(order.reduced for order in orders),
-        "list parts": state.parts,
+        "list parts": any(part.command.startswith("order ") for part in state.parts),
+        "pending replacement": state.rules < 6 or any(part.command.startswith("replace ") for part in state.parts),
         "funded instrument": any(book.funding for book in books),
         "unfunded instrument": any(not book.funding for book in books),
         "exact fees": any(book.funding and book.funding.taker >> 30 & 1 for book in books),
@@ -59,5 +60,5 @@ def compare(name: str, data: bytes, stored_hash: str) -> list[tuple[str, object,
     return [
         ("rules", name.split(",")[0], f"rules {state.rules}"),
         ("hash", stored_hash, book_hash(state).hex()),
-        ("kinds of state that it lacks", [], lacking(state) if state.rules == 5 else []),
+        ("kinds of state that it lacks", [], lacking(state) if state.rules >= 5 else []),
     ]

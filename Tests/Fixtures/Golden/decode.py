@@ -239,7 +239,8 @@ def read_tick(reader: Reader, state: State, flags: int) -> str:
 def read_adopt_rules(reader: Reader, state: State, flags: int) -> str:
     if not flags:
         return "adopt-rules"
-    return f"adopt-rules sliced={reader.varint('sliced steps', 0, 1000)} steps={reader.varint('steps', 1, 10000)}"
+    out = "adopt-rules version=6" if flags == 2 else "adopt-rules"
+    return f"{out} sliced={reader.varint('sliced steps', 0, 1000)} steps={reader.varint('steps', 1, 10000)}"
 
 
 def read_account_change(reader: Reader, state: State, flags: int) -> str:
@@ -283,10 +284,29 @@ def read_list(reader: Reader) -> str:
     return out + (f" first={dot_text(first)}" if first[1] else "")
 
 
-def split_prefix(data: bytes) -> tuple[bytes, bytes]:
-    """A batch's protection prefix, empty if it has none, and the rest."""
-    length = 5 + int.from_bytes(data[1:5], "little") if data[:1] == b"\xf1" else 0
-    return data[:length], data[length:]
+def read_replacement(reader: Reader) -> str:
+    head = reader.u8("replacement")
+    if not 0x30 <= head <= 0x37:
+        raise Refused("invalid", "replacement")
+    out: str = "replace " + read_target(reader, State(), head & 15)
+    return out + read_first_entry(reader)
+
+
+def read_first_entry(reader: Reader) -> str:
+    first = reader.dot("first dot")
+    if first != (0, 0) and not (first[0] < 1 << 20 and 1 <= first[1] < 1 << 44):
+        raise Refused("invalid", "first dot")
+    return f" first={dot_text(first)}" if first[1] else ""
+
+
+def split_prefix(data: bytes) -> list[bytes]:
+    """A batch's prefix of replacements and its protection prefix, each empty if it has none, and the rest."""
+    parts = []
+    for mark in (b"\xf2", b"\xf1"):
+        length = 5 + int.from_bytes(data[1:5], "little") if data[:1] == mark else 0
+        parts.append(data[:length])
+        data = data[length:]
+    return [*parts, data]
 
 
 def read_records(prefix: bytes) -> dict[int, str]:
@@ -295,6 +315,9 @@ def read_records(prefix: bytes) -> dict[int, str]:
     records: dict[int, str] = {}
     while prefix and (reader.left() or not records):
         place = reader.varint("protection", max(records, default=-1) + 1, BATCH_ENTRIES_MAX - 1)
+        if prefix[0] == 0xF2:
+            records[place] = "replace" + read_first_entry(reader)
+            continue
         word = reader.varint("protection", high=(1 << 24) - 1)
         if word == 16 and reader.left() and (name := read_name(reader, "client order id")) != b"":
             records[place] = f" new-id={id_text(name)}"
@@ -311,6 +334,10 @@ def read_entry(reader: Reader, state: State, record: str) -> str:
         if not text.startswith("amend "):
             raise Refused("invalid", "protection")
         return text + record
+    if record.startswith("replace"):
+        if not text.startswith("cancel "):
+            raise Refused("invalid", "protection")
+        return "replace" + text.removeprefix("cancel") + record.removeprefix("replace")
     is_list = record.startswith("list ")
     if record and not (text == "tick" if is_list else text.startswith("order ")):
         raise Refused("invalid", "protection")
@@ -437,14 +464,18 @@ def read_checkpoint(reader, state, flags):
 PAYLOADS = {
     1: (read_instrument, 1), 2: (read_order, 15), 3: (read_cancel, 7), 4: (read_amend, 7), 5: (read_cancel_all, 7),
     6: (read_fill, 0), 7: (read_checkpoint, 0), 8: (read_transfer, 0), 9: (read_change, 3),
-    10: (read_cancel_after, 0), 11: (read_tick, 0), 12: (read_adopt_rules, 1), 13: (read_kind_13, 3),
+    10: (read_cancel_after, 0), 11: (read_tick, 0), 12: (read_adopt_rules, 3), 13: (read_kind_13, 3),
     14: (read_account_change, 0),
 }
 
 
 def read_payload(reader, state):
     head = reader.u8("kind")
-    if head >> 4 not in PAYLOADS or (head >> 4 >= 12 and head & 15 and head not in (0xC1, 0xD1, 0xD2)):
+    if head == 0xF2:
+        if state.in_batch:
+            raise Refused("invalid", "protection")
+        return read_replacement(reader)
+    if head >> 4 not in PAYLOADS or (head >> 4 >= 12 and head & 15 and head not in (0xC1, 0xC2, 0xD1, 0xD2)):
         raise Refused("unknown", f"kind {head >> 4}")
     read, flags = PAYLOADS[head >> 4]
     if head & 15 & ~flags:
@@ -456,8 +487,12 @@ def decode(data):
     """The readable lines of a batch, header first."""
     if len(data) > BATCH_BYTES_MAX:
         raise Refused("invalid", "batch bytes")
-    prefix, rest = split_prefix(data)
+    replacements, prefix, rest = split_prefix(data)
     reader, records = Reader(rest), read_records(prefix)
+    for place, record in read_records(replacements).items():
+        if place in records:
+            raise Refused("invalid", "protection")
+        records[place] = record
     version = reader.u8("version")
     if version != 1:
         raise Refused("unknown", f"version {version}")

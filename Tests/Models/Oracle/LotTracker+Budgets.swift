@@ -21,13 +21,20 @@ extension LotTracker {
     /// The order that has made the newest fills, and the last trade before them.
     var sweep: (taker: Dot, referenceTicks: Int64?)?
     var amended: Dot?
-    /// The stalled stops that have had no reason to stall since the last trade. Looked up only.
+    /// The stalled stops that have had no reason to stall since they could wake. Looked up only.
     var woken: Set<Dot> = []
     /// How often a trade may have woken a stop.
     var wakes = 0
+    /// A stop that may have been stalled has taken its turn.
+    var hasResumedStop = false
   }
 
   var mayHaveSpentBudget: Bool { progress.steps + progress.unseenStepsMax >= budget.stepsMax }
+
+  var turnSteps: Int { hasVersion6 ? max(1, budget.stepsMax / 10) : 1 }
+
+  /// Whether the entry may have too few steps left for another turn in a queue.
+  var mayLackTurn: Bool { progress.steps + progress.unseenStepsMax + turnSteps > budget.stepsMax }
 
   /// The orders that are certainly due to take in an instrument, oldest first.
   func due(in instrument: Dot) -> [Account] {
@@ -64,7 +71,7 @@ extension LotTracker {
       try change(taker.dot, event) { $0.isQueued = false }
     }
     if let taker, taker.mayBeStalled {
-      progress.fillsByTaker[taker.dot] = nil
+      (progress.fillsByTaker[taker.dot], progress.hasResumedStop) = (nil, true)
       try change(taker.dot, event) { $0.mayBeStalled = false }
     }
     switch event {
@@ -165,8 +172,20 @@ extension LotTracker {
         } else {
           mayHaveSpentBudget || due(in: order.order.instrument).contains(where: \.isQueued)
             || progress.matches == 0 && hasStalled(in: order.order.instrument)
+            || mayLackTurn && backlog.contains(order.order.instrument)
         }
       if order.extremeTicks != nil { accounts[index].extremeTicks = 0 }
+    }
+  }
+
+  /// A queue fills only when steps run out. A tick or an order with steps to spare empties it.
+  mutating func noteBacklog(after entry: Entry) {
+    if mayLackTurn {
+      for index in openIndices where accounts[index].isDelayed { backlog.insert(accounts[index].order.instrument) }
+    } else if entry.command == .tick {
+      backlog.formIntersection(halted)
+    } else if case .order(let order) = entry.command, order.protection.role == nil, !halted.contains(order.instrument) {
+      backlog.remove(order.instrument)
     }
   }
 }

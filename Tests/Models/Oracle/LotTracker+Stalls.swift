@@ -1,10 +1,11 @@
 import OrderBook
 import Primitives
 
-/// Rules 5: what the tracker knows of stops that a band holds back.
+/// What the tracker knows of stops that a band holds back.
 ///
 /// No event says that a stop stalls, wakes or stalls again. So the tracker accepts a stall only if the book explained
-/// it at some moment, and again after each trade. Until its next event, such a stop may also be in the queue.
+/// it at some moment, and again after each trade (protocol version 5) or command (version 6). Until its next event,
+/// such a stop may also be in the queue.
 extension LotTracker {
   private var wakesMax: Int { max(1, budget.stepsMax / 10) }
 
@@ -25,7 +26,8 @@ extension LotTracker {
       try expect(ticks == order.priceTicks && reduced > 0, "\(event): \(order)")
     } else {
       try expect(order.isTakingStop && isHeldBack(order), "\(event), but no band holds back \(order)")
-      try expect(ticks == edge(for: order) && !mustStall(order), "\(event), but it cannot rest there: \(order)")
+      let mayRest = ticks == edge(for: order) && !mustStall(order) && Int128(ticks) * order.lots.open < 1 << 96
+      try expect(mayRest, "\(event), but it cannot rest there: \(order)")
     }
     try change(dot, event) {
       ($0.priceTicks, $0.open) = (ticks, lots)
@@ -40,6 +42,11 @@ extension LotTracker {
       if accounts[index].isQueued { progress.unseenStepsMax += 1 }
       (accounts[index].mayBeStalled, accounts[index].isQueued) = (true, false)
       progress.woken.remove(accounts[index].dot)
+    }
+    guard hasVersion6 else { return }
+    // A stop that wakes takes a step without an event.
+    for stop in stalled where !isBlocked(stop) && progress.woken.insert(stop.dot).inserted {
+      progress.unseenStepsMax += 1
     }
   }
 
@@ -57,13 +64,31 @@ extension LotTracker {
     for stop in stalled { try expect(!progress.woken.contains(stop.dot), "\(stop.dot) stays stalled after a trade") }
   }
 
+  /// Stops wake once per command. A stop that they unblock in turn wakes with the next command.
+  func checkUnblocked(after entry: Entry) throws(Mistake) {
+    guard entry.command != nil, !progress.hasResumedStop else { return }
+    let stops = stalled.filter { !halted.contains($0.order.instrument) && !backlog.contains($0.order.instrument) }
+    let blocked = stops.filter(isBlocked).map(\.order.instrument)
+    for stop in stops {
+      try expect(blocked.contains(stop.order.instrument), "\(stop.dot) stays stalled, although nothing blocks it")
+    }
+  }
+
   // MARK: Bands
+
+  /// Whether an order of the other side is too good for the stop's band.
+  private func isBlocked(_ stop: Account) -> Bool {
+    var unlimited = stop
+    unlimited.priceTicks = 0
+    return makers(for: unlimited).contains(where: blocksTakers)
+  }
 
   private func mustStall(_ stop: Account) -> Bool {
     guard isHeldBack(stop) else { return false }
     var moved = stop
     moved.priceTicks = edge(for: stop)
-    return nextFill(of: moved) != nil || blocksTakers(moved) || Int128(moved.priceTicks) * stop.lots.open >= 1 << 96
+    if nextFill(of: moved) != nil { return true }
+    return !hasVersion6 && (blocksTakers(moved) || Int128(moved.priceTicks) * stop.lots.open >= 1 << 96)
   }
 
   private func isHeldBack(_ stop: Account) -> Bool {
@@ -71,8 +96,10 @@ extension LotTracker {
   }
 
   private func edge(for stop: Account) -> Int64 {
-    if stop.order.side == .sell { return max(stop.priceTicks, band(of: stop).lowerBound) }
-    return min(stop.priceTicks == 0 ? Limits.priceTicksMax : stop.priceTicks, band(of: stop).upperBound)
+    let own = band(of: stop)
+    let takers = hasVersion6 ? band(ofTakersOf: stop) : own
+    if stop.order.side == .sell { return max(stop.priceTicks, own.lowerBound, takers.lowerBound) }
+    return min(stop.priceTicks == 0 ? Limits.priceTicksMax : stop.priceTicks, own.upperBound, takers.upperBound)
   }
 
   /// A taker's own fills do not move its band.
@@ -82,11 +109,14 @@ extension LotTracker {
     return bands[instrument, default: PriceBands()].fillPrices(of: taker.order.side, lastTradeTicks: ticks ?? 0)
   }
 
+  private func band(ofTakersOf maker: Account) -> ClosedRange<Int64> {
+    let (instrument, side) = (maker.order.instrument, maker.order.side.opposite)
+    return bands[instrument, default: PriceBands()].fillPrices(of: side, lastTradeTicks: lastTrade[instrument] ?? 0)
+  }
+
   private func blocksTakers(_ maker: Account) -> Bool {
-    let (instrument, side) = (maker.order.instrument, maker.order.side)
-    guard let band = bands[instrument]?.fillPrices(of: side.opposite, lastTradeTicks: lastTrade[instrument] ?? 0)
-    else { return false }
-    return side == .buy ? maker.priceTicks > band.upperBound : maker.priceTicks < band.lowerBound
+    let band = band(ofTakersOf: maker)
+    return maker.order.side == .buy ? maker.priceTicks > band.upperBound : maker.priceTicks < band.lowerBound
   }
 
   private func nextFill(of taker: Account) -> Int64? {

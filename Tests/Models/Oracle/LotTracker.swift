@@ -65,6 +65,13 @@ package struct LotTracker: Sendable {
   private(set) var bands: [Dot: PriceBands] = [:]
   private var entries = 0
   private(set) var budget = StepBudget.unlimited
+  private(set) var hasVersion6 = false
+  /// The instruments whose status is not `trading`. Looked up only.
+  private(set) var halted: Set<Dot> = []
+  /// The instruments whose queue may hold an order. Looked up only.
+  var backlog: Set<Dot> = []
+  /// The first entries of replacements that the book has not judged yet.
+  var firstEntries: [FirstEntry] = []
   var progress = Progress()
 
   package init() {}
@@ -87,7 +94,8 @@ package struct LotTracker: Sendable {
     let entry = Entry(command: command, dot: dot, stamp: stamp)
     entries += 1
     progress = Progress(unseenStepsMax: stalled.count)
-    if case .adoptRules(.budgets(let adopted)) = command, budget == .unlimited { budget = adopted }
+    if case .adoptRules(let rules) = command, budget == .unlimited { budget = rules.budget ?? budget }
+    if case .adoptRules(.version6) = command { hasVersion6 = true }
     if case .order(let order) = command {
       try expect(indices[dot] == nil, "\(entry) comes again")
       indices[dot] = accounts.count
@@ -103,16 +111,20 @@ package struct LotTracker: Sendable {
       try follow(event, entry, Place(entry: entries, step: step))
       markStalled()
     }
-    if case .change(let change) = command, events.contains(.done(entry: dot)) { setBands(change) }
-    try checkWoken()
+    try checkReplacements(events, entry)
     markQueued()
+    noteBacklog(after: entry)
+    if hasVersion6 { try checkUnblocked(after: entry) } else { try checkWoken() }
     for index in openIndices {
       try Self.checkAtRest(accounts[index], entry)
       try checkList(of: accounts[index])
     }
   }
 
-  private mutating func setBands(_ change: InstrumentChange) {
+  private mutating func apply(_ change: InstrumentChange) {
+    if let status = change.tradingStatus {
+      if status == .trading { halted.remove(change.instrument) } else { halted.insert(change.instrument) }
+    }
     var terms = TradingTerms()
     terms.bands = bands[change.instrument] ?? terms.bands
     let changed = change.terms.applied(to: terms).bands
@@ -208,6 +220,9 @@ package struct LotTracker: Sendable {
       try expect(by == entry.dot && order.open - lots == reduced, "\(event): \(order)")
       try expect(order.isDue ? price == order.priceTicks && reduced >= 0 : order.place != nil, "\(event): \(order)")
       try amend(dot, event, entry, price, lots)
+    // `checkReplacements` judges these two.
+    case .rejected(let by, _, _) where isFirstEntry(by): break
+    case .done(let by) where isFirstEntry(by): break
     case .rejected(let by, _, let order):
       if self[by]?.order.protection.role != nil { return try reject(by, event) }
       // A cancel or an amend may name its own dot.
@@ -216,7 +231,9 @@ package struct LotTracker: Sendable {
       if case .amend(let amend) = entry.command { isTarget = amend.target == .dot(order) }
       try expect(by == entry.dot && (order.isNone || order != entry.dot || isTarget), "\(event) at \(entry)")
       if case .order = entry.command { try reject(by, event) }
-    case .instrumentDefined(let by, _), .done(let by): try expect(by == entry.dot, "\(event) at \(entry)")
+    case .instrumentDefined(let by, _), .done(let by):
+      try expect(by == entry.dot, "\(event) at \(entry)")
+      if case .change(let change) = entry.command { apply(change) }
     }
   }
 
@@ -256,9 +273,11 @@ package struct LotTracker: Sendable {
   private func checkExpiries(_ events: [EngineEvent], _ entry: Entry) throws(Mistake) {
     var last: (expiry: Stamp, dot: Dot)?
     var isOver = false
+    let isVoid =
+      self[entry.dot].map { $0.order.voidAge != 0 } == true || replacement(at: entry)?.firstDot.isNone == false
     for event in events {
       // A void order that comes again after its date expires once it is accepted.
-      guard case .expired(let dot, _) = event, dot != entry.dot || self[dot]?.order.voidAge == 0 else {
+      guard case .expired(let dot, _) = event, dot != entry.dot || !isVoid else {
         isOver = true
         continue
       }
@@ -296,7 +315,7 @@ package struct LotTracker: Sendable {
     }
     if progress.sweep?.taker != fill.taker { progress.sweep = (fill.taker, lastTrade[fill.instrument]) }
     lastTrade[fill.instrument] = fill.priceTicks
-    wakeStalled(in: fill.instrument)
+    if !hasVersion6 { wakeStalled(in: fill.instrument) }
     for order in [maker, taker] { try checkOtherLeg(of: order, event) }
     showToStops(fill, now)
     for (dot, left) in [(fill.maker, fill.makerOpenLots), (fill.taker, fill.takerOpenLots)] {
@@ -357,7 +376,7 @@ extension LotTracker.Account {
   /// The entry that accepts it.
   fileprivate var placingEntry: Dot { order.protection.role?.list(of: dot) ?? dot }
 
-  fileprivate var isDelayed: Bool { isQueued || mayBeStalled }
+  var isDelayed: Bool { isQueued || mayBeStalled }
 
   fileprivate var mayRest: Bool {
     priceTicks != 0 && (order.timeInForce == .goodTillCancel || order.timeInForce == .goodTillDate)

@@ -23,6 +23,7 @@ extension Oracle {
 
   var hasBudgets: Bool { budgets != nil }
   var stepsMax: Int { budgets?.budget.stepsMax ?? .max }
+  private var turnSteps: Int { hasVersion6 ? max(1, stepsMax / 10) : 1 }
 
   /// The lots that the next step can take of a resting order.
   func offered(by maker: RestingOrder) -> Int64 {
@@ -61,7 +62,7 @@ extension Oracle {
   /// Nil unless the entry is an order outside a list, a list, or an amend of an open order.
   private func instrument(of command: EngineCommand, _ dot: Dot) -> Dot? {
     if case .order(let order) = command, order.protection.role == nil { return order.instrument }
-    if case .list = command { return parts.first { $0.dot.origin == dot.origin }?.order.instrument }
+    if case .list = command { return pending.first { $0.dot.origin == dot.origin }?.order?.instrument }
     guard case .amend(let amend) = command else { return nil }
     var trial = self
     return trial.find(amend.target, amend.account, dot) { _, _ in }.map { self[$0].instrument }
@@ -71,7 +72,7 @@ extension Oracle {
   private mutating func serve(_ book: Int) -> [AccountID] {
     var served: [AccountID] = []
     current.isServing = true
-    while books[book].status == .trading, current.steps < stepsMax, var next = queue(book).first {
+    while books[book].status == .trading, current.steps + turnSteps <= stepsMax, var next = queue(book).first {
       let rota = books[book].rota
       if next.ticket != 1 {
         let ofRound = queue(book).first { $0.place.level > rota.lastServed && $0.place.level <= rota.lastOfRound }
@@ -87,12 +88,29 @@ extension Oracle {
         if next == regular, ofRound == nil { books[book].rota.lastOfRound = rota.lastDrawn }
       }
       books[book].rota.stamp = current.key.stamp
-      if let place = place(of: next.order.dot) { remove(place) }
       served.append(next.order.account)
-      enter(triggered: next.order, book, depth: 0)
-      takeSteps(current.key)
+      takeTurn(from: next, book)
     }
+    count(.noRoomForTurn, if: books[book].status == .trading && current.steps < stepsMax && !queue(book).isEmpty)
     current.isServing = false
     return served
+  }
+
+  /// Enters orders of one account and ticket until they have used the steps of a turn.
+  private mutating func takeTurn(from first: Waiting, _ book: Int) {
+    let start = current.steps
+    var order = first.order
+    while true {
+      if let place = place(of: order.dot) { remove(place) }
+      enter(triggered: order, book, depth: 0)
+      takeSteps(current.key)
+      guard let next = queue(book).first(where: { $0.ticket == first.ticket }), next.order.account == order.account
+      else { return }
+      guard current.steps - start < turnSteps else { return count(.turnUsedUp, if: turnSteps > 1) }
+      let unserved = queue(book).first { $0.place.level > books[book].rota.highestServed }
+      if let unserved, unserved.key < next.key { return count(.turnYieldsToOlder) }
+      count(.turnContinues)
+      order = next.order
+    }
   }
 }

@@ -84,8 +84,8 @@ extension Oracle {
   }
 
   mutating func apply(_ cancel: Cancel, _ dot: Dot) {
-    if let index = parts.firstIndex(where: { cancel.target == .dot($0.dot) && $0.order.account == cancel.account }) {
-      parts[index].isCancelled = true
+    if let index = pendingPart(namedBy: cancel) {
+      pending[index].isCancelled = true
       return
     }
     let found = find(cancel.target, cancel.account, dot, takesLists: true) { oracle, order in

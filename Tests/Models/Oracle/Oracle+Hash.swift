@@ -15,7 +15,7 @@ extension Oracle {
       for hash in [ledger.balances, ledger.transfers, ledger.deadlines] { root.writer.write(hash) }
     }
     if let adoption { root.writer.write(termsNode(adoption)) }
-    if !parts.isEmpty { root.writer.write([21] + partBytes) }
+    if !pending.isEmpty { root.writer.write([21] + pendingBytes) }
     if !incidents.isEmpty { root.writer.write([26] + incidentBytes) }
     if let (stamp, budget) = budgets {
       root.writer.write(UInt8(23))
@@ -23,17 +23,21 @@ extension Oracle {
         root.writer.writeVarint(number)
       }
     }
+    if let version6, version6 != .zero {
+      root.writer.write(UInt8(28))
+      root.writer.writeVarint(version6.value)
+    }
     return root.hash
   }
 
-  private var partBytes: [UInt8] {
+  private var pendingBytes: [UInt8] {
     var writer = ByteWriter()
-    writer.writeVarint(UInt64(parts.count))
-    for part in parts {
+    writer.writeVarint(UInt64(pending.count))
+    for part in pending {
       var context = CommandContext()
       for number in [UInt64(part.dot.origin.value), part.dot.sequence, part.stamp.value] { writer.writeVarint(number) }
       writer.write(UInt8(part.isCancelled ? 1 : 0))
-      writer.write(command: .order(part.order), &context)
+      writer.write(command: part.command, &context)
     }
     return writer.bytes
   }

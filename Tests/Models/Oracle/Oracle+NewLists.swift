@@ -3,11 +3,20 @@ import Primitives
 
 /// How the entries of a list are collected, judged and placed.
 extension Oracle {
-  /// An order of an order list, while the list's own entry has not arrived yet.
-  struct Part: Sendable {
-    var order: Order
+  /// An order of a list, or the first entry of a replacement, while the last entry of its group has not arrived yet.
+  struct Pending: Sendable {
+    var command: EngineCommand
     var dot: Dot
     var stamp: Stamp
+    var isCancelled = false
+
+    var order: Order? { if case .order(let order) = command { order } else { nil } }
+    var replacement: Replacement? { if case .replace(let replacement) = command { replacement } else { nil } }
+  }
+
+  private struct Part {
+    var order: Order
+    var dot: Dot
     var isCancelled: Bool
   }
 
@@ -15,40 +24,52 @@ extension Oracle {
     .oco: [.ocoFirst, .ocoSecond], .oto: [.otoWorking, .otoHeld], .otoco: [.otocoWorking, .otocoFirst, .otocoSecond],
   ]
 
-  // MARK: Parts
+  // MARK: Pending entries
 
   /// Do the orders that its origin has collected and this one begin a list?
   private func fits(_ order: Order, _ dot: Dot) -> Bool {
-    let begun = (parts.filter { $0.dot.origin == dot.origin }.map(\.order) + [order]).map(\.protection.role)
+    let begun = (pending.filter { $0.dot.origin == dot.origin }.compactMap(\.order) + [order]).map(\.protection.role)
     return [ListKind.oco, .oto, .otoco].contains { Self.roles[$0, default: []].starts(with: begun) { $0 == $1 } }
   }
 
-  /// Rejects the orders of an origin that does not continue its list, or has not done so for a second.
+  /// Rejects the entries of an origin that does not continue its group, or has not done so for a second.
   mutating func rejectStrays(before command: EngineCommand?, _ dot: Dot, _ stamp: Stamp) {
-    if parts.isEmpty { return }
+    if pending.isEmpty { return }
+    let replacement = pending.first { $0.dot.origin == dot.origin }?.replacement
     var continues = false
-    if case .order(let order) = command { continues = fits(order, dot) }
-    if case .list = command { continues = true }
-    for part in parts {
+    if case .order(let order) = command { continues = replacement?.isCompleted(by: order) ?? fits(order, dot) }
+    if case .list = command { continues = replacement == nil }
+    for part in pending {
       let isLate = part.stamp.milliseconds + 1_000 <= stamp.milliseconds
       guard part.dot.origin == dot.origin ? !continues : isLate else { continue }
-      for stray in takeParts(of: part.dot.origin) { reject(stray.dot, .invalidList) }
+      for stray in takePending(of: part.dot.origin) {
+        count(part.dot.origin == dot.origin ? .strayOfOwnOrigin : .strayAfterASecond, if: stray.replacement != nil)
+        reject(stray.dot, .invalidList)
+      }
     }
   }
 
-  mutating func collect(_ part: Part) {
-    if fits(part.order, part.dot) { parts.append(part) } else { reject(part.dot, .invalidList) }
+  mutating func collect(_ order: Order, _ dot: Dot, _ stamp: Stamp, isCancelled: Bool) {
+    guard fits(order, dot) else { return reject(dot, .invalidList) }
+    pending.append(Pending(command: .order(order), dot: dot, stamp: stamp, isCancelled: isCancelled))
   }
 
-  private mutating func takeParts(of origin: OriginIndex) -> [Part] {
-    defer { parts.removeAll { $0.dot.origin == origin } }
-    return parts.filter { $0.dot.origin == origin }
+  mutating func takePending(of origin: OriginIndex) -> [Pending] {
+    defer { pending.removeAll { $0.dot.origin == origin } }
+    return pending.filter { $0.dot.origin == origin }
+  }
+
+  /// The index in `pending` of the list's order that the cancel names.
+  func pendingPart(namedBy cancel: Cancel) -> Int? {
+    pending.firstIndex { cancel.target == .dot($0.dot) && $0.order?.account == cancel.account }
   }
 
   // MARK: Placing
 
   mutating func apply(_ entry: ListEntry, _ dot: Dot, _ key: OrderKey, isEntombed: Bool) {
-    let parts = takeParts(of: dot.origin)
+    let parts = takePending(of: dot.origin).compactMap { part in
+      part.order.map { Part(order: $0, dot: part.dot, isCancelled: part.isCancelled) }
+    }
     let orders = parts.map(\.order)
     func refuse(_ reason: RejectCause) { for entry in parts.map(\.dot) + [dot] { reject(entry, reason) } }
     guard Self.isWhole(entry, orders) else { return refuse(.invalidList) }

@@ -1,13 +1,20 @@
 import OrderBook
 import Primitives
 
-/// The adoption of rules 4, and the shares of accounts.
+/// The adoption of newer rules, and the shares of accounts.
 extension Oracle {
   var hasShares: Bool { adoption != nil }
+  var hasVersion6: Bool { version6 != nil }
 
   mutating func adoptRules(_ stamp: Stamp) {
     if !hasShares { beginOwnLists() }
     adoption = adoption ?? (stamp, transfers.count)
+  }
+
+  mutating func adoptVersion6(_ stamp: Stamp) {
+    version6 = stamp
+    count(.adoptedWithQueued, if: waiting.contains { $0.place.queue == .triggered })
+    count(.adoptedWithStalled, if: waiting.contains { $0.place.queue == .stalled })
   }
 
   func terms(of account: AccountID) -> AccountTerms {

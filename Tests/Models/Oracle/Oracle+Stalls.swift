@@ -1,7 +1,8 @@
 import OrderBook
 import Primitives
 
-/// Rules 5: a stop that a band holds back rests at the band's edge, or stalls until the next trade.
+/// A stop that a band holds back rests at the band's edge, or stalls. In protocol version 5 it stalls until the next
+/// trade, and in version 6 until no order blocks it.
 extension Oracle {
   private func survivesBand(_ order: RestingOrder) -> Bool {
     hasBudgets && order.isStop && [.goodTillCancel, .goodTillDate].contains(order.timeInForce)
@@ -16,7 +17,17 @@ extension Oracle {
     }
     var moved = order
     moved.priceTicks = books[book].edge(for: order, reference: reference)
+    if hasVersion6 {
+      let ticks = books[book].priceOpenToTakers(for: moved)
+      count(.restsWithinTakersBand, if: ticks != moved.priceTicks)
+      moved.priceTicks = ticks
+      count(.stallsBlocked, if: wouldTrade(moved, book))
+    }
     if wouldTrade(moved, book) { return stall(order, book, .stallsCrossing) }
+    if hasVersion6, Self.overflows(moved.priceTicks, moved.openLots) {
+      count(.overflowsAtEdge)
+      return cancel([order], .priceBand)
+    }
     if books[book].isTooGoodToTake(moved) { return stall(order, book, .stallsBlocking) }
     if Self.overflows(moved.priceTicks, moved.openLots) { return stall(order, book, .stallsOverflowing) }
     if order.side == .buy, order.priceTicks == 0 { moved.openLots = covered(order.openLots, of: moved, book) }
@@ -42,9 +53,9 @@ extension Oracle {
     order.isQueued && waiting.contains { $0.order.dot == order.dot && $0.place.queue == .stalled }
   }
 
-  /// A trade gives the oldest stalled stops another try.
+  /// Protocol version 5: a trade gives the oldest stalled stops another try.
   mutating func wakeStalled(_ book: Int, depth: Int) {
-    guard hasBudgets else { return }
+    guard hasBudgets, !hasVersion6 else { return }
     for stop in books[book].waiting(in: .stalled) {
       guard current.woken < max(1, stepsMax / 10) else { return count(.leftStalled) }
       current.woken += 1
@@ -52,6 +63,24 @@ extension Oracle {
       if let place = place(of: stop.order.dot) { remove(place) }
       steps.append((.enter(stop.order), depth))
     }
+  }
+
+  /// Protocol version 6: each command ends by waking the oldest stalled stops that nothing blocks.
+  mutating func wakeUnblocked(after command: EngineCommand) {
+    guard hasVersion6 else { return }
+    for book in books.indices {
+      for stop in books[book].waiting(in: .stalled).prefix(while: { !books[book].isBlocked($0.order) }) {
+        count(.staysStalledWhileHalted, if: books[book].status != .trading)
+        guard books[book].status == .trading else { break }
+        count(.waking(after: command))
+        count(.severalUnblocked, if: !steps.isEmpty)
+        if let place = place(of: stop.order.dot) { remove(place) }
+        steps.append((.enter(stop.order), 0))
+      }
+    }
+    // Only the entry's own order may be forbidden to take.
+    current.mayTake = true
+    takeSteps(current.key)
   }
 
   /// An amend has taken a resting stop from its place.
@@ -69,6 +98,19 @@ extension Oracle {
 }
 
 extension Oracle.Book {
+  /// Whether the best order of the other side is too good for the stop's band.
+  func isBlocked(_ stop: RestingOrder) -> Bool { resting[stop.side.opposite.int].first.map(isTooGoodToTake) ?? false }
+
+  /// The order's price, or the best price at which the other side may take it now.
+  fileprivate func priceOpenToTakers(for order: RestingOrder) -> Int64 {
+    guard let lastTrade, let factor = terms.bands[order.side == .buy ? .fillAskUp : .fillBidDown] else {
+      return order.priceTicks
+    }
+    let millionths = Int128(lastTrade) * Int128(factor.millionths)
+    if order.side == .sell { return max(order.priceTicks, Int64((millionths + 999_999) / 1_000_000)) }
+    return Int64(min(Int128(order.priceTicks), millionths / 1_000_000))
+  }
+
   /// The worst price that both the order's limit and its side's band of fills allow.
   fileprivate func edge(for order: RestingOrder, reference: Int64?) -> Int64 {
     let factor = terms.bands[order.side == .buy ? .fillBidUp : .fillAskDown]

@@ -104,6 +104,7 @@ extension Oracle {
       case .enter(let order):
         guard let book = book(order.instrument) else { continue }
         count(.wokenJoinsQueue, if: order.isQueued && !mayEnter(book))
+        count(.unblockedJoinsQueue, if: hasVersion6 && order.isQueued && !mayEnter(book))
         if mayEnter(book) { enter(triggered: order, book, depth: depth) } else { enqueue(order, book) }
       }
     }

@@ -108,13 +108,15 @@ package struct Oracle: Sendable {
   var adoption: (stamp: Stamp, transfers: Int)?
   /// When rules 5 were adopted, and with what.
   var budgets: (stamp: Stamp, budget: StepBudget)?
+  /// When protocol version 6 was adopted.
+  var version6: Stamp?
   var incidents: [IncidentRecord] = []
   var current = CurrentEntry()
   var ownTerms: [(account: AccountID, terms: AccountTerms)] = []
   var applied: [OriginIndex: UInt64] = [:]
   var second: UInt64 = 0
   /// In the order of their entries.
-  var parts: [Part] = []
+  var pending: [Pending] = []
   var arrivals = 0
   /// What amends and decrements have taken off working and held orders under rules 5.
   var reducedLots: [Dot: Int64] = [:]
@@ -149,8 +151,9 @@ package struct Oracle: Sendable {
     case nil, .tick: break
     case .instrument(let instrument): define(instrument, dot)
     case .order(let order) where order.protection.role != nil:
-      collect(Part(order: order, dot: dot, stamp: stamp, isCancelled: entombers.contains(order.account)))
-    case .order(let order): place(order, dot, key, isEntombed: entombers.contains(order.account))
+      collect(order, dot, stamp, isCancelled: entombers.contains(order.account))
+    case .order(let order): placeOrReplace(order, dot, isEntombed: entombers.contains(order.account))
+    case .replace(let replacement): pending.append(Pending(command: .replace(replacement), dot: dot, stamp: stamp))
     case .cancel(let cancel): apply(cancel, dot)
     case .amend(let amend): apply(amend, dot, key)
     case .cancelAll(let all): apply(all, dot, stamp)
@@ -162,16 +165,18 @@ package struct Oracle: Sendable {
     case .reconcile(let incident): note(IncidentRecord(stamp: stamp, incident: incident, isReconciliation: true), dot)
     case .adoptRules(let rules):
       adoptRules(stamp)
-      if case .budgets(let budget) = rules, budgets == nil {
+      if let budget = rules.budget, budgets == nil {
         budgets = (stamp, budget)
         numberLists()
       }
+      if case .version6 = rules, version6 == nil { adoptVersion6(stamp) }
       events.append(.done(entry: dot))
     case .account(let change): apply(change, dot, stamp)
     case .cancelAfter(let after): apply(after, dot, stamp)
     case .list(let list): apply(list, dot, key, isEntombed: entombers.contains(list.account))
     }
     takeSteps(key)
+    if let command { wakeUnblocked(after: command) }
     bookLots(of: command, dot)
     return events
   }
@@ -317,6 +322,7 @@ extension Oracle {
     /// Fills and decrements that took more than an iceberg showed.
     var unsliced = 0
     var branches: [StopBranch: Int] = [:]
+    var version6Branches: [Version6Branch: Int] = [:]
 
     init() {}
   }

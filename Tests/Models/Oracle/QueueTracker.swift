@@ -24,22 +24,23 @@ package struct QueueTracker: Sendable {
     var ahead: [Member: [AccountID]] = [:]
     /// The accounts that have had a turn in this entry.
     var served: Set<AccountID> = []
+    /// The newest turn of this entry, and the steps that the events had proved when it began.
+    var newest: (member: Member, steps: Int)?
     /// Why this entry's own order must not trade.
-    var objection: String?
+    var objection: (instrument: Dot, text: String)?
   }
 
   package private(set) var lots = LotTracker()
   /// In the order in which they were placed.
   package private(set) var queued: [LotTracker.Account] = []
   private var turns = Turns()
-  private var halted: Set<Dot> = []
   /// Queued stops that came alone for their account, with the number of orders that were placed by then.
   private var singles: [Dot: Int] = [:]
 
   package init() {}
 
   /// A queued order whose instrument is trading.
-  package var runnable: Dot? { queued.first { !halted.contains($0.order.instrument) }?.dot }
+  package var runnable: Dot? { queued.first { !lots.halted.contains($0.order.instrument) }?.dot }
 
   /// Takes the next entry, in the order of keys.
   /// - Throws: an unfair event, or a mistake that `LotTracker` finds.
@@ -58,11 +59,8 @@ package struct QueueTracker: Sendable {
     for case .rested(let order, _) in events { self.singles[order] = nil }
     queued = lots.openIndices.filter { lots.accounts[$0].isQueued }.map { lots.accounts[$0] }
     if !queued.isEmpty { noteSingles(before: before, events) }
-    if case .change(let change) = command, let status = change.tradingStatus, events.contains(.done(entry: dot)) {
-      if status == .trading { halted.remove(change.instrument) } else { halted.insert(change.instrument) }
-    }
     if command == .tick, let runnable {
-      try expect(lots.mayHaveSpentBudget, "a tick with steps to spare leaves \(runnable) queued")
+      try expect(lots.mayLackTurn, "a tick with steps to spare leaves \(runnable) queued")
     }
   }
 
@@ -91,25 +89,33 @@ package struct QueueTracker: Sendable {
   /// stops compete for that budget.
   private static func checkOvertaking(_ event: EngineEvent, _ lots: LotTracker, _ turns: inout Turns) throws(Mistake) {
     switch event {
-    case .accepted(let dot), .amended(let dot, _, _, _, _):
-      guard lots.progress.servesQueue, let own = lots[dot]?.order else { return }
-      let due = lots.due(in: own.instrument)
-      guard let other = due.first(where: { $0.order.account != own.account }) else { return }
-      let text = "\(dot) of account \(own.account) trades ahead of \(other.dot) of account \(other.order.account)"
-      if turns.served.contains(own.account) || due.contains(where: { $0.order.account == own.account }) {
-        turns.objection = text + ", which its own stops hold back"
-      } else if !lots.mayHaveSpentBudget {
-        turns.objection = text + ", without spending a budget on the queue"
-      }
+    case .accepted(let dot), .amended(let dot, _, _, _, _): noteObjection(to: dot, lots, &turns)
+    // The old order of a replacement still counts as queued.
+    case .done(let first) where lots.isFirstEntry(first):
+      noteObjection(to: Dot(origin: first.origin, sequence: first.sequence + 1), lots, &turns)
     case .cancelled(let dot, .stopsWaiting, _):
       let isUncertain = lots[dot].map { lots.hasStalled(in: $0.order.instrument) } ?? false
       try expect(turns.objection != nil || isUncertain, "\(event), but its account holds nobody back")
     default:
-      if case .filled = event, let text = turns.objection { throw Mistake(text: text) }
+      if case .filled(let fill) = event, let objection = turns.objection, fill.instrument == objection.instrument {
+        throw Mistake(text: objection.text)
+      }
       // A release is no turn: an exit shrinks, and a target rests, without joining the queue.
       if case .adjusted(let dot, _, _, _) = event, lots[dot]?.isHeld == true { return }
       if case .rested(let dot, _) = event, let own = lots[dot], !own.order.isStop, !own.isQueued { return }
       if let taker = lots.taker(in: event) { turns.served.insert(taker.order.account) }
+    }
+  }
+
+  private static func noteObjection(to dot: Dot, _ lots: LotTracker, _ turns: inout Turns) {
+    guard lots.progress.servesQueue, let own = lots[dot]?.order else { return }
+    let due = lots.due(in: own.instrument)
+    guard let other = due.first(where: { $0.order.account != own.account }) else { return }
+    let text = "\(dot) of account \(own.account) trades ahead of \(other.dot) of account \(other.order.account)"
+    if turns.served.contains(own.account) || due.contains(where: { $0.order.account == own.account }) {
+      turns.objection = (own.instrument, text + ", which its own stops hold back")
+    } else if !lots.mayLackTurn {
+      turns.objection = (own.instrument, text + ", without spending a budget on the queue")
     }
   }
 
@@ -119,6 +125,9 @@ package struct QueueTracker: Sendable {
     guard case .triggered = event else { return }
     // A stop that stalls again uses a turn without an event.
     for stop in lots.stalled { turns.ahead[Member(stop.order)] = nil }
+    let (member, steps) = (Member(order.order), lots.progress.steps)
+    if let newest = turns.newest, newest.member == member, steps - newest.steps < lots.turnSteps { return }
+    turns.newest = (member, steps)
     let account = order.order.account
     var seen: Set = [account]
     for other in lots.due(in: order.order.instrument) where other.isQueued && seen.insert(other.order.account).inserted

@@ -25,16 +25,16 @@ struct EngineBenchmarkTests {
   static let expected: [Expected] = [
     Expected(
       shape: .normal, fills: 295, refused: 36, resting: 500, fillsHash: "54b82b1283a4a57d",
-      eventsHash: "57794567a8dcf372", bookHash: "1488a07915361141"),
+      eventsHash: "57794567a8dcf372", bookHash: "bb154632dd0b6d97"),
     Expected(
       shape: .swing, fills: 2_665, refused: 2_319, resting: 88, fillsHash: "89e5c02ef6ea963d",
-      eventsHash: "31bcb9e438884616", bookHash: "3d4e0349de4bf0da"),
+      eventsHash: "31bcb9e438884616", bookHash: "6930b1c83e9ad289"),
     Expected(
       shape: .deep, fills: 368, refused: 27, resting: 2_397, fillsHash: "b94e12c347ba10d6",
-      eventsHash: "a9826b6dbd245a3e", bookHash: "1465f910cc06ffe3"),
+      eventsHash: "a9826b6dbd245a3e", bookHash: "8336610d10e242c2"),
     Expected(
       shape: .mixed, fills: 701, refused: 149, resting: 395, fillsHash: "3b1a7c270fcc112c",
-      eventsHash: "63e17fc9dbfbd86a", bookHash: "d1f258bdc6cd7b28"),
+      eventsHash: "63e17fc9dbfbd86a", bookHash: "425f192061d662fb"),
   ]
 
   @Test("each flow leads to the result that it always led to, and to the reference's", arguments: expected)
@@ -57,11 +57,11 @@ struct EngineBenchmarkTests {
     }
   }
 
-  @Test("the measured engine follows rules 5 and indexes orders by account, as that of a new cluster does")
+  @Test("the measured engine follows rules 6 and indexes orders by account, as that of a new cluster does")
   func rules() {
     let lane = EngineLane()
-    let (hasBudgets, hasAccountIndex) = (lane.engine.hasBudgets, lane.engine.accounts.isKept)
-    #expect(hasBudgets && hasAccountIndex)
+    let (hasVersion6, hasAccountIndex) = (lane.engine.hasVersion6, lane.engine.accounts.isKept)
+    #expect(hasVersion6 && hasAccountIndex)
   }
 
   @Test("a reference that says otherwise is noticed")

@@ -12,17 +12,10 @@ import Testing
 
 /// Compatibility with release 0.4.0: the features of protocol version 5 are hidden from it, and nothing else is.
 @Suite(.takesTurns) struct BudgetCompatibilityTests {
-  private let released = Features.client.subtracting(.budgets)
+  private let released = Features.client.subtracting([.budgets, .version6])
   private let adoption = EngineCommand.adoptRules(.budgets(.standard))
 
-  private func sealed(_ commands: EngineCommand...) -> SealedBatch {
-    var builder = BatchBuilder(origin: OriginIndex(0), firstSequence: 1)
-    for (place, command) in commands.enumerated() {
-      builder.append(Entry(stamp: Stamp(UInt64(place) + 1), payload: .command(command)))
-    }
-    return SealedBatch(
-      bytes: builder.canonicalBytes(), view: 1, signature: Signature(bytes: Array(repeating: 0, count: 64))!)
-  }
+  private func sealed(_ commands: EngineCommand...) -> SealedBatch { SealedBatch(unsigned: commands) }
 
   @Test func aLogReaderGetsTheNearestAdoption() {
     func bytes(_ features: Features) -> [[UInt8]] { sealed(adoption).nearest(for: features, from: 1).map(\.bytes) }
@@ -56,5 +49,16 @@ import Testing
     order.isQueued = true
     let queued = Answer.orders([ComparedOrder(order)], isMore: false)
     #expect(try Answer(bytes: queued.bytes) == queued && queued.known(to: released) == plain)
+  }
+}
+
+extension SealedBatch {
+  /// The first batch of a log.
+  init(unsigned commands: [EngineCommand]) {
+    var builder = BatchBuilder(origin: OriginIndex(0), firstSequence: 1)
+    for (place, command) in commands.enumerated() {
+      builder.append(Entry(stamp: Stamp(UInt64(place) + 1), payload: .command(command)))
+    }
+    self.init(bytes: builder.canonicalBytes(), view: 1, signature: Signature(bytes: Array(repeating: 0, count: 64))!)
   }
 }

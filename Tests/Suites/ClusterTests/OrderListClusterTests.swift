@@ -103,7 +103,8 @@ import Testing
   @Test func releasedClientsGetTheNearestOrders() async throws {
     try await withReleasedBracket { client, outcome, told in
       let whole = AccountUpdate.entries(told)
-      #expect(whole.known(to: Features.client.subtracting(.budgets)).bytes == whole.bytes, "0.4.0 knows lists")
+      let released = Features.client.subtracting([.budgets, .version6])
+      #expect(whole.known(to: released).bytes == whole.bytes, "0.4.0 knows lists")
       let update = try AccountUpdate(bytes: whole.known(to: .money).bytes)
       guard case .entries(let older) = update else { throw CancellationError() }
       #expect(words(older, outcome) == ["0 placed", "1 placed waiting", "2 placed waiting", "0 traded", "1 triggered"])

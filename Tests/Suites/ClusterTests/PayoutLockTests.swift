@@ -40,7 +40,7 @@ import Testing
     }
   }
 
-  @Test(arguments: [Rules.shares, .budgets]) func eachIncidentLocksAllNodesUntilItIsReconciled(
+  @Test(arguments: [Rules.shares, .budgets, .newest]) func eachIncidentLocksAllNodesUntilItIsReconciled(
     rules: Rules
   ) async throws {
     try await withCluster(1) { cluster in
@@ -56,7 +56,7 @@ import Testing
       first = try await start("n1", peers: [], rules)
       let second = try await start("n2", peers: ["n1"], rules)
       // Under rules 4, n2 stands for an older program.
-      let server = rules == .budgets ? second : first
+      let server = rules >= .budgets ? second : first
       let client = try await cluster.connect(server.name)
       func expectLock() async throws {
         try await eventually("it is locked") { try await client.briefStatus().payoutLock != nil }
@@ -80,7 +80,7 @@ import Testing
       let logged = try await server.loop.submit {
         server.replica.withBook { $0.incidentRecords.map(\.isReconciliation) }
       }.get()
-      #expect(logged == (rules == .budgets ? [false, true, false, true] : []))
+      #expect(logged == (rules >= .budgets ? [false, true, false, true] : []))
       for stamp: UInt64 in [400, 500] { try await lock(server, at: stamp) }
       #expect(
         try await refusalCode { _ = try await client.transfer(Transfer(reconciling: client.clusterID)) } == .unsupported

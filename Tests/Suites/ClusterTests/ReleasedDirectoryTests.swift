@@ -96,16 +96,19 @@ import Wire
     }
     #expect(try await server.waitUntilStopped() == nil)
     #expect(try await rialto("verify", directory).code == 0)
-    #expect(try NodeFile(directory, genesis: nil).store.mark() == .budgets)
+    #expect(try NodeFile(directory, genesis: nil).store.mark() == .version6)
   }
 
   /// - Parameter swept: the filled quantities of two icebergs, which rules 4 and 5 divide differently.
-  @Test(arguments: [("7fd8f151", ["0.550", "0.550"]), ("19ec85d8", ["0.600", "0.500"])])
-  func aDirectoryKeepsItsSweepAndItsStopsUnderTheNewestRules(release: String, swept: [String]) async throws {
+  @Test(arguments: [
+    ("7fd8f151", Rules.newest, ["0.550", "0.550"]), ("19ec85d8", .budgets, ["0.600", "0.500"]),
+    ("19ec85d8", .newest, ["0.600", "0.500"]),
+  ])
+  func aDirectoryKeepsItsSweepAndItsStops(release: String, rules: Rules, swept: [String]) async throws {
     let (recorded, scratch) = ("\(Self.releases)/\(release)", try TemporaryDirectory())
     try #require(try await shell("tar -xzf '\(recorded)/n1.tar.gz' -C '\(scratch.path)'").code == 0)
     let directory = scratch.path + "/n1"
-    let server = try await start(directory, rules: .newest)
+    let server = try await start(directory, rules: rules)
     func run(_ line: String) async throws -> CommandOutcome {
       try await rialto(line.split(separator: " ").map(String.init) + ["--to", server.address.description])
     }
@@ -113,20 +116,29 @@ import Wire
       try await run("order show --client-id \(name) --account 1 --final --json").json()["filled"] as? String
     }
     try await attempt {
-      try await eventually("the newest rules are adopted") {
-        try await server.loop.submit { server.replica.adoptedRules == .newest }.get()
+      try await eventually("the rules are adopted") {
+        try await server.loop.submit { server.replica.adoptedRules == rules }.get()
       }
       for (iceberg, quantity) in zip(["first", "renamed"], swept) { #expect(try await filled(iceberg) == quantity) }
       // This trade lies 10 % below the recorded extreme.
       #expect(try await run("order place sell 0.1 ETH-USD --price 90 --account 5 --wait-final 60s").code == 0)
       #expect(try await filled("trailing") == "0.900")
       if release == "19ec85d8" {
-        // A buyer takes the stop at the band's edge, and a trade wakes the stalled stop.
-        for line in [
-          "order place buy 2 SOL-USD --price 92 --account 5", "instrument set ADA-USD --price-band none",
-          "order place buy 2 ADA-USD --price 95 --account 5",
-          "order place sell 1 ADA-USD --price 95 --account 1 --wait-final 60s",
-        ] { #expect(try await run(line).code == 0, "\(line)") }
+        // A buyer takes the stop at the band's edge.
+        var lines = ["order place buy 2 SOL-USD --price 92 --account 5"]
+        if rules == .budgets {
+          // A trade wakes the stalled stop.
+          lines += [
+            "instrument set ADA-USD --price-band none", "order place buy 2 ADA-USD --price 95 --account 5",
+            "order place sell 1 ADA-USD --price 95 --account 1 --wait-final 60s",
+          ]
+        } else {
+          // The adoption has woken it, and it rests at the lowest price that a buyer may pay.
+          let stop = try await run("order show --client-id ADA-stop --account 1 --final --json").json()
+          #expect(stop["price"] as? String == "96", "\(stop)")
+          lines += ["order place buy 2 ADA-USD --price 96 --account 5 --wait-final 60s"]
+        }
+        for line in lines { #expect(try await run(line).code == 0, "\(line)") }
         for stop in ["SOL-stop", "ADA-stop"] { #expect(try await filled(stop) == "2", "\(stop)") }
       }
       #expect(try await run("funds audit").code == 0)

@@ -1,8 +1,10 @@
+import Foundation
 import NIOCore
 import NIOPosix
 import RialtoClient
 import TestSupport
 import Testing
+import Wire
 
 @testable import Replica
 @testable import Server
@@ -12,7 +14,7 @@ import Testing
   private let hostile = AccountID(66)
   private let honest = AccountID(7)
 
-  private func allPlain(_ runs: [ArraySlice<EngineCommand>], room: Int) -> Trial { (runs.joined().count, 0) }
+  private func allPlain(_ runs: [ArraySlice<EngineCommand>], room: Int) -> Load { (runs.joined().count, 0) }
 
   @Test func aFullTableKeepsABoundedReserveForSmallHolders() {
     var places = SharedLimit<Int>(10, share: 2, reserve: 3)
@@ -86,7 +88,7 @@ import Testing
         var round = RoundState()
         round.gossipingWriters = 48
         intake.note(round, AccountActivity(), at: .now())
-        return [intake.takeBatch(at: .now(), tryOut: allPlain), intake.take(of: [honest]), intake.take(of: [hostile])]
+        return [intake.takeBatch(at: .now(), dryRun: allPlain), intake.take(of: [honest]), intake.take(of: [hostile])]
           .map { batch in
             batch.map { $0.firstRequest..<$0.firstRequest + UInt64($0.commands.count) }
           }
@@ -109,7 +111,7 @@ import Testing
           intake.add(commands.indices, of: SubmitRequest(firstRequest: 1, commands: commands), from: session)
           return session.connection.isPaused
         }
-        _ = intake.takeBatch(at: .now(), tryOut: allPlain)
+        _ = intake.takeBatch(at: .now(), dryRun: allPlain)
         intake.note(RoundState(), AccountActivity(), at: .now())
         return filling + [session.connection.isPaused]
       }.get()
@@ -131,9 +133,81 @@ import Testing
         var round = RoundState()
         round.gossipingWriters = 48
         intake.note(round, AccountActivity(), at: .now())
-        return (intake.takeBatch(at: .now(), tryOut: allPlain) + intake.takeAll()).map(\.commands.count)
+        return (intake.takeBatch(at: .now(), dryRun: allPlain) + intake.takeAll()).map(\.commands.count)
       }.get()
       #expect(counts == [129, 171], "the window has room for 128")
+    }
+  }
+
+  /// The admin's connection acts for the account that it freezes, so the freeze would join the flood's queue.
+  /// - Parameter isOwnFlood: one connection sends both, and its commands keep their order.
+  @Test(arguments: [false, true]) func aFreezeOvertakesTheFloodOfAnotherConnection(isOwnFlood: Bool) async throws {
+    try await withCluster(1) { cluster in
+      try await cluster.startAll()
+      let clients = [try await cluster.connect("n1", account: 66), try await cluster.connect("n1", account: 66)]
+      let server = try cluster.server("n1")
+      let freeze = EngineCommand.account(AccountChange(account: hostile, isFrozen: true))
+      let flood = Array(
+        repeating: EngineCommand.limit(.none, .buy, 1, 1, account: 66), count: FairQueue.loneQuantum + 1)
+      let (first, rest) = try await server.loop.submit { () -> ([EngineCommand], [EngineCommand]) in
+        let intake = OrderIntake(gatherMicroseconds: 0) { server.sessions[$0]?.holder }
+        let sessions = Array(server.sessions.all.filter { $0.account == hostile })
+        guard sessions.count == 2 else { return ([], []) }
+        intake.add(flood.indices, of: SubmitRequest(firstRequest: 1, commands: flood), from: sessions[0])
+        intake.add(
+          0..<1, of: SubmitRequest(firstRequest: 100_000, commands: [freeze]), from: sessions[isOwnFlood ? 0 : 1])
+        return (
+          intake.takeBatch(at: .now(), dryRun: allPlain).flatMap(\.commands), intake.takeAll().flatMap(\.commands)
+        )
+      }.get()
+      let isInFirstBatch = first.contains(freeze)
+      #expect(isInFirstBatch == !isOwnFlood)
+      #expect(rest == (isOwnFlood ? [flood[0], freeze] : [flood[0]]))
+      withExtendedLifetime(clients) {}
+    }
+  }
+
+  @Test(arguments: [true, false]) func anOrderThatWasQueuedWhenItsCancelAfterFiredIsRefused(
+    isCurrent: Bool
+  )
+    async throws
+  {
+    try await withCluster(1) { cluster in
+      let order = EngineCommand.limit(try await cluster.startMarket(), .buy, 5, 1, account: honest.value)
+      let (raw, server) = (try await cluster.rawClient(to: "n1", account: honest.value), try cluster.server("n1"))
+      let features = isCurrent ? Features.client : Features.client.subtracting(.version6)
+      raw.send(type: Features.frameType, features.bytes)
+      try await eventually("the order is queued") {
+        try await server.loop.submit { () -> Bool in
+          let session = server.sessions.all.first { $0.account == honest && $0.features == features }
+          guard let session, server.replica.isReady else { return false }
+          server.commands.receive(SubmitRequest(firstRequest: 1, commands: [order]), session)
+          // The timer bypasses the queue, as if it had come through another node, and is due before the next turn.
+          let timer = EngineCommand.cancelAfter(CancelAfter(account: honest, milliseconds: 10))
+          let submission = Submission(session: SessionID(.max), firstRequest: 1, commands: [timer], wantsReports: false)
+          server.runtime.input(.submit(submission))
+          server.runtime.endTurn()
+          usleep(50_000)
+          server.runtime.input(.tick)
+          server.driver.turn()
+          return true
+        }.get()
+      }
+      func refusal() async throws -> [RefusalCause]? {
+        try await raw.find("an outcome") { frame -> [RefusalCause]? in
+          let message = try? NodeMessage.decode(frame)
+          if case .refused(let run)? = message { return [run.refusal.cause] }
+          if case .accepted? = message { return [] }
+          return nil
+        }
+      }
+      #expect(try await refusal() == [isCurrent ? .cancelAfterFired : .unsupported])
+      var request: UInt64 = 1
+      try await eventually("a later order is accepted") {
+        request += 1
+        raw.send(.submit(SubmitRequest(firstRequest: request, commands: [order])))
+        return try await refusal() == []
+      }
     }
   }
 

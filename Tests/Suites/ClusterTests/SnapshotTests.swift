@@ -99,7 +99,7 @@ import Testing
       try #require(newest.pieces.count == 1)
       var bytes = newest.bytes
       // The book's version follows the tag and the cluster.
-      bytes["rialto.snapshot.1".utf8.count + Hash256.byteCount] = 99
+      bytes["rialto.snapshot.1".utf8.count + Hash256.byteCount] = 199
       try change(
         cluster.directory("n1") + "/" + Store.fileName,
         """

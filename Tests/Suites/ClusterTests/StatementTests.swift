@@ -1,5 +1,6 @@
 import Formats
 import Foundation
+import Membership
 import OrderBook
 import Primitives
 import RialtoClient
@@ -44,7 +45,7 @@ import Testing
       try await cluster.startAll()
       var clients: [RialtoClient] = []
       for name in cluster.names { clients.append(try await cluster.connect(name)) }
-      try await eventually("the rules have risen") { try await clients[0].status().rules == 5 }
+      try await eventually("the rules have risen") { try await clients[0].status().rules == Rules.newest.rawValue }
       try await clients[0].done(FundedFlow.rebate)
       var flow = FundedFlow(generator: SeededGenerator(seed: 5), instruments: [try await clients[0].openMarket()])
       try await trade(&flow, rounds: 10, cluster)

@@ -210,6 +210,29 @@ final class TestCluster: Sendable {
     }
     return dot
   }
+
+  /// Starts all nodes, waits until they follow this protocol version, and defines the instrument.
+  @discardableResult
+  func startMarket(
+    _ rules: Rules = .newest, configure: (inout NodeConfiguration) -> Void = { _ in }
+  ) async throws
+    -> Dot
+  {
+    for name in names {
+      try await start(
+        name, peers: name == names[0] ? [] : [names[0]],
+        configure: {
+          $0.rulesMax = rules
+          configure(&$0)
+        })
+    }
+    for server in running {
+      try await eventually("\(server.name) has adopted the rules") {
+        try await server.loop.submit { server.replica.adoptedRules == rules }.get()
+      }
+    }
+    return try await defineInstrument()
+  }
 }
 
 /// Runs `body` with a cluster, and ends all of its nodes whatever happens.

@@ -87,7 +87,7 @@ import Wire
         try await expectMembers(cluster, cluster.names)
       }
       let client = try await cluster.connect("n1")
-      try await eventually("the rules have risen") { try await client.status().rules == 5 }
+      try await eventually("the rules have risen") { try await client.status().rules == Rules.newest.rawValue }
       #expect(try await agreement(cluster, cluster.names).orders == 3)
     }
   }

@@ -2,7 +2,7 @@ import Foundation
 import TestSupport
 import Testing
 
-/// Replays of order flows that reach the matching-step budgets of protocol version 5.
+/// Replays of order flows that reach the matching-step budgets of protocol versions 5 and 6.
 @Suite(.takesTurns) struct BudgetReplayTests {
   private func replay(_ rows: [String], _ options: String...) async throws -> CommandOutcome {
     let scratch = try TemporaryDirectory()
@@ -13,22 +13,23 @@ import Testing
     return try await rialto(["replay", path, "--json", "--events", scratch.path + "/events.csv"] + options)
   }
 
-  @Test func onlyRules5StopSlicingIcebergs() async throws {
+  @Test func onlyBudgetsStopSlicingIcebergs() async throws {
     let rows = (1...3).map { "L,\($0),S,100,1000,1," } + ["L,4,B,100,3000,,"]
     #expect(try await replay(rows).json()["trades"] as? Int == 1_003)
+    for rules in ["5", "6"] { #expect(try await replay(rows, "--rules", rules).json()["trades"] as? Int == 1_003) }
     #expect(try await replay(rows, "--rules", "4").json()["trades"] as? Int == 3_000)
     #expect(try await replay(rows, "--old-rules").json()["trades"] as? Int == 3_000)
   }
 
-  @Test func ticksEmptyTheQueueAndEqualResultsKeepTheHash() async throws {
+  @Test(arguments: ["5", "6"]) func ticksEmptyTheQueueAndEqualResultsKeepTheHash(rules: String) async throws {
     let rows = ["L,1,B,100,20000,,"] + (10..<11_010).map { "M,\($0),S,,1,,100" } + ["L,2,S,100,1,,"]
-    let (new, old) = try await (replay(rows).json(), replay(rows, "--rules", "4").json())
+    let (new, old) = try await (replay(rows, "--rules", rules).json(), replay(rows, "--rules", "4").json())
     #expect(new["triggered"] as? Int == 11_000 && new["waiting_stops"] as? Int == 0)
     for key in ["trades_hash", "book_hash"] { #expect(try #require(new[key] as? String) == old[key] as? String) }
   }
 
   @Test func otherRulesAreRefused() async throws {
-    #expect(try await replay([], "--rules", "3").errors.contains("must be 4 or 5"))
+    for rules in ["3", "7"] { #expect(try await replay([], "--rules", rules).errors.contains("must be 4, 5 or 6")) }
     #expect(try await replay([], "--rules", "4", "--old-rules").errors.contains("not both"))
   }
 }

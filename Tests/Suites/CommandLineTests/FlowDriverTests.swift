@@ -129,7 +129,7 @@ struct FlowDriverTests {
     #expect(report.isGood && report.total.retried > 0)
     #expect(report.total.accepted == lists.reduce(0) { $0 + $1.rowCount })
     let frames = shy.frames + rude.frames
-    #expect(frames.allSatisfy { $0.hasWholeLists })
+    #expect(frames.allSatisfy { $0.hasWholeGroups })
     let sent = frames.joined().compactMap { if case .list(let list) = $0 { list.clientID } else { nil } }
     #expect(Set(sent) == Set(lists.filter(\.kind.isList).map { ClientOrderID($0.id) }) && sent.count > 20)
     await shy.stop()

@@ -20,6 +20,9 @@ enum GoldenFormat {
     case .command(.adoptRules(.shares)): "adopt-rules"
     case .command(.adoptRules(.budgets(let budget))):
       "adopt-rules sliced=\(budget.slicedSteps) steps=\(budget.stepsMax)"
+    case .command(.adoptRules(.version6(let budget))):
+      "adopt-rules version=6 sliced=\(budget.slicedSteps) steps=\(budget.stepsMax)"
+    case .command(.replace(let replacement)): text(replacement)
     case .command(.account(let change)): text(change)
     case .command(.lockPayouts(let incident)): "lock-payouts \(incident.goldenText)"
     case .command(.reconcile(let incident)): "reconcile \(incident.goldenText)"
@@ -63,6 +66,12 @@ enum GoldenFormat {
     var out = "list account=\(list.account) kind=\(list.kind.rawValue)"
     if !list.clientID.isNone { out += " id=\(text(list.clientID)) time=\(list.clientTimeMilliseconds)" }
     return out + (list.firstDot.isNone ? "" : " first=\(list.firstDot)")
+  }
+
+  private static func text(_ replacement: Replacement) -> String {
+    let (cancel, first) = (replacement.cancel, replacement.firstDot)
+    return "replace account=\(cancel.account) \(text(cancel.target))" + after(cancel.targetStamp)
+      + (first.isNone ? "" : " first=\(first)")
   }
 
   private static func text(_ amend: Amend) -> String {

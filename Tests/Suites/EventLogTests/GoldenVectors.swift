@@ -5,7 +5,7 @@ import Primitives
 
 /// The logs that the golden files hold. Changing one changes the format's reference: say why in the commit.
 enum GoldenVectors {
-  static let logs = [kinds, extremes, long, money, shares, protection, budgets]
+  static let logs = [kinds, extremes, long, money, shares, protection, budgets, replacements]
 
   private static let instrument = Dot(origin: OriginIndex(0), sequence: 1)
   private static let account = AccountID(7)
@@ -384,6 +384,33 @@ enum GoldenVectors {
       items: [
         item("rules-5", second: 0, budgets.map { .command(.adoptRules(.budgets($0))) }),
         item("incidents", second: 1, incidents.map { .command($0) }),
+      ])
+  }()
+
+  /// The entries of rules 6: its adoption, and replacements with and without the other prefix.
+  private static let replacements: GoldenLog = {
+    func replace(_ target: OrderReference, after stamp: Stamp = .zero, first: Dot = .none) -> Payload {
+      var replacement = Replacement(Cancel(account: account, target: target, targetStamp: stamp))
+      replacement.firstDot = first
+      return .command(.replace(replacement))
+    }
+    func dot(_ sequence: UInt64) -> Dot { Dot(origin: OriginIndex(1), sequence: sequence) }
+    let budgets = [StepBudget.standard, StepBudget(slicedSteps: 0, stepsMax: 1)]
+    let takeProfit = order {
+      ($0.type, $0.stopPriceTicks, $0.protection) = (.stopLimit, 6_500_000, Protection(isTakeProfit: true))
+    }
+    let three = [
+      replace(.dot(dot(300)), after: Stamp(500)), order(), replace(.client(id("old"))), order(),
+      replace(.client(ClientOrderID(12))), order(),
+    ]
+    return GoldenLog(
+      name: "replacements", incarnation: 3, register: 2, firstSequence: 1,
+      items: [
+        item("rules-6", second: 0, budgets.map { .command(.adoptRules(.version6($0))) }),
+        item("replacements", second: 1, three),
+        item(
+          "void-replacement", second: 2, [replace(.dot(dot(299)), first: dot(300)), order { $0.firstDot = dot(301) }]),
+        item("both-prefixes", second: 3, [takeProfit, replace(.dot(dot(300))), takeProfit]),
       ])
   }()
 

@@ -5,7 +5,7 @@ import Testing
 
 @testable import EventLog
 
-/// The batch prefix for protective orders. Older releases read the batch without that prefix.
+/// The batch prefixes for protective orders and for replacements. Older releases read the batch without them.
 @Suite(.takesTurns) struct ProtectionPrefixTests {
   private static let bid = Order(
     instrument: Dot(origin: OriginIndex(0), sequence: 1), account: AccountID(7), side: .buy, priceTicks: 10,
@@ -26,6 +26,38 @@ import Testing
     #expect(rest == bytes([order, order, order, .tick, order]))
     let between = HashChain.link(previous: .zero, bytes: prefix, sha)
     #expect(HashChain.link(previous: between, bytes: rest, sha) == HashChain.link(previous: .zero, bytes: whole, sha))
+  }
+
+  @Test(arguments: [false, true]) func eachPrefixIsALinkOfItsOwn(hasList: Bool) throws {
+    let list = hasList ? OrderList.oto(Self.bid, then: Self.bid).commands : []
+    let replacement = Replacement(Cancel(account: Self.bid.account, target: .client(ClientOrderID(5))))
+    let commands = list + replacement.commands(placing: Self.bid) + list
+    let (whole, sha) = (bytes(commands), SHA256())
+    #expect(try decode(whole).get().entries.map(\.payload) == commands.map(Payload.command))
+    let (first, rest) = try #require(HashChain.splitPrefix(whole))
+    let nearest: [EngineCommand] = [.cancel(replacement.cancel), .order(Self.bid)]
+    #expect(first[0] == ProtectionPrefix.replacementsMark && rest == bytes(list + nearest + list))
+    let others = HashChain.splitPrefix(rest).map { [$0.prefix, $0.rest] } ?? [rest]
+    var hash = Hash256.zero
+    for link in [first] + others { hash = sha.hash(Array("rialto.batch.1".utf8) + hash.bytes + link) }
+    #expect(others.count == (hasList ? 2 : 1) && HashChain.link(previous: .zero, bytes: whole, sha) == hash)
+    let between = HashChain.link(previous: .zero, bytes: first, sha)
+    #expect(HashChain.link(previous: between, bytes: rest, sha) == hash, "release 0.5.0 finds the same hash")
+  }
+
+  @Test func aBatchOfLongReplacementsStaysWithinItsBytes() {
+    let id = ClientOrderID(String(repeating: "z", count: 36))!
+    var replacement = Replacement(Cancel(account: AccountID(.max), target: .client(id), targetStamp: Stamp(.max)))
+    replacement.firstDot = Dot(origin: OriginIndex(1 << 20 - 1), sequence: 1 << 44 - 1)
+    var builder = BatchBuilder(origin: OriginIndex(65_535), firstSequence: .max >> 1)
+    var stamp = Stamp(milliseconds: 1_700_000_000_000)
+    while builder.canTake(stamp: stamp) {
+      replacement.cancel.account = AccountID(.max - stamp.value % 2)
+      builder.append(EngineCommand.replace(replacement), stamp: stamp)
+      stamp = Stamp(stamp.value + 1)
+    }
+    #expect(builder.entries.count < Limits.batchEntriesMax, "the bytes end this batch, not the count")
+    #expect(refusal(builder.canonicalBytes()) == nil)
   }
 
   @Test func aNewIDOfAnAmendIsInThePrefixOnly() throws {

@@ -84,6 +84,12 @@ struct RandomPayloads {
       firstDot: Dot(origin: OriginIndex(UInt32(generator.below(3))), sequence: number()))
   }
 
+  mutating func replacement() -> Replacement {
+    var replacement = Replacement(Cancel(account: account(), target: target(), targetStamp: stamp()))
+    if generator.chance(1, of: 2) { replacement.firstDot = firstDot() }
+    return replacement
+  }
+
   mutating func firstDot() -> Dot {
     let isLast = generator.chance(1, of: 8)
     return Dot(
@@ -173,7 +179,7 @@ struct RandomPayloads {
 
   private mutating func rules() -> BookRules {
     let budget = StepBudget(slicedSteps: generator.pick(0...1_000), stepsMax: generator.pick(1...10_000))
-    return generator.chance(1, of: 2) ? .shares : .budgets(budget)
+    return [.shares, .budgets(budget), .version6(budget)][generator.pick(0...2)]
   }
 
   mutating func command(_ kind: EntryKind) -> EngineCommand {
@@ -184,7 +190,7 @@ struct RandomPayloads {
     case .rememberIDs:
       [.rememberIDs(atMost: number()), .lockPayouts(incident()), .reconcile(incident())][generator.pick(0...2)]
     case .cancelAfter: .cancelAfter(CancelAfter(account: account(), milliseconds: number()))
-    case .list: .list(list())
+    case .list: generator.chance(1, of: 2) ? .list(list()) : .replace(replacement())
     case .tick: .tick
     case .adoptRules: .adoptRules(rules())
     case .account:

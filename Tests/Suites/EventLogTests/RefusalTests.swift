@@ -22,9 +22,11 @@ import Testing
 
   @Test func everyUnknownKindAsksForAnUpgrade() {
     for kind in UInt8.min...15 where EntryKind(rawValue: kind) == nil || kind >= 12 {
-      // Kinds from 12 on have one head each, and rules 5 add three.
+      // Kinds from 12 on have one head each, rules 5 add three, and rules 6 two.
       for flags in UInt8.min...15
-      where EntryKind(rawValue: kind)?.fixedFlags != flags && ![0xC1, 0xD1, 0xD2].contains(kind << 4 | flags) {
+      where EntryKind(rawValue: kind)?.fixedFlags != flags
+        && ![0xC1, 0xC2, 0xD1, 0xD2, 0xF2].contains(kind << 4 | flags)
+      {
         #expect(
           refusal([1, 0, 1, 1, 9, kind << 4 | flags, 0, 0])
             == .unknown(field: "payload kind", value: UInt64(kind)))
@@ -39,7 +41,8 @@ import Testing
   }
 
   @Test func everyUnknownVersionAsksForAnUpgrade() {
-    for version in UInt8.min...UInt8.max where ![1, AuthorPrefix.mark, ProtectionPrefix.mark].contains(version) {
+    let known: [UInt8] = [1, AuthorPrefix.mark, ProtectionPrefix.mark, ProtectionPrefix.replacementsMark]
+    for version in UInt8.min...UInt8.max where !known.contains(version) {
       let error = CodecError.unknown(field: "batch version", value: UInt64(version))
       #expect(refusal([version, 0, 1, 1, 9, 0x56]) == error)
       #expect(throws: error) { try BatchHeader(canonicalBytes: [version]) }

@@ -28,7 +28,7 @@ struct RefusedVector: Sendable, CustomTestStringConvertible {
 }
 
 enum RefusedVectors {
-  static let all = headers + stamps + orders + identifiers + targets + others + money + protection
+  static let all = headers + stamps + orders + identifiers + targets + others + money + protection + replacements
 
   private static func varint(_ value: UInt64) -> [UInt8] {
     var writer = ByteWriter()
@@ -209,7 +209,7 @@ enum RefusedVectors {
       entry: [0x70, 1, 1] + [UInt8](repeating: 7, count: 63),
       accepted: [0x70, 1, 1] + [UInt8](repeating: 7, count: 64)),
     RefusedVector("kind-0", .unknown(field: "payload kind", value: 0), entry: [0x00, 0, 0]),
-    RefusedVector("kind-12", .unknown(field: "payload kind", value: 12), entry: [0xc2, 0, 0]),
+    RefusedVector("kind-12", .unknown(field: "payload kind", value: 12), entry: [0xc3, 0, 0]),
     RefusedVector("budget-of-no-steps", .invalid(field: "steps at most"), entry: [0xc1, 0, 0]),
     RefusedVector("budget-of-10001-steps", .invalid(field: "steps at most"), entry: [0xc1, 0, 0x91, 0x4e]),
     RefusedVector("budget-of-1001-sliced-steps", .invalid(field: "sliced steps"), entry: [0xc1, 0xe9, 7, 1]),
@@ -276,5 +276,37 @@ enum RefusedVectors {
     RefusedVector(
       "list-whose-first-dot-has-sequence-0", .invalid(field: "protection"), list([7, 1, 0, 0, 3, 0]),
       accepted: list([7, 1, 0, 0, 3, 1])),
+  ]
+
+  private static func replacing(_ records: [UInt8], _ rest: [UInt8] = [1, 0, 1, 1, 9, 0x34, 0, 2]) -> [UInt8] {
+    [ProtectionPrefix.replacementsMark, UInt8(records.count), 0, 0, 0] + records + rest
+  }
+
+  /// The record of a batch's first entry, which replaces the order 0-1 of account 0.
+  private static let record: [UInt8] = [0, 0, 0]
+  private static let replacement = replacing(record)
+
+  static let replacements: [RefusedVector] = [
+    RefusedVector(
+      "rules-6-of-no-steps", .invalid(field: "steps at most"), entry: [0xc2, 0, 0], accepted: [0xc2, 0, 1]),
+    RefusedVector("replacement-within-the-batch", .invalid(field: "protection"), entry: [0xf2, 0x34, 0, 2, 0, 0]),
+    RefusedVector("no-replacements", .truncated(field: "protection"), replacing([]), accepted: replacement),
+    RefusedVector(
+      "replacement-of-an-order-entry", .invalid(field: "protection"), replacing(record, [1, 0, 1, 1, 9, 0x2e, 2, 2])),
+    RefusedVector("replacement-past-the-batch", .invalid(field: "protection"), replacing([1, 0, 0])),
+    RefusedVector("two-replacements-of-one-entry", .invalid(field: "protection"), replacing(record + record)),
+    RefusedVector(
+      "replacement-and-list-of-one-entry", .invalid(field: "protection"), replacing(record, list([7, 1, 0, 0, 0, 0]))),
+    RefusedVector(
+      "replacement-with-an-amend", .invalid(field: "replacement"), entry: [0xf2, 0x44, 0, 2, 0, 0, 0]),
+    RefusedVector(
+      "replacement-whose-first-dot-has-sequence-0", .invalid(field: "first dot"), replacing([0, 3, 0]),
+      accepted: replacing([0, 3, 1])),
+    RefusedVector(
+      "two-prefixes-of-replacements", .unknown(field: "batch version", value: 0xf2), replacing(record, replacement)),
+    RefusedVector(
+      "replacements-after-the-other-prefix", .unknown(field: "batch version", value: 0xf2),
+      [ProtectionPrefix.mark, 2, 0, 0, 0, 1, 1] + replacing(record, [1, 0, 1, 2, 9, 0x34, 0, 2, 1, 0x2e, 2, 2]),
+      accepted: replacing(record, [ProtectionPrefix.mark, 2, 0, 0, 0, 1, 1, 1, 0, 1, 2, 9, 0x34, 0, 2, 1, 0x2e, 2, 2])),
   ]
 }

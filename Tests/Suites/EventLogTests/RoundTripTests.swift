@@ -184,7 +184,7 @@ import Testing
     case .command(.tick): .tick
     case .command(.adoptRules): .adoptRules
     case .command(.account): .account
-    case .command(.list): .list
+    case .command(.list), .command(.replace): .list
     case .command(.rememberIDs), .command(.lockPayouts), .command(.reconcile): .rememberIDs
     }
   }
@@ -241,6 +241,12 @@ import Testing
     var odd = list
     (odd.clientTimeMilliseconds, odd.firstDot) = (11, Dot(origin: OriginIndex(3), sequence: 0))
     expect(.list(odd), becomes: .list(list))
+  }
+
+  @Test func fieldsOfAReplacementThatHaveNoMeaning() {
+    var odd = Replacement(Cancel(account: AccountID(1), target: .client(.none)))
+    odd.firstDot = Dot(origin: OriginIndex(3), sequence: 0)
+    expect(.replace(odd), becomes: .replace(Replacement(Cancel(account: AccountID(1), target: .dot(.none)))))
   }
 
   @Test func referencesToNothing() {

@@ -1,7 +1,7 @@
 import TestSupport
 import Testing
 
-/// Triggered stops that a price band holds back under protocol version 5, by example.
+/// Triggered stops that a price band holds back under protocol versions 5 and 6, by example.
 @Suite(.takesTurns) struct BandEdgeTranscripts {
   @Test func aStopRestsAtTheEdgeThatHeldWhenItEntered() {
     check(
@@ -130,6 +130,113 @@ import Testing
         BTC-USD
           buy 7 @ 88: 1-4×7
           queued: sell 1-7×2
+      """)
+  }
+
+  // MARK: Protocol version 6
+
+  @Test func aStopRestsWhereBuyersCanTakeIt() {
+    check(
+      """
+      version6 100 100
+        done 1-1
+      define BTC-USD
+        defined 1-2
+      bob buy 20 @ 8000
+        accepted 1-3
+        rested 1-3 with 20
+      bob buy 1 @ 9600
+        accepted 1-4
+        rested 1-4 with 1
+      carol sell 1 @ 9600
+        accepted 1-5
+        filled 1 @ 9600: maker 1-4 keeps 0, taker 1-5 keeps 0
+      set band=0.05
+        done 1-6
+      bob buy 1 @ 9610
+        accepted 1-7
+        rested 1-7 with 1
+      # Its own fill raises the buyers' band above its edge of 9120.
+      alice sell 10 stop=9700
+        accepted 1-8
+        triggered 1-8
+        filled 1 @ 9610: maker 1-7 keeps 0, taker 1-8 keeps 9
+        adjusted 1-8: 9 @ 9130, reduced by 0
+        rested 1-8 with 9
+      bob buy 9 @ 9600
+        accepted 1-9
+        filled 9 @ 9130: maker 1-8 keeps 0, taker 1-9 keeps 0
+      """)
+  }
+
+  @Test func aBlockedStopWakesWhenItsBlockerEndsOrTheBandChanges() {
+    check(
+      """
+      version6 100 100
+        done 1-1
+      define BTC-USD
+        defined 1-2
+      bob buy 2 @ 100
+        accepted 1-3
+        rested 1-3 with 2
+      bob sell 1 @ 100
+        accepted 1-4
+        filled 1 @ 100: maker 1-3 keeps 1, taker 1-4 keeps 0
+      carol buy 1 @ 110
+        accepted 1-5
+        rested 1-5 with 1
+      set band=0.05
+        done 1-6
+      alice sell 1 stop=100
+        accepted 1-7
+        triggered 1-7
+      tick
+        (silent)
+      carol cancel 1-5
+        cancelled 1-5 with 1: requested
+        filled 1 @ 100: maker 1-3 keeps 0, taker 1-7 keeps 0
+      set band=none
+        done 1-10
+      carol buy 1 @ 110
+        accepted 1-11
+        rested 1-11 with 1
+      set band=0.05
+        done 1-12
+      alice sell 1 stop=100
+        accepted 1-13
+        triggered 1-13
+      set band=none
+        done 1-14
+        filled 1 @ 110: maker 1-11 keeps 0, taker 1-13 keeps 0
+      """)
+  }
+
+  @Test func theUpgradeWakesAStopThatNoOrderBlocks() {
+    check(
+      """
+      budget 10 10
+        done 1-1
+      define BTC-USD
+        defined 1-2
+      bob buy 1 @ 100
+        accepted 1-3
+        rested 1-3 with 1
+      bob buy 9 @ 88
+        accepted 1-4
+        rested 1-4 with 9
+      set fill-ask-down=0.9 fill-bid-down=0.95
+        done 1-5
+      alice sell 2 stop=100
+        accepted 1-6
+        waiting 1-6 with 2
+      bob sell 1 @ 100
+        accepted 1-7
+        filled 1 @ 100: maker 1-3 keeps 0, taker 1-7 keeps 0
+        triggered 1-6
+      version6 100 100
+        done 1-8
+        adjusted 1-6: 2 @ 95, reduced by 0
+        rested 1-6 with 2
       """)
   }
 }

@@ -40,6 +40,8 @@ import Testing
   private static let unreached: [RejectCause] = [
     .unsupported, .tooManyAssets, .tooManyTransfers, .tooManyCancelAfters, .tooManyAccounts,
   ]
+  /// `Version6OracleTests` requires these.
+  private static let ofReplacements: [RejectCause] = [.wouldTrigger, .alreadyCancelled]
   private static let moneyRejections: [String] = [
     "transfer rejected: invalidTransfer", "transfer rejected: invalidAmount", "transfer rejected: insufficientFunds",
     "transfer rejected: repeated", "transfer rejected: duplicateID", "change rejected: unknownInstrument",
@@ -47,9 +49,12 @@ import Testing
     "cancel-after rejected: invalidExpiry", "transfer rejected: frozen", "change rejected: invalidTerms",
     "account change rejected: invalidTerms",
   ]
+  private static let rejections = RejectCause.allCases.filter {
+    !unreached.contains($0) && !ofReplacements.contains($0)
+  }
   private static let required: [String] =
     events
-    + RejectCause.allCases.filter { !unreached.contains($0) }.map { "rejected: \($0)" }
+    + rejections.map { "rejected: \($0)" }
     + [
       RejectCause.invalidPrice, .invalidQuantity, .invalidDisplay, .unknownOrder, .notOwner, .notOpen, .wouldTrade,
       .notionalOverflow, .insufficientFunds, .belowMinimum, .notTrading, .offPriceStep, .offQuantityStep,

@@ -27,6 +27,20 @@ import Testing
     }
   }
 
+  /// Here a turn has two steps, and some orders are replacements.
+  @Test(.needsOptimisedCode) func aSearchFindsNoEntryBeyondThreeBudgetsInVersion6() {
+    let budget = StepBudget(slicedSteps: 4, stepsMax: 20)
+    var most = 0
+    for seed in 1...UInt64(2) {
+      var search = CostSearch(seed: seed, budget, isVersion6: true)
+      let plan = search.worstPlan(by: \.steps, attempts: 250)
+      let steps = CostSearch.cost(of: plan, under: search.rules).steps
+      #expect(steps <= 3 * budget.stepsMax, "seed \(seed): \(plan)")
+      most = max(most, steps)
+    }
+    #expect(most > budget.stepsMax, "the search is too weak")
+  }
+
   @Test func theIndexVisitsOnlyTheOrdersOfOneAccountAndBook() {
     var index = AccountIndex()
     var generator = SeededGenerator(seed: 1)

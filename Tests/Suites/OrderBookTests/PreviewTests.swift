@@ -7,7 +7,7 @@ import Testing
 /// A preview predicts exactly what the book then does, and changes no state.
 @Suite(.takesTurns) struct PreviewTests {
   private static let market = Dot(origin: OriginIndex(0), sequence: 1)
-  private static let rules = [BookRules.shares, .budgets(.standard)]
+  private static let rules = [BookRules.shares, .budgets(.standard), .version6(.standard)]
 
   private static func venue(under rules: BookRules) -> Venue {
     var venue = Venue()

@@ -29,7 +29,8 @@ import Testing
     return tracker.lots.difference(book)
   }
 
-  @Test(arguments: FlowProfile.budgeted + FlowProfile.endangered) func theEngineIsFair(on profile: FlowProfile) {
+  @Test(arguments: FlowProfile.budgeted + FlowProfile.endangered + FlowProfile.version6)
+  func theEngineIsFair(on profile: FlowProfile) {
     let failure = explore(profile, seeds: (43_001...43_006).inDebugOnly(1), entries: 400) { entries, _ in
       problem(entries)
     }

@@ -19,6 +19,7 @@ import Testing
 ///   take-profit trail=150                                     reverses the stop price; trails by basis points
 /// alice oco [id=7] [void=2-3] | sell 5 @ 110 post-only | sell 5 stop=90       also oto and otoco: an entry for each
 ///   cut=2                                                     order, then the list's; or only the first two of them
+/// alice replace 1-2 [known] [void=2-1] [cut=1] | buy 5 @ 100  two entries, or only the first
 /// alice cancel 1-2 [known]     alice cancel id=7
 /// alice amend 1-2 [price=101] [total=9] [open=3] [requeue]
 /// alice cancel-all [of=1-1]
@@ -31,6 +32,7 @@ import Testing
 /// alice buy 5 @ 100 void=2-1 taken=3s                         a resubmission: its first order id, and its age
 /// alice cancel-after 30s       tick                           adopt-rules
 /// budget 2 4                   adopts protocol version 5: icebergs are sliced for 2 steps, and an order has 4
+/// version6 2 4                 likewise for protocol version 6
 /// nothing                      an entry that the book ignores
 /// wait 601s                    or in milliseconds: 500ms
 /// book                         levels with their orders, icebergs as visible+hidden; then the waiting orders
@@ -66,7 +68,7 @@ struct Transcript<Book: BookUnderTest & ~Copyable>: ~Copyable {
     if words[0] == "book" { return printBook() }
     if words[0] == "balances" { return printBalances() }
     let lines = out.count
-    let entries = words.contains("|") ? list(words) : nil
+    let entries = words.contains("|") ? (words[1] == "replace" ? replacement(words) : list(words)) : nil
     for place in 0..<(entries?.count ?? 1) {
       sequence += 1
       stamp = Stamp(milliseconds: stamp.milliseconds + 1)
@@ -78,6 +80,16 @@ struct Transcript<Book: BookUnderTest & ~Copyable>: ~Copyable {
       for event in events { out.append("  " + Self.describe(event)) }
     }
     if out.count == lines && words[0] != "nothing" { out.append("  (silent)") }
+  }
+
+  private mutating func replacement(_ words: [Substring]) -> [EngineCommand] {
+    let parts = words.split(separator: "|")
+    let (account, options) = (account(words[0]), Options(parts[0].dropFirst(2)))
+    var replacement = Replacement(
+      Cancel(account: account, target: options.target, targetStamp: options.has("known") ? stamp : .zero))
+    replacement.firstDot = options.dot("void") ?? .none
+    let new = order(account, [words[0]] + parts[1], Options(parts[1].dropFirst()))
+    return Array(replacement.commands(placing: new).prefix(Int(options.number("cut") ?? 2)))
   }
 
   private mutating func list(_ words: [Substring]) -> [EngineCommand] {
@@ -105,8 +117,9 @@ struct Transcript<Book: BookUnderTest & ~Copyable>: ~Copyable {
     if words[0] == "nothing" { return nil }
     if words[0] == "tick" { return .tick }
     if words[0] == "adopt-rules" { return .adoptRules(.shares) }
-    if words[0] == "budget" {
-      return .adoptRules(.budgets(StepBudget(slicedSteps: Int(words[1])!, stepsMax: Int(words[2])!)))
+    if words[0] == "budget" || words[0] == "version6" {
+      let budget = StepBudget(slicedSteps: Int(words[1])!, stepsMax: Int(words[2])!)
+      return .adoptRules(words[0] == "budget" ? .budgets(budget) : .version6(budget))
     }
     if words[0] == "set" { return .change(change(Options(words.dropFirst()))) }
     if words[0] == "define" {

@@ -59,7 +59,7 @@ import Testing
 
   private var hasOnlyWholeLists: Bool {
     cluster.nodes[0].log.allSatisfy { batch in
-      batch.entries.compactMap { if case .command(let command) = $0.payload { command } else { nil } }.hasWholeLists
+      batch.entries.compactMap { if case .command(let command) = $0.payload { command } else { nil } }.hasWholeGroups
     }
   }
 

@@ -145,6 +145,23 @@ import Testing
     #expect(ask(atMost: 3, at: Resubmitter.patienceMicroseconds).map(\.firstDot.sequence) == [5])
   }
 
+  @Test func replacementsComeFirstAndWholeAndWaitOnlyForPlainOrders() {
+    let order = Order(instrument: Self.dot(0, 1), account: AccountID(1), side: .buy, priceTicks: 1, quantityLots: 1)
+    var stop = order
+    (stop.type, stop.stopPriceTicks) = (.stopLimit, 1)
+    func replacing(_ sequence: UInt64, after stamp: Stamp) -> [EngineCommand] {
+      Replacement(Cancel(account: AccountID(1), target: .dot(Self.dot(0, sequence)), targetStamp: stamp))
+        .commands(placing: order)
+    }
+    let commands: [EngineCommand] =
+      [.order(order), .order(stop)] + replacing(1, after: Stamp(1)) + replacing(2, after: .zero)
+    var resubmitter = Resubmitter(ResubmissionRecord())
+    _ = resubmitter.voided(Self.batches(0, from: 1, commands.map(Payload.command), size: 6), isOwn: Self.isOwn)
+    let turns = (0..<4).map { _ in resubmitter.takeNext(atMost: 1).flatMap(\.copies).map(\.command) }
+    #expect(turns.map { $0.map(\.firstDot.sequence) } == [[3, 4], [5, 6], [1], [2]])
+    #expect(turns.prefix(2).map { $0.first?.targetStamp == .zero } == [true, false])
+  }
+
   @Test func aTailWithoutOwnCommandsIsNone() {
     let fill = FillAttestation(maker: Self.dot(0, 1), taker: Self.dot(0, 2), priceTicks: 1, quantityLots: 1)
     #expect(Self.resubmitter([.fill(fill), Self.order(first: Self.dot(9, 1))]).isDone)

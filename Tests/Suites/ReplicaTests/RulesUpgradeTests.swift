@@ -44,7 +44,7 @@ import Testing
     let statuses = cluster.nodes.map { $0.replica.status }
     #expect(statuses.allSatisfy { $0.isReady && $0.view == 1 })
     #expect(cluster.rest())
-    #expect(adoptions(cluster).map(\.origin.int) == [nodes - 1] && isAdopted(.budgets(.standard), in: cluster))
+    #expect(adoptions(cluster).map(\.origin.int) == [nodes - 1] && isAdopted(.newest, in: cluster))
   }
 
   @Test func anOlderObserverHoldsTheRulesBackButNotTrading() throws {
@@ -67,10 +67,12 @@ import Testing
     #expect(rules(cluster) == [.writers] && adoptions(cluster).isEmpty)
     upgrade(1, to: .shares, in: cluster)
     #expect(rules(cluster) == [.shares] && isAdopted(.shares, in: cluster))
-    upgrade(1, in: cluster)
+    upgrade(1, to: .budgets, in: cluster)
     #expect(rules(cluster) == [.budgets] && isAdopted(.shares, .budgets(.standard), in: cluster))
+    upgrade(1, in: cluster)
+    #expect(rules(cluster) == [.version6] && isAdopted(.shares, .budgets(.standard), .version6(.standard), in: cluster))
     upgrade(0, 1, in: cluster)
-    #expect(adoptions(cluster).count == 2, "a restart logs no further entry")
+    #expect(adoptions(cluster).count == 3, "a restart logs no further entry")
   }
 
   @Test func commandsOfRules4PassWhileTheRulesRiseFurther() throws {

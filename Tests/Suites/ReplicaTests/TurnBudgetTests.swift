@@ -31,9 +31,9 @@ import Testing
     (0..<count).flatMap { _ in [order(.sell, 1_000) { $0.displayLots = 1 }, order(.buy, 1_000, of: 2)] }
   }
 
-  private func adopt(_ budget: StepBudget) {
+  private func adopt(_ rules: BookRules) {
     let stamp = cluster.nodes[0].replica.clock.proposal()
-    _ = cluster.nodes[0].replica.log(.adoptRules(.budgets(budget)), at: stamp)
+    _ = cluster.nodes[0].replica.log(.adoptRules(rules), at: stamp)
     cluster.run(milliseconds: 50)
   }
 
@@ -75,7 +75,7 @@ import Testing
   }
 
   @Test func failingFillOrKillsCountAlthoughTheyChangeNothing() {
-    adopt(StepBudget(slicedSteps: 100, stepsMax: 1_000))
+    adopt(.budgets(StepBudget(slicedSteps: 100, stepsMax: 1_000)))
     cluster.submit(Array(repeating: order(.sell, 1), count: 1_001), to: 0)
     #expect(cluster.settle())
     let before = cluster.nodes.map { $0.replica.orderedLog.engine.work }
@@ -122,14 +122,34 @@ import Testing
     #expect(activity.charges.map(\.account) == [AccountID(2)] && activity.charges.allSatisfy { $0.surplus > 500 })
   }
 
-  @Test func aTrialEndsAtTheFirstSweepAndLeavesNoTrace() {
+  /// With the small budget, ticks run most of the stops.
+  @Test(arguments: [100, StepBudget.standard.stepsMax])
+  func theOwnerOfStopsIsChargedAndTheSellerIsNot(stepsMax: Int) {
+    adopt(.version6(StepBudget(slicedSteps: 4, stepsMax: stepsMax)))
+    let stop = order(.sell, 1, of: 3) { ($0.type, $0.stopPriceTicks) = (.stopLimit, 9) }
+    cluster.submit([order(.buy, 999)] + Array(repeating: stop, count: 300), to: 0)
+    #expect(cluster.settle())
+    for node in cluster.nodes { _ = node.replica.takeActivity() }
+    cluster.submit([order(.sell, 1, of: 2)], to: 1)
+    cluster.run(milliseconds: 1_000)
+    let ticks = cluster.nodes[2].final.items.count { $0.entry.payload == .command(.tick) }
+    #expect(cluster.nodes.map(fills) == [301, 301, 301] && (stepsMax == 100 ? ticks >= 5 : ticks == 0))
+    for node in cluster.nodes {
+      let charges = node.replica.takeActivity().charges
+      #expect(Set(charges.map(\.account)) == [AccountID(3)])
+      #expect((ticks...ticks + 1).contains(charges.count), "one for each entry, unless the last tick had little to do")
+      #expect(charges.map(\.surplus).reduce(0, +) > 50)
+    }
+  }
+
+  @Test func aDryRunEndsAtTheFirstSweepAndLeavesNoTrace() {
     let (node, cheap) = (cluster.nodes[0], Array(repeating: order(.buy, 1) { $0.priceTicks = 1 }, count: 50))
-    let trial = node.replica.tryOut([cheap[...], sweeps(100)[...]], room: 256)
-    #expect(trial.commands == 52 && trial.surplus > 256)
+    let load = node.replica.dryRun([cheap[...], sweeps(100)[...]], room: 256)
+    #expect(load.commands == 52 && load.surplus > 256)
     var workload = Workload(seed: 1, instrument: instrument)
     for round in 0..<30 {
       let commands = (0..<40).map { _ in workload.next(clientTimeMilliseconds: cluster.now(node).wallMilliseconds) }
-      let tried = node.replica.tryOut([commands[...]], room: 256)
+      let tried = node.replica.dryRun([commands[...]], room: 256)
       #expect(tried.commands == 40)
       cluster.submit(Array(commands[10...]), to: round % 2)
       cluster.run(milliseconds: 2)
@@ -140,7 +160,7 @@ import Testing
 
   @Test(arguments: [false, true])
   func oneWriterTicksUntilTheQueueIsEmpty(isLoaded: Bool) {
-    adopt(StepBudget(slicedSteps: 4, stepsMax: 10))
+    adopt(.budgets(StepBudget(slicedSteps: 4, stepsMax: 10)))
     let stop = order(.buy, 1, of: 3) { ($0.type, $0.stopPriceTicks) = (.stopLimit, 9) }
     cluster.submit([order(.sell, 99)] + Array(repeating: stop, count: 40) + [order(.buy, 1, of: 2)], to: 1)
     for step in 0..<200 {

@@ -167,7 +167,7 @@ import Testing
         "line 1: expected a setting (nodes, spares, seed, fanout, latency, sync, transport, loss, duplicates, "
           + "rules, steps, drop-after, remove-after, snapshots), or a step (at …), found ‘node’"
       ),
-      ("rules 3", "line 1: expected a version of the rules, 1, 2, 4 or 5, found ‘3’"),
+      ("rules 3", "line 1: expected a version of the rules, 1, 2, 4, 5 or 6, found ‘3’"),
       ("spares 14", "line 1: expected 16 nodes at most, spare ones among them, found ‘14’"),
       ("nodes 99", "line 1: expected a number of nodes, 1 to 16, found ‘99’"),
       ("latency 1", "line 1: expected us, ms or s, found the end of the line"),
@@ -186,6 +186,7 @@ import Testing
       ("at 0 s n1 pay 1 USD id p", "line 1: expected ‘to’, found ‘id’"),
       ("at 0 s n1 cap account 7", "line 1: expected ‘at’, found the end of the line"),
       ("at 0 s n1 cancel a", "line 1: expected an account, or the id of an order of this script, found ‘a’"),
+      ("at 0 s n1 replace a sell 1 @ 9", "line 1: expected ‘with’, found ‘sell’"),
       ("at 0 s n1 repeats a", "line 1: expected the id of an order above, found ‘a’"),
       ("at 0 s partition n1 | n2", "line 1: expected each node on one side, found ‘n2’"),
       ("at 0 s cut n1 -> n1", "line 1: expected a node of the other side, found ‘n1’"),

@@ -39,6 +39,13 @@ import Testing
     #expect(sound.violation == nil)
   }
 
+  @Test(arguments: [14, 28] as [UInt64]) func turnsOfSeveralStepsAreFair(seed: UInt64) {
+    let simulation = world(seed, .calm)
+    simulation.run()
+    #expect(simulation.profile.stepsMax >= 20 && simulation.violation == nil, "\(simulation.report)")
+    #expect(simulation.budgetCounts[.queued] != nil)
+  }
+
   @Test func aWhaleCannotHoldBackASingleStop() throws {
     let result = try ScenarioRun.run(ScenarioTests.text("stops-take-turns"), defect: .overtakesQueue)
     #expect(result.failure?.contains("which its own stops hold back") == true, "\(result.failure ?? "no failure")")
@@ -60,6 +67,6 @@ import Testing
     #expect(sound.history.entries.contains { $0.entry.command?.needsBudgets == true })
     let broken = world(6, .upgrade, defect: .adoptsRulesEarly, only: VersionsChecker(nodes: 5))
     broken.run()
-    #expect(broken.violation?.checker == "versions" && broken.violation?.message.contains("budgets") == true)
+    #expect(broken.violation?.checker == "versions" && broken.violation?.message.contains("version6") == true)
   }
 }

@@ -27,6 +27,9 @@ extension ExplainCommand.Lifecycle {
     switch command {
     case .order: return ["not final yet: nothing is in the history tables"]
     case .lockPayouts, .reconcile: return ["the history tables have no status for it; see `rialto status`"]
+    case .replace:
+      let order = Dot(origin: dot.origin, sequence: dot.sequence + 1)
+      return ["it has the outcome of its new order; see `rialto explain \(order)`"]
     case .rememberIDs:
       return ["a setting, so the history tables have no status for it; see `rialto client-ids`"]
     case .instrument, .transfer, .change, .cancelAfter, .account, .list:

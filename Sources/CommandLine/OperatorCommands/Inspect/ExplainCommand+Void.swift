@@ -41,6 +41,7 @@ extension ExplainCommand {
         if order.expiry != .zero, order.expiry <= now { return "expired before it was sent again" }
         return "not sent again yet: its node does that as soon as it reaches a writer"
       case .list: return Self.listNotAgain
+      case .replace: return "rejected (sealed): it places nothing, and cancels no stop, so send it again"
       case .cancel: return "sent again under another number, as all cancels are"
       case .transfer: return "rejected (sealed): no money moved and its id is still free, so send it again"
       case .instrument, .amend, .cancelAll, .change, .cancelAfter, .tick, .rememberIDs, .lockPayouts, .reconcile,

@@ -126,6 +126,7 @@ struct LogPrinter {
         "checkpoint_hash": attestation.checkpointHash.description,
       ]
     case .command(.cancel(let cancel)): return members(cancel.account, cancel.target)
+    case .command(.replace(let first)): return members(first.cancel.account, first.cancel.target)
     case .command(.amend(let amend)): return members(amend.account, amend.target)
     case .command(.cancelAll(let all)): return ["account": all.account]
     case .command(.instrument(let defined)): return members(defined)
@@ -136,6 +137,8 @@ struct LogPrinter {
     case .command(.adoptRules(.shares)): return ["rules": 4]
     case .command(.adoptRules(.budgets(let budget))):
       return ["rules": 5, "sliced_steps": budget.slicedSteps, "steps_max": budget.stepsMax]
+    case .command(.adoptRules(.version6(let budget))):
+      return ["rules": 6, "sliced_steps": budget.slicedSteps, "steps_max": budget.stepsMax]
     case .command(.account(let change)):
       return [
         "account": change.account, "frozen": change.isFrozen, "unbacked_orders_max": change.unbackedOrdersMax,

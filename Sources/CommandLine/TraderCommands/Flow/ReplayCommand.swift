@@ -119,8 +119,8 @@ package struct ReplayCommand: ParsableCommand, ReviewsOptions {
   var genesis: String?
   @Option(
     help: """
-      For a flow: the protocol version, 5 or 4. Protocol version 4 is that of Rialto 0.4.0, and has no limit on the \
-      matching steps of one order. (default: 5)
+      For a flow: the protocol version, 6, 5 or 4. Version 5 is that of Rialto 0.5.0. Version 4 is that of Rialto \
+      0.4.0, and has no limit on the matching steps of one order. (default: 6)
       """
   )
   var rules: UInt8?
@@ -134,8 +134,8 @@ package struct ReplayCommand: ParsableCommand, ReviewsOptions {
   package func validate() throws {
     guard let rules else { return }
     guard !oldRules else { throw ValidationError("Give --rules or --old-rules, not both.") }
-    guard (Rules.shares...Rules.budgets).contains(Rules(rawValue: rules)) else {
-      throw ValidationError("--rules must be 4 or 5. To match as version 0.3.0 does, give --old-rules.")
+    guard (Rules.shares...Rules.newest).contains(Rules(rawValue: rules)) else {
+      throw ValidationError("--rules must be 4, 5 or 6. To match as version 0.3.0 does, give --old-rules.")
     }
   }
 
@@ -176,12 +176,13 @@ package struct ReplayCommand: ParsableCommand, ReviewsOptions {
     let memory = try ReplayMemory(operations, file: file, reusesIDs: flowFile.reuseIds, hasBudgets: hasBudgets)
     let files = try outputs.opened()
     var replay = Replay(reusesIDs: flowFile.reuseIds, units: content.units)
-    replay.hasBudgets = hasBudgets
+    let hasVersion6 = hasBudgets && rules != Rules.budgets.rawValue
+    (replay.hasBudgets, replay.hasVersion6) = (hasBudgets, hasVersion6)
     replay.adoptsRules =
       try !oldRules
       && Replay.dependsOnRules(
         operations, reusesIDs: flowFile.reuseIds, units: content.units, hasBudgets: hasBudgets,
-        checkMemory: memory.check)
+        hasVersion6: hasVersion6, checkMemory: memory.check)
     let start = ContinuousClock.now
     try replay.run(
       operations, checkMemory: memory.check, trades: files.trades.map { file in { try file.write($0) } },

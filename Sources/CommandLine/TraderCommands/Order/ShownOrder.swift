@@ -61,7 +61,7 @@ struct ShownOrder {
     guard detail.isWaiting else {
       let isOutside =
         detail.type == .stop && detail.priceTicks == 0 && [.open, .partiallyFilled].contains(detail.status)
-      return isOutside ? ", triggered, waits outside the book for the next trade or its turn" : ""
+      return isOutside ? ", triggered, waits outside the book until it can trade" : ""
     }
     if isHeld, let working { return ", held until \(working) is filled" }
     if let tracked { return ", triggers at \(tracked.trigger) (\(detail.side.extremeWords) \(tracked.extreme))" }

@@ -19,7 +19,9 @@ public struct Rules: RawRepresentable, Hashable, Comparable, Sendable, CustomStr
   public static let shares = Rules(rawValue: 4)
   /// As `shares`. Logs may also hold the adoption of `BookRules.budgets`.
   public static let budgets = Rules(rawValue: 5)
-  public static let newest = budgets
+  /// As `budgets`. Logs may also hold the adoption of `BookRules.version6`, and then replacements.
+  public static let version6 = Rules(rawValue: 6)
+  public static let newest = version6
   /// The protocol version of a view on which no members have voted: view 0, and the view of a restore.
   public static let assumed = writers
 

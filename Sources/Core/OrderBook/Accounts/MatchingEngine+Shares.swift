@@ -36,6 +36,7 @@ extension MatchingEngine {
   mutating func count(stop slot: UInt32, _ step: Int) {
     waitingCount += step
     if orders.terms[orders[slot].terms].isQueued { queuedOrders += step }
+    if queue(ofWaiting: slot) == .stalled { stalledStops += step }
     guard orders[slot].balance == noSlot, books[book(of: slot)].money.isFunded else { return }
     accountTable.add(unbackedOrders: step, to: AccountID(orders[slot].account))
   }

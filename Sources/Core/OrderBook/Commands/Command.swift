@@ -24,6 +24,7 @@ import Primitives
   case lockPayouts(Incident)
   /// An admin has booked the withdrawals that were paid out in the incident's period.
   case reconcile(Incident)
+  case replace(Replacement)
 
   /// Nil for a command that belongs to nobody.
   package var account: AccountID? {
@@ -36,6 +37,7 @@ import Primitives
     case .transfer(let transfer): transfer.account
     case .cancelAfter(let after): after.account
     case .list(let list): list.account
+    case .replace(let replacement): replacement.cancel.account
     }
   }
 
@@ -47,13 +49,20 @@ import Primitives
 
   package var isOfIncident: Bool { if case .reconcile = self { true } else { locksPayouts } }
 
-  /// Whether only a cluster on protocol version 5 may log the command: release 0.4.0 cannot read it.
-  package var needsBudgets: Bool { if case .adoptRules(.budgets) = self { true } else { isOfIncident } }
+  package var isReplacement: Bool { if case .replace = self { true } else { false } }
+
+  /// Whether only a cluster on protocol version 6 may log the command: release 0.5.0 cannot read it.
+  package var needsVersion6: Bool { if case .adoptRules(.version6) = self { true } else { isReplacement } }
+
+  /// Whether only a cluster on protocol version 5 or later may log the command: release 0.4.0 cannot read it.
+  package var needsBudgets: Bool {
+    if case .adoptRules(.budgets) = self { true } else { isOfIncident || needsVersion6 }
+  }
 
   /// Whether only a cluster on protocol version 4 may log the command: release 0.3.0 cannot read it.
   package var needsShares: Bool {
     switch self {
-    case .adoptRules, .account, .list, .lockPayouts, .reconcile: true
+    case .adoptRules, .account, .list, .lockPayouts, .reconcile, .replace: true
     case .order(let order): !order.protection.isNone
     case .change(let change):
       change.makesFeesExact || !change.terms.isEmpty || change.tradingStatus == .postOnly || change.hasNegativeRate
@@ -70,7 +79,8 @@ import Primitives
     case .order(let order): order.quoteValue == 0 && order.protection.isNone
     case .amend(let amend): !amend.renames
     case .cancel, .cancelAll: true
-    case .transfer, .change, .cancelAfter, .tick, .rememberIDs, .adoptRules, .account, .list, .lockPayouts, .reconcile:
+    case .transfer, .change, .cancelAfter, .tick, .rememberIDs, .adoptRules, .account, .list, .lockPayouts, .reconcile,
+      .replace:
       false
     }
   }

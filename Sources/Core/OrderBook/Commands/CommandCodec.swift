@@ -14,8 +14,8 @@ import Primitives
   case change = 9
   case cancelAfter = 10
   case tick = 11
-  /// From here on, kinds occur only with `fixedFlags`, or as `0xC1`, `0xD1` and `0xD2` in protocol version 5. The other
-  /// first bytes are unused.
+  /// From here on, kinds occur only with `fixedFlags`, as `0xC1`, `0xD1` and `0xD2` in protocol version 5, or as
+  /// `0xC2` and `0xF2` in version 6. The other first bytes are unused.
   case adoptRules = 12
   case rememberIDs = 13
   case account = 14
@@ -23,6 +23,7 @@ import Primitives
 
   static var lockPayoutsHead: UInt8 { 0xD1 }
   static var reconcileHead: UInt8 { 0xD2 }
+  static var replaceHead: UInt8 { 0xF2 }
 
   /// The flags that every head of a kind from 12 on has. A list has one, because `0xF0` begins an author.
   var fixedFlags: UInt8 { self == .list ? 1 : 0 }
@@ -83,6 +84,10 @@ extension EngineCommand {
       if list.clientID.isNone { list.clientTimeMilliseconds = 0 }
       if list.firstDot.isNone { list.firstDot = .none }
       return .list(list)
+    case .replace(var replacement):
+      replacement.cancel.target = replacement.cancel.target.canonical
+      if replacement.firstDot.isNone { replacement.firstDot = .none }
+      return .replace(replacement)
     case .order(var order):
       if order.type == .limit || order.type == .market { order.stopPriceTicks = 0 }
       if order.timeInForce != .goodTillDate { order.expiry = .zero }
@@ -128,10 +133,14 @@ extension ByteWriter {
     case .account(let change): writeKind(EntryKind.account.rawValue << 4, change)
     case .list:
       if case .list(let list) = command.canonical { writeKind(EntryKind.list.rawValue << 4 | 1, list) }
+    case .replace(let replacement): writeKind(EntryKind.replaceHead, replacement)
     case .tick: write(EntryKind.tick.rawValue << 4)
     case .adoptRules(.shares): write(EntryKind.adoptRules.rawValue << 4)
     case .adoptRules(.budgets(let budget)):
       write(EntryKind.adoptRules.rawValue << 4 | 1)
+      budget.write(to: &self)
+    case .adoptRules(.version6(let budget)):
+      write(EntryKind.adoptRules.rawValue << 4 | 2)
       budget.write(to: &self)
     case .order(let order): write(order, &context)
     case .cancel(let cancel): write(PackedEntry(cancel, .none, .zero), &context)
@@ -191,6 +200,8 @@ extension ByteReader {
     var packed = PackedEntry.blank
     if try readPacked(head: head, into: &packed, &context, at: .none, stamp: .zero) { return packed.unpacked }
     if head == EntryKind.adoptRules.rawValue << 4 | 1 { return .adoptRules(.budgets(try StepBudget(from: &self))) }
+    if head == EntryKind.adoptRules.rawValue << 4 | 2 { return .adoptRules(.version6(try StepBudget(from: &self))) }
+    if head == EntryKind.replaceHead { return .replace(try Replacement(from: &self)) }
     if head == EntryKind.lockPayoutsHead { return .lockPayouts(try Incident(from: &self)) }
     if head == EntryKind.reconcileHead { return .reconcile(try Incident(from: &self)) }
     guard let kind = EntryKind(rawValue: head >> 4),

@@ -25,13 +25,14 @@ enum HashTag {
   static let lists: UInt8 = 18
   static let balanceSum: UInt8 = 19
   static let protectiveQueues: UInt8 = 20
-  static let listParts: UInt8 = 21
+  static let pendingEntries: UInt8 = 21
   static let triggeredQueue: UInt8 = 22
   static let budget: UInt8 = 23
   static let listBlock: UInt8 = 24
   static let extreme: UInt8 = 25
   static let incidents: UInt8 = 26
   static let stalledQueue: UInt8 = 27
+  static let version6: UInt8 = 28
 
   static let blockMax = 64
   static let hasClientID: UInt32 = 2048

@@ -1,5 +1,12 @@
 import Primitives
 
+/// One order of an order list that is about to be judged.
+struct ListPart {
+  let order: Order
+  let dot: Dot
+  let isCancelled: Bool
+}
+
 /// One order of an order list that is about to be placed.
 struct ListMember {
   var order: Order
@@ -21,7 +28,9 @@ struct ListMember {
 extension MatchingEngine {
   /// - Parameter isEntombed: a cancel was waiting for the entry's own id.
   @inline(never) mutating func applyList(_ entry: ListEntry, _ dot: Dot, _ isEntombed: Bool, _ tape: inout EventTape) {
-    let parts = takeParts(of: dot.origin)
+    let parts = takePending(of: dot.origin).compactMap { entry in
+      entry.order.map { ListPart(order: $0, dot: entry.dot, isCancelled: entry.isCancelled) }
+    }
     func refuse(_ cause: RejectCause) {
       for part in parts { tape.refuse(part.dot, cause) }
       tape.refuse(dot, cause)

@@ -9,28 +9,45 @@ struct EntryProgress {
   var mustYield = false
   /// It will be rolled back, so it need not trigger every stop, nor end the orders that are due.
   var isEstimate = false
-  /// It is a preview, whose order is only judged.
+  /// It is a dry run, whose order is only judged.
   var stopsAtAcceptance = false
+  /// Its own order is a stop that has triggered at once, and has closed without being completely filled.
+  var hasStopEndedUnfilled = false
+  /// `ownersWork` belongs to this entry.
+  var hasOwnersWork = false
   var reachedStops = 0
   var wokenStops = 0
 }
 
-/// Protocol version 5, which gives every entry a budget of steps; and the measure of work by which a node limits an
-/// event-loop iteration.
+/// The adoption of protocol versions 5 and 6, which give every entry a budget of steps; and the measure of work by
+/// which a node limits an event-loop iteration and charges accounts.
 extension MatchingEngine {
   package var budgetsSince: Stamp? { budgetsAdoption }
   package var hasBudgets: Bool { budgetsSince != nil }
 
+  package var version6Since: Stamp? { version6Adoption }
+  package var hasVersion6: Bool { version6Adoption != nil }
+
   /// Follows protocol version 5 without an entry that adopts it. The book hash changes only where it had a checksum.
   package mutating func assumeBudgets() { setBudget(.standard, since: .zero) }
+
+  /// Likewise for protocol version 6.
+  package mutating func assumeVersion6() {
+    assumeBudgets()
+    version6Adoption = .zero
+  }
 
   /// Rules that the book has already stay as they are.
   mutating func adopt(_ rules: BookRules) {
     adoptShares()
-    guard case .budgets(let adopted) = rules, !hasBudgets else { return }
-    setBudget(adopted, since: lastKey.stamp)
-    undoLog.push(UndoRecord(.budgeted, slot: 0))
-    keepAccountIndex()
+    if let adopted = rules.budget, !hasBudgets {
+      setBudget(adopted, since: lastKey.stamp)
+      undoLog.push(UndoRecord(.budgeted, slot: 0))
+      keepAccountIndex()
+    }
+    guard case .version6 = rules, !hasVersion6 else { return }
+    version6Adoption = lastKey.stamp
+    undoLog.push(UndoRecord(.version6, slot: 0))
   }
 
   /// Also switches the hashes of extremes and lists.
@@ -60,5 +77,25 @@ extension MatchingEngine {
     let own = work &- foreignWork
     body(&self)
     if isForeign { foreignWork = work &- own }
+  }
+
+  /// Runs the entry of a triggered or released order, whose work is its owner's.
+  /// - Parameter sender: the account of the current entry, if it has one.
+  mutating func counting(for owner: UInt64, in sender: UInt64?, _ body: (inout Self) -> Void) {
+    let before = work &- foreignWork
+    body(&self)
+    guard owner != sender else { return }
+    let done = work &- foreignWork &- before
+    foreignWork &+= done
+    if progress.isEstimate { return }
+    if !exchange(&progress.hasOwnersWork, with: true) { ownersWork.removeAll(keepingCapacity: true) }
+    if ownersWork.last?.account.value != owner { ownersWork.append((AccountID(owner), 0)) }
+    ownersWork[ownersWork.count - 1].work &+= done
+  }
+
+  /// Removes and returns the work that the last entry did for the triggered and released orders of other accounts.
+  /// Call it after each entry that has raised `foreignWork`.
+  package mutating func takeOwnersWork() -> ContiguousArray<(account: AccountID, work: UInt64)> {
+    exchange(&ownersWork, with: [])
   }
 }

@@ -35,7 +35,7 @@ extension MatchingEngine {
   }
 
   @inline(never) mutating func applyCancel(_ cancel: Cancel, _ dot: Dot, _ tape: inout EventTape) {
-    if !listParts.isEmpty, cancelPart(cancel) { return }
+    if !pendingEntries.isEmpty, cancelPending(cancel) { return }
     switch resolve(cancel.target, cancel.account.value) {
     case .resting(let slot): self.cancel(withList: slot, .requested, &tape)
     case .refused(let reason, let target):
@@ -75,7 +75,7 @@ extension MatchingEngine {
   // MARK: Tombstones
 
   /// Remembers a cancel that came before its order. A second one changes nothing.
-  private mutating func layTombstone(_ cancel: Cancel) {
+  mutating func layTombstone(_ cancel: Cancel) {
     var stone = ListRecord(account: cancel.account.value, second: second)
     switch cancel.target {
     case .dot(let dot):

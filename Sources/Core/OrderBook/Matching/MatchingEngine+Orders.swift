@@ -29,6 +29,9 @@ extension MatchingEngine {
     tape.append(.accepted(order: dot))
     if progress.stopsAtAcceptance { return }
     start(order, &incoming, &tape)
+    if order.isStop, incoming.openLots > 0 || incoming.isCancelled, index.slot(of: dot) == noSlot {
+      progress.hasStopEndedUnfilled = true
+    }
     if triggered.count != 0 { enterTriggered(by: order.account.value, &tape) }
   }
 

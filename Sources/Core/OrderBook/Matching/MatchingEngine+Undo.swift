@@ -54,11 +54,11 @@ extension MatchingEngine {
       case .limited: formerLimits.removeFirst()
       case .termsChanged: formerTerms.remove(record.slot)
       case .turned: formerTurns.remove(record.slot)
-      case .listPart: if record.slot != noSlot { formerParts.remove(record.slot) }
+      case .pending: if record.slot != noSlot { formerPending.remove(record.slot) }
       case .renamed: if record.slot != noSlot { ids.forget(record.slot) }
       case .removed, .cancelled, .replaced, .applied, .placed, .inserted, .filled, .reduced, .lastTrade, .laid,
         .defined, .shown, .requeued, .freeLow, .freeHigh, .transferred, .assetAdded, .armed, .lost, .extremeMoved,
-        .merged, .lockShared, .adopted, .budgeted, .incident:
+        .merged, .lockShared, .adopted, .budgeted, .incident, .version6:
         break
       }
     }
@@ -111,11 +111,12 @@ extension MatchingEngine {
     case .lost: lostBeforeSecond = record.old
     case .adopted: adoption = nil
     case .budgeted: setBudget(.unlimited, since: nil)
+    case .version6: version6Adoption = nil
     case .incident: undoIncident()
     case .turned: undoTurns(record)
     case .extremeMoved, .merged: undoExtreme(record)
     case .lockShared: setSharesLock(record.slot, record.old != 0)
-    case .listPart: undoPart(record)
+    case .pending: undoPending(record)
     case .renamed: undoRename(record)
     case .termsChanged:
       set(formerTerms[record.slot], of: AccountID(record.old))

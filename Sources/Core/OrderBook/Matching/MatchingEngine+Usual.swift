@@ -108,7 +108,10 @@ extension MatchingEngine {
       limitTicks: entry.pointee.priceTicks, book: books.recentBook, clientRecord: record, flags: entry.pointee.flags,
       balance: balance)
     enter(&incoming, entry.pointee.flags.timeInForce, &tape)
-    if triggered.count != 0 { enterTriggered(by: entry.pointee.account, &tape) }
+    if triggered.count != 0 {
+      enterTriggered(by: entry.pointee.account, &tape)
+      if stalledStops != 0 { enterUnblocked(by: entry.pointee.account, &tape) }
+    }
     finish()
     return tape.outcome(since: start)
   }

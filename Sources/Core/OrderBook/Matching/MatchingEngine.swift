@@ -54,7 +54,8 @@ public struct MatchingEngine: ~Copyable {
   /// otherwise copy 1.2 kB for a method that only reads, and spend half of its time on checking those methods.
   private let passedByAddress: (any Sendable)? = nil
   var bounds = Bounds()
-  /// Entries with timestamps before this find no expiry, deadline, list part or queued stop, and no clock to advance.
+  /// Entries with timestamps before this find no expiry, deadline, pending entry, or queued or stalled stop, and
+  /// no clock to advance.
   var quietEnd: UInt64 = 0
   /// Levels of instruments whose definition was rolled back, for `takeChangedLevels`.
   var vanishedLevels: ContiguousArray<LevelChange> = []
@@ -67,13 +68,18 @@ public struct MatchingEngine: ~Copyable {
   @Checked var budget = StepBudget.unlimited
   /// The timestamp of the entry that adopted protocol version 5; nil before that entry.
   @Checked var budgetsAdoption: Stamp?
+  /// Likewise for protocol version 6.
+  @Checked var version6Adoption: Stamp?
   var progress = EntryProgress()
   /// The part of `work` that left no undo record.
   var lookedAt: UInt64 = 0
   /// The part of `work` that was not done for the account of its entry: others' stops, expiries and rollbacks.
   package internal(set) var foreignWork: UInt64 = 0
+  /// By owner, the part of `foreignWork` that the newest entry with such a part did for triggered and released orders.
+  var ownersWork: ContiguousArray<(account: AccountID, work: UInt64)> = []
   /// Orders in the queues of triggered stops of all books.
   @Checked var queuedOrders = 0
+  @Checked var stalledStops = 0
   /// Turns from before the changes that may still be undone.
   var formerTurns = Pool<Turns>(capacity: 1)
   var ledger = Ledger()
@@ -91,9 +97,9 @@ public struct MatchingEngine: ~Copyable {
   var formerTerms = Pool<AccountTerms?>(capacity: 1)
   var extremes = Extremes()
   /// In the order of their entries: at most three of each origin.
-  @Checked var listParts: ContiguousArray<ListPart> = []
-  /// List parts from before the changes that may still be undone.
-  var formerParts = Pool<ListPart>(capacity: 1)
+  @Checked var pendingEntries: ContiguousArray<PendingEntry> = []
+  /// Pending entries from before the changes that may still be undone.
+  var formerPending = Pool<PendingEntry>(capacity: 1)
   /// By order id, the index in `triggered` of each leg whose other leg may still trade first.
   var undecidedLegs = SlotIndex()
   /// By slot, for each exit in `triggered`: its quantity in proportion to what its working order has filled.
@@ -198,15 +204,23 @@ public struct MatchingEngine: ~Copyable {
     let start = tape.end
     begin(dot, stamp, &tape)
     if command != nil { keepTime(stamp) }
-    if !listParts.isEmpty { dropStrayParts(before: command, at: dot, &tape) }
+    if !pendingEntries.isEmpty { dropStrayEntries(before: command, at: dot, &tape) }
     if queuedOrders != 0, let command { serveQueues(before: command, at: dot, &tape) }
     var isEntombed = false
     if lists.awaitedDots != 0 { isEntombed = liftTombstones(of: dot, command) }
     switch command {
     case nil, .tick: break
     case .order(let order) where order.protection.role != nil:
-      collect(ListPart(order: order, dot: dot, stamp: stamp, isCancelled: isEntombed), &tape)
-    case .order(let order): place(order, dot, stamp, isEntombed, &tape)
+      collect(PendingEntry(command: .order(order), dot: dot, stamp: stamp, isCancelled: isEntombed), &tape)
+    case .order(let order):
+      if !pendingEntries.isEmpty, let first = takePending(of: dot.origin).first,
+        case .replace(let replacement) = first.command
+      {
+        replace(replacement, at: first.dot, with: order, dot, isEntombed, &tape)
+      } else {
+        place(order, dot, stamp, isEntombed, &tape)
+      }
+    case .replace(let replacement): collect(PendingEntry(command: .replace(replacement), dot: dot, stamp: stamp), &tape)
     case .cancel(let cancel): applyCancel(cancel, dot, &tape)
     case .amend(let amend): applyAmend(amend, OrderKey(stamp: stamp, origin: dot.origin), dot, &tape)
     case .cancelAll(let all): applyCancelAll(all, dot, &tape)
@@ -223,6 +237,7 @@ public struct MatchingEngine: ~Copyable {
       adopt(rules)
       tape.append(.done(entry: dot))
     }
+    if stalledStops != 0, let command { enterUnblocked(by: command.account?.value, &tape) }
     finish()
     return tape.outcome(since: start)
   }
@@ -267,7 +282,8 @@ public struct MatchingEngine: ~Copyable {
 
   @inline(__always) var quietEndMax: UInt64 {
     let (secondEnd, isLast) = secondStart.addingReportingOverflow(Self.stampsPerSecond)
-    return isLast || !listParts.isEmpty || queuedOrders != 0 ? 0 : min(expiries.next, deadlines.next, secondEnd)
+    let hasWork = !pendingEntries.isEmpty || queuedOrders != 0 || stalledStops != 0 && hasVersion6
+    return isLast || hasWork ? 0 : min(expiries.next, deadlines.next, secondEnd)
   }
 
   /// Removes the expired orders, sorted by (expiry, order id).

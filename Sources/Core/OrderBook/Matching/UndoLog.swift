@@ -61,9 +61,9 @@ enum UndoKind: UInt8 {
   case merged = 28
   /// A leg's `sharesLock` changed. slot: the order; old: 1 if it was set.
   case lockShared = 29
-  /// A place of `listParts` changed. old: the place; slot: the part that left it, among the former ones, or none;
-  /// payload: 1 if a part came.
-  case listPart = 30
+  /// A place of `pendingEntries` changed. old: the place; slot: the entry that left it, among the former ones, or
+  /// none; payload: 1 if an entry came.
+  case pending = 30
   /// An amend gave an order a new client order id. slot: its second record before, or none; old: the order; payload: 1
   /// if it had no terms.
   case renamed = 31
@@ -73,6 +73,8 @@ enum UndoKind: UInt8 {
   case turned = 33
   /// The newest `IncidentRecord` was added.
   case incident = 34
+  /// Protocol version 6 was adopted.
+  case version6 = 35
 }
 
 /// A 16-byte record that reverts one change to the book.
@@ -102,12 +104,12 @@ struct UndoRecord {
   @inline(__always) private static func marks(_ kind: UndoKind) -> UInt32 {
     switch kind {
     case .removed, .cancelled, .replaced: 1 << releasesBit
-    case .clock, .identified, .lifted, .relisted, .disarmed, .limited, .termsChanged, .listPart, .renamed, .adopted,
+    case .clock, .identified, .lifted, .relisted, .disarmed, .limited, .termsChanged, .pending, .renamed, .adopted,
       .turned:
       other
     case .applied, .placed, .inserted, .filled, .reduced, .lastTrade, .laid, .defined, .shown, .requeued,
       .freeLow, .freeHigh, .transferred, .assetAdded, .armed, .budgeted, .lost, .extremeMoved, .merged, .lockShared,
-      .incident:
+      .incident, .version6:
       0
     }
   }

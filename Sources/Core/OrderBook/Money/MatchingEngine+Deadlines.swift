@@ -41,6 +41,17 @@ extension MatchingEngine {
   /// The account's cancel-after; nil if it has none.
   public func deadline(of account: AccountID) -> Deadline? { deadlines.slot(of: account).map { deadlines[$0] } }
 
+  /// When the account's cancel-after last fired, or will fire with an entry of this timestamp; nil if it has not done
+  /// so for ten minutes.
+  package func lastFiring(of account: AccountID, asOf stamp: Stamp) -> Stamp? {
+    if let due = deadline(of: account)?.stamp, due <= stamp { return due }
+    // Only a timer leaves a cancel-all that reaches into the future.
+    guard let end = remembered(account.value, ClientOrderID(cancelAllIn: .none))?.fingerprint, end > stamp.value else {
+      return nil
+    }
+    return Stamp(end - min(end, Stamp(milliseconds: bounds.windowMilliseconds).value))
+  }
+
   /// All cancel-afters, earliest first.
   public var allDeadlines: [Deadline] { deadlines.all }
 

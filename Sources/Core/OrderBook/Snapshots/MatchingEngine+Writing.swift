@@ -41,7 +41,8 @@ extension MatchingEngine {
   }
 
   var hasProtection: Bool {
-    !listParts.isEmpty || (0..<books.count).contains { book in Queue.protective.contains { !isEmpty($0, of: book) } }
+    !pendingEntries.isEmpty
+      || (0..<books.count).contains { book in Queue.protective.contains { !isEmpty($0, of: book) } }
   }
 
   var hasMoney: Bool { hasLedger || (0..<books.count).contains { books[$0].hasRules } }

@@ -8,12 +8,14 @@ struct SavedLayout: OptionSet {
   static var setLimit: Self { Self(rawValue: 2) }
   /// Protocol version 4.
   static var shares: Self { Self(rawValue: 4) }
-  /// A tracking stop, a held order or a list part.
+  /// A tracking stop, a held order or a pending entry.
   static var protection: Self { Self(rawValue: 8) }
   /// Protocol version 5.
   static var budgets: Self { Self(rawValue: 16) }
   /// A lock of payouts, or a reconciliation.
   static var incidents: Self { Self(rawValue: 32) }
+  /// Protocol version 6.
+  static var version6: Self { Self(rawValue: 64) }
 
   let rawValue: UInt8
 
@@ -30,11 +32,12 @@ extension SavedLayout {
     if engine.hasProtection { insert(.protection) }
     if engine.hasBudgets { insert(.budgets) }
     if !engine.incidents.isEmpty { insert(.incidents) }
+    if engine.hasVersion6 { insert(.version6) }
   }
 
   init(from reader: inout ByteReader) throws(CodecError) {
     let version = try reader.readByte("book version")
     rawValue = version &- 2
-    guard rawValue < 2 * Self.incidents.rawValue else { throw .unknown(field: "book version", value: UInt64(version)) }
+    guard rawValue < 2 * Self.version6.rawValue else { throw .unknown(field: "book version", value: UInt64(version)) }
   }
 }

@@ -13,10 +13,15 @@ enum RulesPart: StatePart {
       root.write(HashTag.incidents)
       engine.writeIncidents(to: &root)
     }
-    guard let since = engine.budgetsSince, since != .zero else { return }
-    root.write(HashTag.budget)
-    root.writeVarint(since.value)
-    engine.budget.write(to: &root)
+    if let since = engine.budgetsSince, since != .zero {
+      root.write(HashTag.budget)
+      root.writeVarint(since.value)
+      engine.budget.write(to: &root)
+    }
+    if let since = engine.version6Since, since != .zero {
+      root.write(HashTag.version6)
+      root.writeVarint(since.value)
+    }
   }
 
   // MARK: Self-check
@@ -26,13 +31,15 @@ enum RulesPart: StatePart {
   static func check(_ engine: inout MatchingEngine, _ scrub: inout Scrub) -> Bool {
     scrub.expect(
       engine.$adoption.isSound && engine.$budgetsAdoption.isSound && engine.$budget.isSound
-        && engine.$ownLimits.isSound && engine.ids.$limit.isSound && engine.bounds == Bounds(), .book, "the rules")
+        && engine.$version6Adoption.isSound && engine.$ownLimits.isSound && engine.ids.$limit.isSound
+        && engine.bounds == Bounds(), .book, "the rules")
     scrub.expect(engine.$incidents.isSound, .book, "the locks of payouts")
     scrub.expect(
       engine.secondStart == engine.second &* MatchingEngine.stampsPerSecond && engine.quietEnd <= engine.quietEndMax
         && engine.expiries.isNextSound, .book, "the clock")
     scrub.expect(
-      engine.$restingCount.isSound && engine.$waitingCount.isSound && engine.$queuedOrders.isSound, .sum,
+      engine.$restingCount.isSound && engine.$waitingCount.isSound && engine.$queuedOrders.isSound
+        && engine.$stalledStops.isSound, .sum,
       "the counts of orders")
     return true
   }
@@ -54,6 +61,7 @@ enum RulesPart: StatePart {
       out.writeVarint(since.value)
       engine.budget.write(to: &out)
     }
+    if let since = engine.version6Since { out.writeVarint(since.value) }
     if !engine.incidents.isEmpty { engine.writeIncidents(to: &out) }
     if let adoption = engine.adoption { out.writeFields(adoption.stamp, adoption.transfers) }
     writer.append(.bytes(out.bytes))
@@ -85,6 +93,10 @@ enum RulesPart: StatePart {
       engine.setBudget(try StepBudget(from: &reader), since: since)
       engine.keepAccountIndex()
     }
+    if layout.contains(.version6) {
+      guard layout.contains(.budgets) else { throw .invalid(field: "adoption") }
+      engine.version6Adoption = Stamp(try reader.readVarint("adoption", max: stamp.value))
+    }
     if layout.contains(.incidents) {
       var records: ContiguousArray<IncidentRecord> = []
       for _ in 0..<(try reader.readCount("incidents", max: IncidentRecord.countMax)) {
@@ -112,6 +124,7 @@ enum RulesPart: StatePart {
       item.add(.stepsMax, engine.budget.stepsMax)
       item.add(.idsMax, engine.ids.limit.recordsMax)
       item.add(.idsMaxSince, engine.ids.limit.setSecond ?? 0)
+      if let since = engine.version6Since { item.add(.version6Since, since.value) }
     }
     image.add(.limits) { item in
       item.add(.ownRecordsMax, engine.ownLimits.perAccount)
@@ -145,6 +158,7 @@ enum RulesPart: StatePart {
       item.add(.resting, engine.restingOrders)
       item.add(.waiting, engine.waitingStops)
       item.add(.queued, engine.queuedOrders)
+      if engine.stalledStops != 0 { item.add(.stalled, engine.stalledStops) }
     }
   }
 }

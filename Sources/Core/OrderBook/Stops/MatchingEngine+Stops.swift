@@ -91,7 +91,7 @@ extension MatchingEngine {
   /// The instrument traded at this price. The stops that it triggers stop waiting, and will enter in the order of their
   /// time. Trailing stops whose stop price it reaches begin to track.
   @inline(never) mutating func trigger(_ book: UInt32, _ ticks: Int64, _ tape: inout EventTape) {
-    if !isEmpty(.stalled, of: book) { wakeStalled(in: book) }
+    if stalledStops != 0, !hasVersion6 { wakeStalled(in: book) }
     let first = triggered.count
     let countMax = progress.isEstimate ? Self.estimatedStopsMax : .max
     if !progress.isEstimate, books[book].trails[.buy].newest != noSlot { follow(book, .buy, ticks) }
@@ -152,7 +152,7 @@ extension MatchingEngine {
       let slot = triggered[place]
       place += 1
       if slot == noSlot { continue }
-      counting(asForeign: orders[slot].account != account) { $0.enter(triggered: slot, &tape) }
+      counting(for: orders[slot].account, in: account) { $0.enter(triggered: slot, &tape) }
     }
     triggered.removeAll()
   }

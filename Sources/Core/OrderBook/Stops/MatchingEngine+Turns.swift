@@ -3,9 +3,9 @@ import Primitives
 /// The round-robin state of a book's queue of triggered stops. It is meaningful only while that queue has orders.
 ///
 /// An account draws a ticket number when its first order joins the queue, and its orders wait in the level with that
-/// number. A round takes one order from each level that existed when the round began. As an exception, the next level
-/// that has never been served goes first if its order is older. Otherwise a later order could inherit the position of
-/// an earlier order.
+/// number. A round gives one turn to each level that existed when the round began. A turn is `StepBudget.turnSteps`, or
+/// one order in protocol version 5. As an exception, the next level that has never been served goes first if its order
+/// is older. Otherwise a later order could inherit the position of an earlier order.
 struct Turns: Equatable {
   /// The level of an order that has used up its steps. It continues before any other.
   static var interrupted: Int64 { 1 }
@@ -100,12 +100,13 @@ extension MatchingEngine {
   private mutating func book(tradedBy command: EngineCommand, at dot: Dot) -> UInt32? {
     switch command {
     case .order(let order): return order.protection.role == nil ? books.search(order.instrument) : nil
-    case .list: return listParts.first { $0.dot.origin == dot.origin }.flatMap { books.search($0.order.instrument) }
+    case .list:
+      return pendingEntries.first { $0.dot.origin == dot.origin }?.order.flatMap { books.search($0.instrument) }
     case .amend(let amend):
       guard case .resting(let slot) = resolve(amend.target, amend.account.value) else { return nil }
       return book(of: slot)
     case .instrument, .cancel, .cancelAll, .transfer, .change, .cancelAfter, .tick, .rememberIDs, .lockPayouts,
-      .reconcile, .adoptRules, .account:
+      .reconcile, .adoptRules, .account, .replace:
       return nil
     }
   }
@@ -114,22 +115,39 @@ extension MatchingEngine {
   private mutating func serve(_ book: UInt32, for account: UInt64?, _ tape: inout EventTape) -> Bool {
     var hadTurn = false
     progress.isServingQueue = true
-    while progress.steps < budget.stepsMax, !isEmpty(.triggered, of: book) {
-      let (slot, turns) = nextTurn(in: book)
-      let isOwn = orders[slot].account == account
-      hadTurn = hadTurn || isOwn
-      counting(asForeign: !isOwn) { engine in
-        engine.set(turns, of: book)
-        engine.remove(slot)
-        engine.enter(removed: slot, &tape)
+    let turnSteps = hasVersion6 ? budget.turnSteps : 1
+    // A turn begins only if the budget has room for all of it. Otherwise the account before it could shorten it.
+    while progress.steps &+ turnSteps <= budget.stepsMax, !isEmpty(.triggered, of: book) {
+      let (first, turns) = nextTurn(in: book)
+      let (owner, ticket) = (orders[first].account, stops.pages.price(of: orders[first].level))
+      let turnEnd = progress.steps &+ turnSteps
+      hadTurn = hadTurn || owner == account
+      counting(for: owner, in: account) { $0.set(turns, of: book) }
+      var next: UInt32? = first
+      while let slot = next {
+        counting(for: owner, in: account) { engine in
+          engine.remove(slot)
+          engine.enter(removed: slot, &tape)
+        }
+        if triggered.count != 0 { enterTriggered(by: account, &tape) }
+        next = progress.steps < turnEnd ? nextOrder(inTurnOf: owner, ticket, in: book) : nil
       }
-      if triggered.count != 0 { enterTriggered(by: account, &tape) }
     }
     progress.isServingQueue = false
     return hadTurn
   }
 
-  /// The order that enters next, and the turns after that.
+  /// The order that continues an account's turn; nil if it has none, or if an older order has not had a turn yet.
+  private func nextOrder(inTurnOf account: UInt64, _ ticket: Int64, in book: UInt32) -> UInt32? {
+    let row = Queue.triggered.row(of: book)
+    let level = stops.find(row, ticket)
+    guard level != noSlot, case let slot = stops.pages[level].head, slot != noSlot, orders[slot].account == account
+    else { return nil }
+    let newcomer = stops.worse(row, .sell, than: books[book].turns.reached)
+    return newcomer != noSlot && waitingSince(newcomer) < waitingSince(level) ? nil : slot
+  }
+
+  /// The order that begins the next turn, and the turns after that.
   private func nextTurn(in book: UInt32) -> (slot: UInt32, turns: Turns) {
     let row = Queue.triggered.row(of: book)
     var (turns, level) = (books[book].turns, stops.best(row, .sell))

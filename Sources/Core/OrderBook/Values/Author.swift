@@ -47,7 +47,7 @@ extension EngineCommand {
   package var takesAuthor: Bool {
     switch self {
     case .instrument, .change, .transfer, .rememberIDs, .account, .reconcile: true
-    case .order, .cancel, .amend, .cancelAll, .cancelAfter, .tick, .adoptRules, .list, .lockPayouts: false
+    case .order, .cancel, .amend, .cancelAll, .cancelAfter, .tick, .adoptRules, .list, .replace, .lockPayouts: false
     }
   }
 }

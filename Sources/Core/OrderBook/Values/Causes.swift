@@ -73,6 +73,10 @@ public struct RejectCause: OpenEnum {
   public static let legPrices = Self(rawValue: 40)
   /// An amend may only reduce the quantity of a trailing stop that waits, or of an order of a list.
   public static let onlyReducible = Self(rawValue: 41)
+  /// The new order of a replacement is a stop that would trigger at once, and close without being completely filled.
+  public static let wouldTrigger = Self(rawValue: 42)
+  /// A cancel of a replacement's new order has arrived before the replacement.
+  public static let alreadyCancelled = Self(rawValue: 43)
 
   public static let additions: [(value: Self, name: String, nearest: RejectReason)] = [
     (.tooManyOrders, "tooManyOrders", .insufficientFunds), (.tooManyAccounts, "tooManyAccounts", .unsupported),
@@ -80,7 +84,8 @@ public struct RejectCause: OpenEnum {
     (.offQuantityStep, "offQuantityStep", .invalidQuantity), (.outsidePriceBand, "outsidePriceBand", .invalidPrice),
     (.invalidTerms, "invalidTerms", .invalidInstrument), (.invalidTrail, "invalidTrail", .invalidStop),
     (.invalidList, "invalidList", .invalidCombination), (.legPrices, "legPrices", .invalidPrice),
-    (.onlyReducible, "onlyReducible", .invalidCombination),
+    (.onlyReducible, "onlyReducible", .invalidCombination), (.wouldTrigger, "wouldTrigger", .invalidStop),
+    (.alreadyCancelled, "alreadyCancelled", .duplicateID),
   ]
   public static let fallback = RejectReason.unsupported
 }

@@ -85,5 +85,6 @@ public enum EntryState: UInt8, Hashable, Sendable, CaseIterable {
   /// The book has worked out the quantity of an order that names a quote value. `accepted` follows.
   case sized(order: Dot, quantityLots: Int64)
   /// The entry's transfer, change of terms, cancel-after or list took effect. The events of a list's orders follow.
+  /// For a replacement, it comes with the entry of the new order.
   case done(entry: Dot)
 }

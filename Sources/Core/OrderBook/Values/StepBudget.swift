@@ -6,9 +6,19 @@ import Primitives
   case shares
   /// Protocol version 5.
   case budgets(StepBudget)
+  /// Protocol version 6. A book that has a budget keeps it.
+  case version6(StepBudget)
 
   /// The rules that a new cluster adopts with its first entry.
-  package static var newest: Self { .budgets(.standard) }
+  package static var newest: Self { .version6(.standard) }
+
+  /// Nil for protocol version 4.
+  package var budget: StepBudget? {
+    switch self {
+    case .shares: nil
+    case .budgets(let budget), .version6(let budget): budget
+    }
+  }
 }
 
 /// Limits the matching work that one entry may cause, counted in steps.
@@ -21,9 +31,12 @@ import Primitives
   /// An order may take this many steps of its own. After this many steps of an entry, no further stop enters.
   package var stepsMax: Int
 
-  /// The trades of one entry wake at most this many stalled stops. They may stall again, so each trade could cost as
-  /// much.
+  /// In protocol version 5, the trades of one entry wake at most this many stalled stops. They may stall again, so each
+  /// trade could cost as much.
   var wokenStopsMax: Int { max(1, stepsMax / 10) }
+
+  /// In protocol version 6, an account's turn in the queue of triggered stops lasts until it has used this many steps.
+  var turnSteps: Int { max(1, stepsMax / 10) }
 
   /// The budget of every cluster. Tests and simulations adopt smaller ones.
   package static var standard: Self { Self(slicedSteps: 1_000, stepsMax: 10_000) }

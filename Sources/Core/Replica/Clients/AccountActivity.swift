@@ -10,16 +10,17 @@ package struct AccountActivity: Sendable {
   /// The account of the newest command, and the last other one before it.
   package private(set) var newest: AccountID?
   package private(set) var other: AccountID?
-  /// The cost of entries beyond that of an ordinary one, measured in plain commands. It excludes work for other
-  /// accounts.
+  /// The cost of accounts' own orders beyond that of an ordinary entry, measured in plain commands. An account's stops
+  /// count as its own, whichever entry runs them.
   package private(set) var charges: [(account: AccountID, surplus: Int)] = []
-  /// Stops are queued, so any order may have to spend a budget on them.
-  package var hasQueuedOrders = false
-
   init() {}
 
   @inline(__always) mutating func note(_ account: AccountID, surplus: Int) {
     if account != newest { (other, newest) = (newest, account) }
+    charge(account, surplus: surplus)
+  }
+
+  @inline(__always) mutating func charge(_ account: AccountID, surplus: Int) {
     if surplus > 0, charges.count < Self.chargesMax { charges.append((account, surplus)) }
   }
 
@@ -40,15 +41,23 @@ package struct AccountActivity: Sendable {
   }
 }
 
-/// The result of a dry run: how many commands it applied, and their extra cost, measured in plain commands.
-package typealias Trial = (commands: Int, surplus: Int)
+/// A number of commands, and their extra cost, measured in plain commands.
+package typealias Load = (commands: Int, surplus: Int)
 
 /// The information that a host needs to serve accounts round robin.
 extension Replica {
   /// The activity since the last call.
   package mutating func takeActivity() -> AccountActivity {
-    clients.activity.hasQueuedOrders = hasQueuedOrders
-    return exchange(&clients.activity, with: AccountActivity())
+    exchange(&clients.activity, with: AccountActivity())
+  }
+
+  /// The milliseconds since the account's cancel-after has last fired; nil if it has not done so lately. A timer that
+  /// is due counts as fired.
+  package func millisecondsSinceCancelAfter(of account: AccountID, _ clocks: LogicalTime) -> UInt64? {
+    let stamp = max(clock.proposal(), Stamp(milliseconds: time(clocks).wallMilliseconds))
+    return orderedLog.engine.lastFiring(of: account, asOf: stamp).map {
+      stamp.milliseconds - min(stamp, $0).milliseconds
+    }
   }
 
   /// Whether this turn has budget left for a dry run.
@@ -57,10 +66,10 @@ extension Replica {
   /// Applies commands to the book and rolls them back, to learn their cost before every node has to pay it.
   ///
   /// The result is an estimate, since other entries may precede them. The dry run ends early when the turn's budget is
-  /// spent, or once the commands and their surplus fill `room`. It ends neither within a list nor after a cancel, whose
-  /// replacement may follow. Work for other accounts' stops counts here, because it delays everybody just as much.
-  /// - Precondition: `isReady`; lists are complete.
-  package mutating func tryOut(_ runs: [ArraySlice<EngineCommand>], room: Int) -> Trial {
+  /// spent, or once the commands and their surplus fill `room`, but never within a group. Work for other accounts'
+  /// stops counts here, because it delays everybody just as much.
+  /// - Precondition: `isReady`; groups are complete.
+  package mutating func dryRun(_ runs: [ArraySlice<EngineCommand>], room: Int) -> Load {
     guard let me, mayTry else { return (0, 0) }
     let (mark, work) = (orderedLog.engine.undoMark, orderedLog.engine.work)
     var stamp = max(clock.proposal(), orderedLog.engine.newestKey.stamp)
@@ -74,7 +83,6 @@ extension Replica {
       orderedLog.engine.estimate(command.canonical, at: Dot(origin: me, sequence: sequence), stamp: stamp, into: &tape)
       effort = Effort.of(work: orderedLog.engine.work - work, words: tape.end)
       surplus = Effort.surplus(effort, entries: count)
-      if case .cancel = command { continue }
       if effort >= budget.dryRuns || surplus > 0 && count + surplus >= room, command.followers == 0 { break }
     }
     orderedLog.engine.rollback(to: mark)
@@ -87,7 +95,7 @@ extension Replica {
   /// Only matching can be expensive again and again. A cancel-all costs no more than placing its orders did.
   private func isWorthTrying(_ command: EngineCommand) -> Bool {
     switch command {
-    case .order, .amend, .cancel, .list: orderedLog.engine.hasShares || !command.needsShares
+    case .order, .amend, .cancel, .list, .replace: orderedLog.engine.hasShares || !command.needsShares
     case .instrument, .cancelAll, .transfer, .change, .cancelAfter, .tick, .rememberIDs, .lockPayouts, .reconcile,
       .adoptRules, .account:
       false

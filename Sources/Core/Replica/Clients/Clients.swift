@@ -81,6 +81,9 @@ extension Replica {
     }
     if upgrade.adopted < .shares, let reason = refusal(underOlderRules: submission.commands) { return refuse(reason) }
     if upgrade.adopted < .budgets, submission.commands.contains(where: \.isOfIncident) { return refuse(.olderRules) }
+    if upgrade.adopted < .version6, submission.commands.contains(where: \.needsVersion6) {
+      return refuse(view.rules >= .version6 ? .notReady : .olderRules)
+    }
     let latest = submission.commands.reduce(submission.after) { max($0, $1.targetStamp) }
     guard !clock.isTooFarAhead(latest) else { return refuse(.stampAhead) }
     clock.merge(latest)
@@ -151,8 +154,8 @@ extension Replica {
     return start + count + 1
   }
 
-  /// Makes sure that the next entries get into one batch. A log is cut only between batches, so a list is void as a
-  /// whole or not at all.
+  /// Makes sure that the next entries get into one batch. A log is cut only between batches, so a group is void as
+  /// a whole or not at all.
   mutating func makeRoom(forEntries count: Int) {
     let first = clock.proposal()
     let last = Stamp(first.value + UInt64(count) - 1)
@@ -231,8 +234,7 @@ extension EngineCommand {
     switch self {
     case .order: true
     case .instrument, .cancel, .amend, .cancelAll, .transfer, .change, .cancelAfter, .tick, .rememberIDs, .lockPayouts,
-      .reconcile, .adoptRules,
-      .account, .list:
+      .reconcile, .adoptRules, .account, .list, .replace:
       false
     }
   }
@@ -244,6 +246,7 @@ extension EngineCommand {
     switch self {
     case .cancel(let cancel): cancel.targetStamp
     case .amend(let amend): amend.targetStamp
+    case .replace(let replacement): replacement.cancel.targetStamp
     case .order, .instrument, .cancelAll, .transfer, .change, .cancelAfter, .tick, .rememberIDs, .lockPayouts,
       .reconcile, .adoptRules, .account,
       .list:

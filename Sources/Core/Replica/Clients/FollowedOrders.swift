@@ -43,12 +43,15 @@ struct FollowedOrders: ~Copyable {
     case order
     /// Like an order it has a copy when it becomes void. Like any other command it has one outcome.
     case list
+    /// Like a list, but its outcome comes with the next entry.
+    case replacement
     case other
 
     init(_ command: EngineCommand) {
       switch command {
       case .order: self = .order
       case .list: self = .list
+      case .replace: self = .replacement
       default: self = .other
       }
     }
@@ -77,6 +80,8 @@ struct FollowedOrders: ~Copyable {
     var undoneThrough = Stamp.zero
 
     var isOrder: Bool { kind == .order }
+    /// Whether applying its own entry without a rejection means that it took effect.
+    var endsWithOwnEntry: Bool { kind == .list || kind == .other }
     var name: Dot { settled.entry }
     var isApplied: Bool { !now.isEmpty || settled.state != .pending }
     var isFinal: Bool { isApplied && finalCount == now.count }
@@ -208,7 +213,7 @@ struct FollowedOrders: ~Copyable {
       edit(second) { $0.now.append(.event(event)) }
       if case .rejected(dot, _, _) = event { isRejected = true }
     }
-    if let entry = tracked[dot], !entry.isOrder, !isRejected { edit(dot) { $0.now.append(.done) } }
+    if let entry = tracked[dot], entry.endsWithOwnEntry, !isRejected { edit(dot) { $0.now.append(.done) } }
   }
 
   /// An entry was rolled back. Entries must be rolled back newest first.
@@ -229,7 +234,7 @@ struct FollowedOrders: ~Copyable {
   /// The events of an entry became final: what they ended need not be followed after the next reports.
   mutating func finalized(_ dot: Dot, events: some Sequence<EngineEvent>) {
     guard !tracked.isEmpty else { return }
-    if let entry = tracked[dot], !entry.isOrder {
+    if let entry = tracked[dot], entry.endsWithOwnEntry {
       if entry.now.last == .done { edit(dot) { $0.finalCount += 1 } }
       retiring.append(dot)
     }
@@ -242,8 +247,8 @@ struct FollowedOrders: ~Copyable {
         if fill.makerOpenLots == 0 { retiring.append(fill.maker) }
         if fill.takerOpenLots == 0 { retiring.append(fill.taker) }
       case .cancelled(let order, _, _), .expired(let order, _): retiring.append(order)
-      case .rejected(let entry, _, _): retiring.append(entry)
-      case .accepted, .waiting, .triggered, .rested, .refreshed, .reduced, .amended, .instrumentDefined, .sized, .done,
+      case .rejected(let entry, _, _), .done(let entry): retiring.append(entry)
+      case .accepted, .waiting, .triggered, .rested, .refreshed, .reduced, .amended, .instrumentDefined, .sized,
         .tracking, .held, .released, .adjusted:
         break
       }

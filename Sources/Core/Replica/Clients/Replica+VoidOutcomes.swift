@@ -18,7 +18,7 @@ extension Replica {
       if case .cancel = command { continue }
       clients.rejections.noteVoid(dot)
       switch command {
-      case .order where seam(.voidOutcome, true), .list where seam(.voidOutcome, true):
+      case .order where seam(.voidOutcome, true), .list where seam(.voidOutcome, true), .replace:
         clients.orders.awaitCopy(of: dot)
       case .transfer where seam(.voidOutcome, true): lookUpLater(dot, command)
       case .amend(let amend) where amend.renames && seam(.voidOutcome, true): lookUpLater(dot, command)
@@ -103,10 +103,15 @@ extension Replica {
     guard case .command(let command) = entry.payload else { return }
     let void = own.resubmitter.finalized(command, at: entry.stamp)
     if case .cancel = command, let void { clients.orders.finishCancel(void, as: dot, events) }
-    // A list's orders are settled together, at the last entry of the list.
+    // The entries of a group are settled together, at its last one.
     guard !command.firstDot.isNone, command.followers == 0 else { return }
     var count = 1
     if case .list(let list) = command { count += list.kind.roles.count }
+    if command.isOrder,
+      case .command(.replace)? = self.entry(Dot(origin: dot.origin, sequence: dot.sequence - 1))?.payload
+    {
+      count += 1
+    }
     for back in (0..<UInt64(count)).reversed() {
       let copy = Dot(origin: dot.origin, sequence: dot.sequence &- back)
       let first = Dot(origin: command.firstDot.origin, sequence: command.firstDot.sequence &- back)

@@ -104,9 +104,9 @@ struct Resubmitter: Sendable {
   }
 }
 
-/// Entries past the base of a closed or sealed log are void. Their node resubmits the orders, lists, cancels and
-/// cancel-alls among them. A writer logs them itself, before it accepts any request; any other node sends them to a
-/// writer.
+/// Entries past the base of a closed or sealed log are void. Their node resubmits the orders, lists, replacements,
+/// cancels and cancel-alls among them. A writer logs them itself, before it accepts any request; any other node sends
+/// them to a writer.
 ///
 /// Every order is resubmitted with its original id and its age, and the book decides whether it takes effect, so every
 /// node learns the outcome. In protocol version 1 an entry has no age: its node decides, and logs only the commands
@@ -223,7 +223,7 @@ extension Replica {
   /// Logs all of another member's void commands, or none: the member asks again until they are final.
   mutating func receive(_ voids: VoidCommands, from peer: PeerIndex) {
     guard view.rules >= .writers, isReady, let member = peers.origin(of: peer), view.contains(member),
-      tentativeRoom - own.openCount >= voids.items.count, voids.items.map(\.command).hasWholeLists
+      tentativeRoom - own.openCount >= voids.items.count, voids.items.map(\.command).hasWholeGroups
     else { return }
     log(copies: voids.items)
   }
@@ -231,7 +231,7 @@ extension Replica {
   private mutating func log(copies: [VoidCommands.Item]) {
     for (place, item) in copies.enumerated() {
       if case let rest = item.command.followers, rest > 0 {
-        // The timestamps of a list are consecutive only if none has to skip past that of its void entry.
+        // The timestamps of a group are consecutive only if none has to skip past that of its void entry.
         for part in copies[place...place + rest] where !clock.isTooFarAhead(part.stamp) { clock.merge(part.stamp) }
         makeRoom(forEntries: 1 + rest)
       }
@@ -241,7 +241,7 @@ extension Replica {
   }
 
   private mutating func resubmit(_ item: VoidTail.Item) {
-    if case .list = item.copy.command { return log(copies: item.copies.map(own.revocations.applied)) }
+    if item.copies.count > 1 { return log(copies: item.copies.map(own.revocations.applied)) }
     let copy = own.revocations.applied(to: item.copy)
     var (command, stamp) = stamped(copy)
     if view.rules < .writers {

@@ -5,19 +5,20 @@ import Primitives
 
 /// The commands in one void tail of this node's logs, and which of them have been logged again.
 ///
-/// Cancels and cancel-alls are resubmitted first, so that no order can trade before its own cancel. Orders and lists
-/// follow in log order.
+/// Cancels, cancel-alls and replacements are resubmitted first, so that no order can trade before its own cancel.
+/// Orders and lists follow in log order.
 struct VoidTail: Sendable {
   struct Item: Sendable {
-    /// The id of the void entry; for a list, that of its first order.
+    /// The id of the void entry; for a group, that of its first entry.
     let dot: Dot
     let copy: VoidCommands.Item
-    /// If `copy` is a list's entry, the copies of its orders.
-    fileprivate var orders: [VoidCommands.Item] = []
+    /// If `copy` ends a group, the copies of the group's other entries.
+    fileprivate var others: [VoidCommands.Item] = []
     fileprivate var isDone = false
 
     /// They MUST be logged one after the other, in one batch.
-    var copies: [VoidCommands.Item] { orders + [copy] }
+    var copies: [VoidCommands.Item] { others + [copy] }
+    fileprivate var goesFirst: Bool { copy.command.firstDot.isNone || others.first?.command.isReplacement == true }
   }
 
   /// Identifies a command by the fields that all its copies share.
@@ -30,11 +31,11 @@ struct VoidTail: Sendable {
       switch command {
       case .order(let order) where !order.firstDot.isNone: self = .order(order.firstDot)
       case .list(let list) where !list.firstDot.isNone: self = .order(list.firstDot)
+      case .replace(let replacement) where !replacement.firstDot.isNone: self = .order(replacement.firstDot)
       case .cancel(let cancel): self = .cancel(cancel.account, cancel.target)
       case .cancelAll(let all): self = .cancelAll(all)
       case .order, .instrument, .amend, .transfer, .change, .cancelAfter, .tick, .rememberIDs, .lockPayouts, .reconcile,
-        .adoptRules, .account,
-        .list:
+        .adoptRules, .account, .list, .replace:
         return nil
       }
     }
@@ -55,6 +56,8 @@ struct VoidTail: Sendable {
   /// By sequence, for orders and lists that are copies themselves.
   private var firstDots: [UInt64: Dot] = [:]
   private var clientOrderIDs: Set<Key> = []
+  /// The ids of its orders that may take effect again. None of them is a stop.
+  private var resubmittableIDs: Set<Key> = []
   /// No cancel, and no order, before these places is left.
   private var nextCancel = 0
   private var nextOrder = 0
@@ -78,8 +81,8 @@ struct VoidTail: Sendable {
     guard batch.origin == record.origin, batch.firstSequence > added, batch.lastSequence <= record.last else { return }
     added = batch.lastSequence
     if firstStamp == .zero { firstStamp = batch.firstStamp }
-    // The orders of the list at hand. A list never spans two batches.
-    var orders: [VoidCommands.Item] = []
+    // The entries of the group at hand. A group never spans two batches.
+    var others: [VoidCommands.Item] = []
     for (place, entry) in batch.entries.enumerated() {
       let dot = Dot(origin: batch.origin, sequence: batch.firstSequence + UInt64(place))
       let isLeft = dot.sequence >= record.next
@@ -90,15 +93,15 @@ struct VoidTail: Sendable {
       if !command.firstDot.isNone, !isOwn(command.firstDot.origin) { continue }
       let copy = copy(of: command, dot, entry.stamp)
       guard isLeft else { continue }
-      if command.isResubmittable { again += 1 } else { told += 1 }
+      if command.isResubmittable, others.isEmpty { again += 1 } else { told += 1 }
       guard let copy, let key = Key(copy.command) else { continue }
       guard command.followers == 0 else {
-        orders.append(copy)
+        others.append(copy)
         continue
       }
       placesByKey[key, default: []].append(items.count)
-      let first = Dot(origin: dot.origin, sequence: dot.sequence - UInt64(orders.count))
-      items.append(Item(dot: first, copy: copy, orders: exchange(&orders, with: [])))
+      let first = Dot(origin: dot.origin, sequence: dot.sequence - UInt64(others.count))
+      items.append(Item(dot: first, copy: copy, others: exchange(&others, with: [])))
     }
     skipDone()
   }
@@ -110,6 +113,12 @@ struct VoidTail: Sendable {
       let first = order.voidAge == Order.voidAgeMax ? .zero : order.firstStamp(at: stamp)
       if order.firstDot.isNone { order.firstDot = dot } else { firstDots[dot.sequence] = order.firstDot }
       if !order.clientOrderID.isNone { clientOrderIDs.insert(.cancel(order.account, .client(order.clientOrderID))) }
+      if order.isResubmittable {
+        resubmittableIDs.formUnion(
+          [OrderReference.dot(dot), .dot(order.firstDot), .client(order.clientOrderID)].map {
+            .cancel(order.account, $0)
+          })
+      }
       order.voidAge = 0
       return VoidCommands.Item(stamp: first, command: .order(order))
     case .list(var list):
@@ -125,6 +134,16 @@ struct VoidTail: Sendable {
         cancel.targetStamp = .zero
       }
       return VoidCommands.Item(stamp: stamp, command: .cancel(cancel))
+    case .replace(var replacement):
+      guard replacement.firstDot.isNone else { return VoidCommands.Item(stamp: stamp, command: command) }
+      // It waits only for a plain order of this tail. Any other order that the book lacks may be a stop.
+      let waits = resubmittableIDs.contains(.cancel(replacement.cancel.account, replacement.cancel.target))
+      replacement.cancel.targetStamp = waits ? .zero : max(replacement.cancel.targetStamp, Stamp(1))
+      if case .dot(let target) = replacement.cancel.target, target.origin == dot.origin {
+        replacement.cancel.target = .dot(firstDots[target.sequence] ?? target)
+      }
+      replacement.firstDot = dot
+      return VoidCommands.Item(stamp: stamp, command: .replace(replacement))
     case .cancelAll(var all):
       if all.firstStamp == .zero { all.firstStamp = stamp }
       return VoidCommands.Item(stamp: all.firstStamp, command: .cancelAll(all))
@@ -137,14 +156,14 @@ struct VoidTail: Sendable {
   // MARK: Progress
 
   /// The places in `items` of the next commands to send, in order.
-  /// - Parameter count: of entries. Only a list that comes first may exceed it.
+  /// - Parameter count: of entries. Only a group that comes first may exceed it.
   func pending(atMost count: Int) -> [Int] {
     var (found, room): ([Int], Int) = ([], count)
     for (start, isOrder) in [(nextCancel, false), (nextOrder, true)] {
       var place = start
       while place < items.count, room > 0 {
         if isLeft(place, isOrder: isOrder) {
-          room -= 1 + items[place].orders.count
+          room -= 1 + items[place].others.count
           if room >= 0 || found.isEmpty { found.append(place) }
         }
         place += 1
@@ -182,7 +201,7 @@ struct VoidTail: Sendable {
   }
 
   private func isLeft(_ place: Int, isOrder: Bool) -> Bool {
-    !items[place].isDone && items[place].copy.command.firstDot.isNone != isOrder
+    !items[place].isDone && items[place].goesFirst != isOrder
   }
 
   private mutating func skipDone() {
@@ -202,11 +221,12 @@ struct VoidTail: Sendable {
 }
 
 extension EngineCommand {
-  /// The void order or list that it is a copy of; otherwise none.
+  /// The void order, list or replacement that it is a copy of; otherwise none.
   var firstDot: Dot {
     switch self {
     case .order(let order): order.firstDot
     case .list(let list): list.firstDot
+    case .replace(let replacement): replacement.firstDot
     default: .none
     }
   }
@@ -217,8 +237,7 @@ extension EngineCommand {
     case .order(let order): order.isResubmittable
     case .cancel: true
     case .instrument, .amend, .cancelAll, .transfer, .change, .cancelAfter, .tick, .rememberIDs, .lockPayouts,
-      .reconcile, .adoptRules, .account,
-      .list:
+      .reconcile, .adoptRules, .account, .list, .replace:
       false
     }
   }

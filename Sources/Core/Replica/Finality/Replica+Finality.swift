@@ -44,6 +44,10 @@ extension Replica {
       }
     }
     guard count > 0 else { return }
+    for charge in orderedLog.ownersEffort {
+      guard charge.key <= orderedLog.tail[count - 1].key else { break }
+      clients.activity.charge(charge.account, surplus: Effort.surplus(charge.effort, entries: 0))
+    }
     orderedLog.releaseFinal(count)
     snapshots.noteFinal(entries: count, of: &orderedLog.engine)
     leaveOutSkippedFill()

@@ -103,6 +103,7 @@ extension Replica {
 
   /// The newest protocol version that the book has adopted by this timestamp.
   private func bookRules(through stamp: Stamp = Stamp(.max)) -> Rules {
+    if let since = orderedLog.engine.version6Since, since <= stamp { return .version6 }
     if let since = orderedLog.engine.budgetsSince, since <= stamp { return .budgets }
     if let since = orderedLog.engine.sharesSince, since <= stamp { return .shares }
     return .assumed
@@ -144,7 +145,9 @@ extension Replica {
     upgrade.hasLogged = true
     // It gets a batch of its own, because released clients cannot check the signature of that batch.
     sealOpenBatch()
-    _ = log(.adoptRules(rules >= .budgets ? .budgets(configuration.stepBudget) : .shares), at: clock.proposal())
+    let budget = configuration.stepBudget
+    let adopted: BookRules = rules >= .version6 ? .version6(budget) : rules >= .budgets ? .budgets(budget) : .shares
+    _ = log(.adoptRules(adopted), at: clock.proposal())
     sealOpenBatch()
   }
 

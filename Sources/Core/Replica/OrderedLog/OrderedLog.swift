@@ -1,3 +1,4 @@
+import DequeModule
 import EventLog
 import OrderBook
 import Primitives
@@ -40,6 +41,8 @@ struct OrderedLog: ~Copyable {
   /// The maximum number of final batches that stay in memory for each origin.
   var retainedBatchesMax = OriginLog.retainedBatchesDefault
   private(set) var tail = TentativeTail()
+  /// The effort that entries of `tail` have spent on the stops of other accounts than their senders, in their order.
+  private(set) var ownersEffort: Deque<(key: OrderKey, account: AccountID, effort: Int)> = []
   private(set) var tape = EventTape()
   /// The total estimated cost (`Effort`) of all applied entries.
   private(set) var effort = 0
@@ -247,6 +250,7 @@ struct OrderedLog: ~Copyable {
           TentativeEntry(
             key: entry.pointee.key, sequence: sequence, mark: before.mark, tapeStart: before.tape, effortStart: effort,
             senderEffort: foreign == 0 ? spent : spent - spent * Int(foreign) / Int(max(all, foreign))))
+        if foreign != 0 { chargeOwners(of: entry.pointee.key, effort: spent, work: max(all, foreign)) }
         effort &+= spent
         position += 1
       }
@@ -256,6 +260,13 @@ struct OrderedLog: ~Copyable {
     counters.applications += UInt64(applied)
     version += UInt64(applied)
     return applied
+  }
+
+  /// Gives the owners of the stops that an entry has run their part of its effort.
+  @inline(never) private mutating func chargeOwners(of key: OrderKey, effort: Int, work: UInt64) {
+    for (account, part) in engine.takeOwnersWork() {
+      ownersEffort.append((key, account, effort * Int(part) / Int(work)))
+    }
   }
 
   /// Applies an entry that does not fit the fixed-size packed form, and that its batch therefore stores separately.
@@ -278,6 +289,7 @@ struct OrderedLog: ~Copyable {
     let depth = tail.count - index
     engine.rollback(to: tail[index].mark)
     effort = tail[index].effortStart
+    while let last = ownersEffort.last, last.key >= tail[index].key { ownersEffort.removeLast() }
     let tapeStart = tail[index].tapeStart
     // Walk backwards, so that the last value written for each origin comes from its earliest undone entry.
     for position in stride(from: tail.count - 1, through: index, by: -1) {
@@ -326,6 +338,7 @@ struct OrderedLog: ~Copyable {
     if undoing { return rollBack(toTailIndex: 0) }
     for index in live { logs[index].rewind(to: logs[index].final) }
     tail.removeAll()
+    ownersEffort = []
     tape.truncate(to: tape.end)
     tape.removeAll()
     version += 1
@@ -459,6 +472,7 @@ struct OrderedLog: ~Copyable {
     let tapeEnd = tapeEnd(ofTail: count - 1)
     engine.settle(through: mark)
     engine.hashAhead()
+    while let first = ownersEffort.first, first.key <= tail[count - 1].key { ownersEffort.removeFirst() }
     tail.removeFirst(count)
     tape.trim(to: tapeEnd)
     for index in live { logs[index].evict(beyond: retainedBatchesMax) }

@@ -12,7 +12,7 @@ extension Replay {
   /// both ways.
   package static func dependsOnRules(
     _ operations: ContiguousArray<FlowOperation>, reusesIDs: Bool, units: FlowUnits, hasBudgets: Bool,
-    checkMemory: MemoryCheck?
+    hasVersion6: Bool, checkMemory: MemoryCheck?
   ) throws -> Bool {
     guard let funding = units.funding else { return false }
     if operations.contains(where: { $0.setsControls || $0.kind.isProtective }) { return true }
@@ -20,7 +20,7 @@ extension Replay {
     guard hasTerms || operations.contains(where: { $0.kind == .change || $0.stopPriceTicks != 0 }) else { return false }
     func results(_ part: ContiguousArray<FlowOperation>, adopts: Bool) throws -> (ReplayCounts, Hash256, [Balance]) {
       var replay = Replay(reusesIDs: reusesIDs, units: units)
-      (replay.adoptsRules, replay.hasBudgets) = (adopts, hasBudgets)
+      (replay.adoptsRules, replay.hasBudgets, replay.hasVersion6) = (adopts, hasBudgets, hasVersion6)
       try replay.run(part, checkMemory: checkMemory)
       return (replay.counts, replay.tradesHash(), replay.balances)
     }

@@ -32,8 +32,7 @@ struct FlowOrders {
       amend.target = .dot(entry)
       return .amend(amend)
     case .order, .cancelAll, .instrument, .transfer, .change, .cancelAfter, .tick, .rememberIDs, .lockPayouts,
-      .reconcile, .adoptRules, .account,
-      .list:
+      .reconcile, .adoptRules, .account, .list, .replace:
       return command
     }
   }

@@ -16,6 +16,8 @@ package struct Replay: ~Copyable {
   package var adoptsRules = true
   /// Whether entries have the budgets of protocol version 5. They change the book hash only if they change the book.
   package var hasBudgets = true
+  /// Likewise for protocol version 6, which counts only with budgets.
+  package var hasVersion6 = true
 
   private var engine = MatchingEngine()
   private let hasher = SHA256()
@@ -116,7 +118,7 @@ package struct Replay: ~Copyable {
         engine.apply(.adoptRules(.shares), at: Self.adoption, stamp: Stamp(Self.start.value - 1), into: &tape)
       }
     }
-    if hasBudgets { engine.assumeBudgets() }
+    if hasBudgets { hasVersion6 ? engine.assumeVersion6() : engine.assumeBudgets() }
     engine.apply(.instrument(instrument), at: Self.instrument, stamp: Self.start, into: &tape)
     tape.removeAll()
     if operations.contains(where: { $0.kind == .cancelAfter }) {

@@ -1,4 +1,4 @@
-// Serves nodes of 0.1.0 and 0.3.0.
+// Serves nodes of earlier releases.
 
 extension RialtoClient {
   /// Whether the node has `rejections` or `accounts`. The two releases called 0.1.0 differ in these, and show it only
@@ -33,6 +33,11 @@ extension RequestRefusal {
   static let renamesNoOrders = RequestRefusal(
     .unsupported, "this node's version cannot give an order a new client order id; upgrade every member")
 
+  package static let replacesNoOrders = RequestRefusal(
+    .unsupported,
+    "replacing an order atomically needs protocol version 6; upgrade every node, observers included: `rialto status` "
+      + "names those to upgrade or start")
+
   static let hasNoShares = RequestRefusal(
     .unsupported,
     "this node's version has no exact fees, terms of accounts, steps, price bands or status post-only; "
@@ -48,6 +53,7 @@ extension Features {
   /// Nil if a node with these features can decode the commands. It would end the connection at any other.
   func refusal(of commands: [EngineCommand]) -> RequestRefusal? {
     if !contains(.budgets), commands.contains(where: \.isOfIncident) { return .knowsNoIncidents }
+    if !contains(.version6), commands.contains(where: \.isReplacement) { return .replacesNoOrders }
     if contains(.lists) { return nil }
     if commands.contains(where: \.isProtective) { return .hasNoLists }
     for case .amend(let amend) in commands where amend.renames { return .renamesNoOrders }

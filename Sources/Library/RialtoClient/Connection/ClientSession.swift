@@ -125,7 +125,9 @@ extension ClientSession {
         waiting.append(
           .batch(SubmitBatch(commands: commands, after: after, deadlineMilliseconds: deadline, sink: sink)))
       case .execute(let commands, let after, let caller, let timeout, let reply):
-        let sink = executions.add(reply, at: commands.count - 1, timeoutMilliseconds: timeout, nowMilliseconds: now)
+        // An order has no single outcome, so the first entry of a replacement answers for both.
+        let position = commands[0].isReplacement ? 0 : commands.count - 1
+        let sink = executions.add(reply, at: position, timeoutMilliseconds: timeout, nowMilliseconds: now)
         adjustUpdates()
         waiting.append(
           .batch(

@@ -52,6 +52,7 @@ public struct SubmitRequest: Equatable, Sendable {
       // Only a node that resubmits an order may set an original order id.
       if case .order(let order) = command, !order.firstDot.isNone { throw .invalid(field: "first dot") }
       if case .list(let list) = command, !list.firstDot.isNone { throw .invalid(field: "first dot") }
+      if case .replace(let replacement) = command, !replacement.firstDot.isNone { throw .invalid(field: "first dot") }
       if case .cancelAll(let all) = command, all.firstStamp != .zero { throw .invalid(field: "cancel-all flags") }
       engineCommands.append(command)
     }
@@ -208,8 +209,12 @@ public struct RefusalCause: OpenEnum {
   public static let notADemo = Self(rawValue: 14)
   /// The node's book is corrupted or disagrees with other nodes, and is being rebuilt and verified. Try another node.
   public static let rebuilding = Self(rawValue: 15)
+  /// The account's cancel-after fired while the order waited at the node.
+  public static let cancelAfterFired = Self(rawValue: 16)
 
-  public static let additions: [(value: Self, name: String, nearest: RequestRefusalCode)] = []
+  public static let additions: [(value: Self, name: String, nearest: RequestRefusalCode)] = [
+    (.cancelAfterFired, "cancelAfterFired", .unsupported)
+  ]
   public static let fallback = RequestRefusalCode.unsupported
 }
 

@@ -75,7 +75,8 @@ public struct AccountEntry: Hashable, Sendable, ByteRecord {
   public var stamp: Stamp
   /// The events, in the order in which they happened.
   public var events: [AccountEvent]
-  /// Why a cancel, amend, cancel-all or order list of the account had no effect. A rejected order has an event instead.
+  /// Why a cancel, amend, cancel-all, order list or replacement of the account had no effect. A rejected order has an
+  /// event instead, unless it is the new order of a replacement.
   public var rejectCause: RejectCause?
   /// The order that a rejected entry refers to, if it is known.
   public var target: Dot

@@ -19,7 +19,7 @@ final class AwaitedCommand: RoutedCall, @unchecked Sendable {
   let deadline: NIODeadline
   var isCommand: Bool { true }
 
-  /// One command, or those of one list. The outcome is that of the last.
+  /// One command, or those of one group. The outcome is that of the last.
   private let commands: [EngineCommand]
   private let waiter: any FinalityWaiter
   private let onOutcome: (Outcome, any FinalityWaiter) -> Void

@@ -63,7 +63,7 @@ public struct ReconnectPolicy: Sendable {
 }
 
 extension EngineCommand {
-  /// Whether the book applies it once, however often it is sent. A list's last command answers for all of them.
+  /// Whether the book applies it once, however often it is sent. A group's last command answers for all of them.
   var isIdempotent: Bool {
     switch self {
     case .order(let order): !order.clientOrderID.isNone
@@ -71,7 +71,7 @@ extension EngineCommand {
     case .transfer(let transfer): !transfer.id.isNone
     case .amend(let amend): amend.renames
     case .instrument, .cancel, .cancelAll, .change, .cancelAfter, .tick, .rememberIDs, .lockPayouts, .reconcile,
-      .adoptRules, .account:
+      .adoptRules, .account, .replace:
       false
     }
   }

@@ -86,7 +86,7 @@ final class RoutedExecution: RoutedCall, @unchecked Sendable {
   let deadline: NIODeadline
   var isCommand: Bool { true }
 
-  /// One command, or those of one list.
+  /// One command, or those of one group.
   private let commands: [EngineCommand]
   private let caller: KeyName?
   private let timeoutMilliseconds: UInt64

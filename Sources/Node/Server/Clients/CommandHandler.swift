@@ -36,7 +36,7 @@ final class CommandHandler: NodePart {
     }
     let account = session.account
     guard session.claimNumbers(of: submit) else { return refuse(.malformed, "request numbers must ascend") }
-    guard submit.engineCommands.hasWholeLists else { return refuse(.malformed, RequestRefusal.partOfList.text) }
+    guard submit.engineCommands.hasWholeGroups else { return refuse(.malformed, RequestRefusal.partOfList.text) }
     if let outage = phase.outage { return refuse(.storage, outage.text) }
     // A restore would keep these commands.
     if !lostDisks.names.isEmpty, let text = lostDisks.lastingObstacle { return refuse(.notReady, text) }
@@ -48,11 +48,18 @@ final class CommandHandler: NodePart {
       return refuse(.wrongAccount, "this connection acts for account \(account); a command names another one")
     }
     if let text = payouts.withdrawalRefusal(submit.engineCommands, of: session) { return refuse(.unsupported, text) }
-    var runs = access.runsWithinLimits(submit, session) {
+    let all = submit.engineCommands.indices
+    var runs: [Range<Int>]?
+    if submit.engineCommands.contains(where: \.isReplacement), replica.viewValue.rules < .version6 {
+      let refusal = replica.isReady ? .replacesNoOrders : readiness.notReady
+      runs = refuseGroups(in: [all], of: submit, session, with: refusal, where: \.isReplacement)
+    }
+    runs = access.runsWithinLimits(runs, of: submit, session) {
       replica.openOrderCount(of: account) + orders.count(of: account)
     }
-    let all = submit.engineCommands.indices
-    if let refusal = memory.refusal { runs = refuseOrders(in: runs ?? [all], of: submit, session, with: refusal) }
+    if let refusal = memory.refusal {
+      runs = refuseGroups(in: runs ?? [all], of: submit, session, with: refusal, where: \.placesOrder)
+    }
     let author = access.author(of: submit, session)
     guard let runs else { return orders.add(all, of: submit, from: session, author: author) }
     for run in runs { orders.add(run, of: submit, from: session, author: author) }
@@ -73,10 +80,28 @@ final class CommandHandler: NodePart {
   func submitWaiting(now: NIODeadline) {
     for var submission in replica.isReady ? takeOrders() : takeRefused(now: now) {
       if payouts.refuseIfLocked(submission, of: sessions[submission.session]) { continue }
+      if hasTimerFired(for: submission, since: now) {
+        refuseOutlived(submission)
+        continue
+      }
       if sessions[submission.session] == nil { submission.wantsReports = false }
       submission.usesReserve = replica.isReady && orders.grantsReserve(to: submission, room: replica.roomForCommands)
       driver.runtime.input(.submit(submission))
     }
+  }
+
+  /// Whether a submission has orders, and its account's cancel-after has become due during the dry runs of this turn.
+  private func hasTimerFired(for submission: Submission, since start: NIODeadline) -> Bool {
+    let elapsed = UInt64((NIODeadline.now() - start).nanoseconds / 1_000_000)
+    guard elapsed > 0, replica.isReady, let account = submission.account,
+      let since = replica.millisecondsSinceCancelAfter(of: account, driver.now())
+    else { return false }
+    return since < elapsed && submission.commands.contains(where: \.placesOrder)
+  }
+
+  private func refuseOutlived(_ submission: Submission) {
+    guard let session = sessions[submission.session] else { return }
+    session.refuse(submission.firstRequest, count: submission.commands.count, .timerFired(knownTo: session.features))
   }
 
   /// The submissions that a ready node takes now: none while it gathers more, or while a commit is in flight. If a
@@ -89,9 +114,11 @@ final class CommandHandler: NodePart {
     } else if orders.waitingCommands > Limits.tentativeEntriesMax {
       refuse(orders.takeExcess(), isCommitting ? stalled : "too many commands wait at this node; retry later")
     }
+    orders.takeOutlived(at: .now()) { replica.millisecondsSinceCancelAfter(of: $0, driver.now()) }.forEach(
+      refuseOutlived)
     // A second batch could not leave before the commit that has waited for its round.
     if gathersOrders() || (isCommitting || driver.runtime.isWriteHeld) && !life.isAboutToStop { return [] }
-    return orders.takeBatch(at: .now(), isLast: life.isAboutToStop) { replica.tryOut($0, room: $1) }
+    return orders.takeBatch(at: .now(), isLast: life.isAboutToStop) { replica.dryRun($0, room: $1) }
   }
 
   private func refuse(_ submissions: [Submission], _ text: String) {
@@ -163,17 +190,18 @@ final class CommandHandler: NodePart {
     }
   }
 
-  /// Refuses the new orders among some commands of a request.
+  /// Refuses the groups among some commands of a request whose first command meets a condition.
   /// - Returns: the indices of the other commands, in runs.
-  private func refuseOrders(
-    in runs: [Range<Int>], of submit: SubmitRequest, _ session: ClientSession, with refusal: RequestRefusal
+  private func refuseGroups(
+    in runs: [Range<Int>], of submit: SubmitRequest, _ session: ClientSession, with refusal: RequestRefusal,
+    where isRefused: (EngineCommand) -> Bool
   ) -> [Range<Int>] {
     var kept: [Range<Int>] = []
     for run in runs {
       var index = run.lowerBound
       while index < run.upperBound {
         let group = submit.engineCommands.group(at: index)
-        if case .order = submit.engineCommands[index] {
+        if isRefused(submit.engineCommands[index]) {
           session.refuse(submit.firstRequest + UInt64(index), count: group.count, refusal)
         } else {
           kept.join(group)
@@ -185,11 +213,20 @@ final class CommandHandler: NodePart {
   }
 }
 
+extension RequestRefusal {
+  /// Clients of 0.1.0 and 0.3.0 close their connection at a cause that they do not know.
+  fileprivate static func timerFired(knownTo features: Features) -> RequestRefusal {
+    RequestRefusal(
+      features.contains(.version6) ? .cancelAfterFired : .unsupported,
+      "the account's cancel-after fired while this order waited at the node, so it was not placed")
+  }
+}
+
 extension EngineCommand {
   /// Whether a connection that acts for this account may send it. The key's scopes decide about others' transfers.
   fileprivate func mayBeSent(by sender: AccountID) -> Bool {
     switch self {
-    case .order, .cancel, .amend, .cancelAll, .cancelAfter, .list: account == sender
+    case .order, .cancel, .amend, .cancelAll, .cancelAfter, .list, .replace: account == sender
     case .instrument, .change, .transfer, .rememberIDs, .account, .reconcile: true
     case .tick, .adoptRules, .lockPayouts: false
     }

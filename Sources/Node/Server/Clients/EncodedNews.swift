@@ -32,6 +32,8 @@ struct EncodedNews {
     var eventsEnd = 0
     var isSentAgain = false
     var isFunded = false
+    /// The last order that an event rejects, and where that event begins in `bytes`.
+    var rejected: (order: Dot, start: Int)?
   }
 
   let news: PresentState.News
@@ -76,6 +78,7 @@ struct EncodedNews {
       event.write(to: &writer)
       written.append((step.change, EncodedEntry.Event(range: start..<writer.count, hasCauseOfRules5: isLater)))
       summaries[step.change].eventCount += 1
+      if step.order.state.status == .rejected { summaries[step.change].rejected = (step.order.state.name, start) }
     }
   }
 
@@ -104,7 +107,12 @@ struct EncodedNews {
     let head = AccountEntry(
       entry: change.entry, stamp: change.stamp, rejection: change.rejection?.reason,
       target: change.rejection?.order ?? .none)
-    return EncodedEntry(head: head, events: events[..<summary.eventsEnd].suffix(summary.eventCount), bytes: bytes)
+    var own = events[..<summary.eventsEnd].suffix(summary.eventCount)
+    // A rejected replacement is reported like a rejected cancel. Its order's id stays free, and may be placed next.
+    if change.rejection != nil, let rejected = summary.rejected, rejected.order == change.entry {
+      own = own.filter { $0.range.lowerBound != rejected.start }[...]
+    }
+    return EncodedEntry(head: head, events: own, bytes: bytes)
   }
 
   /// Whether the change concerns an order in a funded instrument.

@@ -14,10 +14,12 @@ final class OrderIntake {
   /// With more waiting commands, an account's own connections are not read. The client library never sends more.
   static let unpausedCommandsMax = Limits.clientRequestsInFlightMax
   /// How often the node checks whether an account's throttling has ended.
-  private static let restCheck = TimeAmount.milliseconds(5)
+  private static let throttleCheck = TimeAmount.milliseconds(5)
+  /// Clients wait ten seconds for an answer. After that, the commands of a disconnected client are dropped.
+  private static let abandonedMicroseconds: UInt64 = 10_000_000
 
   /// They enter the replica at the end of the turn, after the messages of peers.
-  private var queues = AccountQueues()
+  private var queues = FairQueue()
   /// The submissions that arrived before this count are held until the node takes orders again.
   private var heldArrivals: UInt64 = 0
   private var heldPlaces = SharedLimit<CommandHolder>(heldCommandsMax, share: commandsShare)
@@ -57,9 +59,9 @@ final class OrderIntake {
       commands: run.count == submit.engineCommands.count ? submit.engineCommands : Array(submit.engineCommands[run]),
       wantsReports: session.wantsReports, wantsRejections: session.wantsRejections)
     submission.author = author
-    if overtakes(submission, from: session) { return queues.add(submission, at: .now()) }
+    if overtakes(submission, from: session) { return queues.add(submission, at: NIODeadline.now().microseconds) }
     submission.account = session.holder
-    queues.add(submission, at: .now())
+    queues.add(submission, at: NIODeadline.now().microseconds)
     // A gateway's connection also carries the commands of other accounts.
     if isFull(session), !session.connection.isPaused, session.confinement != nil || session.link.lanes.count == 1 {
       session.connection.isPaused = true
@@ -79,7 +81,7 @@ final class OrderIntake {
   /// A client that reroutes sends its commands to another node. A late copy of its cancel-all would end newer orders.
   func noteClosed(_ session: ClientSession) {
     guard session.features.contains(.reroutes) else { return }
-    queues.dropDelayed(of: session.id, account: session.holder, at: .now())
+    queues.dropDelayed(of: session.id, account: session.holder, at: NIODeadline.now().microseconds)
   }
 
   func noteRefusal(to session: ClientSession) { queues.noteRefusal(of: session.holder) }
@@ -101,7 +103,7 @@ final class OrderIntake {
   /// Until when the submissions wait for their batch at most; nil if there are none, or they are due.
   func holdOrders(_ round: RoundState, at now: NIODeadline) -> NIODeadline? {
     guard queues.commands > 0, !isHolding else { return nil }
-    guard queues.offered > 0 else { return now + Self.restCheck }
+    guard queues.offered > 0 else { return now + Self.throttleCheck }
     return window.hold(queues.offered, at: now) ?? (isBatchFull ? nil : pace.holdOrders(round, at: now))
   }
 
@@ -112,21 +114,34 @@ final class OrderIntake {
   func note(_ round: RoundState, _ activity: AccountActivity, at now: NIODeadline) {
     pace.note(round, at: now)
     window.note(round, at: now)
-    queues.note(round, activity, window, at: now)
+    let fastest = UInt64((window.fastest ?? .zero).nanoseconds / 1_000)
+    let conditions = FairQueue.Conditions(fastestMicroseconds: fastest, isStalled: window.isStalled(at: now))
+    queues.note(round, activity, conditions, at: now.microseconds)
     resumeReading()
   }
 
-  /// Takes the submissions that the window and the accounts' shares have room for, and ends a hold.
-  /// - Parameter isLast: the node is about to stop, so only the shares count.
-  func takeBatch(at now: NIODeadline, isLast: Bool = false, tryOut: AccountQueues.TryOut) -> [Submission] {
+  /// Takes the submissions that the window and the accounts' quanta have room for, and ends a hold.
+  /// - Parameter isLast: the node is about to stop, so only the quanta count.
+  func takeBatch(at now: NIODeadline, isLast: Bool = false, dryRun: FairQueue.DryRun) -> [Submission] {
     holdDeadline = nil
     endHold()
+    if now.microseconds > Self.abandonedMicroseconds {
+      let time = now.microseconds - Self.abandonedMicroseconds
+      queues.dropAbandoned(arrivedBy: time, at: now.microseconds) { account($0) != nil }
+    }
     guard queues.offered > 0 else { return [] }
     let (room, isFull) = (isLast ? queues.offered : window.room(for: queues.offered, at: now), isBatchFull)
-    let batch = queues.take(room: room, at: now, isOpen: { account($0) != nil }, tryOut: tryOut)
+    let batch = queues.nextBatch(room: room, at: now.microseconds, dryRun: dryRun)
     if !batch.isEmpty { pace.noteBatch(requests: batch.count, isFull: isFull, at: now) }
     window.noteTaken(batch.reduce(0) { $0 + $1.commands.count })
     return batch
+  }
+
+  /// Takes the orders that were queued when their account's cancel-after fired, and ends a hold.
+  func takeOutlived(at now: NIODeadline, sinceFiring: (AccountID) -> UInt64?) -> [Submission] {
+    let outlived = queues.removeOrders(at: now.microseconds, sinceFiring: sinceFiring)
+    if !outlived.isEmpty { endHold() }
+    return outlived
   }
 
   /// Takes every submission, and ends a hold.
@@ -140,7 +155,7 @@ final class OrderIntake {
   func take(of accounts: [AccountID?]) -> [Submission] {
     let (now, meant) = (NIODeadline.now(), Set(accounts))
     let isLimiting = window.isLimiting(at: now)
-    return queues.remove(at: now) { account, mayWait in
+    return queues.remove(at: now.microseconds) { account, mayWait in
       (isLimiting || mayWait) && (meant.contains(nil) || meant.contains(account))
     }
   }
@@ -154,11 +169,7 @@ final class OrderIntake {
 
   /// Asks for each submission that is not held whether it stays, and returns the others.
   private func sift(at now: NIODeadline, _ stays: (Submission) -> Bool) -> [Submission] {
-    var others: [Submission] = []
-    for submission in queues.remove(since: heldArrivals, at: now) {
-      if stays(submission) { queues.add(submission, at: now) } else { others.append(submission) }
-    }
-    return others
+    queues.sift(since: heldArrivals, at: now.microseconds, stays)
   }
 
   /// Holds submissions back from a node that is not ready, so that a short pause delays orders and refuses none.
@@ -181,7 +192,7 @@ final class OrderIntake {
   private func release() -> [Submission] {
     endHold()
     defer { resumeReading() }
-    return queues.remove(at: .now())
+    return queues.remove(at: NIODeadline.now().microseconds)
   }
 
   /// - Parameter session: nil if the client has gone.
@@ -195,6 +206,10 @@ final class OrderIntake {
   }
 
   func finalize(through stamp: Stamp, now: NIODeadline) { times.finalize(through: stamp, now: now) }
+}
+
+extension NIODeadline {
+  fileprivate var microseconds: UInt64 { uptimeNanoseconds / 1_000 }
 }
 
 extension [Range<Int>] {

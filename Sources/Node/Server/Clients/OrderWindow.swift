@@ -8,7 +8,7 @@ import Replica
 /// Accepting an order is cheap, but every node has to match it. So many writers together can accept far more orders
 /// than the cluster can process. As in TCP, each writer has a window of commands that are not final yet, sized by the
 /// time that they take to become final. Further commands wait at their node, where they cost the other nodes nothing.
-/// In a small cluster the window limits nothing, and only measures the latency of batches for `AccountQueues`.
+/// In a small cluster the window limits nothing, and only measures the latency of batches for `FairQueue`.
 struct OrderWindow {
   /// The target time to finality under full load, unless the nodes are too far apart to reach it.
   static let target = TimeAmount.milliseconds(400)

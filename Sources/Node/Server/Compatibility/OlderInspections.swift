@@ -6,8 +6,14 @@ import RialtoClient
 
 extension Answer {
   func known(to features: Features) -> Answer {
-    guard !features.isCurrent else { return self }
+    guard !features.contains(.version6) else { return self }
     switch self {
+    case .batch(let batch?): return .batch(batch.known(to: features))
+    case .damaged(let batch?): return .damaged(batch.known(to: features))
+    case .past(var entry?):
+      entry.batch = entry.batch?.known(to: features)
+      return .past(entry)
+    case _ where features.isCurrent: return self
     case .orders(let orders, let isMore): return .orders(orders.map { $0.known(to: features) }, isMore: isMore)
     case .fate(var outcome?):
       if !features.knowsRules4 { outcome.wait = nil }
@@ -21,11 +27,6 @@ extension Answer {
       effect.rejection = features.known(effect.rejection)
       effect.controls = nil
       return .effect(effect)
-    case .batch(let batch?): return .batch(batch.withoutPrefix)
-    case .damaged(let batch?): return .damaged(batch.withoutPrefix)
-    case .past(var entry?):
-      entry.batch = entry.batch?.withoutPrefix
-      return .past(entry)
     case .items(var items):
       for place in items.indices { items[place].item = items[place].item.known(to: features) }
       return .items(items)

@@ -2,16 +2,19 @@ import EventLog
 import Inspect
 import RialtoClient
 
-// Serves `diff`, `explain` and `log` of clients before 0.5.0.
+// Serves `diff`, `explain` and `log` of earlier versions.
 
 extension StoredBatch {
-  /// Its prefix joins the chain before the batch, so its hash and its signature stay valid.
-  var withoutPrefix: StoredBatch {
-    guard let (prefix, rest) = HashChain.splitPrefix(sealed.bytes) else { return self }
+  /// The batch without the prefixes that a client cannot read. They join the chain before the batch, so its hash and
+  /// its signature stay valid.
+  func known(to features: Features) -> StoredBatch {
+    guard sealed.hasReplacements ? !features.contains(.version6) : !features.knowsRules4,
+      let (prefix, rest) = HashChain.splitPrefix(sealed.bytes)
+    else { return self }
     var batch = self
     batch.previous = HashChain.link(previous: previous, bytes: prefix, SHA256())
     batch.sealed = SealedBatch(bytes: rest, view: sealed.view, signature: sealed.signature)
-    return batch
+    return batch.known(to: features)
   }
 }
 

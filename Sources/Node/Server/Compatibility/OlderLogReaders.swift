@@ -1,10 +1,18 @@
 import EventLog
 import RialtoClient
 
-// Serves clients before 0.5.0, which take a batch with a newer entry for damage. A batch is signed, and `explain`
+// Serves earlier clients, which take a batch with a newer entry for damage. A batch is signed, and `explain`
 // and `diff` check that. `log` does not, so it gets the nearest entries where there are any.
 
 extension EngineCommand {
+  fileprivate var withoutVersion6: EngineCommand {
+    switch self {
+    case .adoptRules(.version6(let budget)): .adoptRules(.budgets(budget))
+    case .replace(let replacement): .cancel(replacement.cancel)
+    default: self
+    }
+  }
+
   fileprivate var withoutBudgets: EngineCommand {
     if case .reconcile(let incident) = self { return .transfer(Transfer(reconcilingLossAt: incident.evidence)) }
     return locksPayouts ? .tick : needsBudgets ? .adoptRules(.shares) : self
@@ -29,6 +37,7 @@ extension EngineCommand {
     case .order(let order) where !order.protection.isNone: [.shares, .lists]
     case .order(let order): isOfFirstRules && order.voidAge == 0 ? [] : .money
     case .cancelAll(let all): all.firstStamp == .zero ? [] : .money
+    case .replace, .adoptRules(.version6): [.shares, .budgets, .version6]
     case .adoptRules, .lockPayouts, .reconcile: needsBudgets ? [.shares, .budgets] : .shares
     case .transfer, .change, .cancelAfter, .tick, .rememberIDs, .account: needsShares ? .shares : .money
     }
@@ -56,8 +65,9 @@ extension SealedBatch {
           pieces.append(BatchBuilder(origin: batch.origin, firstSequence: pieces[last].nextSequence + 1))
           continue
         }
-        entry.payload = .command(
-          features.contains(.shares) ? command.withoutBudgets : command.withoutBudgets.withoutShares)
+        var nearest = command.withoutVersion6
+        if !features.contains(.budgets) { nearest = nearest.withoutBudgets }
+        entry.payload = .command(features.contains(.shares) ? nearest : nearest.withoutShares)
       }
       guard pieces[last].canTake(stamp: entry.stamp) else { return [self] }
       pieces[last].append(entry)

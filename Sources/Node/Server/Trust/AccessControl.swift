@@ -180,22 +180,31 @@ final class AccessControl: NodePart {
     return false
   }
 
-  /// Refuses the new orders, lists and payments that go beyond their account's limits. A cancel always gets through.
-  /// - Parameter openOrders: counts the account's orders that rest or wait for the end of the turn.
-  /// - Returns: the indices of the other commands, in runs; nil if the account has no limits.
-  func runsWithinLimits(_ submit: SubmitRequest, _ session: ClientSession, openOrders: () -> Int) -> [Range<Int>]? {
-    guard var allowance = allowances[session.account] else { return nil }
+  /// Refuses the new orders, lists, replacements and payments that go beyond their account's limits. A cancel always
+  /// gets through.
+  /// - Parameters:
+  ///   - given: the indices of the commands to check, in runs; nil for all.
+  ///   - openOrders: counts the account's orders that rest or wait for the end of the turn.
+  /// - Returns: the indices of the other commands, likewise.
+  func runsWithinLimits(
+    _ given: [Range<Int>]?, of submit: SubmitRequest, _ session: ClientSession, openOrders: () -> Int
+  ) -> [Range<Int>]? {
+    guard var allowance = allowances[session.account] else { return given }
     defer { allowances[session.account] = allowance }
     let (account, now) = (session.account, NIODeadline.now())
-    var (runs, taken, index): ([Range<Int>], Int, Int) = ([], 0, 0)
-    while index < submit.engineCommands.count {
+    var (runs, taken, next): ([Range<Int>], Int, Int) = ([], 0, 0)
+    for index in (given ?? [submit.engineCommands.indices]).joined() where index >= next {
       let (command, group) = (submit.engineCommands[index], submit.engineCommands.group(at: index))
-      defer { index = group.upperBound }
+      next = group.upperBound
       var excess: AccountAllowance.Excess?
       if case .order = command {
         let orders = max(1, command.followers)
         excess = allowance.takeOrders(orders, of: account, now: now) { openOrders() + taken }
         if excess == nil { taken += orders }
+      } else if command.isReplacement {
+        // The book places the new order only if it cancels an open one.
+        excess = allowance.takeTurns(1, of: account, now: now)
+        allowance.noteCancel()
       } else if case .transfer(let transfer) = command, transfer.idOwner == account {
         // The ledger keeps every payment's id, and its capacity for them is limited.
         excess = allowance.takeTurns(1, of: account, now: now)

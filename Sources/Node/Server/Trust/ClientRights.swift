@@ -29,7 +29,7 @@ extension EngineCommand {
 
   fileprivate func scopes(for acting: AccountID) -> AccountKey.Scopes {
     switch self {
-    case .order, .cancel, .amend, .cancelAll, .cancelAfter, .list: .orders
+    case .order, .cancel, .amend, .cancelAll, .cancelAfter, .list, .replace: .orders
     case .transfer(let transfer): transfer.idOwner == acting ? .trade : .admin
     case .instrument, .change, .tick, .rememberIDs, .lockPayouts, .reconcile, .adoptRules, .account: .admin
     }

@@ -21,7 +21,7 @@ import Simulator
 /// **Settings** come first, one per line: `nodes 3`, `spares 1`, `seed 7`, `fanout 3`, `latency 1 ms` or
 /// `latency 1 ms to 5 ms`, `sync 1 ms` or `sync 1 ms to 5 ms`, `transport stream` or `transport datagram`, `loss 10 %`,
 /// `duplicates 5 %`, `drop-after 2 s` and `remove-after 5 s`. `rules 4` sets the newest protocol version that the nodes
-/// support (default 2). `steps 2` sets the budget of matching steps under protocol version 5. `snapshots 1 s` takes a
+/// support (default 2). `steps 2` sets the budget of matching steps, from protocol version 5. `snapshots 1 s` takes a
 /// snapshot at that interval, and keeps no log before the older snapshot. With `nodes 3` and `spares 1`, n1 to n3 are
 /// members from the beginning, and n4 does not run until a step starts it.
 ///
@@ -49,6 +49,7 @@ import Simulator
 /// n2 repeats a                         the client sends the same order again, to another node
 /// n1 cancel a  [known] [account 2]     `known`: its client has seen that a was accepted
 /// n1 amend a  [price 101] [total 9] [open 3] [id b] [requeue] [known] [account 2]    `id` needs `rules 4`
+/// n1 replace a [known] with sell 10 stop 96 id b      in the new order's account; it needs `rules 6`
 /// n1 cancel-all  [of BTC-USD] [account 2]
 /// n1 defines BTC-USD funded  [maker-fee 0.001] [taker-fee 0.002]
 /// n1 deposit 100 USD id d  [account 2] also `withdraw`, and `pay 100 USD to 3 id p`; named by its id, like an order
@@ -153,6 +154,7 @@ struct Scenario: Equatable, Sendable {
     case define(Instrument)
     case order(OrderRequest)
     case list(ListRequest)
+    case replace(OrderName, with: OrderRequest, isKnown: Bool)
     case repeats(String)
     case cancel(OrderName, account: AccountID, isKnown: Bool)
     case amend(OrderName, Amend, isKnown: Bool)

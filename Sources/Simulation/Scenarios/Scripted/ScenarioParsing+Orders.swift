@@ -46,6 +46,16 @@ extension Scenario.OrderRequest {
   }
 }
 
+extension Scenario.Request {
+  /// The order that it places, alone or as a replacement.
+  var newOrder: Scenario.OrderRequest? {
+    switch self {
+    case .order(let order), .replace(_, let order, _): order
+    case .define, .list, .repeats, .cancel, .amend, .cancelAll, .transfer, .cancelAfter, .account: nil
+    }
+  }
+}
+
 extension Scenario.ListRequest {
   /// `id l account 7: sell 1 @ 110 post-only, sell 1 stop 90`.
   init(_ kind: ListKind, _ own: AccountID, _ words: inout ScenarioWords) throws(ScenarioError) {

@@ -115,8 +115,8 @@ extension Scenario {
         let ids = ([list.id] + list.orders.map(\.order.clientOrderID)).filter { !$0.isNone }
         owners += ids.map { ($0.description, list.account, index) }
       }
-      guard case .request(_, .order(let request)) = step.action, !request.order.clientOrderID.isNone else { continue }
-      owners.append((request.order.clientOrderID.description, request.order.account, index))
+      guard case .request(_, let request) = step.action, let order = request.newOrder?.order else { continue }
+      if !order.clientOrderID.isNone { owners.append((order.clientOrderID.description, order.account, index)) }
     }
     func owner(_ name: OrderName, _ account: AccountID, _ line: Int) throws(ScenarioError) -> AccountID {
       guard account == .unsaid else { return account }
@@ -136,7 +136,7 @@ extension Scenario {
         guard owners.contains(where: { $0.id == id && $0.step < index }) else {
           throw ScenarioError(line: steps[index].line, expected: "the id of an order above", word: id)
         }
-      case .define, .order, .list, .cancelAll, .transfer, .cancelAfter, .account: break
+      case .define, .order, .list, .replace, .cancelAll, .transfer, .cancelAfter, .account: break
       }
     }
   }
@@ -144,9 +144,9 @@ extension Scenario {
 
 extension ScenarioWords {
   fileprivate mutating func rules() throws(ScenarioError) -> Rules {
-    try value("a version of the rules, 1, 2, 4 or 5") { word in
+    try value("a version of the rules, 1, 2, 4, 5 or 6") { word in
       UInt8(word).map(Rules.init(rawValue:)).flatMap {
-        [Rules.first, .writers, .shares, .budgets].contains($0) ? $0 : nil
+        [Rules.first, .writers, .shares, .budgets, .version6].contains($0) ? $0 : nil
       }
     }
   }
@@ -163,8 +163,8 @@ extension Scenario.Request {
   fileprivate init(_ words: inout ScenarioWords, node: Int) throws(ScenarioError) {
     let own = AccountID(UInt64(node) + 1)
     let expected =
-      "defines, buy, sell, oco, oto, otoco, repeats, cancel, amend, cancel-all, cancel-after, deposit, withdraw, pay, "
-      + "freeze, unfreeze or cap"
+      "defines, buy, sell, oco, oto, otoco, repeats, cancel, amend, replace, cancel-all, cancel-after, deposit, "
+      + "withdraw, pay, freeze, unfreeze or cap"
     switch try words.word(expected) {
     case "defines": self = .define(try words.instrument())
     case "buy": self = .order(try Scenario.OrderRequest(.buy, own, &words))
@@ -187,6 +187,12 @@ extension Scenario.Request {
       }
       self = .cancel(name, account: account, isKnown: isKnown)
     case "amend": self = try .amend(&words)
+    case "replace":
+      let name = try words.orderName()
+      let isKnown = words.accept("known")
+      try words.expect("with")
+      let side: Side = try words.choice(["buy": .buy, "sell": .sell])
+      self = .replace(name, with: try Scenario.OrderRequest(side, own, &words), isKnown: isKnown)
     case "cancel-all":
       var account = own
       var symbol: Symbol?

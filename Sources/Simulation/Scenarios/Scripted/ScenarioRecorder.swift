@@ -256,7 +256,7 @@ extension ScenarioRecorder: Checker {
     case .amended(let order, _, let price, let open, _): "amends \(name(order)) to \(open) @ \(price)"
     case .adjusted(let order, let price, let open, _):
       "adjusts \(name(order)) to \(open)" + (price == 0 ? "" : " @ \(price)")
-    // The entry of a list gives the same reason after those of its orders.
+    // The last entry of a list or a replacement gives the same reason.
     case .rejected(let entry, _, _) where entry != dot: nil
     case .rejected(_, let reason, let order):
       "rejected (\(reason)\(order.isNone ? "" : ", \(name(order))"))"

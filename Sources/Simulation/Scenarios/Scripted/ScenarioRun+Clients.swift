@@ -21,7 +21,7 @@ extension ScenarioRun {
     var after = Stamp.zero
     do {
       sending = try self.sending(request)
-      if case .order(let order) = request, let name = order.after { after = try target(name, isKnown: true).stamp }
+      if let name = request.newOrder?.after { after = try target(name, isKnown: true).stamp }
     } catch {
       return fail(step, error.text)
     }
@@ -29,7 +29,7 @@ extension ScenarioRun {
     simulation.clients.submissions[submission].after = after
     switch request {
     case .define(let instrument): symbols.append((instrument.symbol, submission))
-    case .order, .list, .transfer: sent.append((sending, submission))
+    case .order, .list, .replace, .transfer: sent.append((sending, submission))
     case .repeats, .cancel, .amend, .cancelAll, .cancelAfter, .account: break
     }
     recorder.ask(submission, sending.text, labels: sending.labels)
@@ -58,6 +58,12 @@ extension ScenarioRun {
       return Sending(
         text: "\(list.kind)\(request.id.suffix) of " + texts.joined(separator: ", "), commands: list.commands,
         labels: orders.map(\.clientOrderID.label) + [request.id.label])
+    case .replace(let name, let request, let isKnown):
+      let (old, order) = (try target(name, isKnown: isKnown), try self.order(request))
+      let replacement = Replacement(Cancel(account: order.account, target: old.order, targetStamp: old.stamp))
+      return Sending(
+        text: "replace \(name) with \(order.text)\(order.clientOrderID.suffix)",
+        commands: replacement.commands(placing: order), labels: ["replace \(name)", order.clientOrderID.label])
     case .transfer(let transfer):
       return one(.transfer(transfer), transfer.text + transfer.id.suffix, label: transfer.id.label)
     case .cancelAfter(let cancel):

@@ -37,7 +37,7 @@ package struct ScenarioRun {
   private var failure: String?
   /// Faults that last, the first to end first.
   private var lasting: [(end: UInt64, text: String, fault: Scenario.ScenarioFault)] = []
-  /// Orders, lists and transfers. The first under each id counts.
+  /// Orders, lists, replacements and transfers. The first under each id counts.
   var sent: [(sending: Sending, submission: Int)] = []
   var symbols: [(symbol: Symbol, submission: Int)] = []
 

@@ -15,6 +15,10 @@ package struct SimulationRecipe: Hashable, Sendable {
   package static let commandsAllowed = 1...1_000_000_000
   /// Even seeds with funds take these in turn.
   private static let smallBudgets = [1, 2, 3, 5, 8]
+  /// Every seventh of those seeds takes one of these instead. Under them, a turn in a queue has several steps.
+  private static let budgetsWithLongTurns = [20, 30]
+  /// With funds, the clients of these profiles replace orders.
+  private static let replacingProfiles: [SimulationProfile.Name] = [.swarm, .upgrade, .protection, .renames]
 
   package var seed: UInt64
   package var name: SimulationProfile.Name
@@ -44,6 +48,12 @@ package struct SimulationRecipe: Hashable, Sendable {
     if hasFunds { profile.hasFunds = true }
     if profile.hasFunds, seed % 2 == 0, profile.rules >= .budgets || profile.isUpgraded {
       profile.stepsMax = Self.smallBudgets[Int(seed / 2 % UInt64(Self.smallBudgets.count))]
+      if seed % 14 == 0 { profile.stepsMax = Self.budgetsWithLongTurns[Int(seed / 14 % 2)] }
+    }
+    profile.hasReplacements = profile.hasFunds && Self.replacingProfiles.contains(name)
+    if hasFunds, profile.isUpgraded, profile.rules == .budgets {
+      // Protocol version 6 then inherits stalled stops.
+      (profile.hasControls, profile.hasProtection) = (true, true)
     }
     for setting in ProfileSetting.allCases {
       if let value = overrides[setting] { profile[setting] = value }
@@ -143,6 +153,7 @@ package enum ProfileSetting: String, CaseIterable, Sendable {
   case burstCommands = "burst-commands"
   case `repeat`
   case chase
+  case replacements
   case rules
   case steps
   case probation
@@ -168,6 +179,7 @@ package enum ProfileSetting: String, CaseIterable, Sendable {
     case .burstCommands: (\.burstCommands.unsigned, 1...64, "")
     case .repeat: (\.repeatPerMille, 0...1_000, "‰")
     case .chase: (\.chasePerMille, 0...1_000, "‰")
+    case .replacements: (\.hasReplacements.number, 0...1, "")
     case .rules: (\.rules.number, 1...UInt64(Rules.newest.rawValue), "")
     case .steps: (\.stepsMax.unsigned, 1...UInt64(StepBudget.standard.stepsMax), "")
     case .probation: (\.probationMicroseconds, 1_000...10_000_000, "µs")
@@ -237,6 +249,13 @@ extension Rules {
   fileprivate var number: UInt64 {
     get { UInt64(rawValue) }
     set { self = Rules(rawValue: UInt8(newValue)).ofView }
+  }
+}
+
+extension Bool {
+  fileprivate var number: UInt64 {
+    get { self ? 1 : 0 }
+    set { self = newValue != 0 }
   }
 }
 

@@ -40,7 +40,7 @@ struct StopTraders {
     setup?.removeAll { $0 == item.entry.command }
     guard item.rejection == nil else { return }
     switch item.entry.command {
-    case .adoptRules(.budgets(let budget))?: steps = min(budget.stepsMax, Self.stepsMax)
+    case .adoptRules(let rules)?: steps = steps ?? rules.budget.map { min($0.stepsMax, Self.stepsMax) }
     case .instrument(let instrument)? where instrument.symbol == Self.symbol: ownMarket = item.dot
     case .instrument(let instrument)?:
       otherMarkets.append(item.dot)

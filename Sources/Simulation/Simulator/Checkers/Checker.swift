@@ -70,11 +70,12 @@ extension Entry {
 }
 
 extension EngineCommand {
-  /// The original id of a resubmitted order or list; nil for any other command.
+  /// The original id of a resubmitted order, list or replacement; nil for any other command.
   package var copiedDot: Dot? {
     switch self {
     case .order(let order) where !order.firstDot.isNone: order.firstDot
     case .list(let list) where !list.firstDot.isNone: list.firstDot
+    case .replace(let replacement) where !replacement.firstDot.isNone: replacement.firstDot
     default: nil
     }
   }
@@ -89,9 +90,10 @@ package enum Checkers {
 
   package static func all(nodes: Int) -> [any Checker] {
     [
-      ConvergenceChecker(), DurabilityChecker(nodes: nodes), DoubleEntryChecker(), ConservationChecker(),
-      QueuesChecker(), FundsChecker(), ControlsChecker(), ShadowChecker(), ReportsChecker(nodes: nodes),
-      CheckpointChecker(nodes: nodes), FillsChecker(), OwnLogChecker(), HeartbeatChecker(nodes: nodes),
+      ConvergenceChecker(), DurabilityChecker(nodes: nodes), DoubleEntryChecker(), ReplacementsChecker(),
+      ConservationChecker(), QueuesChecker(), FundsChecker(), ControlsChecker(), ShadowChecker(),
+      ReportsChecker(nodes: nodes), CheckpointChecker(nodes: nodes), FillsChecker(), OwnLogChecker(),
+      HeartbeatChecker(nodes: nodes),
       ViewsChecker(nodes: nodes), WritersChecker(), MembersChecker(nodes: nodes), VersionsChecker(nodes: nodes),
       ResubmissionChecker(nodes: nodes), OutcomesChecker(), ExtentChecker(), LimitsChecker(), StructureChecker(),
       FinalityChecker(nodes: nodes), MajorityChecker(nodes: nodes), DamageChecker(), SharesChecker(),

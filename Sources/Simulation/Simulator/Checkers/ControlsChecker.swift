@@ -50,11 +50,6 @@ struct ControlsChecker: Checker {
       account.cap = change.openOrdersMax.applied(to: account.cap)
       accounts[change.account] = account
       if account.isFrozen, account.openOrders > 0 { return "the frozen account \(change.account) keeps open orders" }
-    case .change(let change)?:
-      var market = marketsByDot[change.instrument] ?? Market()
-      market.status = change.tradingStatus ?? market.status
-      market.terms = change.terms.applied(to: market.terms)
-      marketsByDot[change.instrument] = market
     case .transfer(let transfer)? where transfer.kind != .deposit && accounts[transfer.account]?.isFrozen == true:
       return "money leaves the frozen account \(transfer.account)"
     default: break
@@ -75,6 +70,13 @@ struct ControlsChecker: Checker {
       // Queued orders also trade in the entry of a rejected order.
       return (item.order(fill.taker) == nil ? nil : escapedFreeze(item)) ?? trade(fill)
     case .amended: taker = nil
+    case .done:
+      // In protocol version 6, the stops that a change wakes trade in its own entry, under the new terms.
+      guard case .change(let change)? = item.entry.command else { return nil }
+      var market = marketsByDot[change.instrument] ?? Market()
+      market.status = change.tradingStatus ?? market.status
+      market.terms = change.terms.applied(to: market.terms)
+      marketsByDot[change.instrument] = market
     default: break
     }
     return nil

@@ -4,9 +4,9 @@ import Primitives
 /// Checks idempotence: at most one order of an account takes effect under each client order id, however often and to
 /// whichever nodes the order was sent.
 ///
-/// The same holds for an order list's client id, and for the new id that an amend assigns. A void order also takes
-/// effect at most once, however often it is resubmitted. An account that has exceeded its quota of remembered ids is
-/// exempt (`ShareUsage`).
+/// The same holds for the new order of a replacement, for an order list's client id, and for the new id that an amend
+/// assigns. A void order also takes effect at most once, however often it is resubmitted. An account that has exceeded
+/// its quota of remembered ids is exempt (`ShareUsage`).
 struct DoubleEntryChecker: Checker {
   let name = "double entry"
 

@@ -10,6 +10,8 @@ package struct FinalEntry {
   var events: [EngineEvent]
   /// For the entry of a list: its orders.
   var listed: [(dot: Dot, order: Order)] = []
+  /// For the new order of a replacement: the first of the two entries.
+  var replacing: (dot: Dot, replacement: Replacement)?
   var key: OrderKey { OrderKey(stamp: entry.stamp, origin: dot.origin) }
 
   /// Why the entry had no effect; nil if it had one.
@@ -18,6 +20,12 @@ package struct FinalEntry {
   func rejection(of entry: Dot) -> RejectCause? {
     for case .rejected(entry, let reason, _) in events { return reason }
     return nil
+  }
+
+  /// The events without the outcome of a replacement's first entry, so that a rejected replacement counts once.
+  var countedEvents: [EngineEvent] {
+    guard let first = replacing?.dot else { return events }
+    return events.filter { $0.subjects.first != first }
   }
 
   /// Whether it is the entry of a list, or one of the orders before that.
@@ -55,6 +63,8 @@ struct FinalHistory {
   private var reported: [Int]
   /// Orders that wait for the entry of their list.
   private var unlisted: [(dot: Dot, order: Order)] = []
+  /// Replacements that wait for their new order.
+  private var undecided: [(dot: Dot, replacement: Replacement)] = []
 
   init(nodes: Int) { reported = Array(repeating: 0, count: nodes) }
 
@@ -98,6 +108,11 @@ struct FinalHistory {
     } else if case .order(let order)? = item.entry.command, item.isPartOfList {
       unlisted.append((item.dot, order))
     }
+    if let index = undecided.firstIndex(where: { $0.dot.origin == item.dot.origin }) {
+      let first = undecided.remove(at: index)
+      if case .order? = item.entry.command { item.replacing = first }
+    }
+    if case .replace(let replacement)? = item.entry.command { undecided.append((item.dot, replacement)) }
     entries.append(item)
   }
 }

@@ -15,7 +15,7 @@ struct FinalOrders {
     var limitTicks: Int64
     var openLots: Int64
     var filledLots: Int64 = 0
-    /// The lots removed by amends and decrements under protocol version 5.
+    /// The lots removed by amends and decrements from protocol version 5 on.
     var reducedLots: Int64 = 0
     /// An order that has ended keeps its last phase.
     var phase = Phase.taking
@@ -94,7 +94,7 @@ struct FinalOrders {
         $0.limitTicks = ticks
       }
     case .done:
-      if case .adoptRules(.budgets)? = entry.entry.command { hasRules5 = true }
+      if case .adoptRules(let rules)? = entry.entry.command, rules.budget != nil { hasRules5 = true }
       guard case .change(let change)? = entry.entry.command else { return }
       let terms = termsByInstrument[change.instrument] ?? TradingTerms()
       termsByInstrument[change.instrument] = change.terms.applied(to: terms)

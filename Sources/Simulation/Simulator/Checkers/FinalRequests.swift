@@ -41,17 +41,20 @@ struct FinalRequests {
   /// Whether somebody has asked for this end of the order, in the way that the cause says.
   func explains(_ cause: CancelCause, of item: FinalOrders.Item, _ entry: FinalEntry, _ orders: FinalOrders) -> Bool {
     let (account, instrument) = (item.order.account, item.order.instrument)
-    // A cancel of one order ends its whole list.
     let family = [item.dot] + item.listed
-    let names = family.flatMap { namesByOrder[$0] ?? [] }
     switch (cause, entry.entry.command) {
-    case (.requested, .cancel(let cancel)?): return cancel.account == account && names.contains(cancel.target)
+    case (.requested, .cancel(let cancel)?): return isTarget(item, of: cancel)
+    case (.requested, .order?):
+      // A void replacement places nothing, so it may end no stop.
+      guard let replacement = entry.replacing?.replacement, replacement.firstDot.isNone else { return false }
+      return isTarget(item, of: replacement.cancel)
     case (.requested, .amend(let amend)?):
       guard amend.account == account, amend.quantityMeaning == .total, let lots = amend.quantityLots else {
         return false
       }
       return family.contains { namesByOrder[$0]?.contains(amend.target) == true && lots <= orders[$0]?.filledLots ?? 0 }
-    case (.tombstone, _): return names.contains { cancelled.contains(Name(account: account, reference: $0)) }
+    case (.tombstone, _):
+      return allNames(of: item).contains { cancelled.contains(Name(account: account, reference: $0)) }
     case (.cancelAll, .cancelAll(let all)?):
       return all.account == account && (all.instrument.isNone || all.instrument == instrument)
     case (.cancelAfter, _):
@@ -60,6 +63,15 @@ struct FinalRequests {
     case (.delisted, .change(let change)?): return change.instrument == instrument && change.tradingStatus == .delisted
     default: return false
     }
+  }
+
+  func isTarget(_ item: FinalOrders.Item, of cancel: Cancel) -> Bool {
+    cancel.account == item.order.account && allNames(of: item).contains(cancel.target)
+  }
+
+  /// A cancel of one order ends its whole list.
+  private func allNames(of item: FinalOrders.Item) -> [OrderReference] {
+    ([item.dot] + item.listed).flatMap { namesByOrder[$0] ?? [] }
   }
 
   /// Call it after an entry's last event: a deadline fires once.

@@ -7,9 +7,9 @@ import Replica
 /// Checks that every terminal state that a node has reported to a client as final matches the final book. The state,
 /// the reason, and the entry that a duplicate refers to must all match.
 ///
-/// A void order must have the outcome of its first final resubmission. A void cancel must have the outcome of some
-/// final cancel of its account. A void command that was never resubmitted must be rejected as `sealed`, unless the book
-/// already knew its id.
+/// A void order, list or replacement must have the outcome of its first final resubmission. A void cancel must have
+/// the outcome of some final cancel of its account. A void command that was never resubmitted must be rejected as
+/// `sealed`, unless the book already knew its id.
 struct OutcomesChecker: Checker {
   let name = "outcomes"
 
@@ -78,6 +78,7 @@ struct OutcomesChecker: Checker {
       case .rejected(let entry, let reason, let other): endByDot[entry] = .rejected(reason, other)
       case .cancelled(let order, let reason, _): endByDot[order] = Outcome(state: .cancelled, reason: reason.rawValue)
       case .expired(let order, _): endByDot[order] = Outcome(state: .expired)
+      case .done(let entry): endByDot[entry] = Outcome(state: .done)
       case .filled(let fill):
         if fill.makerOpenLots == 0 { endByDot[fill.maker] = Outcome(state: .filled) }
         if fill.takerOpenLots == 0 { endByDot[fill.taker] = Outcome(state: .filled) }
@@ -87,7 +88,8 @@ struct OutcomesChecker: Checker {
     guard let command = item.entry.command else { return nil }
     if let first = command.copiedDot, copies[first] == nil { copies[first] = item.dot }
     switch command {
-    case .order: break
+    // The outcome of a replacement comes with its new order.
+    case .order, .replace: break
     default:
       let end = endByDot[item.dot] ?? Outcome(state: .done)
       endByDot[item.dot] = end
@@ -125,7 +127,7 @@ struct OutcomesChecker: Checker {
     switch entry.command {
     case .cancel(let cancel):
       return cancelEnds[cancel.account]?.contains(outcome) == true ? nil : "no cancel of its account has ended so"
-    case .order where !hadFirstRules, .list: return "the book has no copy of it"
+    case .order where !hadFirstRules, .list, .replace: return "the book has no copy of it"
     case .amend(let amend) where outcome != .rejected(.sealed):
       let orders = renamedOrders[.order(amend.account, amend.newClientOrderID), default: []]
       return orders.contains { outcome == .rejected(.repeated, $0) } ? nil : "it is void"

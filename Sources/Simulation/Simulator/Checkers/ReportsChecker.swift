@@ -30,7 +30,8 @@ struct ReportsChecker: Checker {
   private var ignored: [Set<Dot>]
   /// Maps a void order to its first resubmission that became final. Used only for lookups.
   private var again: [Dot: Dot] = [:]
-  /// The rejection of each final transfer, change, cancel-after and list, or nil if it took effect. Looked up only.
+  /// The rejection of each final transfer, change, cancel-after, list and replacement, or nil if it took effect.
+  /// Looked up only.
   private var outcomeByEntry: [Dot: RejectCause?] = [:]
 
   init(nodes: Int) {
@@ -57,7 +58,9 @@ struct ReportsChecker: Checker {
   mutating func followed(_ entries: [Acknowledged], _ node: SimulatedNode, _ world: Simulation) {
     for entry in entries {
       switch entry.command {
-      case .order, .transfer, .change, .cancelAfter, .rememberIDs, .lockPayouts, .reconcile, .account, .list: break
+      case .order, .transfer, .change, .cancelAfter, .rememberIDs, .lockPayouts, .reconcile, .account, .list,
+        .replace:
+        break
       case .instrument, .cancel, .amend, .cancelAll, .tick, .adoptRules: continue
       }
       if node.damage == nil, !node.forkedOrigins.contains(entry.dot.origin) {
@@ -97,6 +100,7 @@ struct ReportsChecker: Checker {
     if item.entry.command?.isLoggedOnce == true || !item.listed.isEmpty {
       outcomeByEntry.updateValue(item.rejection, forKey: item.dot)
     }
+    if let first = item.replacing?.dot { outcomeByEntry.updateValue(item.rejection(of: first), forKey: first) }
     // `ConservationChecker` reports mistakes in the events themselves.
     try? tracker.follow(item.entry.command, at: item.dot, stamp: item.entry.stamp, item.events)
     return nil

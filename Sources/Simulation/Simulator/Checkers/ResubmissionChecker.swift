@@ -5,11 +5,12 @@ import Primitives
 
 /// Checks that void commands are resubmitted, and that a resubmission never defeats a cancel.
 ///
-/// - Every accepted order, order list and cancel that became void is resubmitted unchanged, unless its node has lost
-///   data.
+/// - Every accepted order, order list, replacement and cancel that became void is resubmitted unchanged, unless its
+///   node has lost data.
 /// - No resubmitted order takes effect after a cancel of its order id, however long ago that cancel was. Any other
 ///   cancel of an order or a list counts for as long as the book remembers client order ids.
-/// - No resubmitted order takes effect ahead of its own void cancel, or after a later cancel-all of its account.
+/// - No resubmitted order takes effect ahead of its own void cancel, or after a later cancel-all of its account. A void
+///   replacement of it counts as a cancel, unless the book has rejected that for another cause than `sealed`.
 ///
 /// A log that ends under protocol version 1 has a weaker guarantee: only cancels, and limit orders that may still rest,
 /// are resubmitted. The checker uses only the answers that clients received and the final entries. It does not reuse
@@ -24,8 +25,10 @@ struct ResubmissionChecker: Checker {
 
   /// The newest second at which a name was cancelled, by final cancels that were accepted. Looked up only, as below.
   private var cancelled: [Name: UInt64] = [:]
-  /// The original ids of final orders and lists.
+  /// The original ids of final orders, lists and replacements.
   private var orderDots: Set<Dot> = []
+  /// Why the book has rejected the first copy of each void replacement.
+  private var causeByReplacement: [Dot: RejectCause] = [:]
   /// The names of final cancels, accepted or not. Any node may have logged them.
   private var cancels: Set<Name> = []
   /// Final cancel-alls that carry their original timestamp.
@@ -60,9 +63,14 @@ struct ResubmissionChecker: Checker {
     switch item.entry.command {
     case .order(let order)?:
       if !hasRules4 { forgetCancel(liftedBy: order, item) }
+      if let (dot, copy) = item.replacing, !copy.firstDot.isNone, causeByReplacement[copy.firstDot] == nil {
+        causeByReplacement[copy.firstDot] = item.rejection(of: dot)
+      }
       return follow(order, item.dot, item.events, item.entry.stamp, world)
     case .list(let list)?:
       return follow(list, item, world)
+    case .replace(let replacement)?:
+      return follow(replacement, item.dot, world)
     case .cancel(let cancel)?:
       follow(cancel, item.events, item.entry.stamp)
     case .cancelAll(let all)?:
@@ -92,6 +100,20 @@ struct ResubmissionChecker: Checker {
       if case .rejected(_, let reason, _) = event { isRefused = reason != .unknownOrder || cancel.targetsID }
     }
     if !isRefused { cancelled[name] = stamp.second }
+  }
+
+  private mutating func follow(_ copy: Replacement, _ dot: Dot, _ world: Simulation) -> String? {
+    guard !copy.firstDot.isNone else { return nil }
+    orderDots.insert(copy.firstDot)
+    guard world.views.isVoid(copy.firstDot) else { return "\(dot) resubmits \(copy.firstDot), which is not void" }
+    guard let void = sentByDot[copy.firstDot], !world.isForked(dot.origin) else { return nil }
+    // Its node chooses the timestamp of the target again.
+    if case .replace(let original) = void.command, original.cancel.account == copy.cancel.account,
+      original.cancel.target == copy.cancel.target
+    {
+      return nil
+    }
+    return "\(dot) is resubmitted as \(copy), but was \(void.command)"
   }
 
   /// A cancel of any name of a list or of its orders cancels them all, also if it comes first.
@@ -162,6 +184,11 @@ struct ResubmissionChecker: Checker {
       switch later.command {
       case .cancel(let cancel) where cancel.account == order.account && names.dropFirst().contains(cancel.target):
         return "before its cancel \(later.dot)"
+      case .replace(let replacement):
+        let cancel = replacement.cancel
+        guard cancel.account == order.account, names.dropFirst().contains(cancel.target) else { continue }
+        guard let cause = causeByReplacement[later.dot] else { return "before its replacement \(later.dot)" }
+        if cause == .sealed { return "although its void replacement \(later.dot) must cancel it" }
       case .cancelAll(let all) where isCovered(by: all) && !endedUnderFirstRules.contains(void.dot.origin):
         return "before the cancel-all \(later.dot)"
       default: continue
@@ -213,7 +240,7 @@ struct ResubmissionChecker: Checker {
       let isOver = order.timeInForce == .goodTillDate && order.expiry <= newest
       order.voidAge = newest.value - min(newest.value, void.stamp.value)
       return order.isResubmittable && !isOver && order.cancellableSince(at: newest) != nil
-    case .list: return !orderDots.contains(void.dot)
+    case .list, .replace: return !orderDots.contains(void.dot)
     case .cancel(let cancel):
       return !cancels.contains(Name(account: cancel.account, reference: cancel.target))
     case .cancelAll(let all):

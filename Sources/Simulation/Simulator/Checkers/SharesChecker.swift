@@ -13,7 +13,9 @@ struct SharesChecker: Checker {
     guard let usage = world.hostility?.usage, let reason = item.rejection else { return nil }
     var isWrong = [.tooManyCancelAfters, .tooManyTransfers].contains(reason)
     if case .order(let order)? = item.entry.command, !HostileCustomer.owns(order.account) {
-      if reason == .sealed { isWrong = !maySeal(order, at: item.entry.stamp, usage) }
+      // The book seals every void replacement, with or without a flood.
+      let isOfVoidReplacement = item.replacing?.replacement.firstDot.isNone == false
+      if reason == .sealed { isWrong = !isOfVoidReplacement && !maySeal(order, at: item.entry.stamp, usage) }
       // An operator's cap gives the same reason.
       if reason == .tooManyOrders, !world.profile.hasControls {
         let stops = sent(by: Int(order.account.value) - 1, world) {

@@ -1,14 +1,14 @@
 import OrderBook
 import Primitives
 
-/// Checks that an accepted stop order is never lost without a valid cause, under protocol version 5.
+/// Checks that an accepted stop order is never lost without a valid cause, from protocol version 5 on.
 ///
 /// A stop may close only because:
 /// - it has traded, or the other leg of its list has traded or triggered;
 /// - the book is empty, or its account's balance is used up;
 /// - its time in force or self-trade prevention requires it;
 /// - the working order of its list has closed without being filled;
-/// - its owner or an admin has cancelled it.
+/// - its owner or an admin has cancelled it, or its owner has replaced it.
 ///
 /// A stop's quantity shrinks no more than its working order's fills and the account's balance require.
 ///

@@ -32,6 +32,7 @@ struct VersionsChecker: Checker {
 
 extension EngineCommand {
   fileprivate var rulesMin: Rules {
-    needsBudgets ? .budgets : needsShares ? .shares : isOfFirstRules ? .first : .writers
+    if needsVersion6 { return .version6 }
+    return needsBudgets ? .budgets : needsShares ? .shares : isOfFirstRules ? .first : .writers
   }
 }

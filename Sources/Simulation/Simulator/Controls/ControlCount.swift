@@ -38,7 +38,7 @@ extension Simulation {
   package var controlCounts: [ControlCount: Int] {
     var counts: [ControlCount: Int] = [:]
     for item in history.entries {
-      for event in item.events {
+      for event in item.countedEvents {
         if let count = ControlCount(event, of: item.entry.command) { counts[count, default: 0] += 1 }
       }
     }

@@ -30,6 +30,10 @@ struct ShareUsage {
       }
       if !order.firstDot.isNone { nameStamps[order.account, default: []].append(stamp) }
       use(.client(order.clientOrderID), order.account, stamp)
+      // A void replacement may leave a cancel that waits for its old order.
+      if let copy = item.replacing?.replacement, !copy.firstDot.isNone, copy.cancel.targetStamp == .zero {
+        cancelStamps[order.account, default: []].append(stamp)
+      }
     case .list(let list)?:
       // Count the list's client id and original entry id, and its orders' ids if it is a duplicate.
       nameStamps[list.account, default: []] += Array(repeating: stamp, count: 2 + item.placed.count)

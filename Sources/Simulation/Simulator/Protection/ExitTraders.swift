@@ -44,11 +44,12 @@ struct ExitTraders {
     (trader, side) = (AccountID(trader.value + 1), pick([.buy, .sell]))
     commands += deposit(Self.positionLots, toPayFor: side.opposite, trader, instrument)
     for side in Side.allCases { commands += deposit(100, toPayFor: side, Self.stranger, instrument) }
+    if trader.value % 4 == 0 { commands += stallAndWake(byTerms: trader.value % 8 == 0, now) }
     commands += [openTerms(), making(1, away: 0), taking(away: 0)]
     commands += [making(1, away: 2), making(1, away: 4), making(2, away: 6), making(10, away: 16)]
     let (entry, stop) = (named(order(trader, side.opposite, Self.positionLots, away: 0), now), named(stopLoss(), now))
     commands += position(entry, stop, instrument) + [taking(away: 4)]
-    // Another trade wakes the stop if it has stalled.
+    // In protocol version 5, another trade wakes the stop if it has stalled.
     if generator.chance(2, of: 3) { commands += [making(20, away: 8), taking(away: 8)] }
     commands.append(amend(stop, ticks: ticks(pick([8, 16])), lots: nil))
     return Request(commands: commands, isRepeatable: false)
@@ -68,6 +69,21 @@ struct ExitTraders {
     let list = generator.chance(1, of: 4) ? OrderList(.oto, [entry, stop]) : OrderList(.otoco, [entry, target, stop])
     let reduction = generator.chance(1, of: 3) ? [amend(entry, ticks: nil, lots: pick([1, 5, 6]))] : []
     return list.commands + reduction + [terms, fill]
+  }
+
+  /// Stalls a stop behind an order whose price is too good for the band. In protocol version 6, the entry that removes
+  /// the band or that order wakes the stop.
+  private mutating func stallAndWake(byTerms: Bool, _ now: UInt64) -> [EngineCommand] {
+    let blocker = named(order(Self.stranger, side.opposite, 1, away: -16), now)
+    var narrowing = InstrumentChange(instrument: market)
+    narrowing.terms.setBands(width: Multiplier(millionths: 10_000))
+    var stop = order(Self.stranger, side, 1, away: 0)
+    (stop.type, stop.stopPriceTicks) = (.stopLimit, ticks(0))
+    let cancel = EngineCommand.cancel(Cancel(account: Self.stranger, target: .client(blocker.clientOrderID)))
+    return [
+      openTerms(), making(1, away: 0), taking(away: 0), .order(blocker), .change(narrowing), .order(stop),
+      byTerms ? openTerms() : cancel, .cancelAll(CancelAll(account: Self.stranger)),
+    ]
   }
 
   // MARK: Terms and money

@@ -46,6 +46,7 @@ public struct EntryText: Sendable {
     case .command(.order): "order"
     case .command(.list): "list"
     case .command(.cancel): "cancel"
+    case .command(.replace): "replace"
     case .command(.amend): "amend"
     case .command(.cancelAll): "cancel-all"
     case .command(.transfer): "transfer"
@@ -89,6 +90,7 @@ public struct EntryText: Sendable {
       [stamp, "client time \(order.clientTimeMilliseconds)", "instrument \(order.instrument)"]
     case .command(.list(let list)): [stamp, "client time \(list.clientTimeMilliseconds)"]
     case .command(.cancel(let cancel)): [stamp, "target stamp \(cancel.targetStamp)"]
+    case .command(.replace(let first)): [stamp, "target stamp \(first.cancel.targetStamp)"]
     case .command(.amend(let amend)): [stamp, "target stamp \(amend.targetStamp)"]
     case .command(.cancelAll(let all)): [stamp, "instrument \(all.instrument)"]
     case .checkpoint(let attestation):
@@ -106,6 +108,9 @@ public struct EntryText: Sendable {
     case .order(let order): describe(order)
     case .list(let list): Self.describe(list)
     case .cancel(let cancel): "cancel \(name(cancel.target)), account \(cancel.account)"
+    case .replace(let first):
+      "replace \(name(first.cancel.target)) with the next order, account \(first.cancel.account)"
+        + (first.firstDot.isNone ? "" : ", sent again for \(first.firstDot)")
     case .amend(let amend): describe(amend, instrument)
     case .cancelAll(let all):
       "cancel all of account \(all.account)" + (all.instrument.isNone ? "" : " in \(symbol(all.instrument))")
@@ -123,6 +128,7 @@ public struct EntryText: Sendable {
     case .tick: "tick: something is due"
     case .adoptRules(.shares): "follow rules 4 from here on"
     case .adoptRules(.budgets(let budget)): "follow rules 5 from here on, with a budget of \(budget.stepsMax) steps"
+    case .adoptRules(.version6(let budget)): "follow rules 6 from here on, with a budget of \(budget.stepsMax) steps"
     case .account(let change): Self.describe(change)
     }
   }

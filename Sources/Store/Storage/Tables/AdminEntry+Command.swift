@@ -24,7 +24,7 @@ extension AdminEntry {
       action = "reconcile"
       add("since-ms", incident.since.milliseconds)
       add("through-ms", incident.through.milliseconds)
-    case .order, .cancel, .amend, .cancelAll, .cancelAfter, .tick, .adoptRules, .list, .lockPayouts:
+    case .order, .cancel, .amend, .cancelAll, .cancelAfter, .tick, .adoptRules, .list, .lockPayouts, .replace:
       preconditionFailure("these take no author")
     }
   }

@@ -61,7 +61,9 @@ extension TableWriter {
     case .account(let change):
       try insert(sharesSince: stamp)
       try writeTerms(change)
-    case .instrument, .order, .cancel, .amend, .cancelAll, .tick, .rememberIDs, .lockPayouts, .reconcile, .list: break
+    case .instrument, .order, .cancel, .amend, .cancelAll, .tick, .rememberIDs, .lockPayouts, .reconcile, .list,
+      .replace:
+      break
     }
   }
 

@@ -220,6 +220,7 @@ public final class TableWriter {
     case .command(.account(let change)): (.change, change.account, .dot(.none))
     case .command(.cancelAfter(let after)): (.cancelAfter, after.account, .dot(.none))
     case .command(.list(let list)): (.list, list.account, .client(list.clientID))
+    case .command(.replace(let first)): (.cancel, first.cancel.account, first.cancel.target)
     case .command(.instrument), .command(.order), .command(.tick), .command(.adoptRules), .fill, .checkpoint:
       (.instrument, AccountID(0), .dot(.none))
     }

@@ -180,7 +180,8 @@ extension StoreSchema {
   }
 
   static func name<Reason: CaseIterable & RawRepresentable<UInt8>>(_ column: String, _: Reason.Type) -> String {
-    "CASE \(column) " + Reason.allCases.map { "WHEN \($0.rawValue) THEN '\($0)' " }.joined() + "END"
+    // No spaces around the names, so that the view of orders fits its page.
+    "CASE \(column) " + Reason.allCases.map { "WHEN \($0.rawValue) THEN'\($0)'" }.joined() + "END"
   }
 
   private static let readableAdminSQL = """

@@ -55,7 +55,8 @@ actor FIXTrader {
     return sent
   }
 
-  private func messages() -> [Message] {
+  /// All that the session has received.
+  func messages() -> [Message] {
     var fields = (unread + String(decoding: connection.bytesNow() ?? [], as: UTF8.self)).components(
       separatedBy: "\u{1}")
     unread = fields.removeLast()

@@ -53,7 +53,7 @@ struct Seeds {
     switch target.name {
     case "batch": golden
     case "command": commands.map(Self.encode)
-    case "ledger": (commands + [Self.trading, Self.protecting, Self.queueing]).map(Self.encode)
+    case "ledger": (commands + [Self.trading, Self.protecting, Self.queueing, Self.replacing]).map(Self.encode)
     case "peer": (peerMessages + writerMessages).map { [$0.frameType] + $0.body } + archiveFrames
     case "snapshot": snapshotParts
     // A batch of one byte, the end of a log, and a record.
@@ -194,7 +194,7 @@ extension Seeds {
       engine.write(to: &out)
       parts.append([0] + out.finish().flatMap { $0 })
     }
-    for run in [Self.trading, Self.protecting, Self.queueing] {
+    for run in [Self.trading, Self.protecting, Self.queueing, Self.replacing] {
       parts.append([0] + LedgerChecks.bytes(of: LedgerChecks.engine(after: run)))
     }
     var list = CheckpointList()
@@ -241,6 +241,26 @@ extension Seeds {
     let (bid, stop) = (order(.buy, lots: 5), order(.sell, lots: 10, stop: 100))
     let budget = StepBudget(slicedSteps: 1, stepsMax: 1)
     return [.adoptRules(.budgets(budget)), bid, bid, bid, stop, stop, order(.sell, lots: 5), .tick]
+  }
+
+  /// Likewise: replacements that succeed, are rejected and are void, and the first entry of one more.
+  private static var replacing: [EngineCommand] {
+    func dot(_ sequence: UInt64) -> Dot { Dot(origin: OriginIndex(0), sequence: sequence) }
+    func bid(lots: Int64) -> Order {
+      Order(instrument: dot(1), account: AccountID(7), side: .buy, priceTicks: 100, quantityLots: lots)
+    }
+    func replacement(of sequence: UInt64) -> Replacement {
+      Replacement(Cancel(account: AccountID(7), target: .dot(dot(sequence))))
+    }
+    var (void, copy) = (replacement(of: 9), bid(lots: 7))
+    (void.firstDot, copy.firstDot) = (
+      Dot(origin: OriginIndex(9), sequence: 5), Dot(origin: OriginIndex(9), sequence: 6)
+    )
+    let groups: [[EngineCommand]] = [
+      [.adoptRules(.newest), .order(bid(lots: 5))], replacement(of: 7).commands(placing: bid(lots: 6)),
+      replacement(of: 9).commands(placing: bid(lots: 0)), void.commands(placing: copy), [.replace(replacement(of: 9))],
+    ]
+    return Array(groups.joined())
   }
 
   /// Likewise: a trailing stop, a list of each kind, trades that move and release them, and half of one more list.

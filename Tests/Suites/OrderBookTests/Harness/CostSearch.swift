@@ -12,6 +12,8 @@ struct CostSearch {
     var spreadTicks: Int64
     /// Each order is the working one of a list that holds this one.
     var held: Order?
+    /// Each order replaces a bid that is placed just before it.
+    var replaces = false
   }
 
   /// The highest cost of any single entry of a plan.
@@ -28,8 +30,13 @@ struct CostSearch {
   private static let workPerStop = 4
   private var generator: SeededGenerator
   private let budget: StepBudget
+  private let isVersion6: Bool
 
-  init(seed: UInt64, _ budget: StepBudget) { (generator, self.budget) = (SeededGenerator(seed: seed), budget) }
+  var rules: BookRules { isVersion6 ? .version6(budget) : .budgets(budget) }
+
+  init(seed: UInt64, _ budget: StepBudget, isVersion6: Bool = false) {
+    (generator, self.budget, self.isVersion6) = (SeededGenerator(seed: seed), budget, isVersion6)
+  }
 
   mutating func worstPlan(by measure: KeyPath<Cost, Int>, attempts: Int) -> [Run] {
     var (worst, most) = ((0..<6).map { _ in run() }, 0)
@@ -39,7 +46,7 @@ struct CostSearch {
         plan.remove(at: generator.pick(0...plan.count - 1))
         plan.insert(run(), at: generator.pick(0...plan.count))
       }
-      let cost = Self.cost(of: plan, under: .budgets(budget))[keyPath: measure]
+      let cost = Self.cost(of: plan, under: rules)[keyPath: measure]
       if cost >= most { (worst, most) = (plan, cost) }
     }
     return worst
@@ -50,7 +57,8 @@ struct CostSearch {
     var most = Cost()
     venue.apply(.instrument(Instrument(symbol: Symbol("A")!)))
     venue.apply(.adoptRules(rules))
-    for command in plan.flatMap(commands) + [.tick] {
+    let all = plan.reduce(into: [EngineCommand]()) { $0 += commands(of: $1, after: 2 + $0.count) }
+    for command in all + [.tick] {
       let before = (work: venue.engine.work, looks: venue.engine.lookedAt, queued: venue.engine.queuedOrders)
       venue.apply(command)
       let events = venue.events
@@ -62,11 +70,17 @@ struct CostSearch {
     return most
   }
 
-  private static func commands(of run: Run) -> [EngineCommand] {
-    (0..<Int64(run.count)).flatMap { place in
+  /// - Parameter entries: how many come before the run.
+  private static func commands(of run: Run, after entries: Int) -> [EngineCommand] {
+    (0..<Int64(run.count)).flatMap { place -> [EngineCommand] in
       var order = run.order
       if order.priceTicks != 0 { order.priceTicks += place * run.spreadTicks }
       if order.stopPriceTicks != 0 { order.stopPriceTicks += place * run.spreadTicks }
+      if run.replaces {
+        let bid = Order(instrument: instrument, account: order.account, side: .buy, priceTicks: 1, quantityLots: 1)
+        let old = Dot(origin: instrument.origin, sequence: UInt64(entries + 1) + 3 * UInt64(place))
+        return [.order(bid)] + Replacement(Cancel(account: order.account, target: .dot(old))).commands(placing: order)
+      }
       return run.held.map { OrderList(.oto, [order, $0]).commands } ?? [.order(order)]
     }
   }
@@ -77,7 +91,8 @@ struct CostSearch {
     let first = order()
     return Run(
       order: first, count: one(of: 1, 3, 10 * budget.stepsMax), spreadTicks: one(of: 0, 0, 1, -1),
-      held: first.type == .limit && generator.chance(1, of: 4) ? order() : nil)
+      held: first.type == .limit && generator.chance(1, of: 4) ? order() : nil,
+      replaces: isVersion6 && generator.chance(1, of: 3))
   }
 
   private mutating func order() -> Order {

@@ -11,6 +11,8 @@ struct EngineState: Equatable {
   }
   var restingOrders: Int
   var waitingStops: Int
+  var stalledStops: Int
+  var version6Since: Stamp?
   var tombstones: Int
   var instruments: [Dot]
   var lastTrades: [Int64?]
@@ -25,15 +27,16 @@ struct EngineState: Equatable {
   var audits: [AssetAudit]
   var transfers: Int
   var deadlines: [Deadline]
-  var listParts: [UInt8]
+  var pendingEntries: [UInt8]
 
   init(_ engine: inout MatchingEngine) {
     restingOrders = engine.restingOrders
     waitingStops = engine.waitingStops
+    (stalledStops, version6Since) = (engine.stalledStops, engine.version6Since)
     tombstones = engine.tombstones.count
     instruments = engine.instruments.map(\.dot)
     (listings, balances, audits) = (engine.listings, engine.allBalances, engine.auditFunds())
-    (transfers, deadlines, listParts) = (engine.transferCount, engine.allDeadlines, engine.listPartBytes)
+    (transfers, deadlines, pendingEntries) = (engine.transferCount, engine.allDeadlines, engine.pendingEntryBytes)
     lastTrades = []
     sides = []
     for dot in instruments {

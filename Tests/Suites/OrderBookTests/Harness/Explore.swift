@@ -142,7 +142,7 @@ extension EngineCommand {
       }
     case .cancelAll(let all): return [.cancelAll(CancelAll(account: all.account))]
     case .instrument, .cancel, .transfer, .change, .cancelAfter, .tick, .rememberIDs, .lockPayouts, .reconcile,
-      .adoptRules, .account, .list:
+      .adoptRules, .account, .list, .replace:
       return []
     }
   }

@@ -58,6 +58,8 @@ struct FlowProfile: Sendable, CustomTestStringConvertible {
   var withBudgets = false
   /// `StopsFlow` adopts rules 5, and aims at stops and brackets. It needs `lists`.
   var endangersStops = false
+  /// `Version6Flow` adopts protocol version 6, and aims at what that changes. It needs `lists`.
+  var withVersion6 = false
 
   var testDescription: String { name }
 
@@ -202,6 +204,13 @@ struct FlowProfile: Sendable, CustomTestStringConvertible {
     profile.lists = 80
     profile.money?.changes = 8
     profile.money?.cancelAfters = 2
+    return profile
+  }
+
+  /// Replacements, long queues and blocked stops among cascades, void lists, money and huge prices.
+  static let version6 = ([cascades, listNames] + endangered.dropFirst()).map { plain in
+    var profile = plain
+    (profile.name, profile.withVersion6) = ("\(plain.name) in version 6", true)
     return profile
   }
 

@@ -46,6 +46,7 @@ extension MatchingEngine {
     try ensure(seen.resting == restingOrders && seen.waiting == waitingStops, "orders are lost")
     try ensure(orders.count >= found && triggered.count == 0 && dueExitLots.isEmpty, "slots are lost")
     try ensure(seen.queued == queuedOrders, "queued orders are miscounted")
+    try ensure(seen.stalled == stalledStops, "stalled stops are miscounted")
     try ensure(accounts.groups.count <= 2 * found, "the index of accounts keeps empty groups")
     try ladder.pages.check()
     try stops.pages.check()
@@ -59,7 +60,7 @@ extension MatchingEngine {
       try ensure(orders.terms.count == seen.terms, "terms of removed orders are kept after settling")
       try ensure(formerListings.count == 0, "former listings are kept after settling")
       try ensure(formerTurns.count == 0, "former turns are kept after settling")
-      try ensure(formerParts.count == 0, "former list parts are kept after settling")
+      try ensure(formerPending.count == 0, "former pending entries are kept after settling")
       try ensure(extremes.count == seen.groups.count, "groups of no open stop are kept after settling")
       try ids.check { Int($0) < seen.references.count ? seen.references[Int($0)] : 0 }
     }
@@ -72,6 +73,7 @@ extension MatchingEngine {
     var terms = 0
     var expiring = 0
     var queued = 0
+    var stalled = 0
     /// By client order id record, how many orders name it.
     var references: [UInt32] = []
     /// Those of open stops, and those into which they were merged.
@@ -184,6 +186,7 @@ extension MatchingEngine {
     while group != noSlot, seen.groups.insert(group).inserted { group = extremes[group].parent }
     if order.isWaiting {
       let (queue, protection) = (queue(ofWaiting: slot), terms.protection)
+      if queue == .stalled { seen.stalled += 1 }
       let isPlaced =
         switch queue {
         case .held: protection.role?.isHeldAtFirst == true

@@ -30,6 +30,7 @@ struct RandomFlow {
   private var controls: ControlsFlow?
   private var protection: ProtectionFlow?
   private var stops: StopsFlow?
+  private var version6: Version6Flow?
   /// The newest orders, and the newest that show less than they have or wait.
   private var placed: [(dot: Dot, order: Order)] = []
   private var special: [(dot: Dot, order: Order)] = []
@@ -44,6 +45,7 @@ struct RandomFlow {
     if profile.withControls { controls = ControlsFlow(seed: seed) }
     if profile.lists > 0 { protection = ProtectionFlow(seed: seed, profile) }
     if profile.endangersStops { stops = StopsFlow(seed: seed) }
+    if profile.withVersion6 { version6 = Version6Flow(seed: seed) }
   }
 
   mutating func entries(_ count: Int) -> [Entry] { (0..<count).map { _ in next() } }
@@ -54,6 +56,7 @@ struct RandomFlow {
     let dot = Dot(origin: OriginIndex(UInt32(origin)), sequence: sequences[origin])
     let entry = Entry(command: command(dot), dot: dot, stamp: stamp)
     stops?.follow(entry)
+    version6?.follow(entry)
     return entry
   }
 
@@ -90,6 +93,7 @@ struct RandomFlow {
 
   private mutating func command(_ dot: Dot) -> EngineCommand? {
     if let command = protection?.continueList(of: origin) { return command }
+    if let rules = version6?.dueRules() { return .adoptRules(rules) }
     if profile.withBudgets, happens(40) {
       let budget = StepBudget(
         slicedSteps: generator.pick(0...4), stepsMax: [1, 1, 2, 2, 3, 4, 8][generator.pick(0...6)])
@@ -111,6 +115,7 @@ struct RandomFlow {
     if profile.idLimits > 0, happens(profile.idLimits) {
       return .rememberIDs(atMost: [0, 1, 2, 3, 5, 8, 20, 10_000_000, 10_000_001][generator.pick(0...8)])
     }
+    if let aimed = version6Commands(dot), let command = protection?.begin(aimed, at: origin) { return command }
     if let aimed = stops?.commands(), let command = protection?.begin(aimed, at: origin) { return command }
     if protection != nil {
       let (instrument, account) = (instrument(), account())
@@ -135,6 +140,12 @@ struct RandomFlow {
       return .cancelAll(all)
     }
     return nil
+  }
+
+  private mutating func version6Commands(_ dot: Dot) -> [EngineCommand]? {
+    guard version6?.wantsReplacement() == true else { return version6?.commands() }
+    let new = order(Dot(origin: dot.origin, sequence: dot.sequence + 1))
+    return version6?.replacement(placing: new, at: dot, stamp)
   }
 
   // MARK: Values

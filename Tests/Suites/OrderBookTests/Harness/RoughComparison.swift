@@ -25,6 +25,11 @@ struct RoughComparison: ~Copyable {
     /// Audits in steps during which the sums have changed.
     var audits = 0
     var branches: [StopBranch: Int] = [:]
+    var version6Entries = 0
+    var version6Branches: [Version6Branch: Int] = [:]
+    /// Between the two entries of a replacement.
+    var rollbacksInReplacement = 0
+    var restartsInReplacement = 0
   }
 
   private var engine: MatchingEngine
@@ -44,12 +49,14 @@ struct RoughComparison: ~Copyable {
     for (position, entry) in entries.enumerated() {
       if run.generator.chance(1, of: 25) {
         tally.rollbacks += 1
+        if run.isInReplacement { tally.rollbacksInReplacement += 1 }
         if let text = run.detour(entries[position...]) { return "after a rollback before \(entry.dot): \(text)" }
       }
       if let text = run.apply(entry, &tally) { return "\(entry): \(text)" }
       if let text = run.writeSlice(&tally) { return "after \(entry.dot): \(text)" }
       if run.generator.chance(1, of: 100) || position == entries.count - 1 {
         tally.restarts += 1
+        if run.isInReplacement { tally.restartsInReplacement += 1 }
         if let text = run.restart() { return "a restart after \(entry.dot): \(text)" }
       }
     }
@@ -57,8 +64,11 @@ struct RoughComparison: ~Copyable {
     tally.interrupted += run.oracle.tally.interrupted
     tally.unsliced += run.oracle.tally.unsliced
     tally.branches.merge(run.oracle.tally.branches, uniquingKeysWith: +)
+    tally.version6Branches.merge(run.oracle.tally.version6Branches, uniquingKeysWith: +)
     return run.differenceInOneBatch(entries)
   }
+
+  private var isInReplacement: Bool { oracle.pending.contains { $0.replacement != nil } }
 
   /// A replica applies runs of packed entries, and looks ahead in them.
   private func differenceInOneBatch(_ entries: [Entry]) -> String? {
@@ -97,6 +107,7 @@ struct RoughComparison: ~Copyable {
     let (events, expected) = (tape.all, oracle.apply(entry.command, at: entry.dot, stamp: entry.stamp))
     if events != expected { return "gave \(events), the oracle \(expected)" }
     tally.entries += 1
+    if oracle.hasVersion6 { tally.version6Entries += 1 }
     for case .filled in events { tally.fills += 1 }
     for case .triggered in events { tally.triggered += 1 }
     for case .released in events { tally.released += 1 }

@@ -41,6 +41,8 @@ struct FieldDamage: Sendable, CustomStringConvertible {
       Self("MatchingEngine.waitingCount") { flip(&$0.$waitingCount.raw) },
       Self("MatchingEngine.queuedOrders") { flip(&$0.$queuedOrders.raw) },
       Self("MatchingEngine.budgetsAdoption") { flip(&$0.$budgetsAdoption.raw) },
+      Self("MatchingEngine.version6Adoption") { flip(&$0.$version6Adoption.raw) },
+      Self("MatchingEngine.stalledStops") { flip(&$0.$stalledStops.raw) },
       Self("MatchingEngine.lostBeforeSecond") { flip(&$0.$lostBeforeSecond.raw) },
       Self("MatchingEngine.hasSeenLists") { flip(&$0.hasSeenLists) },
       Self("AccountIndex.isKept") { flip(&$0.accounts.isKept) }, Self("ExpiryQueue.next") { flip(&$0.expiries.next) },
@@ -249,13 +251,27 @@ struct FieldDamage: Sendable, CustomStringConvertible {
   }
 
   private static var pending: [FieldDamage] {
-    fields(
-      of: "ListPart",
-      [
-        "order": \ListPart.order.quantityLots, "order id": \.order.clientOrderID, "order side": \.order.side,
-        "dot": \.dot, "stamp": \.stamp, "isCancelled": \.isCancelled,
-      ]
-    ) { $1(&$0.$listParts.raw[0]) }
+    var all = fields(
+      of: "PendingEntry", ["dot": \PendingEntry.dot, "stamp": \.stamp, "isCancelled": \.isCancelled]
+    ) { $1(&$0.$pendingEntries.raw[0]) }
+    all += fields(
+      of: "PendingEntry", ["command": \Order.quantityLots, "command id": \.clientOrderID, "command side": \.side]
+    ) { engine, damage in
+      guard var order = engine.pendingEntries[0].order else { return }
+      damage(&order)
+      engine.$pendingEntries.raw[0].command = .order(order)
+    }
+    let ofReplacement: KeyValuePairs<String, PartialKeyPath<Replacement>> = [
+      "command replacement account": \.cancel.account, "command replacement target": \.cancel.target,
+      "command replacement stamp": \.cancel.targetStamp, "command replacement first dot": \.firstDot,
+    ]
+    all += fields(of: "PendingEntry", ofReplacement) { engine, damage in
+      let last = engine.pendingEntries.count - 1
+      guard case .replace(var replacement) = engine.pendingEntries[last].command else { return }
+      damage(&replacement)
+      engine.$pendingEntries.raw[last].command = .replace(replacement)
+    }
+    return all
   }
 }
 

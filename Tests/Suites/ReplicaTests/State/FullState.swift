@@ -2,7 +2,7 @@ import Primitives
 
 @testable import OrderBook
 
-/// Commands that create every kind of state in a book under protocol version 5. Each kind of order has its own account.
+/// Commands that create every kind of state in a book under protocol version 6. Each kind of order has its own account.
 struct FullState {
   enum Owner: UInt64, CaseIterable {
     case plain = 1
@@ -39,16 +39,23 @@ struct FullState {
     OrderList.oto(order(.oto, .buy, 800, id: "pending"), then: order(.oto, .sell, 1_500)).commands[0]
   }
 
+  /// Likewise, the first entry of a replacement.
+  var pendingReplacement: EngineCommand {
+    let target = OrderReference.dot(Dot(origin: OriginIndex(3), sequence: 8))
+    return .replace(Replacement(Cancel(account: Owner.plain.id, target: target, targetStamp: Stamp(4))))
+  }
+
   /// Applies the commands to an engine by itself, a tenth of a second apart.
-  static func engine(rules: BookRules = .budgets(budget), withIncidents: Bool = true) -> MatchingEngine {
+  static func engine(rules: BookRules = .version6(budget), withIncidents: Bool = true) -> MatchingEngine {
     var engine = MatchingEngine()
     var tape = EventTape()
     var stamp = Stamp(milliseconds: 1_700_000_000_000)
+    var origin = OriginIndex(1)
     func apply(_ commands: [EngineCommand]) -> Dot {
       var dot = Dot.none
       for command in commands {
         stamp = Stamp(milliseconds: stamp.milliseconds + 100)
-        dot = Dot(origin: OriginIndex(1), sequence: engine.appliedSequence(OriginIndex(1)) + 1)
+        dot = Dot(origin: origin, sequence: engine.appliedSequence(origin) + 1)
         engine.apply(command, at: dot, stamp: stamp, into: &tape)
       }
       return dot
@@ -56,8 +63,11 @@ struct FullState {
     _ = apply([.adoptRules(rules)])
     if withIncidents { _ = apply(incidents) }
     let state = FullState(milliseconds: stamp.milliseconds, apply: apply)
-    if rules != .shares { state.stallAndReduce(apply: apply) }
+    let isVersion6 = rules == .version6(budget)
+    if rules != .shares { state.stallAndReduce(behindBid: isVersion6, apply: apply) }
     _ = apply([state.pendingOrder])
+    origin = OriginIndex(2)
+    if isVersion6 { _ = apply([state.pendingReplacement]) }
     engine.settle(through: engine.undoMark)
     return exchange(&engine, with: MatchingEngine())
   }
@@ -92,13 +102,19 @@ struct FullState {
   }
 
   /// Leaves a stop that uneven bounds have stalled, and a working order that an amend has reduced.
-  private func stallAndReduce(apply: ([EngineCommand]) -> Dot) {
+  /// - Parameter behindBid: in protocol version 6, only an opposite order beyond the band stalls a stop.
+  private func stallAndReduce(behindBid: Bool, apply: ([EngineCommand]) -> Dot) {
     let instrument = apply([.instrument(Instrument(symbol: Symbol("BANDED")!))])
     var bands = InstrumentChange(instrument: instrument, status: TradingStatus.trading)
     bands.terms[.fillBidDown] = .set(Multiplier(millionths: 950_000)!)
-    var orders = trade(at: 100) + [stop(.trader, .sell, at: 100, limit: 80)]
+    if behindBid { bands.terms[.fillAskUp] = .set(Multiplier(millionths: 1_050_000)!) }
+    var orders = trade(at: 100) + (behindBid ? [order(.trader, .buy, 120)] : [])
+    orders.append(stop(.trader, .sell, at: 100, limit: 80))
     for place in orders.indices { orders[place].instrument = instrument }
-    _ = apply([.change(bands)] + orders.map { .order($0) })
+    var commands = orders.map { EngineCommand.order($0) }
+    // The band would not let the bid rest.
+    commands.insert(.change(bands), at: behindBid ? commands.count - 1 : 0)
+    _ = apply(commands)
     let list = apply(OrderList.oto(order(.trader, .buy, 860), then: order(.trader, .sell, 1_410)).commands)
     let working = OrderReference.dot(ListRole.otoWorking.order(of: list))
     _ = apply([.amend(Amend(account: Owner.trader.id, target: working, priceTicks: nil, quantityLots: 4))])

@@ -9,7 +9,7 @@ enum StateCensus {
     books:BookTable ladder:PriceLadder stops:PriceLadder orders:OrderStore accounts:AccountIndex ids:ClientIDIndex
     lists:NameLists ownLimits:OwnListLimits expiries:ExpiryQueue bounds:Bounds budget:StepBudget ledger:Ledger
     transfers:TransferLog deadlines:Deadlines adoption:Adoption accountTable:AccountTable controls:AccountControls
-    extremes:Extremes listParts:ListPart incidents:IncidentRecord
+    extremes:Extremes pendingEntries:PendingEntry incidents:IncidentRecord
     """,
     "BookTable": "books:Book", "IncidentRecord": "incident:Incident",
     "Book": "instrument:Instrument money:BookMoney terms:TradingTerms trails:Trail turns:Turns",
@@ -55,8 +55,8 @@ enum StateCensus {
   private static let passing = [
     "MatchingEngine": """
     undoLog lastKey settledSecond settledRecords triggered seam passedByAddress vanishedLevels awaited progress lookedAt
-    foreignWork formerTurns formerListings formerLimits formerTerms formerParts undecidedLegs dueExitLots
-    triggerKeys refreshed
+    foreignWork formerTurns formerListings formerLimits formerTerms formerPending undecidedLegs dueExitLots
+    triggerKeys refreshed ownersWork
     """,
     "LevelPages": "changed changeMarks", "ClientIDIndex": "pinnedFrom", "NameLists": "formerNexts withheld",
     "ListRecord": "formerPlace", "Ledger": "formerTotals scan", "BalanceSlot": "formerPlace",

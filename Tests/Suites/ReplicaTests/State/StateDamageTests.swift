@@ -59,7 +59,7 @@ import Testing
 
   @Test func theRepairRestoresIt() throws {
     let cluster = try VirtualCluster(
-      nodes: 3, seed: 1, scrubMicroseconds: 20_000, rules: .budgets, stepBudget: FullState.budget)
+      nodes: 3, seed: 1, scrubMicroseconds: 20_000, rules: .version6, stepBudget: FullState.budget)
     let (healthy, victim) = (cluster.nodes[0], cluster.nodes[2])
     func apply(_ commands: [EngineCommand]) -> Dot {
       cluster.submit(commands, to: 0)
@@ -71,7 +71,9 @@ import Testing
     let state = FullState(milliseconds: cluster.now(healthy).wallMilliseconds, apply: apply)
     for (number, damage) in zip(UInt64(1)..., FieldDamage.all) {
       try #require(cluster.rest())
-      if damage.field.hasPrefix("ListPart.") { _ = apply([state.pendingOrder]) }
+      if damage.field.hasPrefix("PendingEntry.") {
+        _ = apply([damage.description.contains("replacement") ? state.pendingReplacement : state.pendingOrder])
+      }
       _ = victim.replica.bookHash()
       damage.apply(&victim.replica.orderedLog.engine)
       for _ in 0..<500 where victim.replica.findings[number]?.state != .repaired { cluster.run(milliseconds: 10) }
@@ -139,8 +141,11 @@ import Testing
   @Test func snapshotsAndHashesAreTheGoldenOnes() throws {
     var text =
       "# Golden vectors of saved books with every kind of state. Written by StateDamageTests, read by decode.py.\n"
-    let newest = BookRules.budgets(FullState.budget)
-    for (name, rules) in [("rules 5", newest), ("rules 4", .shares), ("rules 5, incidents", newest)] {
+    let books: KeyValuePairs<String, BookRules> = [
+      "rules 5": .budgets(FullState.budget), "rules 4": .shares, "rules 5, incidents": .budgets(FullState.budget),
+      "rules 6": .version6(FullState.budget),
+    ]
+    for (name, rules) in books {
       var engine = FullState.engine(rules: rules, withIncidents: name.hasSuffix("incidents"))
       let digits = engine.savedBytes.map { String(format: "%02x", $0) }
       let lines = stride(from: 0, to: digits.count, by: 56).map { digits[$0...].prefix(56).joined() }
