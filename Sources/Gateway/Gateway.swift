@@ -61,12 +61,14 @@ package actor Gateway {
 
     let orders = OrderRoutes(sessions, admission, credit, repeats, marketData, access)
     let cancels = CancelRoutes(sessions, finder, marketData, access)
-    let previews = PreviewRoutes(sessions, freshness, admission, credit, repeats, marketData, access)
+    let previews = PreviewRoutes(sessions, freshness, admission, repeats, marketData)
+    let twoSteps = TwoStepReplace(orders, cancels, previews, freshness, admission)
+    let replacements = ReplaceRoutes(orders, cancels, previews, freshness, admission, repeats, marketData, twoSteps)
     let queries = OrderQueryRoutes(sessions, freshness, finder, marketData)
     router = Router(
       access: access, freshness: freshness, marketData: marketData, orders: orders,
       lists: ListRoutes(sessions, admission, credit, repeats, marketData), cancels: cancels,
-      replacements: ReplaceRoutes(orders, cancels, previews, admission, marketData), previews: previews,
+      replacements: replacements, previews: previews,
       queries: queries, history: HistoryRoutes(sessions, freshness, marketData),
       accounts: AccountRoutes(sessions, freshness, credit, marketData),
       customers: CustomerRoutes(sessions, freshness, access, catalog),

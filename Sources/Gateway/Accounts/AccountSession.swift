@@ -164,9 +164,8 @@ final class AccountSession: @unchecked Sendable {
     submissions.unanswered.insert(submission)
     monitor.noteBusy(self)
     let end = UInt64(submission.deadlineMilliseconds + SessionMonitor.tickMilliseconds)
-    let commands = submission.list?.commands ?? [submission.command]
     // A closure that captures only one object needs no allocation.
-    lane.submit(commands, for: submission, until: .uptimeNanoseconds(end * 1_000_000)) { [self] in
+    lane.submit(submission.commands, for: submission, until: .uptimeNanoseconds(end * 1_000_000)) { [self] in
       handle($0, unsafeDowncast($1, to: InFlightCommand.self))
     }
   }

@@ -26,6 +26,8 @@ final class InFlightCommand: FinalityWaiter, @unchecked Sendable {
   let command: EngineCommand
   /// If it places a list, `command` is the list's own entry.
   var list: OrderList?
+  /// If it replaces an order, `command` is the new order.
+  var replacement: Replacement?
   /// The instrument that it concerns; nil for a cancel in all of them.
   let symbol: Symbol?
   /// The client's name for a cancel, if it gave one.
@@ -60,12 +62,17 @@ final class InFlightCommand: FinalityWaiter, @unchecked Sendable {
 
   var isAwaited: Bool { waiter != nil }
 
+  /// The entries that the node logs for it.
+  var commands: [EngineCommand] { list?.commands ?? replacement.map { [.replace($0), command] } ?? [command] }
+
   func noteRepeat() { wasSentBefore = true }
 
   /// Keeps the events of a part of its entry, as far as its answer needs them.
   /// - Parameter openOrders: how many the account has left.
   func keep(_ part: AccountEntry, openOrders: Int) {
-    if case .order = command { return events += part.events.lazy.filter { $0.order.dot == part.entry } }
+    if case .order = command, replacement == nil {
+      return events += part.events.lazy.filter { $0.order.dot == part.entry }
+    }
     // Growing would copy them all.
     if case .cancelAll = command, events.isEmpty { events.reserveCapacity(part.events.count + openOrders) }
     events += part.events
@@ -92,9 +99,10 @@ final class InFlightCommand: FinalityWaiter, @unchecked Sendable {
   /// The client order ids that a list's orders have.
   var memberIDs: [ClientOrderID] { list?.orders.map(\.clientOrderID).filter { !$0.isNone } ?? [] }
 
-  /// The orders that it places; none while it is in no log.
+  /// The orders that it places; none while it is in no log. The order of a replacement is shown only once it is final,
+  /// together with the cancel.
   var orders: [AccountOrder] {
-    guard let acceptance, let symbol else { return [] }
+    guard let acceptance, let symbol, replacement == nil else { return [] }
     if case .order(let order) = command { return [AccountOrder(tentative: order, acceptance, symbol)] }
     return list?.tentativeOrders(acceptance, symbol) ?? []
   }

@@ -23,7 +23,9 @@ extension APIError {
   /// A node does not take a command. Nothing has happened.
   static func refused(_ refusal: RequestRefusal) -> APIError {
     if refusal.isOfAccountLimit { return APIError(429, -1015, "Refused: \(refusal.text).", retryAfter: 1) }
-    if [Reconciliation.refusalText, Reconciliation.setBackText].contains(refusal.text) {
+    if refusal.cause == .cancelAfterFired
+      || [Reconciliation.refusalText, Reconciliation.setBackText].contains(refusal.text)
+    {
       return APIError(400, -2010, "Refused: \(refusal.text).")
     }
     return switch refusal.code {

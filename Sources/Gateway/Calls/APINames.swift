@@ -106,6 +106,8 @@ extension RejectCause {
     case .stale: .late
     case .clientTimeAhead: .early
     case .wouldTrade: .wouldTrade
+    case .wouldTrigger: .wouldTrigger
+    case .alreadyCancelled: .cancelledID
     case .unknownOrder, .notOwner, .notOpen: .unknownToCancel
     case .sealed: .unavailable("The node was cut off before it had replicated the order.")
     case .insufficientFunds: .funds

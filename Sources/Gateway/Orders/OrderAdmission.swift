@@ -61,6 +61,25 @@ struct OrderAdmission: Sendable {
     return (submission, list, count)
   }
 
+  /// Checks the new order of a replacement against the limits that the book does not know: those of the gateway, and of
+  /// the account's keys.
+  /// - Parameter cancelled: the open orders that the replacement ends.
+  /// - Returns: what the new order holds back beyond their locks.
+  @discardableResult func checkReplacement(
+    _ order: Order, _ market: Market, _ session: AccountSession, without cancelled: [Dot]
+  ) throws(APIError) -> Hold {
+    let ended = cancelled.compactMap { session[.dot($0)] }
+    try checkRoom(for: order.clientOrderID, in: session, without: ended.count)
+    if let limit = access.accountLimits[order.account]?.openOrders, session.book.orders.count - cancelled.count >= limit
+    {
+      throw .refused(RequestRefusal(.tooMany, limitOf: order.account, limit.counted("open order")))
+    }
+    guard credit.applies(in: market) else { return (0, 0) }
+    guard let hold = credit.hold(for: order, market, in: session, without: ended) else { throw .funds }
+    let freed: Hold = ended.lazy.filter { $0.detail.side == order.side }.map(\.locked).max(by: <) ?? (0, 0)
+    return (hold.lots - min(hold.lots, freed.lots), hold.value - min(hold.value, freed.value))
+  }
+
   /// - Parameter ended: this many open orders are about to be cancelled.
   func checkRoom(for id: ClientOrderID, in session: AccountSession, without ended: Int = 0) throws(APIError) {
     if let refusal = session.refusal(without: ended) { throw refusal }
@@ -83,7 +102,7 @@ struct OrderAdmission: Sendable {
     }
   }
 
-  /// Counts a replacement before its cancel is sent.
+  /// Counts a replacement before it is sent.
   /// - Returns: the account's orders in these ten seconds.
   func countReplacement(of account: AccountID) throws(APIError) -> Int {
     let count = try access.countOrders(1, of: account)

@@ -38,22 +38,29 @@ actor RepeatFinder: LoopActor {
   func original(repeatedBy order: AccountOrder, _ account: AccountID) async throws(APIError) -> OrderReport {
     guard let reason = order.detail.rejectCause else { throw .timeout }
     guard reason == .repeated else { throw await error(for: reason, of: order.detail) }
+    return try await original(order.refersTo, account)
+  }
+
+  /// The same, given the id of the order that was repeated.
+  func original(_ dot: Dot, _ account: AccountID) async throws(APIError) -> OrderReport {
     // The order exists, so no error may say that nothing has happened.
-    let first = try? await sessions.ask(account) { try await $0.finalOrder(.dot(order.refersTo)) }
+    let first = try? await sessions.ask(account) { try await $0.finalOrder(.dot(dot)) }
     guard let first else {
-      let found = try? await sessions.ask(account) { try await $0.find(.dot(order.refersTo), isOpen: false) }
+      let found = try? await sessions.ask(account) { try await $0.find(.dot(dot), isOpen: false) }
       // To send it again would not help.
       guard let lack = found?.lack else { throw .timeout }
-      throw .duplicate(of: order.refersTo, because: lack)
+      throw .duplicate(of: dot, because: lack)
     }
     if let reason = first.order.detail.rejectCause { throw await error(for: reason, of: first.order.detail) }
     return first
   }
 
   /// The book has one rejection reason for the cap and for the quota of unbacked orders. The API has a filter for each.
-  private func error(for reason: RejectCause, of order: OrderDetail) async -> APIError {
+  /// - Parameter ended: the book has judged the order without this many open orders.
+  func error(for reason: RejectCause, of order: OrderDetail, without ended: Int = 0) async -> APIError {
     guard reason == .tooManyOrders, order.type == .stop, order.side == .buy else { return reason.apiError }
-    return (try? await sessions.conditions(of: order.account))?.usage.isAtCap() == true ? .orderCap : .unbackedOrders
+    let usage = (try? await sessions.conditions(of: order.account))?.usage
+    return usage?.isAtCap(without: ended) == true ? .orderCap : .unbackedOrders
   }
 
   // MARK: Lists

@@ -160,8 +160,14 @@ def stops_move_at_a_limit(cluster):
     orders = [wait_for("the limit admits a stop", place) for _ in range(6)]
     with ThreadPoolExecutor(len(orders)) as pool:
         statuses = list(pool.map(move, orders))
-    assert set(statuses) - {429} == {200}, statuses
-    assert len(market.call("GET", "openOrders", key, at=0)) == len(orders)
+    assert set(statuses) <= {200, 429}, statuses
+    # The node refuses a replacement as a whole, so it may refuse all of them.
+    if 200 not in statuses:
+        wait_for("the limit admits a move", lambda: move(orders[0]) == 200, pause_seconds=0.5)
+        statuses[0] = 200
+    stops = [order["orderId"] for order in market.call("GET", "openOrders", key, at=0)]
+    assert len(stops) == len(orders), (statuses, stops)
+    assert [order in stops for order in orders] == [status == 429 for status in statuses], (statuses, orders, stops)
 
 
 @at_node_and_gateway

@@ -1,4 +1,5 @@
 import Foundation
+import Membership
 import OrderBook
 import Primitives
 import RialtoClient
@@ -177,10 +178,10 @@ import Testing
     }
   }
 
-  @Test func aReplacementBeyondTheLimitCancelsOnlyIfAskedTo() async throws {
+  @Test(arguments: [Rules.budgets, .newest])
+  func aReplacementBeyondTheLimitCancelsOnlyIfAskedTo(rules: Rules) async throws {
     try await withCluster(1) { cluster in
-      try await cluster.start("n1")
-      let instrument = try await cluster.defineInstrument()
+      let instrument = try await cluster.startMarket(rules)
       let client = try await cluster.connect("n1", account: 7)
       try await settle(.limit(instrument, .buy, 5, 1, account: 7, id: ClientOrderID(1)), at: client)
       try await cluster.withGateway(at: "n1", configure: { $0.ordersPerTenSeconds = 0 }) { http in

@@ -14,6 +14,21 @@ struct Cancellation: Sendable {
   }
 }
 
+extension Cancellation {
+  /// Nil unless the entry has cancelled some of these orders.
+  /// - Parameter lists: those that the entry has started or ended.
+  init?(of orders: [Dot], in list: Dot, by entry: AccountEntry, _ lists: [ListDetail], name: String) {
+    let ended = entry.events.filter { $0.kind == .cancelled && orders.contains($0.order.dot) }.map(\.order)
+    if ended.isEmpty { return nil }
+    self.init(orders: ended, list: lists.last { $0.dot == list }, name: name)
+  }
+}
+
+extension AccountOrder {
+  /// The orders that a cancel of this one ends, if they are open: itself, or those of its list.
+  var cancelledTogether: [Dot] { detail.protection.listKind?.orders(of: detail.list) ?? [dot] }
+}
+
 extension Cancel {
   init(of order: AccountOrder) {
     self.init(account: order.detail.account, target: .dot(order.dot), targetStamp: order.detail.stamp)
@@ -59,9 +74,7 @@ actor CancelRoutes: LoopActor {
   /// Cancels an order, and with it its list.
   func cancel(_ order: AccountOrder, _ request: CancelRequest, _ market: Market) async throws(APIError) -> Cancellation
   {
-    let list = order.detail.list
-    let orders = order.detail.protection.listKind?.orders(of: list) ?? [order.dot]
-    return try await send(Cancel(of: order), ending: orders, of: list, request, market)
+    try await send(Cancel(of: order), ending: order.cancelledTogether, of: order.detail.list, request, market)
   }
 
   func cancelList(_ call: Call) async throws(APIError) -> JSON {
@@ -87,15 +100,25 @@ actor CancelRoutes: LoopActor {
         withinMilliseconds: request.finalWithinMilliseconds))
     let (entry, wasSentBefore) = try completion.finalEntry()
     let name = request.name ?? APINames.name(of: entry.entry)
-    var ended = entry.events.filter { $0.kind == .cancelled && orders.contains($0.order.dot) }.map(\.order)
-    if !ended.isEmpty { return Cancellation(orders: ended, list: completion.lists.last { $0.dot == list }, name: name) }
-    guard wasSentBefore else { throw .unknownToCancel }
+    if let done = Cancellation(of: orders, in: list, by: entry, completion.lists, name: name) { return done }
     // The cancel that was lost may have done it.
+    guard wasSentBefore, let done = try await earlierCancellation(of: orders, in: list, account, name: name) else {
+      throw .unknownToCancel
+    }
+    return done
+  }
+
+  /// Looks up which of these orders an earlier entry has cancelled on request.
+  /// - Returns: nil if it has cancelled none.
+  func earlierCancellation(
+    of orders: [Dot], in list: Dot, _ account: AccountID, name: String
+  ) async throws(APIError) -> Cancellation? {
+    var ended: [AccountOrder] = []
     for dot in orders {
       guard let end = try? await finder.find([.dot(dot)], of: account) else { throw .timeout }
       if end.detail.cancelCause == .requested { ended.append(end) }
     }
-    if ended.isEmpty { throw .unknownToCancel }
+    if ended.isEmpty { return nil }
     if list.isNone { return Cancellation(orders: ended, name: name) }
     guard let done = try? await finder.finalList([.dot(list)], of: account) else { throw .timeout }
     return Cancellation(orders: ended, list: done, name: name)
@@ -174,8 +197,8 @@ actor CancelRoutes: LoopActor {
     let (entry, wasSentBefore) = try completion.finalEntry()
     // A cancel-after that was due ends the order just before the amend.
     if entry.rejectCause == nil, let change = entry.events.last(where: { $0.order.dot == order.dot }) {
-      let orders = order.detail.protection.listKind?.orders(of: order.detail.list) ?? [order.dot]
-      parameters.warn(of: MissingStop.all(in: orders.compactMap { entry.state(of: $0)?.detail }), market)
+      parameters.warn(
+        of: MissingStop.all(in: order.cancelledTogether.compactMap { entry.state(of: $0)?.detail }), market)
       let ended = completion.lists.last { $0.dot == order.detail.list }
       return change.order.amended(
         market, by: entry.entry, in: ended ?? session.list(.dot(order.detail.list)) ?? listBefore)

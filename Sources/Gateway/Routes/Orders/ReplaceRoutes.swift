@@ -1,136 +1,160 @@
-/// The results of a cancel and of the order that replaces it.
-struct CancelReplace {
-  var cancelled: Result<JSON, APIError>
-  /// Nil if it was not attempted.
-  var placed: Result<Answer, APIError>?
-
-  /// - Throws: -2021 if one of them took effect, -2022 if none did; or -1007 if that is not known.
-  func answer() throws(APIError) -> Answer {
-    let placedJSON = placed.map { $0.map(\.json) }
-    let data = JSON.object { json in
-      json["cancelResult"] = Self.word(cancelled)
-      json["newOrderResult"] = Self.word(placedJSON)
-      json.member("cancelResponse", Self.response(cancelled))
-      json.member("newOrderResponse", Self.response(placedJSON))
-    }
-    switch (cancelled, placed) {
-    case (.success, .success(let answer)): return Answer(data, orderCount: answer.orderCount)
-    case (.failure(.timeout), _), (_, .failure(.timeout)): throw .timeout
-    case (.success, _), (_, .success):
-      throw APIError(409, -2021, "Order cancel-replace partially failed.", data: data)
-    case (.failure, _): throw APIError(400, -2022, "Order cancel-replace failed.", data: data)
-    }
-  }
-
-  /// A stop that has closed without a trade is a failure. A stop that has traded is not, because its client might then
-  /// send it again.
-  static func result(of placed: Answer, _ market: Market) -> Result<Answer, APIError> {
-    guard let stop = placed.missingStops.first, stop.order.status.isTerminal, stop.order.filledLots == 0 else {
-      return .success(placed)
-    }
-    return .failure(APIError(400, -2010, stop.warning(market)))
-  }
-
-  private static func word(_ result: Result<JSON, APIError>?) -> String {
-    switch result {
-    case .success: "SUCCESS"
-    case .failure: "FAILURE"
-    case nil: "NOT_ATTEMPTED"
-    }
-  }
-
-  private static func response(_ result: Result<JSON, APIError>?) -> JSON {
-    switch result {
-    case .success(let json): json
-    case .failure(let error): error.json
-    case nil: .raw("null")
-    }
-  }
-}
-
-/// Cancels an order and places another in one request.
+/// Serves `cancelReplace` by one `Replacement`, which the book applies atomically.
 actor ReplaceRoutes: LoopActor {
-  /// A key allows at least one order a second, so these pauses outlast the wait for one.
-  private static let limitPausesMilliseconds = [10, 20, 40, 80, 160, 320, 640]
-
   private let orders: OrderRoutes
   private let cancels: CancelRoutes
   private let previews: PreviewRoutes
+  private let freshness: Freshness
   private let admission: OrderAdmission
+  private let repeats: RepeatFinder
   private let marketData: MarketData
+  private let twoSteps: TwoStepReplace
   nonisolated var executor: LoopExecutor { marketData.executor }
 
   init(
-    _ orders: OrderRoutes, _ cancels: CancelRoutes, _ previews: PreviewRoutes, _ admission: OrderAdmission,
-    _ marketData: MarketData
+    _ orders: OrderRoutes, _ cancels: CancelRoutes, _ previews: PreviewRoutes, _ freshness: Freshness,
+    _ admission: OrderAdmission, _ repeats: RepeatFinder, _ marketData: MarketData, _ twoSteps: TwoStepReplace
   ) {
-    (self.orders, self.cancels, self.previews) = (orders, cancels, previews)
-    (self.admission, self.marketData) = (admission, marketData)
+    (self.orders, self.cancels, self.previews, self.freshness) = (orders, cancels, previews, freshness)
+    (self.admission, self.repeats, self.marketData, self.twoSteps) = (admission, repeats, marketData, twoSteps)
   }
 
   func cancelReplace(_ call: Call) async throws(APIError) -> Answer {
-    let market = try await marketData.market(call)
-    let (account, parameters) = (try call.signer(), call.parameters)
-    let stopsOnFailure = try parameters.word("cancelReplaceMode", ["STOP_ON_FAILURE": true, "ALLOW_FAILURE": false])
-    guard let stopsOnFailure else { throw .missing("cancelReplaceMode") }
-    var cancel = try CancelRequest(parameters, of: .replacedOrder)
-    // Parse the order first, so that a malformed request cancels nothing.
-    let order = try admission.orderRequest(call, market)
-    let cancelsAtLimit = try parameters.word("orderRateLimitExceededMode", ["DO_NOTHING": false, "CANCEL_ONLY": true])
-    let old: Result<AccountOrder, APIError>
+    let (market, account) = (try await marketData.market(call), try call.signer())
+    var request = try ReplaceRequest(call, market, admission)
+    let old: AccountOrder
     do throws(APIError) {
-      old = .success(try await cancels.target(of: cancel, market, account))
+      old = try await cancels.target(of: request.cancel, market, account)
     } catch {
-      old = .failure(error)
+      try await previews.checkAlone(request.new.order, in: market, request.parameters)
+      let count = Result { () throws(APIError) in try admission.countReplacement(of: account) }
+      if !request.cancelsAtLimit { _ = try count.get() }
+      return try await withoutOldOrder(request, because: error, count: count).answer()
     }
-    try await previews.check(order.order, replacing: try? old.get(), in: market, parameters)
-    // The new order counts before the cancel is sent, whatever becomes of it.
-    let count = Result { () throws(APIError) in try admission.countReplacement(of: account) }
-    if case .failure(let error) = count, cancelsAtLimit != true { throw error }
-    if (try? old.get())?.mayEndStop == true {
-      cancel.finalWithinMilliseconds = max(cancel.finalWithinMilliseconds, Parameters.finalWithinMillisecondsDefault)
+    if old.mayEndStop {
+      try await freshness.requireCurrent()
+      request.cancel.finalWithinMilliseconds = max(
+        request.cancel.finalWithinMilliseconds, Parameters.finalWithinMillisecondsDefault)
     }
-    var outcome: CancelReplace
-    var lost: [OrderDetail] = []
-    do throws(APIError) {
-      let cancellation = try await cancels.cancel(try old.get(), cancel, market)
-      outcome = CancelReplace(cancelled: .success(cancellation.json(market)))
-      lost = cancellation.orders.map(\.detail).filter(\.isStopLoss)
-    } catch {
-      outcome = CancelReplace(cancelled: .failure(error))
-      if error == .timeout, let number = try? old.get().dot.orderNumber {
-        let rest = stopsOnFailure ? "No new order was placed." : "The new order may still fail."
-        parameters.warn("The cancel of order \(number) may still take effect, even if it is shown as open. " + rest)
-      }
-      if stopsOnFailure { return try outcome.answer() }
-    }
-    do throws(APIError) {
-      let answer = try await placeReplacement(order, market, counted: try count.get(), insists: !lost.isEmpty)
-      parameters.warn(of: answer.missingStops, market)
-      outcome.placed = CancelReplace.result(of: answer, market)
-      // The client has chosen what replaces the order that it named, but may not think of the rest of its list.
-      let named = answer.hasEndedUnfilled ? nil : try? old.get().dot
-      lost.removeAll { $0.dot == named || order.order.isStopLoss && $0.side == order.order.side }
-    } catch {
-      outcome.placed = .failure(error)
-    }
-    parameters.warn(of: MissingStop.all(in: lost), market)
-    return try outcome.answer()
+    return try await replace(old, request).answer()
   }
 
-  /// - Parameter insists: retries at a limit of the account's keys. The node counts later than the gateway, and also
-  ///   counts the orders of other connections.
-  private func placeReplacement(
-    _ order: OrderRequest, _ market: Market, counted: Int, insists: Bool
-  ) async throws(APIError) -> Answer {
-    for pause in insists ? Self.limitPausesMilliseconds : [] {
-      do throws(APIError) {
-        return try await orders.place(order, market, counted: counted)
-      } catch {
-        guard error.status == 429 else { throw error }
-      }
-      try? await Task.sleep(for: .milliseconds(pause))
+  private func replace(_ old: AccountOrder, _ request: ReplaceRequest) async throws(APIError) -> CancelReplace {
+    let (market, account) = (request.market, old.detail.account)
+    if !old.detail.list.isNone { _ = try await admission.sessions.sessionWithLists(account) }
+    let session = try await admission.credit.session(account, forOrder: request.new.order.type, in: market)
+    var order = request.new.order
+    let hold: Hold
+    let count: Int
+    do throws(APIError) {
+      hold = try admission.checkReplacement(order, market, session, without: old.cancelledTogether)
+      count = try admission.countReplacement(of: account)
+    } catch {
+      guard error.status == 429 else { throw error }
+      return try await cancelOnly(old, request, because: error)
     }
-    return try await orders.place(order, market, counted: counted)
+    // With an id it can be sent again.
+    if order.clientOrderID.isNone { order.clientOrderID = admission.sessions.makeClientOrderID() }
+    let submission = InFlightCommand(
+      .order(order), market.instrument.symbol, name: request.cancel.name,
+      withinMilliseconds: request.cancel.finalWithinMilliseconds, hold: hold)
+    submission.replacement = Replacement(Cancel(of: old))
+    let placement = Placement(
+      submission: submission, market: market, givenID: request.new.order.clientOrderID,
+      responseType: request.new.responseType, orderCount: count)
+    let completion = await session.submit(submission)
+    switch completion {
+    case .final(let entry, let lists, let wasSentBefore):
+      if let cause = entry.rejectCause {
+        return try await explain(cause, other: entry.target, old, request, placement, wasSentBefore: wasSentBefore)
+      }
+      let name = request.cancel.name ?? APINames.name(of: entry.entry)
+      guard
+        let cancellation = Cancellation(of: old.cancelledTogether, in: old.detail.list, by: entry, lists, name: name),
+        let answer = placement.answer(ifTakenBy: completion)
+      else { throw .timeout }
+      return request.results(of: cancellation, old, placed: .success(answer))
+    case .failed(.refused(.replacesNoOrders)): return try await twoSteps.replace(old, request, count: count)
+    case .failed(RejectCause.sealed.apiError):
+      return try await explain(.sealed, other: .none, old, request, placement, wasSentBefore: false)
+    case .taken, .failed(.timeout):
+      throw request.doubt(about: old)
+    case .failed(let error):
+      guard error.status == 429 || error.message.contains(NodeStatus.memoryWords) else { throw error }
+      return try await cancelOnly(old, request, because: error)
+    }
+  }
+
+  /// Answers a replacement that the book has rejected.
+  /// - Parameter other: the order to which the rejection refers.
+  private func explain(
+    _ cause: RejectCause, other: Dot, _ old: AccountOrder, _ request: ReplaceRequest, _ placement: Placement,
+    wasSentBefore: Bool
+  ) async throws(APIError) -> CancelReplace {
+    let (account, count) = (old.detail.account, placement.orderCount)
+    // The book judges the new order first, which may have failed only because the old one has just been filled.
+    let isClosed = admission.sessions.all[account]?.book[.dot(old.dot)] == nil
+    let isMissing = [.notOpen, .unknownOrder, .notOwner].contains(cause) || isClosed && cause.dependsOnOtherOrders
+    var earlier: Cancellation?
+    if wasSentBefore || cause == .sealed || cause == .repeated {
+      let name = request.cancel.name ?? APINames.name(of: placement.submission.acceptance?.dot ?? old.dot)
+      earlier = try await cancels.earlierCancellation(
+        of: old.cancelledTogether, in: old.detail.list, account, name: name)
+    }
+    if let earlier, cause == .repeated, wasSentBefore {
+      let (first, trades) = try await repeats.original(other, account)
+      return request.results(of: earlier, old, placed: .success(placement.answer(first, trades, isRepeat: false)))
+    }
+    if let earlier, cause != .repeated, !old.mayEndStop {
+      // A void copy has cancelled the old order.
+      var new = request.new
+      new.order = placement.order
+      return request.results(of: earlier, old, placed: await place(new, request.market, count: .success(count)))
+    }
+    request.parameters.warn(ofTakenID: cause, by: other)
+    // The old order is void, and its node may resubmit it. Only a cancel waits for that.
+    if cause == .unknownOrder, !old.mayEndStop { _ = try? await cancels.cancel(old, request.cancel, request.market) }
+    // The client's own earlier request may have replaced the order.
+    if isMissing || earlier != nil && cause == .repeated {
+      return await withoutOldOrder(request, because: .unknownToCancel, count: .success(count))
+    }
+    // The report of a void replacement may overtake that of its cancel, and a rejected copy uses up no id.
+    if cause == .sealed && !old.mayEndStop || wasSentBefore && other.isNone { throw request.doubt(about: old) }
+    let asked = AccountOrder(
+      tentative: placement.order, Acceptance(dot: .none, stamp: .zero), request.market.instrument.symbol)
+    throw await repeats.error(for: cause, of: asked.detail, without: old.cancelledTogether.count)
+  }
+
+  /// - Parameter reason: why the old order cannot be cancelled.
+  private func withoutOldOrder(
+    _ request: ReplaceRequest, because reason: APIError, count: Result<Int, APIError>
+  ) async -> CancelReplace {
+    if request.needsOldOrder { return CancelReplace(cancelled: .failure(reason)) }
+    let placed = await place(request.new, request.market, count: count)
+    return CancelReplace(cancelled: .failure(reason), placed: request.result(of: placed))
+  }
+
+  /// - Throws: the refusal of the new order, unless the request says `CANCEL_ONLY`.
+  private func cancelOnly(
+    _ old: AccountOrder, _ request: ReplaceRequest, because refusal: APIError
+  ) async throws(APIError) -> CancelReplace {
+    guard request.cancelsAtLimit else { throw refusal }
+    // A new order that the book would reject cancels nothing in this mode either.
+    try await twoSteps.check(request, replacing: old)
+    do throws(APIError) {
+      return request.results(
+        of: try await cancels.cancel(old, request.cancel, request.market), old, placed: .failure(refusal))
+    } catch {
+      return await withoutOldOrder(request, because: error, count: .failure(refusal))
+    }
+  }
+
+  private func place(
+    _ new: OrderRequest, _ market: Market, count: Result<Int, APIError>
+  ) async -> Result<Answer, APIError> {
+    do throws(APIError) {
+      return .success(try await orders.place(new, market, counted: try count.get()))
+    } catch {
+      return .failure(error)
+    }
   }
 }
