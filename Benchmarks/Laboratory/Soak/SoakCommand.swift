@@ -17,8 +17,8 @@ extension BenchCommand {
         lose writes that were not fsynced. Customers keep querying the faulty node.
 
         The checker sees only the responses that the clients received. Nothing final may be lost, changed, duplicated \
-        or reported as not found. Each account's own bookkeeping must equal its balances and its statements, and all \
-        exports must be equal.
+        or reported as not found. A stop that is moved must be neither lost nor doubled. Each account's own \
+        bookkeeping must equal its balances and its statements, and all exports must be equal.
 
         The seed chooses requests and faults, but real processes never repeat their timing. So a failed run keeps its \
         files, and prints their location.

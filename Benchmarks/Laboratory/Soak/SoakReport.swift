@@ -46,7 +46,8 @@ struct SoakReport: BenchReport, Sendable {
       "every order type", accounts: SoakVenue.customers.count, hasClientOrderIDs: true, route: .all, gateways: nodes + 1
     )
     workload.count(
-      cancels: done(.cancel, .cancelAll), amends: done(.reduce, .move, .replace), of: counts["requests"] ?? 0)
+      cancels: done(.cancel, .cancelAll), amends: done(.reduce, .move, .replace, .moveStop),
+      of: counts["requests"] ?? 0)
     return workload
   }
 

@@ -112,6 +112,29 @@ struct SoakCheckerTests {
     try expect([.unasked, .balance]) { $0.transfers["d1"] = nil }
   }
 
+  /// Account 1 has asked to move its stop s1 to s2, and to s3.
+  /// - Parameter reasons: why each of those stops that took effect was cancelled.
+  private static func addMoves(_ reasons: [String], isAtomic: Bool = true, to history: inout SoakHistory) {
+    let rows = history.followed["orders", default: []].enumerated().map { $1 + ($0 == 0 ? ",reason" : ",") }
+    let stops = reasons.enumerated().map { index, reason in
+      "\(index + 4),4-\(index + 1),,s\(index + 1),1,BTC-USD,sell,0,cancelled,1970-01-01T00:00:07.000Z,\(reason)"
+    }
+    (history.followed["orders"], history.exported["orders"]) = (rows + stops, nil)
+    for name in ["s1", "s2", "s3"] {
+      history.sentOrders[name] = .init(label: "native stop", account: 1, base: "BTC", side: .sell)
+    }
+    history.stopMoves = ["s2", "s3"].map { .init(old: "s1", new: $0, isAtomic: isAtomic) }
+  }
+
+  @Test func aMovedStopIsLostOrDoubled() throws {
+    try expect([]) { Self.addMoves(["cancelAll"], to: &$0) }
+    try expect([]) { Self.addMoves(["requested", "cancelAll"], to: &$0) }
+    try expect([.lost]) { Self.addMoves(["requested"], to: &$0) }
+    try expect([]) { Self.addMoves(["requested"], isAtomic: false, to: &$0) }
+    try expect([.doubled]) { Self.addMoves(["cancelAll", "cancelAll"], to: &$0) }
+    try expect([.doubled]) { Self.addMoves(["requested", "cancelAll", "cancelAll"], to: &$0) }
+  }
+
   @Test func aFillIsWithheld() throws {
     try expect([.withheld]) { $0.streams[0].fills.remove(at: 1) }
     try expect([.withheld, .balance]) { $0.fills[try Self.fill(2, .sell)] = nil }

@@ -15,6 +15,8 @@ struct ExportedTables {
   private(set) var firstIDs: [Dot: Dot] = [:]
   /// By its first client order id, how and when each order has ended.
   private(set) var ends: [String: (order: SoakHistory.ToldOrder, milliseconds: UInt64)] = [:]
+  /// The first client order ids of the orders that a cancel or a replacement has named and cancelled.
+  private(set) var cancelledByName: Set<String> = []
 
   init(_ tables: [String: [String]]) throws {
     try Row.each(of: tables["orders"]) { if $0["status"] != "rejected" { try addOrder($0) } }
@@ -33,6 +35,7 @@ struct ExportedTables {
       state: row["status"] == "filled" ? .filled : .cancelled, filledLots: SoakMarket.lots(row["filled"]))
     orders.append((order, try row.number("account"), SoakMarket.base(of: row["symbol"]), row.side("side")))
     ends[order.name] = (order, try row.milliseconds(row["status"] == "expired" ? "expires" : "time"))
+    if row["reason"] == "requested" { cancelledByName.insert(order.name) }
     firstIDs[try row.dot("id")] = order.id
   }
 

@@ -18,6 +18,7 @@ struct SoakChecker {
     checkExports()
     checkSentOrders()
     checkToldOrders()
+    checkStopMoves()
     checkFills()
     checkStreams()
     checkTransfers()
@@ -89,6 +90,20 @@ struct SoakChecker {
     for (fill, _) in tables.fills.values { filled[fill.order, default: 0] += fill.lots }
     for end in ends.values where filled[end.id, default: 0] != end.filledLots {
       report(.changed, "the fills of \(end) add up to \(filled[end.id, default: 0]) lots")
+    }
+  }
+
+  /// A move cancels the old stop if and only if it places the new one.
+  private mutating func checkStopMoves() {
+    for (old, moves) in Dictionary(grouping: history.stopMoves, by: \.old) {
+      guard let account = history.sentOrders[old]?.account, tables.ends[old] != nil else { continue }
+      let placed = moves.map(\.new).filter { tables.ends[$0] != nil }
+      let wasCancelled = tables.cancelledByName.contains(old)
+      if placed.count > (wasCancelled ? 1 : 0) {
+        report(.doubled, "account \(account) has a stop too many: \(placed) took effect in the place of \(old)")
+      } else if placed.isEmpty, wasCancelled, moves.allSatisfy(\.isAtomic) {
+        report(.lost, "account \(account) has lost its stop: a move cancelled \(old), and placed nothing")
+      }
     }
   }
 

@@ -78,6 +78,14 @@ struct SoakHistory: Sendable {
     var fate = Fate.unknown
   }
 
+  /// A request to replace a stop that no other request names. Both are client order ids.
+  struct StopMove: Sendable {
+    var old: String
+    var new: String
+    /// False if a gateway may have taken two steps, as it does before protocol version 6.
+    var isAtomic = true
+  }
+
   /// Units by asset, without those that are 0.
   typealias Sums = [String: Int128]
 
@@ -101,6 +109,7 @@ struct SoakHistory: Sendable {
   /// By client order id, and by transfer id. No two accounts use the same one.
   var sentOrders: [String: SentOrder] = [:]
   var transfers: [String: SentTransfer] = [:]
+  var stopMoves: [StopMove] = []
   var orders: [ToldOrder: Source] = [:]
   var fills: [ToldFill: Source] = [:]
   /// When each state of an order was first reported, in milliseconds.

@@ -5,7 +5,9 @@ import RialtoClient
 /// A customer's FIX session. One task uses it at a time.
 final class InitiatorConnection: SoakConnection, @unchecked Sendable {
   static let name = "FIX"
-  static let lacking: [RequestKind] = [.takeProfit, .trailing, .oco, .oto, .bracket, .replace, .payment, .cancelAfter]
+  static let lacking: [RequestKind] = [
+    .takeProfit, .trailing, .oco, .oto, .bracket, .replace, .moveStop, .payment, .cancelAfter,
+  ]
   static func serves(_ server: SoakServer) -> Bool { !server.isOld }
   /// A gateway answers a request, or ends the session, within ten seconds.
   private static let patienceMilliseconds: UInt64 = 20_000
@@ -179,7 +181,7 @@ final class InitiatorConnection: SoakConnection, @unchecked Sendable {
       body.add(.symbol, market.symbol(of: instrument))
       body.add(.transactTime, Self.now)
       return (body, "\(lastSent)")
-    case .placeList, .replace, .pay, .cancelAfter: preconditionFailure("the protocol lacks this request")
+    case .placeList, .replace, .moveStop, .pay, .cancelAfter: preconditionFailure("the protocol lacks this request")
     }
   }
 

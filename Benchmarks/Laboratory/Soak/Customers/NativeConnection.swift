@@ -5,7 +5,7 @@ import RialtoClient
 /// nodes by itself.
 final class NativeConnection: SoakConnection {
   static let name = "native"
-  static let lacking = [RequestKind.replace]
+  static let lacking: [RequestKind] = []
   static func serves(_ server: SoakServer) -> Bool { server.isNode }
   private static let finalMilliseconds: UInt64 = 5_000
 
@@ -51,7 +51,8 @@ final class NativeConnection: SoakConnection {
         var amend = Amend(account: account, target: .dot(id), priceTicks: price, quantityLots: nil)
         amend.newClientOrderID = name
         return try await execute(.amend(amend))
-      case .replace: preconditionFailure("the protocol lacks this request")
+      case .replace(_, let id, let order): return try await replace(.dot(id), with: order)
+      case .moveStop(let old, let new): return try await replace(.client(old.clientOrderID), with: new)
       }
     } catch ClientError.requestRefused(let refusal) {
       return try answer(refusal)
@@ -143,6 +144,12 @@ final class NativeConnection: SoakConnection {
         throw BenchError("\(place.dot) was accepted: \(error)")
       }
     }
+  }
+
+  private func replace(_ old: OrderReference, with order: Order) async throws -> SoakAnswer {
+    let cancel = Cancel(account: client.account, target: old)
+    return try await answer(
+      client.replace(cancel, with: order, timeoutMilliseconds: Self.finalMilliseconds).rejectCause)
   }
 
   private func execute(_ command: EngineCommand) async throws -> SoakAnswer {

@@ -16,6 +16,8 @@ actor SoakCustomer {
   private var requests: RequestGenerator
   private var link: (connection: any SoakConnection, inbox: SoakInbox, key: String)?
   private var lastServer: SoakServer?
+  /// A stop that the customer only ever moves. No other request names it, so the checker knows what has cancelled it.
+  private var distantStop: Order?
   /// By instrument, the time before which it has all its fills.
   private var fetched: [Dot: UInt64] = [:]
   private var lastFetch = Timing.wallMilliseconds()
@@ -30,9 +32,7 @@ actor SoakCustomer {
     while !venue.isOver {
       let due = ContinuousClock.now + (pause ?? .milliseconds(250)) * random.pick(0...200) / 100
       if pause != nil, venue.servers.all.contains(where: kind.serves) {
-        let known = open.known
-        let (kind, request) = requests.next(open: known.isEmpty ? nil : random.one(of: known))
-        try await send(request, kind)
+        try await sendNextRequest()
       }
       if Timing.wallMilliseconds() > lastFetch + Self.fetchMilliseconds { try await fetchFills() }
       try await Task.sleep(until: due)
@@ -57,11 +57,41 @@ actor SoakCustomer {
     await disconnect()
   }
 
+  private func sendNextRequest() async throws {
+    if !kind.lacking.contains(.moveStop), random.chance(1, of: 20) { return try await moveStop() }
+    let known = open.known
+    let (requestKind, request) = requests.next(open: known.isEmpty ? nil : random.one(of: known))
+    try await send(request, requestKind)
+  }
+
+  /// Replaces the distant stop, or places one. A move may fail because a cancel-all has ended the stop, so the customer
+  /// then begins with a new one.
+  private func moveStop() async throws {
+    guard let old = distantStop else {
+      let first = requests.distantStop(in: random.one(of: venue.market.listings).dot)
+      if try await deliver(.place(first), .stop) == .done { distantStop = first }
+      return
+    }
+    let isAffordable = random.chance(7, of: 8)
+    let new = requests.distantStop(in: old.instrument, isAffordable: isAffordable)
+    let move = SoakHistory.StopMove(
+      old: "\(old.clientOrderID)", new: "\(new.clientOrderID)",
+      isAtomic: kind.name == NativeConnection.name || venue.hasAtomicReplacements)
+    venue.recorder.record { $0.stopMoves.append(move) }
+    let fate = try await deliver(.moveStop(old, to: new), .moveStop)
+    distantStop = fate == .done ? new : isAffordable ? nil : old
+  }
+
+  /// Sends a request whose orders later requests and queries may name.
   private func send(_ request: SoakRequest, _ requestKind: RequestKind) async throws {
-    let label = "\(kind.name) \(requestKind.rawValue)"
-    let names = request.newOrders.map { " \($0.clientOrderID)" }.joined()
     request.newOrders.forEach(open.add)
     venue.told.willSend(request, of: account)
+    _ = try await deliver(request, requestKind)
+  }
+
+  private func deliver(_ request: SoakRequest, _ requestKind: RequestKind) async throws -> SoakHistory.Fate {
+    let label = "\(kind.name) \(requestKind.rawValue)"
+    let names = request.newOrders.map { " \($0.clientOrderID)" }.joined()
     var fate = SoakHistory.Fate.refused
     for _ in 0..<Self.attemptsMax {
       guard let (connection, source) = try await connect() else { continue }
@@ -76,10 +106,13 @@ actor SoakCustomer {
         // As if the answer had been lost.
         await disconnect()
         venue.recorder.count("resent")
-      case .done, .refused, nil: return record(request, label, fate)
+      case .done, .refused, nil:
+        record(request, label, fate)
+        return fate
       }
     }
     record(request, label, fate)
+    return fate
   }
 
   private func record(_ request: SoakRequest, _ label: String, _ fate: SoakHistory.Fate) {

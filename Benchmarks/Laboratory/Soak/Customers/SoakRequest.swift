@@ -12,13 +12,15 @@ enum SoakRequest: Sendable {
   case move(Order, id: Dot, priceTicks: Int64, name: ClientOrderID)
   /// A cancel and a new order in one request.
   case replace(Order, id: Dot, by: Order)
+  /// The same for a customer's distant stop, which it names by its client order id.
+  case moveStop(Order, to: Order)
   case cancelAll(Dot)
   case cancelAfter(milliseconds: UInt64)
   case pay(Transfer)
 
   var newOrders: [Order] {
     switch self {
-    case .place(let order), .replace(_, _, let order): [order]
+    case .place(let order), .replace(_, _, let order), .moveStop(_, let order): [order]
     case .placeList(let list): list.orders
     case .cancel, .reduce, .move, .cancelAll, .cancelAfter, .pay: []
     }
@@ -27,7 +29,7 @@ enum SoakRequest: Sendable {
   /// Whether it takes effect once, however often it is sent.
   var isRepeatable: Bool {
     switch self {
-    case .place, .placeList, .pay, .move, .cancel: true
+    case .place, .placeList, .pay, .move, .moveStop, .cancel: true
     case .reduce, .replace, .cancelAll, .cancelAfter: false
     }
   }
@@ -40,6 +42,7 @@ enum RequestKind: String, CaseIterable, Sendable {
   case stopLimit = "stop-limit"
   case takeProfit = "take-profit"
   case trailing = "trailing stop"
+  case moveStop = "move of a stop"
   case cancelAll = "cancel-all"
   case cancelAfter = "cancel-after"
 
@@ -49,6 +52,8 @@ enum RequestKind: String, CaseIterable, Sendable {
     case .limit: 40
     case .cancel: 12
     case .payment, .cancelAll, .cancelAfter: 1
+    // `SoakCustomer` draws it by itself.
+    case .moveStop: 0
     default: 4
     }
   }
@@ -124,6 +129,15 @@ struct RequestGenerator {
     }
     (order.clientOrderID, order.clientTimeMilliseconds) = (name(), Timing.wallMilliseconds())
     return order
+  }
+
+  /// A stop beyond the market maker's bid, which no trade triggers.
+  /// - Parameter isAffordable: false for a quantity that no customer owns.
+  mutating func distantStop(in instrument: Dot, isAffordable: Bool = true) -> Order {
+    var stop = order(.stop, instrument, .sell)
+    stop.stopPriceTicks = SoakMarket.middleTicks - 2 * Int64(random.pick(100...200))
+    if !isAffordable { stop.quantityLots = 1_000_000_000_000 }
+    return stop
   }
 
   /// The maker leg of an OCO comes before its stop.
