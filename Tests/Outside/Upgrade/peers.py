@@ -13,14 +13,16 @@ from pathlib import Path
 from cluster import FOUNDERS, Cluster
 from fix_session import FIXSession, timestamp
 from raw import TEXT, Connection, ask, frame, get, signed, succeed
-from signing import now, signed_parameters
+from signing import signed_parameters
+from triggered_stops import QueuedStops, StalledStop, send_flow
 from waiting import wait_for
 
 ACCOUNTS = (1, 2, 3, 4)
 STEPS_MAX = 10_000
 RELEASED_RULES = {"0.1.0": 1, "0.3.0": 3, "0.4.0": 4, "0.5.0": 5}
+NEWEST_RULES = 6
 # The result of `sweep` under each version of the rules.
-SWEPT = {4: [550, 550], 5: [600, 500]}
+SWEPT = {4: [550, 550], 5: [600, 500], 6: [600, 500]}
 ORDER = {"symbol": "BTCUSD", "type": "LIMIT", "timeInForce": "GTC", "quantity": "1"}
 
 
@@ -317,10 +319,36 @@ def meet_renames(cluster, new, old):
         cluster.using(new).rialto("verify", "backup")
 
 
-def send_flow(cluster: MixedCluster, new: str, symbol: str, account: int, rows: list[str]) -> None:
-    lines = (f"{number},{row}\n" for number, row in enumerate(rows, now() * 100_000))
-    Path("flow.csv").write_text("id,op,side,price,qty,display,stop\n" + "".join(lines))
-    cluster.using(new).rialto("flow", "flow.csv", "--symbol", symbol, "--account", account, at="n3")
+def move_stop(cluster: MixedCluster, new: str, http: str, is_atomic: bool) -> list[dict]:
+    """Places, replaces and cancels a stop. Returns the log's entry before the new stop, and the new stop's own."""
+
+    def call(method: str, path: str, **parameters: object) -> dict:
+        return succeed(http, cluster.request(1, method, path, symbol="BTCUSD", **parameters))
+
+    stop = {"side": "SELL", "type": "STOP_LOSS", "quantity": 1}
+    first = call("POST", "order", **stop, stopPrice=1)["orderId"]
+    cancel = {"cancelReplaceMode": "STOP_ON_FAILURE", "cancelOrderId": first}
+    second = call("POST", "order/cancelReplace", **stop, **cancel, stopPrice=2)["newOrderResponse"]
+    assert call("GET", "order", orderId=first)["status"] == "CANCELED"
+    assert call("DELETE", "order", orderId=second["orderId"])["status"] == "CANCELED"
+    origin, sequence = second["rialto"]["id"].split("-")
+    span = ("--origin", origin, "--from", f"{origin}-{int(sequence) - 1}", "--limit", 2)
+    log = cluster.using(new).rialto("log", cluster.address("n1"), *span, "--json")
+    entries = [json.loads(line) for line in log.splitlines()]
+    assert entries[1]["entry"] == second["rialto"]["id"] and (entries[0]["kind"] == "replace") == is_atomic, entries
+    return entries
+
+
+def meet_replacement(cluster: MixedCluster, new: str, old: str, http: str) -> None:
+    """Released commands read the new order of a replacement, which always shares its batch. The gateway is at n1."""
+    replacement, order = move_stop(cluster, new, http, is_atomic=True)
+    log = cluster.using(old).rialto("log", cluster.address("n1"), "--from", replacement["stamp"], "--json")
+    texts = {entry["entry"]: entry["text"] for entry in map(json.loads, log.splitlines())}
+    assert "stop at 2" in texts[order["entry"]], texts
+    done = cluster.using(old).run("explain", order["entry"], "--json", at="n1")
+    assert done.returncode == 0, done
+    explained = json.loads(done.stdout)
+    assert explained["batch"]["signed"] and "stop at 2" in explained["entry"], explained
 
 
 def sweep(cluster: MixedCluster, program: str, symbol: str) -> list[float]:
@@ -347,10 +375,10 @@ def meet_budgets(cluster: MixedCluster, new: str, old: str) -> None:
         options = ("DOT-USD", "--market", "--account", 2, "--wait-final", "60s", "--json")
         return json.loads(cluster.using(old).run("order", "place", *line.split(), *options, at="n3").stdout)
 
-    assert [status["rules"] for status in cluster.using(new).statuses()] == [5, 5, 5]
+    assert [status["rules"] for status in cluster.using(new).statuses()] == [NEWEST_RULES] * 3
     cluster.using(new).rialto("instrument", "define", "DOT-USD", "--tick", 1, "--lot", 1, at="n3")
     http = cluster.start_gateway(old, "budgeted", ["n3"])
-    assert sweep(cluster, old, "ICE-USD") == SWEPT[5]
+    assert sweep(cluster, old, "ICE-USD") == SWEPT[NEWEST_RULES]
     assert call(2, "GET", "openOrders") == call(4, "GET", "openOrders") == []
 
     send_flow(cluster, new, "DOT-USD", 3, ["L,S,101,1,,"] * (STEPS_MAX + 1))
@@ -401,7 +429,13 @@ def place_orders(cluster, http, account, placed, is_over):
 
 
 def upgrade(cluster, new, old):
-    """An old gateway and a new one take orders all the while. In the end every node has each order once."""
+    """An old gateway and a new one take orders all the while. In the end every node has each order once.
+
+    An open cluster of rules 5 also has stalled and queued stops. The queue moves while the last node upgrades.
+    """
+    has_stops = not cluster.secure and newest_rules(cluster, old) == 5
+    if has_stops:
+        stalled, queued = StalledStop(cluster.using(new)), QueuedStops(cluster.using(new))
     gateways = [cluster.start_gateway(old, "old", ["n2"]), cluster.start_gateway(new, "new", FOUNDERS)]
     placed, is_over = {account: [] for account in ACCOUNTS}, threading.Event()
     with concurrent.futures.ThreadPoolExecutor(len(ACCOUNTS)) as pool:
@@ -420,14 +454,26 @@ def upgrade(cluster, new, old):
                     assert sweep(cluster, new, f"{name.upper()}-USD") == SWEPT[rules], "the rules changed too early"
                 else:
                     refuse_controls(cluster, new)
+                if has_stops:
+                    # Its node is a released one only in the first round, and does not restart after that.
+                    if name != FOUNDERS[-1]:
+                        http = cluster.start_gateway(new, f"before-{name}", ["n1"])
+                    move_stop(cluster, new, http, is_atomic=False)
+                    stalled.expect_stalled()
+                    if name == FOUNDERS[-1]:
+                        queued.resume_under_rules_5()
                 cluster.stop(name)
                 cluster.using(new).start_founder(name, *cluster.secure)
                 cluster.using(new).wait_for_members()
-            wait_for("rules 5", lambda: all(status["rules"] == 5 for status in cluster.using(new).statuses()))
+            wait_for("new rules", lambda: all(s["rules"] == NEWEST_RULES for s in cluster.using(new).statuses()))
+            if has_stops:
+                queued.drain()
+                stalled.expect_woken()
+                meet_replacement(cluster, new, old, http)
             deposit = ("funds", "deposit", 1, "USD", "--account", 1, "--id", "first")
             wait_for("the cluster takes money", lambda: cluster.using(new).run(*deposit, at="n1").returncode == 0)
             wait_for_orders()
-            assert sweep(cluster, new, "ICE-USD") == SWEPT[5]
+            assert sweep(cluster, new, "ICE-USD") == SWEPT[NEWEST_RULES]
         finally:
             is_over.set()
     for trader in traders:
@@ -462,6 +508,8 @@ def main(new, *released):
             if not has_rules_4(cluster, old):
                 meet_protection(cluster, new, old)
                 meet_renames(cluster, new, old)
+            if not is_secure:
+                meet_replacement(cluster, new, old, cluster.start_gateway(new, "replacing", ["n1"]))
             meet_budgets(cluster, new, old)
         with MixedCluster(old, is_secure) as cluster:
             trade_by_commands(cluster, new)
