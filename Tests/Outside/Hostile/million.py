@@ -20,6 +20,8 @@ from raw_async import PONG, read_answer, upgrade
 from venue import HONEST, POOR, RICH, Venue
 
 ORDERS, OWN, SWEEP = 1_000_000, 100_000, 10_000
+# The steps of an account's turn in the queue of triggered stops.
+TURN = 1_000
 BID, ASK, TOP = 999, 2_000, 200_000
 PATIENT = {"finalWithin": 10_000}
 ASKS = [f"L,S,{ASK + number // 10},1,," for number in range(OWN)]
@@ -144,11 +146,13 @@ class Measurement:
         async with self.measured("a batch of eight such orders", reports=8 * SWEEP):
             await self.send([f"I,B,{TOP},{SWEEP},,"] * 8, POOR)
         await self.send(ASKS[: 9 * SWEEP])
-        # The first order lowers the last price. The second uses up its budget, so both stops wait for the third.
-        await self.send([f"I,B,{TOP},1,,", *(f"M,B,,{lots},,{ASK + 1}" for lots in (SWEEP - 2, SWEEP))], POOR)
-        async with self.measured("an order with 30,000 fills, by two queued stops", reports=3 * SWEEP):
+        # The first order lowers the last price. The second uses up its budget, so all stops wait for the third.
+        # The first stop leaves room for exactly one more turn, and the next one leaves a single step of that turn.
+        sizes = (SWEEP - TURN - 1, TURN - 2, SWEEP)
+        await self.send([f"I,B,{TOP},1,,", *(f"M,B,,{lots},,{ASK + 1}" for lots in sizes)], POOR)
+        async with self.measured("an order with 30,000 fills, by three queued stops", reports=3 * SWEEP):
             await self.send([f"I,B,{TOP},{SWEEP},,"] * 2, POOR)
-        await self.send(ASKS[: 4 * SWEEP - 1])
+        await self.send(ASKS[: 4 * SWEEP - 2])
         async with self.measured("100 fill-or-kills that fail"):
             await self.send([f"F,B,{TOP},{2 * OWN},,"] * 100, POOR)
         async with self.measured("a cancel-all of 100,000", reports=OWN):
