@@ -33,7 +33,9 @@ class Market:
         return json.loads(self.cluster.rialto(*line.split(), "--json", at=node))
 
     def set(self, terms: str) -> None:
-        self.ask(f"instrument set {self.symbol} {terms} --timeout 60s")
+        """A released node is built without optimisation, so the upgraded ones may drop it as a writer for a while."""
+        words = f"instrument set {self.symbol} {terms} --timeout 60s".split()
+        wait_for("the terms are set", lambda: self.cluster.run(*words, at="n3").returncode == 0)
 
     def place(self, account: int, side: str, quantity: int, terms: str) -> Any:
         return self.ask(f"order place {side} {quantity} {self.symbol} {terms} --account {account} --wait-final 60s")
