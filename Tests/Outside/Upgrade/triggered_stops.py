@@ -19,7 +19,7 @@ UNFILLABLE = BIDS + STOPS + 2
 def send_flow(cluster: Cluster, new: str, symbol: str, account: int, rows: list[str]) -> None:
     lines = (f"{number},{row}\n" for number, row in enumerate(rows, now() * 100_000))
     Path("flow.csv").write_text("id,op,side,price,qty,display,stop\n" + "".join(lines))
-    cluster.using(new).rialto("flow", "flow.csv", "--symbol", symbol, "--account", account, at="n3")
+    cluster.using(new).rialto("flow", "flow.csv", "--symbol", symbol, "--account", account, at="n1")
 
 
 class Market:
@@ -29,13 +29,12 @@ class Market:
         self.cluster, self.symbol = cluster, symbol
         self.ask(f"instrument define {symbol} --tick 1 --lot 1")
 
-    def ask(self, line: str, node: str = "n3") -> Any:
+    def ask(self, line: str, node: str = "n1") -> Any:
+        """n1 is upgraded first. Upgraded nodes may drop a released one, which is built without optimisation."""
         return json.loads(self.cluster.rialto(*line.split(), "--json", at=node))
 
     def set(self, terms: str) -> None:
-        """A released node is built without optimisation, so the upgraded ones may drop it as a writer for a while."""
-        words = f"instrument set {self.symbol} {terms} --timeout 60s".split()
-        wait_for("the terms are set", lambda: self.cluster.run(*words, at="n3").returncode == 0)
+        self.ask(f"instrument set {self.symbol} {terms} --timeout 60s")
 
     def place(self, account: int, side: str, quantity: int, terms: str) -> Any:
         return self.ask(f"order place {side} {quantity} {self.symbol} {terms} --account {account} --wait-final 60s")
@@ -92,7 +91,7 @@ class QueuedStops(Market):
 
     def pause(self) -> None:
         self.set("--status post-only")
-        self.paused = self.waiting("n3")
+        self.paused = self.waiting("n1")
         assert self.paused[1] > 0, "the queue has drained too early"
 
     def resume_under_rules_5(self) -> None:
