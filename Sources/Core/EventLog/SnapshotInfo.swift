@@ -68,6 +68,14 @@ public struct Snapshot: Equatable, Sendable {
     for piece in pieces { bytes.append(contentsOf: piece) }
     return bytes
   }
+
+  /// Whether the pieces have the hash that `info` names. It copies nothing.
+  package var isIntact: Bool {
+    let sha = SHA256()
+    sha.begin()
+    for piece in pieces { sha.update(piece) }
+    return sha.finish() == info.hash
+  }
 }
 
 /// The position in an origin's log from which entries are retained. A snapshot covers all earlier entries.

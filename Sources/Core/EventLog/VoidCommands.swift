@@ -56,7 +56,8 @@ public struct VoidCommands: Hashable, Sendable, ByteCodable {
     case .replace(let replacement): !replacement.firstDot.isNone
     case .cancel: true
     case .cancelAll(let all): all.firstStamp == firstStamp && firstStamp != .zero
-    case .instrument, .amend, .transfer, .change, .cancelAfter, .tick, .rememberIDs, .lockPayouts, .reconcile,
+    case .instrument, .amend, .transfer, .change, .cancelAfter, .tick, .rememberIDs, .rememberTransfers, .lockPayouts,
+      .reconcile,
       .adoptRules, .account:
       false
     }

@@ -23,7 +23,7 @@
     // Shares
     case ownName, ownLosses
     // Money
-    case funds, fee, feeRate, transferID, triggeredLock, deadline
+    case funds, fee, feeRate, transferID, retention, retentionGap, triggeredLock, deadline
     // Controls
     case freeze, thaw, frozenPayment, orderCap, rebate, fillBand
     // Lists and trailing stops

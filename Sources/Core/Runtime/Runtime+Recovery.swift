@@ -9,6 +9,9 @@ extension Runtime {
   private static var finalEntriesHeldMax: Int { 100_000 }
   private static var finalWordsHeldMax: Int { 1 << 18 }
 
+  /// A snapshot in one piece. Its book then takes the memory that its pieces had.
+  private typealias JoinedSnapshot = (info: SnapshotInfo, bases: [LogBase], bytes: [UInt8])
+
   /// Starts the replica from the newest good snapshot and reads the log above it.
   ///
   /// Entries that were final before are final at once: those in the history, and those below the newest stored
@@ -69,16 +72,15 @@ extension Runtime {
 
   /// The newest snapshot that is intact and whose entries are all in the order history. Damaged snapshots are dropped;
   /// the log that they cover is read instead, or fetched.
-  private func usableSnapshot(_ settings: ReplicaConfiguration) throws -> Snapshot? {
-    var usable: Snapshot?
+  private func usableSnapshot(_ settings: ReplicaConfiguration) throws -> JoinedSnapshot? {
+    var usable: JoinedSnapshot?
     let disk = host.disk
     for info in disk.snapshots.reversed() {
-      let snapshot = try disk.snapshot(info)
+      let wanted = usable == nil && disk.historyEntries >= info.entries ? try joinedSnapshot(info) : nil
+      let isIntact = try wanted != nil || disk.snapshot(info).isIntact
       do throws(CodecError) {
-        guard usable == nil, disk.historyEntries >= info.entries else {
-          if sha.hash(snapshot.bytes) != info.hash { throw .invalid(field: "snapshot hash") }
-          continue
-        }
+        guard isIntact else { throw .invalid(field: "snapshot hash") }
+        guard let snapshot = wanted else { continue }
         let contents = try contents(of: snapshot, settings)
         guard contents.bases == snapshot.bases else { throw .invalid(field: "bases") }
         usable = snapshot
@@ -92,8 +94,13 @@ extension Runtime {
     return usable
   }
 
+  @inline(never) private func joinedSnapshot(_ info: SnapshotInfo) throws -> JoinedSnapshot {
+    let snapshot = try host.disk.snapshot(info)
+    return (info, snapshot.bases, snapshot.bytes)
+  }
+
   private func contents(
-    of snapshot: Snapshot, _ settings: ReplicaConfiguration
+    of snapshot: JoinedSnapshot, _ settings: ReplicaConfiguration
   ) throws(CodecError) -> SnapshotContents {
     try SnapshotContents(
       snapshot.info, snapshot.bytes, cluster: cluster, origins: settings.records.view.value.origins.count)
@@ -101,7 +108,7 @@ extension Runtime {
 
   /// Reads the log into a new replica.
   private func readLog(
-    _ settings: inout ReplicaConfiguration, _ snapshot: Snapshot?, _ body: (Batch) -> Void
+    _ settings: inout ReplicaConfiguration, _ snapshot: JoinedSnapshot?, _ body: (Batch) -> Void
   ) throws -> RecoveryReport {
     let state = try snapshot.map { StateBox(try contents(of: $0, settings)) }
     replica = Replica(

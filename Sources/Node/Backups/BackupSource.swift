@@ -126,7 +126,8 @@ package final class BackupSource {
   private func end(_ tally: CommandTally) throws {
     (summary.orders, summary.transfers) = (tally.orders, tally.transfers)
     for origin in store.origins() { summary.entries += try store.lastBatch(of: origin, through: logEnd).last }
-    summary.historyBegins = try store.historyBeginning()?.stamp
+    summary.historyBegins = try [store.historyBeginning()?.stamp, store.transfersBeginning()].compactMap { $0 }.max()
+    if let lack = try store.lackOfTransfers() { summary.notes.append(lack) }
     try encoder.add(.end(summary))
     stage = .done
   }

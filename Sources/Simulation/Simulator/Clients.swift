@@ -31,7 +31,7 @@ extension EngineCommand {
   /// Whether only a client may send it again: no node does so from a void tail.
   var isLoggedOnce: Bool {
     switch self {
-    case .transfer, .change, .cancelAfter, .rememberIDs, .lockPayouts, .reconcile, .account: true
+    case .transfer, .change, .cancelAfter, .rememberIDs, .rememberTransfers, .lockPayouts, .reconcile, .account: true
     case .instrument, .order, .cancel, .amend, .cancelAll, .tick, .adoptRules, .list, .replace: false
     }
   }

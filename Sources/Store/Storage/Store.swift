@@ -120,6 +120,7 @@ public final class Store {
       try store.reader.load()
       try store.log.load()
       try store.file.write { try database.accountFills?.catchUp(through: store.reader.counts().fills) }
+      try store.tables.numberTransfers()
       try store.tables.index.noteState()
       try store.tables.settleHistoryStart()
       try store.log.settleJournal(in: directory)

@@ -66,6 +66,15 @@ package final class MemoryWatch: Sendable {
   /// Counts memory as used that the process may need at any moment. Replaces the last reservation.
   package func reserve(_ bytes: Int) { reservedBytes.store(bytes, ordering: .relaxed) }
 
+  /// The allocator keeps freed memory for later use. That is worth it for less than this, since it saves page faults.
+  private static let keptBytesMax = 64 << 20
+
+  /// Returns freed memory to the kernel if it is much. It waits a moment, so that the caller can release its values.
+  package static func returnMemory(freedBytes: Int) {
+    guard freedBytes >= keptBytesMax else { return }
+    DispatchQueue.global().asyncAfter(deadline: .now() + .milliseconds(100)) { rialto_memory_trim() }
+  }
+
   package static var residentBytes: Int? {
     let fields = ControlGroup.text("/proc/self/statm").split(separator: " ")
     return fields.dropFirst().first.flatMap { Int($0) }.map { $0 * Int(getpagesize()) }

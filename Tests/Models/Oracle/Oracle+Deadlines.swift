@@ -18,7 +18,7 @@ extension Oracle {
   mutating func fireDeadlines(at stamp: Stamp) {
     while let deadline = deadlines.first, deadline.stamp <= stamp {
       deadlines.removeFirst()
-      second = stamp.second
+      advanceClock(to: stamp.second)
       var all = CancelAll(account: deadline.account)
       all.firstStamp = Self.later(stamp, by: 600_000)
       remember(all, deadline.entry)

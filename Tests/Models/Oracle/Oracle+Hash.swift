@@ -27,6 +27,7 @@ extension Oracle {
       root.writer.write(UInt8(28))
       root.writer.writeVarint(version6.value)
     }
+    if let retentionBytes { root.writer.write([29] + retentionBytes) }
     return root.hash
   }
 

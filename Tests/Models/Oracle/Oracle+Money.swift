@@ -68,12 +68,12 @@ extension Oracle {
     if transfer.id.isNone { return reject(dot, .invalidTransfer) }
     var name = TransferName(id: transfer.id)
     if case .payment = transfer.kind { name.payer = transfer.account }
-    if let first = transferNumbers[name].map({ transfers[$0] }) {
+    if let number = transferNumbers[name], number >= forgottenTransfers, case let first = transfers[number] {
       return reject(dot, first.transfer == transfer ? .repeated : .duplicateID, first.entry)
     }
     var idsMax = name.payer == nil ? 6_000_000 : 5_000_000
     if hasBudgets, transfer.kind == .withdrawal || transfer.isReconciliation { idsMax = 7_000_000 }
-    if transfers.count >= idsMax { return reject(dot, .tooManyTransfers) }
+    if rememberedTransfers.count >= idsMax { return reject(dot, .tooManyTransfers) }
     let reason = flaw(transfer)
     transferNumbers[name] = transfers.count
     transfers.append(TransferRecord(transfer, entry: dot, stamp: stamp, rejection: reason))

@@ -38,7 +38,7 @@ extension Oracle {
 
   /// What `MatchingEngine.usage` must give.
   func usage(of account: AccountID) -> AccountUsage {
-    let payments = transfers.dropFirst(adoption?.transfers ?? transfers.count).filter {
+    let payments = transfers.dropFirst(max(forgottenTransfers, adoption?.transfers ?? transfers.count)).filter {
       if case .payment = $0.transfer.kind { $0.transfer.account == account } else { false }
     }
     var usage = AccountUsage()

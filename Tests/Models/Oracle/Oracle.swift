@@ -100,7 +100,12 @@ package struct Oracle: Sendable {
   var vaults: [Vault] = []
   /// The first transfer of every id, in the order of entries.
   var transfers: [TransferRecord] = []
-  /// Where in `transfers` an id is.
+  var forgottenTransfers = 0
+  /// 0 means for ever.
+  var retentionSeconds: UInt64 = 0
+  /// The steps of the clock by more than a day, in seconds.
+  var longSteps: [(from: UInt64, to: UInt64)] = []
+  /// Where in `transfers` an id was last.
   var transferNumbers: [TransferName: Int] = [:]
   /// Earliest first.
   var deadlines: [Deadline] = []
@@ -140,7 +145,10 @@ package struct Oracle: Sendable {
     expire(at: stamp)
     fireDeadlines(at: stamp)
     applied[dot.origin] = dot.sequence
-    if command != nil { second = stamp.second }
+    if command != nil {
+      advanceClock(to: stamp.second)
+      forgetOldTransfers()
+    }
     forgetOld()
     rejectStrays(before: command, dot, stamp)
     let entombers = removeStones { $0.target == .dot(dot) }.map(\.account)
@@ -159,6 +167,7 @@ package struct Oracle: Sendable {
     case .cancelAll(let all): apply(all, dot, stamp)
     case .transfer(let transfer): apply(transfer, dot, stamp)
     case .change(let change): apply(change, dot)
+    case .rememberTransfers(let seconds): rememberTransfers(seconds: seconds, dot)
     case .rememberIDs(let count): rememberIDs(atMost: count, dot)
     case .lockPayouts(let incident):
       note(IncidentRecord(stamp: stamp, incident: incident, isReconciliation: false), dot)

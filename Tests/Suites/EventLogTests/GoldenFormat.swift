@@ -26,6 +26,7 @@ enum GoldenFormat {
     case .command(.account(let change)): text(change)
     case .command(.lockPayouts(let incident)): "lock-payouts \(incident.goldenText)"
     case .command(.reconcile(let incident)): "reconcile \(incident.goldenText)"
+    case .command(.rememberTransfers(let seconds)): "remember-transfers \(seconds)"
     case .command(.rememberIDs(let count)): "remember-ids \(count)"
     case .command(.order(let order)): text(order)
     case .command(.cancel(let cancel)):

@@ -188,7 +188,10 @@ struct RandomPayloads {
     case .transfer: .transfer(transfer())
     case .change: .change(change())
     case .rememberIDs:
-      [.rememberIDs(atMost: number()), .lockPayouts(incident()), .reconcile(incident())][generator.pick(0...2)]
+      [
+        .rememberIDs(atMost: number()), .rememberTransfers(seconds: number()), .lockPayouts(incident()),
+        .reconcile(incident()),
+      ][generator.pick(0...3)]
     case .cancelAfter: .cancelAfter(CancelAfter(account: account(), milliseconds: number()))
     case .list: generator.chance(1, of: 2) ? .list(list()) : .replace(replacement())
     case .tick: .tick

@@ -185,7 +185,8 @@ import Testing
     case .command(.adoptRules): .adoptRules
     case .command(.account): .account
     case .command(.list), .command(.replace): .list
-    case .command(.rememberIDs), .command(.lockPayouts), .command(.reconcile): .rememberIDs
+    case .command(.rememberIDs), .command(.rememberTransfers), .command(.lockPayouts), .command(.reconcile):
+      .rememberIDs
     }
   }
 }

@@ -52,13 +52,13 @@ import Testing
   @Test func everyFlippedBitOfATransferIsFound() {
     var venue = Self.venue()
     let hash = venue.engine.bookHash()
-    let bytes = UnsafeMutableRawBufferPointer(mutating: venue.engine.transfers.raw(70..<71))
+    let (block, bytes) = venue.engine.transfers.position(of: 70)
     for bit in 0..<8 * bytes.count {
-      bytes[bit / 8] ^= 1 << (bit % 8)
+      venue.engine.transfers.blocks[block].bytes[bytes.lowerBound + bit / 8] ^= 1 << (bit % 8)
       let (found, recomputed) = (Self.scrub(&venue.engine), venue.engine.recomputedBookHash())
       #expect(found == [.transfers] && recomputed != hash, "bit \(bit)")
       _ = venue.engine.auditFunds()
-      bytes[bit / 8] ^= 1 << (bit % 8)
+      venue.engine.transfers.blocks[block].bytes[bytes.lowerBound + bit / 8] ^= 1 << (bit % 8)
     }
     let found = Self.scrub(&venue.engine)
     #expect(found.isEmpty && !bytes.isEmpty)

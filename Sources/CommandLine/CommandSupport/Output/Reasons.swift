@@ -42,7 +42,8 @@ extension RejectCause {
       CommandError(
         "the ledger has no id left for it: payments stop at \(Limits.transfersForPaymentsMax.grouped) ids, "
           + "deposits at \(Limits.transfersMax.grouped), and withdrawals under protocol version 5 at "
-          + Limits.transfersForWithdrawalsMax.grouped, advice: "Trading continues. Move the balances to a new cluster.")
+          + Limits.transfersForWithdrawalsMax.grouped,
+        advice: "Trading continues. An admin can free old ids with `rialto funds retention`.")
     case .tooManyOrders:
       CommandError(
         "the account has reached its cap on open orders, or on orders that lock no money",

@@ -30,6 +30,7 @@ extension ExplainCommand.Lifecycle {
     case .replace:
       let order = Dot(origin: dot.origin, sequence: dot.sequence + 1)
       return ["it has the outcome of its new order; see `rialto explain \(order)`"]
+    case .rememberTransfers: return ["a setting; see `rialto funds retention` and `rialto export admin`"]
     case .rememberIDs:
       return ["a setting, so the history tables have no status for it; see `rialto client-ids`"]
     case .instrument, .transfer, .change, .cancelAfter, .account, .list:

@@ -44,7 +44,8 @@ extension ExplainCommand {
       case .replace: return "rejected (sealed): it places nothing, and cancels no stop, so send it again"
       case .cancel: return "sent again under another number, as all cancels are"
       case .transfer: return "rejected (sealed): no money moved and its id is still free, so send it again"
-      case .instrument, .amend, .cancelAll, .change, .cancelAfter, .tick, .rememberIDs, .lockPayouts, .reconcile,
+      case .instrument, .amend, .cancelAll, .change, .cancelAfter, .tick, .rememberIDs, .rememberTransfers,
+        .lockPayouts, .reconcile,
         .adoptRules, .account:
         return "rejected (sealed): only orders and cancels are sent again"
       }

@@ -150,6 +150,7 @@ struct LogPrinter {
         "survivor": incident.survivor?.value,
       ]
     case .command(.rememberIDs(let count)): return ["client_order_ids_max": count]
+    case .command(.rememberTransfers(let seconds)): return ["transfer_retention_seconds": seconds]
     }
   }
 

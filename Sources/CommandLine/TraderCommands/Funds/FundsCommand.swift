@@ -8,6 +8,7 @@ package struct FundsCommand: AsyncParsableCommand {
     commandName: "funds", abstract: "Move money, show balances and audit the ledger.",
     subcommands: [
       Deposit.self, Withdraw.self, Pay.self, Show.self, History.self, Statement.self, Audit.self, Reconcile.self,
+      Retention.self,
     ])
 
   package init() {}

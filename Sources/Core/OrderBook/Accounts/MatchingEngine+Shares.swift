@@ -17,7 +17,7 @@ extension MatchingEngine {
   /// Does nothing the second time.
   mutating func adoptShares() {
     guard !hasShares else { return }
-    adoption = Adoption(stamp: lastKey.stamp, transfers: transfers.count)
+    adoption = Adoption(stamp: lastKey.stamp, transfers: transfers.end)
     undoLog.push(UndoRecord(.adopted, slot: 0))
     beginOwnLists()
   }
@@ -41,9 +41,9 @@ extension MatchingEngine {
     accountTable.add(unbackedOrders: step, to: AccountID(orders[slot].account))
   }
 
-  /// A transfer is about to be recorded (1), or has been undone (-1).
-  mutating func count(_ record: TransferRecord, _ step: Int) {
-    guard let payer = record.transfer.idOwner, transfers.count >= adoption?.transfers ?? .max else { return }
+  /// A transfer takes its id (1), or frees it (-1).
+  mutating func count(_ record: TransferRecord, number: Int, _ step: Int) {
+    guard let payer = record.transfer.idOwner, number >= adoption?.transfers ?? .max else { return }
     accountTable.add(payments: step, refusedPayments: record.rejectCause == nil ? 0 : step, to: payer)
   }
 }

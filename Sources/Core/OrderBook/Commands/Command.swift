@@ -25,11 +25,14 @@ import Primitives
   /// An admin has booked the withdrawals that were paid out in the incident's period.
   case reconcile(Incident)
   case replace(Replacement)
+  /// Sets how long the cluster remembers a transfer's id; 0 means for ever.
+  case rememberTransfers(seconds: UInt64)
 
   /// Nil for a command that belongs to nobody.
   package var account: AccountID? {
     switch self {
-    case .instrument, .change, .tick, .rememberIDs, .adoptRules, .account, .lockPayouts, .reconcile: nil
+    case .instrument, .change, .tick, .rememberIDs, .rememberTransfers, .adoptRules, .account, .lockPayouts, .reconcile:
+      nil
     case .order(let order): order.account
     case .cancel(let cancel): cancel.account
     case .amend(let amend): amend.account
@@ -52,7 +55,12 @@ import Primitives
   package var isReplacement: Bool { if case .replace = self { true } else { false } }
 
   /// Whether only a cluster on protocol version 6 may log the command: release 0.5.0 cannot read it.
-  package var needsVersion6: Bool { if case .adoptRules(.version6) = self { true } else { isReplacement } }
+  package var needsVersion6: Bool {
+    switch self {
+    case .adoptRules(.version6), .replace, .rememberTransfers: true
+    default: false
+    }
+  }
 
   /// Whether only a cluster on protocol version 5 or later may log the command: release 0.4.0 cannot read it.
   package var needsBudgets: Bool {
@@ -62,7 +70,7 @@ import Primitives
   /// Whether only a cluster on protocol version 4 may log the command: release 0.3.0 cannot read it.
   package var needsShares: Bool {
     switch self {
-    case .adoptRules, .account, .list, .lockPayouts, .reconcile, .replace: true
+    case .adoptRules, .account, .list, .lockPayouts, .reconcile, .replace, .rememberTransfers: true
     case .order(let order): !order.protection.isNone
     case .change(let change):
       change.makesFeesExact || !change.terms.isEmpty || change.tradingStatus == .postOnly || change.hasNegativeRate
@@ -79,7 +87,8 @@ import Primitives
     case .order(let order): order.quoteValue == 0 && order.protection.isNone
     case .amend(let amend): !amend.renames
     case .cancel, .cancelAll: true
-    case .transfer, .change, .cancelAfter, .tick, .rememberIDs, .adoptRules, .account, .list, .lockPayouts, .reconcile,
+    case .transfer, .change, .cancelAfter, .tick, .rememberIDs, .rememberTransfers, .adoptRules, .account, .list,
+      .lockPayouts, .reconcile,
       .replace:
       false
     }

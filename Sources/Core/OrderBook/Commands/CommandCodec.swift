@@ -15,7 +15,7 @@ import Primitives
   case cancelAfter = 10
   case tick = 11
   /// From here on, kinds occur only with `fixedFlags`, as `0xC1`, `0xD1` and `0xD2` in protocol version 5, or as
-  /// `0xC2` and `0xF2` in version 6. The other first bytes are unused.
+  /// `0xC2`, `0xD3` and `0xF2` in version 6. The other first bytes are unused.
   case adoptRules = 12
   case rememberIDs = 13
   case account = 14
@@ -23,6 +23,7 @@ import Primitives
 
   static var lockPayoutsHead: UInt8 { 0xD1 }
   static var reconcileHead: UInt8 { 0xD2 }
+  static var rememberTransfersHead: UInt8 { 0xD3 }
   static var replaceHead: UInt8 { 0xF2 }
 
   /// The flags that every head of a kind from 12 on has. A list has one, because `0xF0` begins an author.
@@ -77,7 +78,8 @@ extension EngineCommand {
   /// A writer MUST continue with this form after logging a command, or its book differs from all others.
   package var canonical: EngineCommand {
     switch self {
-    case .instrument, .transfer, .change, .cancelAfter, .tick, .rememberIDs, .adoptRules, .account, .lockPayouts,
+    case .instrument, .transfer, .change, .cancelAfter, .tick, .rememberIDs, .rememberTransfers, .adoptRules, .account,
+      .lockPayouts,
       .reconcile:
       return self
     case .list(var list):
@@ -127,6 +129,7 @@ extension ByteWriter {
       writeKind(EntryKind.change.rawValue << 4 | flags, change)
       if !change.terms.isEmpty { change.terms.write(to: &self) }
     case .rememberIDs(let count): writeKind(EntryKind.rememberIDs.rawValue << 4, count)
+    case .rememberTransfers(let seconds): writeKind(EntryKind.rememberTransfersHead, seconds)
     case .lockPayouts(let incident): writeKind(EntryKind.lockPayoutsHead, incident)
     case .reconcile(let incident): writeKind(EntryKind.reconcileHead, incident)
     case .cancelAfter(let after): writeKind(EntryKind.cancelAfter.rawValue << 4, after)
@@ -202,6 +205,7 @@ extension ByteReader {
     if head == EntryKind.adoptRules.rawValue << 4 | 1 { return .adoptRules(.budgets(try StepBudget(from: &self))) }
     if head == EntryKind.adoptRules.rawValue << 4 | 2 { return .adoptRules(.version6(try StepBudget(from: &self))) }
     if head == EntryKind.replaceHead { return .replace(try Replacement(from: &self)) }
+    if head == EntryKind.rememberTransfersHead { return .rememberTransfers(seconds: try readVarint("retention")) }
     if head == EntryKind.lockPayoutsHead { return .lockPayouts(try Incident(from: &self)) }
     if head == EntryKind.reconcileHead { return .reconcile(try Incident(from: &self)) }
     guard let kind = EntryKind(rawValue: head >> 4),

@@ -45,7 +45,7 @@ extension EngineCommand {
     case .transfer(let value): .transfer(value)
     case .change(let value): .change(value)
     case .cancelAfter(let value): .cancelAfter(value)
-    case .tick, .adoptRules, .account, .list, .lockPayouts, .reconcile, .replace: .tick
+    case .tick, .adoptRules, .account, .list, .lockPayouts, .reconcile, .replace, .rememberTransfers: .tick
     case .rememberIDs(let count): .change(InstrumentChange(idLimit: count))
     }
   }

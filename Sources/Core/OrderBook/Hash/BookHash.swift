@@ -33,6 +33,7 @@ enum HashTag {
   static let incidents: UInt8 = 26
   static let stalledQueue: UInt8 = 27
   static let version6: UInt8 = 28
+  static let retention: UInt8 = 29
 
   static let blockMax = 64
   static let hasClientID: UInt32 = 2048
@@ -98,7 +99,7 @@ extension MatchingEngine {
       hasher.updateIDBlockCache(ids)
       ids.unchangedBelow = ids.total
     }
-    if transfers.count - transfers.hashedBlocks * HashTag.blockMax >= minimumRecords { _ = transfers.hash(hasher.sha) }
+    if transfers.end - transfers.hashedBlocks * HashTag.blockMax >= minimumRecords { _ = transfers.hash(hasher.sha) }
   }
 
   /// Computes `bookHash` from scratch, without any cached hash. The two values are equal unless memory is corrupted.

@@ -19,7 +19,7 @@ public struct LedgerHashes: Hashable, Sendable, ByteRecord {
 extension MatchingEngine {
   /// Whether any asset, transfer or cancel-after (dead man's switch) exists. If none does, the book hash omits the
   /// ledger's three parts.
-  var hasLedger: Bool { !ledger.assets.isEmpty || transfers.count > 0 || deadlines.count > 0 }
+  var hasLedger: Bool { !ledger.assets.isEmpty || transfers.end > 0 || deadlines.count > 0 }
 
   /// The current hashes of the ledger, computed incrementally.
   /// - Returns: nil if there is no asset, transfer or cancel-after.

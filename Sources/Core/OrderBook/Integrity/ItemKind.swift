@@ -13,12 +13,12 @@ enum ItemKind: UInt8, Sendable {
   case order, name, secondName
   case clientID
   case cancel, ownCancel, ownID, loss
-  case incident
+  case incident, retention
 
   var group: ItemGroup {
     switch self {
     case .rules, .limits, .clock, .defaultTerms, .noBalance, .pendingOrder, .orderCounts, .idWindow, .listCounts,
-      .incident:
+      .incident, .retention:
       .rules
     case .market, .buyers, .sellers, .turns: .markets
     case .terms, .usage: .accounts
@@ -51,6 +51,7 @@ enum ItemKind: UInt8, Sendable {
     case .idWindow: "the window of client ids"
     case .listCounts: "the counts of waiting cancels and older ids"
     case .incident: "lock or reconciliation of payouts number \(number)"
+    case .retention: "the retention of transfers"
     case .market: "instrument \(dot), as matching reads it"
     case .buyers: "how buyers pay in instrument \(dot)"
     case .sellers: "how sellers pay in instrument \(dot)"
@@ -84,7 +85,7 @@ enum ItemField: UInt8, Sendable {
   case extremeTicks, stopsAtExtreme, triggerIgnored
   case evidenceStamp, throughStamp, survivor, restore, reconciled
   case stalled, hasEntered, reducedLots
-  case version6Since
+  case version6Since, retentionSeconds
 
   /// As in JSON: `open_lots`.
   var name: String { "\(self)".reduce(into: "") { $0 += $1.isUppercase ? "_" + $1.lowercased() : String($1) } }

@@ -47,9 +47,11 @@ extension MatchingEngine {
           + "the second of a waiting cancel of account \(lists[slot].account)"
       }
     case .transfer:
-      return pick(0..<transfers.count, seed).map { number in
-        let bytes = UnsafeMutableRawBufferPointer(mutating: transfers.raw(number..<number + 1))
-        return Self.flip(&bytes[Int(bytes[0])], bit: 0) + "the last byte of the id of transfer \(number + 1)"
+      return pick(transfers.remembered, seed).map { number in
+        let (block, bytes) = transfers.position(of: number)
+        let last = bytes.lowerBound + Int(transfers.blocks[block].bytes[bytes.lowerBound])
+        return Self.flip(&transfers.blocks[block].bytes[last], bit: 0)
+          + "the last byte of the id of transfer \(number + 1)"
       }
     case .deadline:
       return pick(deadlines.all, seed).flatMap { deadlines.slot(of: $0.account) }.map { slot in

@@ -52,6 +52,8 @@ extension MatchingEngine {
       case .relisted: formerListings.remove(record.slot)
       case .disarmed: deadlines.release(record.slot)
       case .limited: formerLimits.removeFirst()
+      case .retention: formerRetentions.removeFirst()
+      case .forgot: transfers.release(below: Int(record.old), hasher.sha)
       case .termsChanged: formerTerms.remove(record.slot)
       case .turned: formerTurns.remove(record.slot)
       case .pending: if record.slot != noSlot { formerPending.remove(record.slot) }
@@ -113,6 +115,8 @@ extension MatchingEngine {
     case .budgeted: setBudget(.unlimited, since: nil)
     case .version6: version6Adoption = nil
     case .incident: undoIncident()
+    case .forgot: undoForgetting()
+    case .retention: undoRetention()
     case .turned: undoTurns(record)
     case .extremeMoved, .merged: undoExtreme(record)
     case .lockShared: setSharesLock(record.slot, record.old != 0)

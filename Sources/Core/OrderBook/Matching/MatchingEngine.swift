@@ -54,8 +54,8 @@ public struct MatchingEngine: ~Copyable {
   /// otherwise copy 1.2 kB for a method that only reads, and spend half of its time on checking those methods.
   private let passedByAddress: (any Sendable)? = nil
   var bounds = Bounds()
-  /// Entries with timestamps before this find no expiry, deadline, pending entry, or queued or stalled stop, and
-  /// no clock to advance.
+  /// Entries with timestamps before this find no expiry, deadline, pending entry, or queued or stalled stop, no
+  /// transfer to forget, and no clock to advance.
   var quietEnd: UInt64 = 0
   /// Levels of instruments whose definition was rolled back, for `takeChangedLevels`.
   var vanishedLevels: ContiguousArray<LevelChange> = []
@@ -84,6 +84,11 @@ public struct MatchingEngine: ~Copyable {
   var formerTurns = Pool<Turns>(capacity: 1)
   var ledger = Ledger()
   var transfers = TransferLog()
+  @Checked var retention = TransferRetention()
+  /// Retentions from before the changes that may still be undone, oldest first.
+  var formerRetentions: ContiguousArray<TransferRetention> = []
+  /// A cache of `dueForgettingSecond`.
+  var forgettingSecond = UInt64.max
   var deadlines = Deadlines()
   /// Listings from before the changes that may still be undone.
   var formerListings = Pool<Listing>(capacity: 1)
@@ -204,6 +209,9 @@ public struct MatchingEngine: ~Copyable {
     let start = tape.end
     begin(dot, stamp, &tape)
     if command != nil { keepTime(stamp) }
+    if forgettingSecond <= second, command != nil, !progress.isEstimate {
+      counting(asForeign: true) { $0.forgetOldTransfers() }
+    }
     if !pendingEntries.isEmpty { dropStrayEntries(before: command, at: dot, &tape) }
     if queuedOrders != 0, let command { serveQueues(before: command, at: dot, &tape) }
     var isEntombed = false
@@ -229,6 +237,7 @@ public struct MatchingEngine: ~Copyable {
     case .change(let change): applyChange(change, dot, &tape)
     case .cancelAfter(let after): applyCancelAfter(after, dot, &tape)
     case .rememberIDs(let count): applyLimit(count, dot, &tape)
+    case .rememberTransfers(let seconds): applyRetention(seconds, dot, &tape)
     case .account(let change): applyAccountChange(change, dot, &tape)
     case .list(let list): applyList(list, dot, isEntombed, &tape)
     case .lockPayouts(let incident): applyIncident(incident, isReconciliation: false, dot, &tape)
@@ -283,7 +292,7 @@ public struct MatchingEngine: ~Copyable {
   @inline(__always) var quietEndMax: UInt64 {
     let (secondEnd, isLast) = secondStart.addingReportingOverflow(Self.stampsPerSecond)
     let hasWork = !pendingEntries.isEmpty || queuedOrders != 0 || stalledStops != 0 && hasVersion6
-    return isLast || hasWork ? 0 : min(expiries.next, deadlines.next, secondEnd)
+    return isLast || hasWork || forgettingSecond <= second ? 0 : min(expiries.next, deadlines.next, secondEnd)
   }
 
   /// Removes the expired orders, sorted by (expiry, order id).
@@ -302,6 +311,7 @@ public struct MatchingEngine: ~Copyable {
 
   @inline(never) private mutating func advanceClock(to second: UInt64) {
     if second == self.second { return }
+    if second &- self.second > TransferRetention.gapSecondsMax { noteGap(until: second) }
     undoLog.push(UndoRecord(.clock, slot: 0, old: self.second))
     setClock(second)
     if lists.count != 0 { expireLists() }

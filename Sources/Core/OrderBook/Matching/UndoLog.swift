@@ -75,6 +75,10 @@ enum UndoKind: UInt8 {
   case incident = 34
   /// Protocol version 6 was adopted.
   case version6 = 35
+  /// The oldest remembered transfer was forgotten. old: how many are forgotten now.
+  case forgot = 36
+  /// The `TransferRetention` changed. The one before is the newest of the former ones.
+  case retention = 37
 }
 
 /// A 16-byte record that reverts one change to the book.
@@ -105,7 +109,7 @@ struct UndoRecord {
     switch kind {
     case .removed, .cancelled, .replaced: 1 << releasesBit
     case .clock, .identified, .lifted, .relisted, .disarmed, .limited, .termsChanged, .pending, .renamed, .adopted,
-      .turned:
+      .turned, .forgot, .retention:
       other
     case .applied, .placed, .inserted, .filled, .reduced, .lastTrade, .laid, .defined, .shown, .requeued,
       .freeLow, .freeHigh, .transferred, .assetAdded, .armed, .budgeted, .lost, .extremeMoved, .merged, .lockShared,

@@ -38,6 +38,8 @@ public struct LedgerImage: Sendable {
   var balances: [Balance] = []
   var deadlines: [Deadline] = []
   var supplies: [(asset: Asset, amount: Amount)] = []
+  /// The number of the first record.
+  package var firstTransfer = 0
   /// The records' bytes, and the offset after each.
   var transferBytes: [UInt8] = []
   var transferEnds: [UInt32] = []
@@ -97,7 +99,7 @@ public struct LedgerImage: Sendable {
     case .listings: return .listing(listings[place])
     case .transfers:
       let record = try? Array(bytes(ofTransfer: place)).withReader(TransferRecord.init(from:))
-      return .transfer(number: UInt64(place), record)
+      return .transfer(number: UInt64(firstTransfer + place), record)
     case .balances: return .balance(balances[place])
     case .deadlines: return .deadline(deadlines[place])
     case .supplies: return .supply(supplies[place].asset, supplies[place].amount)
@@ -109,8 +111,9 @@ public struct LedgerImage: Sendable {
   public func marks(of part: Part) -> [Mark] {
     switch part {
     case .listings: listings.map { Self.mark(key: $0.dot.mix, record: $0) }
-    // 24 bits hold `Limits.transfersForWithdrawalsMax`.
-    case .transfers: transferEnds.indices.map { Self.mark(key: UInt64($0) &<< 40, bytes: bytes(ofTransfer: $0)) }
+    // The low 24 bits of their numbers tell `Limits.transfersForWithdrawalsMax` transfers apart.
+    case .transfers:
+      transferEnds.indices.map { Self.mark(key: UInt64(firstTransfer + $0) &<< 40, bytes: bytes(ofTransfer: $0)) }
     case .balances:
       balances.map { balance in
         let key = mixed(balance.asset.mix &+ balance.account.value)
@@ -154,7 +157,7 @@ extension Amount {
 
 extension MatchingEngine {
   /// At least the number of balances, transfers and accounts with terms: the work of a whole `LedgerImage`.
-  public var ledgerSize: Int { Int(ledger.end) + transfers.count + accountTable.changed.count }
+  public var ledgerSize: Int { Int(ledger.end) + transferCount + accountTable.changed.count }
 
   /// A balance of a book that may be damaged; nil if it is empty or names no asset.
   func soundBalance(_ slot: UInt32) -> Balance? {

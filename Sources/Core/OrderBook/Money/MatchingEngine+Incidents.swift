@@ -15,11 +15,22 @@ extension MatchingEngine {
       let record = IncidentRecord(stamp: lastKey.stamp, incident: incident, isReconciliation: isReconciliation)
       incidents.append(record)
       undoLog.push(UndoRecord(.incident, slot: 0))
+      scheduleForgetting()
     }
     tape.append(.done(entry: dot))
   }
 
-  @inline(never) mutating func undoIncident() { incidents.removeLast() }
+  @inline(never) mutating func undoIncident() {
+    incidents.removeLast()
+    scheduleForgetting()
+  }
+
+  /// Whether a lock awaits its reconciliation.
+  package var arePayoutsLocked: Bool {
+    incidents.contains { lock in
+      !lock.isReconciliation && !incidents.contains { $0.isReconciliation && $0.incident.covers(lock.incident) }
+    }
+  }
 
   func writeIncidents(to writer: inout ByteWriter) { writer.writeList(incidents) { $1.write(to: &$0) } }
 }

@@ -7,7 +7,7 @@ extension MatchingEngine {
     if let first = transfers.find(transfer.id, owner: transfer.idOwner), seam(.transferID, true) {
       return tape.refuse(dot, first.transfer == transfer ? .repeated : .duplicateID, first.entry)
     }
-    guard transfers.count < idsMax(for: transfer) else { return tape.refuse(dot, .tooManyTransfers) }
+    guard transferCount < idsMax(for: transfer) else { return tape.refuse(dot, .tooManyTransfers) }
     let rejection = refusal(of: transfer)
     if rejection == nil {
       let (asset, units) = (ledger.place(of: transfer.asset) ?? addAsset(transfer.asset), transfer.amount.units)
@@ -16,8 +16,9 @@ extension MatchingEngine {
       ledger.assets[Int(asset)].supply &+= transfer.inflow
     }
     let record = TransferRecord(transfer, entry: dot, stamp: lastKey.stamp, rejection: rejection)
-    count(record, 1)
+    count(record, number: transfers.end, 1)
     transfers.append(record)
+    if transferCount == 1 { scheduleForgetting() }
     undoLog.push(UndoRecord(.transferred, slot: 0))
     if let rejection { tape.refuse(dot, rejection) } else { tape.append(.done(entry: dot)) }
   }
@@ -52,8 +53,9 @@ extension MatchingEngine {
 
   /// Its balances have undo records of their own.
   mutating func undoTransfer() {
+    defer { if transferCount == 0 { scheduleForgetting() } }
     guard let record = transfers.removeLast() else { return }
-    count(record, -1)
+    count(record, number: transfers.end, -1)
     guard record.rejectCause == nil, let asset = ledger.place(of: record.transfer.asset) else { return }
     ledger.assets[Int(asset)].supply &-= record.transfer.inflow
   }
@@ -81,19 +83,19 @@ extension MatchingEngine {
     return assets.compactMap { ledger.place(of: $0) }.flatMap { lists[Int($0)] }.map { ledger.balance($0) }
   }
 
-  /// How many transfer ids are taken.
-  public var transferCount: Int { transfers.count }
+  /// How many transfer ids are taken. Forgotten transfers do not count.
+  public var transferCount: Int { transfers.remembered.count }
 
-  /// The first transfer of an id.
+  /// The first transfer of an id; nil also if it is forgotten.
   /// - Parameter owner: as `Transfer.idOwner`.
   public func transfer(_ id: TransferID, owner: AccountID?) -> TransferRecord? { transfers.find(id, owner: owner) }
 
-  /// A transfer by its place in the order of entries, from 0; nil if there is none.
+  /// A transfer by its place in the order of entries, from 0; nil if there is none, or it is forgotten.
   public func transfer(number: Int) -> TransferRecord? {
-    (0..<transfers.count).contains(number) ? transfers[number] : nil
+    transfers.remembered.contains(number) ? transfers[number] : nil
   }
 
-  /// The numbers of the transfers below `end` that an account has made or was paid by, newest first.
+  /// The numbers of the remembered transfers below `end` that an account has made or was paid by, newest first.
   /// - Complexity: O(count) if the transfer just below `end` is one of them; else also O(its transfers from `end` on).
   package func transferNumbers(of account: AccountID, below end: Int, count: Int) -> [Int] {
     transfers.numbers(of: account, below: end, count: count)

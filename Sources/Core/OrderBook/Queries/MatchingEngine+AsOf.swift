@@ -26,10 +26,11 @@ extension MatchingEngine {
   /// This many orders may be due before a tick is logged to remove them, since every query walks them.
   static var dueOrdersMax: Int { 256 }
 
-  /// As `nextDueStamp`. In protocol version 4 it also covers unfunded orders, if too many are due.
+  /// As `nextDueStamp`. It also covers old transfers and, if too many are due, unfunded orders.
   package func nextTickStamp(asOf stamp: Stamp) -> Stamp? {
-    guard hasShares, expiries.hasMore(than: Self.dueOrdersMax, through: stamp.value) else { return nextDueStamp }
-    return Stamp(min(deadlines.next, expiries.next))
+    let hasManyDue = hasShares && expiries.hasMore(than: Self.dueOrdersMax, through: stamp.value)
+    let next = hasManyDue ? Stamp(min(deadlines.next, expiries.next)) : nextDueStamp
+    return forgettingTickStamp(final: stamp).map { min($0, next ?? $0) } ?? next
   }
 
   /// The orders, waiting stops included, whose dates are later than `start` and not later than `stamp`, in the order in

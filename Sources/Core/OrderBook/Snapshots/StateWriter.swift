@@ -3,8 +3,8 @@ import Primitives
 /// Encodes an engine's state incrementally, while the engine applies further entries.
 ///
 /// At the start it holds the books and the small fields in encoded form, but notes only the extent of each large table.
-/// Order names and transfers never change, so the engine only has to retain them. For lists and balances, the engine
-/// saves the old values in `FormerValues`.
+/// Order names never change, so the engine only has to retain them, and it shares the blocks of its transfers. For lists
+/// and balances, the engine saves the old values in `FormerValues`.
 package struct StateWriter {
   /// A section of the output that has not been written yet.
   enum Stretch {
@@ -18,7 +18,8 @@ package struct StateWriter {
     case slots(Range<UInt32>)
     case asset(Int, name: Asset)
     case balances(asset: Int, after: UInt64)
-    case transfers(Range<Int>)
+    /// Bytes that the engine shares with the writer.
+    case blocks(ArraySlice<[UInt8]>)
   }
 
   /// Copying this many bytes counts as one record.
@@ -123,9 +124,13 @@ package struct StateWriter {
         (account, left) = (row.account, left - 1)
       }
       return .balances(asset: asset, after: account)
-    case .transfers(var numbers):
-      out.open.write(engine.transfers.raw(numbers.takeFirst(HashTag.blockMax, of: &left)))
-      return numbers.isEmpty ? nil : .transfers(numbers)
+    case .blocks(var blocks):
+      while left > 0, let block = blocks.popFirst() {
+        out.open.write(block)
+        out.cut()
+        left -= 1 + block.count / Self.bytesPerRecord
+      }
+      return blocks.isEmpty ? nil : .blocks(blocks)
     }
   }
 
@@ -155,7 +160,7 @@ extension Range where Bound: FixedWidthInteger {
 
 extension MatchingEngine {
   /// The records in the large tables, apart from balances. Like the state's bytes, it depends only on the entries.
-  package var savedRecords: Int { rememberedNames + transfers.count }
+  package var savedRecords: Int { rememberedNames + transferCount }
   var rememberedNames: Int { Int(ids.total - ids.windowStart(at: second)) + lists.count }
 
   /// Starts to write the current state. An earlier writer MUST NOT be used any more.

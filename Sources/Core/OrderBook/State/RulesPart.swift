@@ -22,6 +22,11 @@ enum RulesPart: StatePart {
       root.write(HashTag.version6)
       root.writeVarint(since.value)
     }
+    if engine.usesRetention {
+      root.write(HashTag.retention)
+      root.writeVarint(UInt64(truncatingIfNeeded: engine.transfers.first))
+      engine.retention.write(to: &root)
+    }
   }
 
   // MARK: Self-check

@@ -1,6 +1,6 @@
 import Primitives
 
-/// The part of the engine's state that holds the first transfer with each transfer id, and its result.
+/// The part of the engine's state that holds the remembered transfers with their results, and their retention.
 enum TransfersPart: StatePart {
   /// `hashAhead` has done most of it.
   static func hashSome(_ engine: inout MatchingEngine, _ left: inout Int) -> Bool { true }
@@ -18,11 +18,17 @@ enum TransfersPart: StatePart {
   /// A transfer has to be decoded, which takes as long as the check of several orders.
   private static var unitsPerTransfer: Int { 4 }
 
-  static func checkedUnits(_ engine: borrowing MatchingEngine) -> Int { engine.transfers.count * unitsPerTransfer }
+  static func checkedUnits(_ engine: borrowing MatchingEngine) -> Int {
+    (engine.transfers.end - engine.transfers.firstBlock * TransferLog.blockRecords) * unitsPerTransfer
+  }
 
   static func check(_ engine: inout MatchingEngine, _ scrub: inout Scrub) -> Bool {
-    let units = min(engine.transfers.count, HashTag.blockMax) * unitsPerTransfer
-    return scrub.each(stage: 0, 0..<engine.transfers.hashedBlocks + 1, units: units) { block in
+    scrub.expect(
+      engine.$retention.isSound && engine.transfers.$first.isSound
+        && engine.forgettingSecond == engine.dueForgettingSecond, .transfers, "the retention of transfers")
+    let units = min(engine.transfers.end, TransferLog.blockRecords) * unitsPerTransfer
+    return scrub.each(stage: 0, engine.transfers.firstBlock..<engine.transfers.hashedBlocks + 1, units: units) {
+      block in
       engine.transfers.isSound(block: block, engine.hasher.sha) ? nil : BookDamage(.transfers)
     }
   }
@@ -30,41 +36,93 @@ enum TransfersPart: StatePart {
   // MARK: Snapshot
 
   static func save(_ engine: borrowing MatchingEngine, to writer: inout StateWriter) {
-    guard engine.hasMoney else { return }
-    writer.append(numbers: UInt64(engine.transfers.count))
-    writer.append(.transfers(0..<engine.transfers.count))
+    let start = TransferLog.savedStart(first: engine.transfers.remembered.lowerBound)
+    var out = ByteWriter()
+    if engine.hasVersion6 {
+      out.writeVarint(UInt64(engine.transfers.remembered.lowerBound))
+      engine.retention.write(to: &out)
+    }
+    if case let block = start / TransferLog.blockRecords, block > 0, block >= engine.transfers.firstBlock {
+      out.write(engine.transfers.chain(before: block, SHA256()))
+    }
+    if engine.hasMoney { out.writeVarint(UInt64(engine.transfers.end - start)) }
+    writer.append(.bytes(out.bytes))
+    writer.append(.blocks(engine.transfers.savedBlocks[...]))
   }
 
-  /// Also checks that the balances add up to deposits less withdrawals.
   static func read(
     _ reader: inout ByteReader, _ layout: SavedLayout, into engine: inout MatchingEngine
   )
     throws(CodecError)
   {
-    let count = try layout.contains(.money) ? reader.readCount("transfers", max: Limits.transfersForWithdrawalsMax) : 0
+    if layout.contains(.version6) {
+      let first = Int(try reader.readVarint("forgotten transfers", max: EngineFormat.sequenceMax))
+      engine.retention = try TransferRetention(from: &reader, at: engine.second)
+      let base = TransferLog.savedStart(first: first) > 0 ? try reader.readHash("forgotten transfers") : .zero
+      engine.transfers = TransferLog(first: first, base: base)
+    }
+    if layout.contains(.money) { try readRecords(&reader, into: &engine) }
+    let (first, end) = (engine.transfers.first, engine.transfers.end)
+    guard first <= end, engine.adoption?.transfers ?? 0 <= end else { throw .invalid(field: "earlier transfers") }
+    guard engine.retention.gaps.allSatisfy({ $0.endSecond > engine.transfers[first]?.stamp.second ?? .max }) else {
+      throw .invalid(field: "gap")
+    }
+    engine.scheduleForgetting()
+  }
+
+  /// If no transfer is forgotten, it also checks that the balances add up to deposits less withdrawals. Otherwise only
+  /// the book hash vouches for the supplies.
+  private static func readRecords(_ reader: inout ByteReader, into engine: inout MatchingEngine) throws(CodecError) {
+    let countMax = Limits.transfersForWithdrawalsMax + engine.transfers.first - engine.transfers.end
     var supplies = [UInt128](repeating: 0, count: engine.ledger.assets.count)
-    for _ in 0..<count {
+    for _ in 0..<(try reader.readCount("transfers", max: countMax)) {
       let record = try TransferRecord(from: &reader)
       let transfer = record.transfer
       guard engine.isApplied(record.entry), record.stamp <= engine.lastKey.stamp, !transfer.id.isNone,
         record.rejectCause?.isKnown ?? true, engine.transfers.find(transfer.id, owner: transfer.idOwner) == nil
       else { throw .invalid(field: "transfer") }
-      engine.count(record, 1)
+      if case let number = engine.transfers.end, number >= engine.transfers.first {
+        engine.count(record, number: number, 1)
+      }
       engine.transfers.append(record)
       guard record.rejectCause == nil else { continue }
       guard let asset = engine.ledger.place(of: transfer.asset) else { throw .invalid(field: "asset of a transfer") }
       supplies[Int(asset)] &+= transfer.inflow
     }
-    guard supplies == engine.ledger.assets.map(\.supply) else { throw .invalid(field: "supply") }
-    guard engine.adoption?.transfers ?? 0 <= count else { throw .invalid(field: "earlier transfers") }
+    guard engine.transfers.first > 0 || supplies == engine.ledger.assets.map(\.supply) else {
+      throw .invalid(field: "supply")
+    }
   }
 
   // MARK: Comparison
 
   static func list(_ engine: borrowing MatchingEngine, in image: inout LedgerImage) {
+    if engine.usesRetention { listRetention(engine, in: &image) }
     guard image.isWhole else { return }
-    let count = engine.transfers.count
-    image.transferBytes = Array(engine.transfers.raw(0..<count))
-    image.transferEnds = (0..<count).map { UInt32(clamping: engine.transfers.raw(0..<$0 + 1).count) }
+    image.firstTransfer = engine.transfers.remembered.lowerBound
+    for number in engine.transfers.remembered {
+      engine.transfers.withBytes(of: number) { image.transferBytes += $0 }
+      image.transferEnds.append(UInt32(clamping: image.transferBytes.count))
+    }
+  }
+
+  private static func listRetention(_ engine: borrowing MatchingEngine, in image: inout LedgerImage) {
+    var encoded = ByteWriter()
+    engine.retention.write(to: &encoded)
+    let block = max(
+      engine.transfers.firstBlock,
+      TransferLog.savedStart(first: engine.transfers.remembered.lowerBound) / TransferLog.blockRecords)
+    encoded.write(engine.transfers.chain(before: block, SHA256()))
+    for number in block
+      * TransferLog.blockRecords..<max(block * TransferLog.blockRecords, engine.transfers.remembered.lowerBound)
+    {
+      engine.transfers.withBytes(of: number) { encoded.write($0) }
+    }
+    image.add(.retention) { item in
+      item.add(.retentionSeconds, engine.retention.seconds)
+      item.add(.forgotten, engine.transfers.first)
+      item.add(.nextExpiry, engine.forgettingSecond == .max ? 0 : engine.forgettingSecond)
+      item.add(.fingerprint, LedgerImage.mark(key: 0, bytes: encoded.bytes[...]).digest)
+    }
   }
 }

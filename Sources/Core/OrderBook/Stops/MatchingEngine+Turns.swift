@@ -105,7 +105,8 @@ extension MatchingEngine {
     case .amend(let amend):
       guard case .resting(let slot) = resolve(amend.target, amend.account.value) else { return nil }
       return book(of: slot)
-    case .instrument, .cancel, .cancelAll, .transfer, .change, .cancelAfter, .tick, .rememberIDs, .lockPayouts,
+    case .instrument, .cancel, .cancelAll, .transfer, .change, .cancelAfter, .tick, .rememberIDs, .rememberTransfers,
+      .lockPayouts,
       .reconcile, .adoptRules, .account, .replace:
       return nil
     }

@@ -46,7 +46,7 @@ extension EngineCommand {
   /// Whether its entry names the admin who sends it. Orders and cancels never do: gateways send all of theirs so.
   package var takesAuthor: Bool {
     switch self {
-    case .instrument, .change, .transfer, .rememberIDs, .account, .reconcile: true
+    case .instrument, .change, .transfer, .rememberIDs, .rememberTransfers, .account, .reconcile: true
     case .order, .cancel, .amend, .cancelAll, .cancelAfter, .tick, .adoptRules, .list, .replace, .lockPayouts: false
     }
   }

@@ -10,9 +10,10 @@ public typealias TransferID = ClientOrderID
 
 /// A command that moves free funds between two accounts, or into or out of the venue.
 ///
-/// Transfers are idempotent: an id takes effect once, for ever, and its first outcome stands even if that was a
-/// refusal. Deposits and withdrawals share one namespace of ids. Each account has its own namespace for its payments,
-/// so no account can use up another account's id.
+/// Transfers are idempotent: an id takes effect once, and its first outcome stands even if that was a refusal. That
+/// holds for ever, unless an admin sets a retention, after which the cluster forgets the id. Deposits and withdrawals
+/// share one namespace of ids. Each account has its own namespace for its payments, so no account can use up another
+/// account's id.
 public struct Transfer: Hashable, Sendable, ByteRecord {
   public enum Kind: Hashable, Sendable {
     case deposit

@@ -252,7 +252,7 @@ extension Replica {
     } catch {
       // The hash does not show which peer sent the bad piece, so start again with the next one.
       notify(.badSnapshot(number: snapshot.info.number, from: peer, error))
-      if SHA256().hash(snapshot.bytes) == snapshot.info.hash { snapshots.refuse(snapshot.info.hash) }
+      if snapshot.isIntact { snapshots.refuse(snapshot.info.hash) }
       snapshots.offers.removeAll { $0.peer == peer }
       snapshots.fetch = nil
       return

@@ -96,7 +96,8 @@ extension Replica {
   private func isWorthTrying(_ command: EngineCommand) -> Bool {
     switch command {
     case .order, .amend, .cancel, .list, .replace: orderedLog.engine.hasShares || !command.needsShares
-    case .instrument, .cancelAll, .transfer, .change, .cancelAfter, .tick, .rememberIDs, .lockPayouts, .reconcile,
+    case .instrument, .cancelAll, .transfer, .change, .cancelAfter, .tick, .rememberIDs, .rememberTransfers,
+      .lockPayouts, .reconcile,
       .adoptRules, .account:
       false
     }

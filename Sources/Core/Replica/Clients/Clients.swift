@@ -233,7 +233,8 @@ extension EngineCommand {
   var isOrder: Bool {
     switch self {
     case .order: true
-    case .instrument, .cancel, .amend, .cancelAll, .transfer, .change, .cancelAfter, .tick, .rememberIDs, .lockPayouts,
+    case .instrument, .cancel, .amend, .cancelAll, .transfer, .change, .cancelAfter, .tick, .rememberIDs,
+      .rememberTransfers, .lockPayouts,
       .reconcile, .adoptRules, .account, .list, .replace:
       false
     }
@@ -247,7 +248,8 @@ extension EngineCommand {
     case .cancel(let cancel): cancel.targetStamp
     case .amend(let amend): amend.targetStamp
     case .replace(let replacement): replacement.cancel.targetStamp
-    case .order, .instrument, .cancelAll, .transfer, .change, .cancelAfter, .tick, .rememberIDs, .lockPayouts,
+    case .order, .instrument, .cancelAll, .transfer, .change, .cancelAfter, .tick, .rememberIDs, .rememberTransfers,
+      .lockPayouts,
       .reconcile, .adoptRules, .account,
       .list:
       .zero

@@ -34,7 +34,8 @@ struct VoidTail: Sendable {
       case .replace(let replacement) where !replacement.firstDot.isNone: self = .order(replacement.firstDot)
       case .cancel(let cancel): self = .cancel(cancel.account, cancel.target)
       case .cancelAll(let all): self = .cancelAll(all)
-      case .order, .instrument, .amend, .transfer, .change, .cancelAfter, .tick, .rememberIDs, .lockPayouts, .reconcile,
+      case .order, .instrument, .amend, .transfer, .change, .cancelAfter, .tick, .rememberIDs, .rememberTransfers,
+        .lockPayouts, .reconcile,
         .adoptRules, .account, .list, .replace:
         return nil
       }
@@ -147,7 +148,8 @@ struct VoidTail: Sendable {
     case .cancelAll(var all):
       if all.firstStamp == .zero { all.firstStamp = stamp }
       return VoidCommands.Item(stamp: all.firstStamp, command: .cancelAll(all))
-    case .instrument, .amend, .transfer, .change, .cancelAfter, .tick, .rememberIDs, .lockPayouts, .reconcile,
+    case .instrument, .amend, .transfer, .change, .cancelAfter, .tick, .rememberIDs, .rememberTransfers, .lockPayouts,
+      .reconcile,
       .adoptRules, .account:
       return nil
     }
@@ -236,7 +238,8 @@ extension EngineCommand {
     switch self {
     case .order(let order): order.isResubmittable
     case .cancel: true
-    case .instrument, .amend, .cancelAll, .transfer, .change, .cancelAfter, .tick, .rememberIDs, .lockPayouts,
+    case .instrument, .amend, .cancelAll, .transfer, .change, .cancelAfter, .tick, .rememberIDs, .rememberTransfers,
+      .lockPayouts,
       .reconcile, .adoptRules, .account, .list, .replace:
       false
     }

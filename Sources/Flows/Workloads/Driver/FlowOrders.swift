@@ -31,7 +31,8 @@ struct FlowOrders {
     case .amend(var amend):
       amend.target = .dot(entry)
       return .amend(amend)
-    case .order, .cancelAll, .instrument, .transfer, .change, .cancelAfter, .tick, .rememberIDs, .lockPayouts,
+    case .order, .cancelAll, .instrument, .transfer, .change, .cancelAfter, .tick, .rememberIDs, .rememberTransfers,
+      .lockPayouts,
       .reconcile, .adoptRules, .account, .list, .replace:
       return command
     }

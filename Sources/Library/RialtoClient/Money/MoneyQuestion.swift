@@ -12,6 +12,7 @@
 /// | 8 | a page of an account's movements | `MovementRange` |
 /// | 9 | an account's deposits or withdrawals | `ExternalTransferSearch` |
 /// | 12 | `OrderConditions` | [account] · instrument, or none · `ReadLevel` |
+/// | 13 | `RetentionReport` | |
 package enum MoneyQuestion: Equatable, Sendable, ByteMessage {
   case listings(after: Dot, ReadLevel)
   case funds(AccountID, after: Asset?, ReadLevel)
@@ -23,11 +24,12 @@ package enum MoneyQuestion: Equatable, Sendable, ByteMessage {
   case totals(AccountID)
   case movements(MovementRange)
   case externalTransfers(ExternalTransferSearch)
+  case retention
 
   var level: ReadLevel {
     switch self {
     case .listings(_, let level), .funds(_, _, let level), .conditions(_, _, let level): level
-    case .transfer, .transfers, .audit, .usage, .totals, .movements, .externalTransfers: .final
+    case .transfer, .transfers, .audit, .usage, .totals, .movements, .externalTransfers, .retention: .final
     }
   }
 
@@ -43,6 +45,7 @@ package enum MoneyQuestion: Equatable, Sendable, ByteMessage {
     case .totals(let account): writer.writeKind(7, account)
     case .movements(let range): writer.writeKind(8, range)
     case .externalTransfers(let search): writer.writeKind(9, search)
+    case .retention: writer.write(UInt8(13))
     }
   }
 
@@ -61,6 +64,7 @@ package enum MoneyQuestion: Equatable, Sendable, ByteMessage {
     case 8: self = .movements(try reader.readField())
     case 9: self = .externalTransfers(try reader.readField())
     case 12: self = try .conditions(reader.readField(), instrument: reader.readEntry("instrument"), reader.readField())
+    case 13: self = .retention
     case let kind: throw .unknown(field: "money question", value: UInt64(kind))
     }
   }
@@ -84,6 +88,7 @@ package indirect enum MoneyAnswer: Equatable, Sendable, ByteMessage {
   case externalTransfers([TransferRecord], total: UInt64)
   /// Notifies a member that this node has only the movements after a timestamp. Those after `lasting` stay for a while.
   case historyBegins(Stamp, lasting: Stamp)
+  case retention(RetentionReport)
 
   package func write(to writer: inout ByteWriter) {
     switch self {
@@ -98,6 +103,7 @@ package indirect enum MoneyAnswer: Equatable, Sendable, ByteMessage {
     case .movements(let page): writer.writeKind(8, page)
     case .externalTransfers(let records, let total): writer.writeKind(9, records, total)
     case .historyBegins(let stamp, let lasting): writer.writeKind(10, stamp, lasting)
+    case .retention(let report): writer.writeKind(13, report)
     }
   }
 
@@ -115,6 +121,7 @@ package indirect enum MoneyAnswer: Equatable, Sendable, ByteMessage {
       self = try .externalTransfers(reader.readList("transfers", max: TransferPage.countMax), total: reader.readField())
     case 10: self = try .historyBegins(reader.readField(), lasting: reader.readField())
     case 12: self = .conditions(try reader.readField())
+    case 13: self = .retention(try reader.readField())
     case let kind: throw .unknown(field: "money answer", value: UInt64(kind))
     }
   }

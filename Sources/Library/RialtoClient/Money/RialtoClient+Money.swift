@@ -1,6 +1,6 @@
 import Synchronization
 
-/// Listings, balances and transfers. Every answer comes from the node's book, so a node that joined late has it too.
+/// Listings, balances and transfers. A node that joined late gives the same answers.
 ///
 /// If the node does not keep money (`keepsMoney`), only `listings` works. The others are refused as `unsupported`.
 extension RialtoClient {
@@ -58,9 +58,10 @@ extension RialtoClient {
   ///
   /// A withdrawal also waits until a majority of the members has attested the same book, which takes about a second.
   ///
-  /// Transfers are idempotent. After any error it is safe to send the same transfer again, to any node, at any time:
-  /// its id takes effect only once. Deposits and withdrawals require the scope `admin`. A payment requires the
-  /// permission to trade for the paying account.
+  /// Transfers are idempotent. After any error it is safe to send the same transfer again, to any node: its id takes
+  /// effect only once. That holds for ever, or for the retention that an admin has set (`rialto funds retention`).
+  /// Deposits and withdrawals require the scope `admin`. A payment requires the permission to trade for the paying
+  /// account.
   /// - Throws: the same errors as `execute`.
   public func transfer(
     _ transfer: Transfer, timeoutMilliseconds: UInt64 = 10_000
@@ -92,6 +93,10 @@ extension RialtoClient {
     guard let first else {
       throw .protocolViolation("the node does not know the first transfer of an id that is taken")
     }
+    // After a reconnect, a node that is behind may know only an earlier use of an id that has expired.
+    guard rejection == .repeated || rejection == .duplicateID || first.stamp >= entry.stamp else {
+      throw .requestRefused(RequestRefusal(.timedOut, "this node has not seen the withdrawal yet"))
+    }
     guard first.transfer == transfer else {
       return TransferOutcome(record: first, isRepeat: false, rejection: .duplicateID)
     }
@@ -99,7 +104,7 @@ extension RialtoClient {
   }
 
   /// Returns the first transfer with this id; nil if none is final. For a withdrawal, it waits until a majority has
-  /// confirmed the withdrawal.
+  /// confirmed the withdrawal. It also finds a transfer whose id has expired, unless that id was used again.
   /// - Parameter owner: the paying account of a payment; nil for a deposit or withdrawal. Without the scope `admin`,
   ///   only this account's transfers are found.
   /// - Throws: `requestRefused` with `notReady` instead of returning nil, unless a majority confirms that the node is
@@ -134,7 +139,8 @@ extension RialtoClient {
   /// - Parameters:
   ///   - account: nil for this connection's account. Another account requires the scope `admin`.
   ///   - before: the `next` of an earlier page, from any node; nil begins with the newest transfer.
-  ///   - count: `1...TransferPage.countMax`. A page is shorter only if there are no older transfers.
+  ///   - count: `1...TransferPage.countMax`. A page is shorter only if there are no older transfers, or
+  ///     if no member has them; then it has a `next`, and the query for that page is refused.
   public func transfers(
     of account: AccountID? = nil, before: UInt64? = nil, count: Int = 100
   ) async throws(ClientError) -> TransferPage {

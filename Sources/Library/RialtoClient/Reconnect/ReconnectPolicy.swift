@@ -70,7 +70,8 @@ extension EngineCommand {
     case .list(let list): !list.clientID.isNone
     case .transfer(let transfer): !transfer.id.isNone
     case .amend(let amend): amend.renames
-    case .instrument, .cancel, .cancelAll, .change, .cancelAfter, .tick, .rememberIDs, .lockPayouts, .reconcile,
+    case .instrument, .cancel, .cancelAll, .change, .cancelAfter, .tick, .rememberIDs, .rememberTransfers, .lockPayouts,
+      .reconcile,
       .adoptRules, .account, .replace:
       false
     }

@@ -48,6 +48,9 @@ final class CommandHandler: NodePart {
       return refuse(.wrongAccount, "this connection acts for account \(account); a command names another one")
     }
     if let text = payouts.withdrawalRefusal(submit.engineCommands, of: session) { return refuse(.unsupported, text) }
+    if replica.isReady, replica.viewValue.rules < .version6, case .rememberTransfers? = submit.engineCommands.first {
+      return refuse(.unsupported, RequestRefusal.forgetsNoTransfers.text)
+    }
     let all = submit.engineCommands.indices
     var runs: [Range<Int>]?
     if submit.engineCommands.contains(where: \.isReplacement), replica.viewValue.rules < .version6 {
@@ -227,7 +230,7 @@ extension EngineCommand {
   fileprivate func mayBeSent(by sender: AccountID) -> Bool {
     switch self {
     case .order, .cancel, .amend, .cancelAll, .cancelAfter, .list, .replace: account == sender
-    case .instrument, .change, .transfer, .rememberIDs, .account, .reconcile: true
+    case .instrument, .change, .transfer, .rememberIDs, .rememberTransfers, .account, .reconcile: true
     case .tick, .adoptRules, .lockPayouts: false
     }
   }

@@ -9,6 +9,7 @@ extension EngineCommand {
     switch self {
     case .adoptRules(.version6(let budget)): .adoptRules(.budgets(budget))
     case .replace(let replacement): .cancel(replacement.cancel)
+    case .rememberTransfers: .tick
     default: self
     }
   }
@@ -37,7 +38,7 @@ extension EngineCommand {
     case .order(let order) where !order.protection.isNone: [.shares, .lists]
     case .order(let order): isOfFirstRules && order.voidAge == 0 ? [] : .money
     case .cancelAll(let all): all.firstStamp == .zero ? [] : .money
-    case .replace, .adoptRules(.version6): [.shares, .budgets, .version6]
+    case .replace, .rememberTransfers, .adoptRules(.version6): [.shares, .budgets, .version6]
     case .adoptRules, .lockPayouts, .reconcile: needsBudgets ? [.shares, .budgets] : .shares
     case .transfer, .change, .cancelAfter, .tick, .rememberIDs, .account: needsShares ? .shares : .money
     }

@@ -11,7 +11,8 @@ extension Incident {
 
 extension MatchingEngine {
   func hasTransfer(reconciling incident: Incident, of cluster: Hash256, through final: Stamp) -> Bool {
-    transfer(incident.reconcilingTransfer(in: cluster).id, owner: nil).map { $0.stamp <= final } ?? false
+    let id = incident.reconcilingTransfer(in: cluster).id
+    return hasForgotten(reconciliation: id) || transfer(id, owner: nil).map { $0.stamp <= final } ?? false
   }
 }
 

@@ -156,6 +156,7 @@ final class HistoryFetcher {
       case .tradesHash(let before, _):
         let hash = try TradesHashState(bytes: bytes)
         return hash.number > before?.number ?? 0 ? .tradesHash(hash) : nil
+      case .transfers: return nil
       }
     } then: { [self, generation = pace.generation] outcome in
       guard generation == pace.generation else { return }

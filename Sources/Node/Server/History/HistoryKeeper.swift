@@ -11,21 +11,26 @@ final class HistoryKeeper: NodePart {
   private let links: PeerLinks
   private let pruner: HistoryPruner
   private let fetcher: HistoryFetcher
-  private let adminFetcher: AdminFetcher
+  private let adminFetcher: NumberedRowFetcher<AdminEntry>
+  private let transferFetcher: NumberedRowFetcher<NumberedTransfer>
 
   init(_ driver: ReplicaDriver, _ tables: TableKeeper, _ links: PeerLinks, _ disk: NodeDisk, _ peerQueries: PeerQueries)
   {
     (self.driver, self.tables, self.links) = (driver, tables, links)
     pruner = HistoryPruner(disk, driver.configuration)
     fetcher = HistoryFetcher(disk, peerQueries, logger: driver.configuration.logger)
-    adminFetcher = AdminFetcher(disk, peerQueries, logger: driver.configuration.logger)
+    adminFetcher = NumberedRowFetcher(disk, peerQueries, logger: driver.configuration.logger)
+    transferFetcher = NumberedRowFetcher(disk, peerQueries, logger: driver.configuration.logger)
   }
 
   /// The node needs the history after this timestamp.
   private var wantedSince: Stamp { pruner.cutoff(atMilliseconds: configuration.wallClock()) }
 
   /// Whether it advances with each tick.
-  var isBusy: Bool { fetcher.isFetching || pruner.isPruning }
+  var isBusy: Bool {
+    fetcher.isFetching || pruner.isPruning
+      || configuration.fetchesHistory && (adminFetcher.expectsRows || transferFetcher.expectsRows)
+  }
 
   /// At the given time, history up to the returned timestamp is not kept; zero if all history is kept.
   func cutoff(atMilliseconds time: UInt64) -> Stamp { pruner.cutoff(atMilliseconds: time) }
@@ -35,6 +40,7 @@ final class HistoryKeeper: NodePart {
     pruner.reset()
     fetcher.reset()
     adminFetcher.reset()
+    transferFetcher.reset()
   }
 
   func tend() {
@@ -42,8 +48,9 @@ final class HistoryKeeper: NodePart {
     let (time, isIdle) = (NIODeadline.now(), tables.isNodeIdle)
     // A secure member would refuse the key of a node that is still joining.
     let hasJoined = replica.member != nil || !configuration.wantsMembership
-    // First, because its steps are rarer: the thread takes one step at a time.
+    // First, because their steps are rarer: the thread takes one step at a time.
     if configuration.fetchesHistory, hasJoined {
+      transferFetcher.tend(isNodeIdle: isIdle, at: time) { links.reachablePeers }
       adminFetcher.tend(isNodeIdle: isIdle, at: time) { links.reachablePeers }
       fetcher.tend(since: wantedSince, isNodeIdle: isIdle, at: time) { links.reachablePeers }
     }
@@ -55,7 +62,11 @@ final class HistoryKeeper: NodePart {
   /// Whether a gap in this table may soon be closed.
   func expectsOlderRows(of table: ExportTable) -> Bool {
     guard !replica.isOnlyMember else { return false }
-    return table == .admin ? adminFetcher.expectsRows : fetcher.expectsRows(since: wantedSince)
+    return switch table {
+    case .admin: adminFetcher.expectsRows
+    case .transfers: transferFetcher.expectsRows
+    case .fills, .orders: fetcher.expectsRows(since: wantedSince)
+    }
   }
 
   func addHistory(to status: inout NodeStatus, _ admission: Admission) {

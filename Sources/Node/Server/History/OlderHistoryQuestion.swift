@@ -7,6 +7,8 @@ enum OlderHistoryQuestion: Equatable, Sendable {
   case rows(HistoryRequest)
   /// The answer is a `TradesHashState` that is further than `after`, unless that has reached the fill `through`.
   case tradesHash(after: TradesHashState?, through: UInt64)
+  /// The answer is `MoneyAnswer.transfers` with consecutive rows, from this number down; none if the member lacks it.
+  case transfers(downFrom: UInt64, count: Int)
 
   var bytes: [UInt8] {
     var writer = ByteWriter()
@@ -18,13 +20,18 @@ enum OlderHistoryQuestion: Equatable, Sendable {
       writer.write(1)
       writer.writePrefixed(after?.bytes ?? [])
       writer.writeVarint(through)
+    case .transfers(let last, let count): writer.writeKind(2, last, count)
     }
     return writer.bytes
   }
 
   init(bytes: [UInt8]) throws(CodecError) {
     self = try bytes.decode { (reader) throws(CodecError) in
-      let kind = try reader.readVarint("question", max: 1)
+      let kind = try reader.readVarint("question", max: 2)
+      if kind == 2 {
+        return try .transfers(
+          downFrom: reader.readField(), count: reader.readVarint("count", in: 1...TransferPage.countMax))
+      }
       let body = try reader.readPrefixed("question", max: ClientLimits.questionBytesMax)
       if kind == 0 { return .rows(try HistoryRequest(bytes: body)) }
       return .tradesHash(

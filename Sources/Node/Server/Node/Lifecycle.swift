@@ -1,6 +1,7 @@
 import Logging
 import NIOCore
 import Replica
+import Resources
 import RialtoClient
 import Runtime
 import Storage
@@ -87,6 +88,7 @@ extension NodeServer {
   private func recover(_ settings: ReplicaConfiguration) throws {
     disk.restoreChangedRows()
     try runtime.begin(without: try runtime.recover(settings))
+    MemoryWatch.returnMemory(freedBytes: disk.snapshots.reduce(0) { $0 + 2 * Int(clamping: $1.byteCount) })
     replica.beginTurn()
     // The replica gets a fresh budget whenever the loop has looked at its sockets.
     meter.onPoll = { [weak runtime] in runtime?.replica.beginTurn() }

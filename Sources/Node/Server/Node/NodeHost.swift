@@ -5,6 +5,7 @@ import Membership
 import NIOCore
 import Primitives
 import Replica
+import Resources
 import Runtime
 
 /// Dispatches each effect of the runtime to the component that executes it.
@@ -129,5 +130,8 @@ final class NodeHost: NodePart, Host {
     return replica.viewValue.floor.milliseconds > driver.timeOfDay
   }
 
-  func noticed(_ event: RuntimeEvent) { event.log(to: logger, address: addresses.local) }
+  func noticed(_ event: RuntimeEvent) {
+    event.log(to: logger, address: addresses.local)
+    if case .snapshotKept(let info) = event { MemoryWatch.returnMemory(freedBytes: Int(clamping: info.byteCount)) }
+  }
 }

@@ -143,7 +143,9 @@ final class PayoutLock: NodePart {
     if exchange(&incidents.announced, with: open.last) != open.last, let text = advice(on: open) {
       logger.critical("\(text)")
     }
-    guard logsIncidents, replica.isReady, let incident = open.first(where: { !isInBook($0) }) else { return }
+    // Every node knows a restore. The book must know it only to keep its transfer ids until the reconciliation.
+    let logged = replica.withBook { $0.retentionSeconds } == 0 ? open : openIncidents
+    guard logsIncidents, replica.isReady, let incident = logged.first(where: { !isInBook($0) }) else { return }
     // No client has session 0.
     driver.input(
       .submit(

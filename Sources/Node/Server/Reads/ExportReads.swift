@@ -99,6 +99,10 @@ final class ExportReads: NodePart {
         switch question {
         case .rows(let request): try store.historyPage(request)?.bytes
         case .tradesHash(let after, let last): try store.tradesHash(continuing: after, through: last)?.bytes
+        case .transfers(let last, let count):
+          MoneyAnswer.transfers(
+            TransferPage(records: try store.transfers(downFrom: last, count: count).map(\.record), next: nil)
+          ).bytes
         }
       }
     } then: { bytes in

@@ -25,17 +25,10 @@ struct LedgerReader {
     case .conditions(let account, let instrument, _):
       return .success(.conditions(OrderConditions(of: account, in: instrument, book)))
     case .transfer(let id, let owner):
-      guard let record = book.transfer(id, owner: owner), isFinal(record), account.map(record.concerns) ?? true else {
-        return owner == nil && withheldSince != nil ? .failure(.withheld) : .success(.transfer(nil))
-      }
-      if record.transfer.kind == .withdrawal, withheldSince != nil { return .failure(.withheld) }
-      // Money leaves the venue on this answer, so one node's memory is not enough for it.
-      guard record.transfer.kind != .withdrawal || record.stamp <= attestedThrough else {
-        return .failure(RequestRefusal(.timedOut, "a majority has not confirmed this withdrawal's outcome yet"))
-      }
-      return .success(.transfer(record))
+      return judge(book.transfer(id, owner: owner).flatMap { isFinal($0) ? $0 : nil }, owner: owner, for: account)
     case .transfers(let account, let before, let count):
-      return transfers(of: account, before: before, count: count, book).map(MoneyAnswer.transfers)
+      return transfers(of: account, before: before, count: count, book).flatMap(judge)
+    case .retention: return .success(.retention(RetentionReport(book)))
     case .usage(let account): return book.hasShares ? .success(.usage(book.usage(of: account))) : .failure(.hasNoTerms)
     case .totals(let account):
       let totals = book.balances(of: account).map {
@@ -47,6 +40,59 @@ struct LedgerReader {
     }
   }
 
+  /// The search that must complete an answer of the book; nil if no forgotten transfer can belong to the answer.
+  func search(
+    completing question: MoneyQuestion, _ found: Result<MoneyAnswer, RequestRefusal>, _ book: borrowing MatchingEngine
+  ) -> ForgottenTransferSearch? {
+    let forgotten = UInt64(clamping: book.rememberedTransfers.lowerBound)
+    guard forgotten > 0 else { return nil }
+    switch (question, found) {
+    case (.transfer(let id, let owner), _) where book.transfer(id, owner: owner).map(isFinal) != true:
+      return ForgottenTransferSearch(target: .one(id, owner: owner), last: forgotten)
+    case (.transfers(let account, _, let count), .success(.transfers(let page))) where page.records.count < count:
+      return page.next.map {
+        ForgottenTransferSearch(target: .page(account, count: count - page.records.count), last: $0)
+      }
+    default: return nil
+    }
+  }
+
+  /// Completes an answer of the book with the result of its search.
+  func answer(
+    _ question: MoneyQuestion, for account: AccountID?, _ found: Result<MoneyAnswer, RequestRefusal>,
+    _ forgotten: Result<TransferPage, RequestRefusal>
+  ) -> Result<MoneyAnswer, RequestRefusal> {
+    if case .transfer(_, let owner) = question {
+      return forgotten.flatMap { judge($0.records.first, owner: owner, for: account) }
+    }
+    guard case .success(.transfers(let newer)) = found else { return found }
+    switch forgotten {
+    case .success(let older): return judge(TransferPage(records: newer.records + older.records, next: older.next))
+    case .failure(let refusal): return newer.records.isEmpty ? .failure(refusal) : judge(newer)
+    }
+  }
+
+  /// - Parameter record: the final transfer with the id that was looked up.
+  private func judge(
+    _ record: TransferRecord?, owner: AccountID?, for account: AccountID?
+  ) -> Result<MoneyAnswer, RequestRefusal> {
+    guard let record, account.map(record.concerns) ?? true else {
+      return owner == nil && withheldSince != nil ? .failure(.withheld) : .success(.transfer(nil))
+    }
+    if record.transfer.kind == .withdrawal, withheldSince != nil { return .failure(.withheld) }
+    // Money leaves the venue on this answer, so one node's memory is not enough for it.
+    guard record.transfer.kind != .withdrawal || record.stamp <= attestedThrough else {
+      return .failure(RequestRefusal(.timedOut, "a majority has not confirmed this withdrawal's outcome yet"))
+    }
+    return .success(.transfer(record))
+  }
+
+  private func judge(_ page: TransferPage) -> Result<MoneyAnswer, RequestRefusal> {
+    guard let withheldSince else { return .success(.transfers(page)) }
+    let isWithheld = page.records.contains { $0.transfer.kind == .withdrawal && $0.stamp >= withheldSince }
+    return isWithheld ? .failure(.withheld) : .success(.transfers(page))
+  }
+
   static func page(of assets: [AssetAudit], after: Asset?, at stamp: Stamp) -> MoneyAnswer {
     .audit(FundsAudit(stamp: stamp, assets: page(assets) { follows($0.asset, after) }))
   }
@@ -56,20 +102,19 @@ struct LedgerReader {
   private func transfers(
     of account: AccountID, before: UInt64?, count: Int, _ book: borrowing MatchingEngine
   ) -> Result<TransferPage, RequestRefusal> {
-    var number = book.transferCount
+    var number = book.rememberedTransfers.upperBound
     while let newest = book.transfer(number: number - 1), !isFinal(newest) { number -= 1 }
     guard before ?? 0 <= UInt64(number) else {
       let text = "only \(number.counted("transfer")) of the cluster are final here; check the page's position, or retry"
       return .failure(RequestRefusal(.busy, text))
     }
     // One more than the page holds: the next page begins with it.
-    let numbers = book.transferNumbers(of: account, below: before.map { Int($0) } ?? number, count: count + 1)
+    let end = before.map { Int($0) } ?? number
+    let numbers = book.transferNumbers(of: account, below: end, count: count + 1)
     let records = numbers.prefix(count).compactMap { book.transfer(number: $0) }
     guard records.count == min(count, numbers.count) else { return .failure(.rebuilding) }
-    if let withheldSince, records.contains(where: { $0.transfer.kind == .withdrawal && $0.stamp >= withheldSince }) {
-      return .failure(.withheld)
-    }
-    return .success(TransferPage(records: records, next: numbers.dropFirst(count).first.map { UInt64($0 + 1) }))
+    let next = numbers.dropFirst(count).first.map { $0 + 1 } ?? min(end, book.rememberedTransfers.lowerBound)
+    return .success(TransferPage(records: records, next: next > 0 ? UInt64(next) : nil))
   }
 
   private func isFinal(_ record: TransferRecord) -> Bool {

@@ -3,7 +3,7 @@ import NIOCore
 import Replica
 import RialtoClient
 
-/// Serves balances, transfers and listings. They are read from the book alone, never from the read model or the history
+/// Serves balances, transfers and listings. They are read from the book; only forgotten transfers come from the history
 /// tables.
 ///
 /// Waiting reads share one access to the final book. Pauses between two accesses limit the share of the node's time
@@ -20,14 +20,17 @@ final class LedgerReads: NodePart {
   private let quorum: QuorumReads
   private let hashReads: BookHashReads
   private let auditor: FundsAuditor
+  private let forgotten: ForgottenTransferReads
   private var restEnd = NIODeadline.distantPast
   /// The queries that were admitted to the current shared read of the final book.
   private var questions: [(question: MoneyQuestion, call: ClientCall)] = []
 
   init(
     _ driver: ReplicaDriver, _ payouts: PayoutLock, _ followers: FinalSubscriptions, _ finalFeed: FinalFeed,
-    _ reads: Gatekeeper, _ quorum: QuorumReads, _ hashReads: BookHashReads, _ auditor: FundsAuditor
+    _ reads: Gatekeeper, _ quorum: QuorumReads, _ hashReads: BookHashReads, _ auditor: FundsAuditor,
+    _ forgotten: ForgottenTransferReads
   ) {
+    self.forgotten = forgotten
     (self.driver, self.payouts, self.followers, self.finalFeed) = (driver, payouts, followers, finalFeed)
     (self.reads, self.quorum, self.hashReads, self.auditor) = (reads, quorum, hashReads, auditor)
   }
@@ -79,6 +82,20 @@ final class LedgerReads: NodePart {
     if case .usage = question { return lookAtLedger([(question, call)]) }
     let reader = ledgerReader(at: isFinal ? replica.finalThrough : replica.clockStamp, for: call.session)
     let found = replica.withBook { reader.answer(question, for: call.session.confinement, from: $0) }
+    guard let search = replica.withBook({ reader.search(completing: question, found, $0) }) else {
+      return send(found, to: question, read, isFinal: isFinal)
+    }
+    forgotten.run(search, read) { [self] older in
+      // Payouts may have been locked meanwhile.
+      let reader = ledgerReader(at: replica.finalThrough, for: call.session)
+      send(reader.answer(question, for: call.session.confinement, found, older), to: question, read, isFinal: isFinal)
+    }
+  }
+
+  private func send(
+    _ found: Result<MoneyAnswer, RequestRefusal>, to question: MoneyQuestion, _ read: ClientRead, isFinal: Bool
+  ) {
+    let call = read.call
     if let unstored = replica.oldestUnstoredTransfer, let stamp = try? found.get().newestTransfer, stamp >= unstored {
       // A recomputed answer could include newer transfers and wait again. So recompute only if the payout lock changed.
       let wasWithheld = payouts.withheldSince

@@ -25,16 +25,19 @@ struct MovementReader {
   /// - Returns: `movements`, or `historyBegins` if the range starts too early for these tables.
   /// - Throws: `HistoryGap.behind`.
   func answer() throws -> MoneyAnswer {
+    let transfersBegin = try store.transfersBeginning()
     // An account cannot trade before its first money has come.
-    let funded = range.account == .fees ? Stamp.zero : try firstCredit() ?? Stamp(.max)
+    let funded = range.account == .fees || transfersBegin != nil ? Stamp.zero : try firstCredit() ?? Stamp(.max)
     let start = max(range.after, MovementPlace(funded))
     guard store.counts().entries >= range.point.entries || store.auditPosition.stamp >= range.before else {
       throw HistoryGap.behind(entries: range.point.entries)
     }
     guard start.stamp < range.before else { return .movements(MovementPage()) }
+    var begins = transfersBegin.flatMap { start.stamp <= $0 ? $0 : nil }
     if let beginning = try store.historyBeginning(asking: start.stamp), beginning.fills > 0 {
-      return .historyBegins(beginning.stamp, lasting: beginning.stamp)
+      begins = max(begins ?? .zero, beginning.stamp)
     }
+    if let begins { return .historyBegins(begins, lasting: begins) }
     let parts = try Self.lists.map { try transfers($0.list, $0.rank) } + [fills(after: start)]
     return .movements(Self.merge(parts))
   }

@@ -41,7 +41,8 @@ extension Query {
     case .money(.externalTransfers(let search)): search.id == nil ? nil : .transfer
     case .history(.orders), .history(.trades), .history(.holdings), .history(.checkpoints), .lists(.open), .lists(.all),
       .money(.listings), .money(.funds), .money(.conditions), .money(.transfers), .money(.audit), .money(.usage),
-      .money(.totals), .money(.movements), .book, .openOrders, .trades, .finality, .instruments, .adminEntries, .export,
+      .money(.totals), .money(.movements), .money(.retention), .book, .openOrders, .trades, .finality, .instruments,
+      .adminEntries, .export,
       .present, .backup, .olderHistory, .status, .briefStatus, .peers, .findings, .progress, .freshness, .log,
       .preview, .comparison, .fault, .damage, .flip, .slowSyncs, .leave, .paidOut, .candidate, .keys, .members,
       .unreadable:
@@ -54,7 +55,7 @@ extension Query {
     switch self {
     case .money(.audit): .ledgerLook
     case .book: hasTentative ? .levelsLook : nil
-    case .money(.listings), .money(.funds), .money(.conditions), .money(.usage), .money(.totals):
+    case .money(.listings), .money(.funds), .money(.conditions), .money(.usage), .money(.totals), .money(.retention):
       hasTentative ? .ledgerLook : nil
     default: nil
     }

@@ -52,10 +52,10 @@ final class StatementReads: NodePart {
     } then: { outcome in
       if let answer = outcome.value { return call.answer(answer) }
       guard !outcome.wasAnyBusy else {
-        return call.refuse(.busy, "a member that may have these trades is busy; retry in a moment")
+        return call.refuse(.busy, "a member that may have this history is busy; retry in a moment")
       }
       let (begins, lasting) = earliest.withLock { ($0.begins.utcText, $0.lasting.utcText) }
-      var text = "the trades before \(begins) are not kept"
+      var text = "the trades or transfers before \(begins) are not kept"
       if !outcome.unreachable.isEmpty {
         text += " by the members that answered"
         text += " (\(outcome.unreachable.count.counted("member")) did not answer, and may have them)"
@@ -71,22 +71,36 @@ final class StatementReads: NodePart {
     finalFeed.collectFinal()
     let entries = replica.finalEntries
     let newest = replica.withBook { book -> Stamp in
-      let numbers = book.transferNumbers(of: search.account, below: book.transferCount, count: 1)
-      guard let number = numbers.first else { return .zero }
+      let numbers = book.transferNumbers(of: search.account, below: book.rememberedTransfers.upperBound, count: 1)
+      guard let number = numbers.first else { return book.newestForgottenStamp ?? .zero }
       return book.transfer(number: number)?.stamp ?? Stamp(.max)
     }
-    orderReads.readTables(.listRows, HistoryRead(.externalTransfers(search), read)) { store -> MoneyAnswer in
+    let history = HistoryRead(.externalTransfers(search), read)
+    orderReads.readTables(.listRows, history) { store -> Result<MoneyAnswer, RequestRefusal> in
       guard store.auditPosition.stamp > newest || store.counts().entries >= entries else {
         throw HistoryGap.behind(entries: entries)
+      }
+      if let gap = try store.transferGaps().first, let begins = try store.transfersBeginning(),
+        search.since <= begins.milliseconds
+      {
+        return .failure(.lacks(transfers: gap))
       }
       let found = try store.newestTransfers(
         search.isDeposit ? .deposits : .withdrawals, of: search.account, from: Stamp(milliseconds: search.since),
         through: Stamp(search.until << 16 | 0xffff), asset: search.asset, id: search.id, offset: search.offset,
         count: search.count)
-      return .externalTransfers(found.records, total: found.total)
-    } then: { [self] answer in
-      guard case .externalTransfers(_, total: 0) = answer else { return call.answer(.record(answer.bytes)) }
-      quorum.deny(read) { call.answer(.record(answer.bytes)) }
+      return .success(.externalTransfers(found.records, total: found.total))
+    } then: { [self] result in
+      switch result {
+      case .success(let answer):
+        guard case .externalTransfers(_, total: 0) = answer else { return call.answer(.record(answer.bytes)) }
+        quorum.deny(read) { call.answer(.record(answer.bytes)) }
+      case .failure(let lack):
+        guard call.session.name != ClientSession.peerName else { return call.refuse(lack) }
+        orderReads.askPeers(for: call, history.forward) { outcome in
+          if let answer = outcome.value { call.answer(answer) } else { call.refuse(lack) }
+        }
+      }
     }
   }
 }

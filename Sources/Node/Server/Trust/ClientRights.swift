@@ -31,7 +31,8 @@ extension EngineCommand {
     switch self {
     case .order, .cancel, .amend, .cancelAll, .cancelAfter, .list, .replace: .orders
     case .transfer(let transfer): transfer.idOwner == acting ? .trade : .admin
-    case .instrument, .change, .tick, .rememberIDs, .lockPayouts, .reconcile, .adoptRules, .account: .admin
+    case .instrument, .change, .tick, .rememberIDs, .rememberTransfers, .lockPayouts, .reconcile, .adoptRules, .account:
+      .admin
     }
   }
 }
@@ -60,7 +61,9 @@ extension Query {
     case .money(.transfer(_, let owner)): owner ?? acting != acting ? .admin : key.scopes == .trade ? .trade : .read
     case .history(.order), .history(.orders), .history(.accountTrades), .history(.holdings), .lists: .read
     case .money(.conditions(nil, _, _)): []
-    case .backup, .export, .keys, .money(.audit), .paidOut, .olderHistory, .present(.piece), .candidate: .admin
+    case .backup, .export, .keys, .money(.audit), .money(.retention), .paidOut, .olderHistory, .present(.piece),
+      .candidate:
+      .admin
     case .leave, .fault, .damage, .flip, .slowSyncs, .comparison, .members, .adminEntries: .admin
     }
   }

@@ -58,7 +58,8 @@ struct ReportsChecker: Checker {
   mutating func followed(_ entries: [Acknowledged], _ node: SimulatedNode, _ world: Simulation) {
     for entry in entries {
       switch entry.command {
-      case .order, .transfer, .change, .cancelAfter, .rememberIDs, .lockPayouts, .reconcile, .account, .list,
+      case .order, .transfer, .change, .cancelAfter, .rememberIDs, .rememberTransfers, .lockPayouts, .reconcile,
+        .account, .list,
         .replace:
         break
       case .instrument, .cancel, .amend, .cancelAll, .tick, .adoptRules: continue

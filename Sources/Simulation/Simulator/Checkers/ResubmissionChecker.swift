@@ -76,7 +76,8 @@ struct ResubmissionChecker: Checker {
     case .cancelAll(let all)?:
       if all.firstStamp != .zero { cancelAlls[all.account, default: []].append(all) }
     case .adoptRules?, .account?: hasRules4 = true
-    case .instrument, .amend, .transfer, .change, .cancelAfter, .tick, .rememberIDs, .lockPayouts, .reconcile, nil:
+    case .instrument, .amend, .transfer, .change, .cancelAfter, .tick, .rememberIDs, .rememberTransfers, .lockPayouts,
+      .reconcile, nil:
       break
     }
     return nil
@@ -245,7 +246,8 @@ struct ResubmissionChecker: Checker {
       return !cancels.contains(Name(account: cancel.account, reference: cancel.target))
     case .cancelAll(let all):
       return !isUnderFirstRules && !cancelAlls[all.account, default: []].contains { $0.firstStamp == void.stamp }
-    case .instrument, .amend, .transfer, .change, .cancelAfter, .tick, .rememberIDs, .lockPayouts, .reconcile,
+    case .instrument, .amend, .transfer, .change, .cancelAfter, .tick, .rememberIDs, .rememberTransfers, .lockPayouts,
+      .reconcile,
       .adoptRules, .account:
       return false
     }

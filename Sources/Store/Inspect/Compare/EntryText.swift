@@ -50,7 +50,7 @@ public struct EntryText: Sendable {
     case .command(.amend): "amend"
     case .command(.cancelAll): "cancel-all"
     case .command(.transfer): "transfer"
-    case .command(.change), .command(.rememberIDs): "change"
+    case .command(.change), .command(.rememberIDs), .command(.rememberTransfers): "change"
     case .command(.cancelAfter): "cancel-after"
     case .command(.tick): "tick"
     case .command(.adoptRules): "rules"
@@ -97,6 +97,7 @@ public struct EntryText: Sendable {
       [stamp, "checkpoint hash \(attestation.checkpointHash)", "book hash \(attestation.bookHash)"]
     case .command(.change(let change)): [stamp, "instrument \(change.instrument)", sender]
     case .command(.instrument), .command(.transfer), .command(.cancelAfter), .command(.tick), .command(.rememberIDs),
+      .command(.rememberTransfers),
       .command(.adoptRules), .command(.account), .command(.lockPayouts), .command(.reconcile), .fill:
       [stamp, sender]
     }
@@ -118,6 +119,8 @@ public struct EntryText: Sendable {
     case .transfer(let transfer): describe(transfer)
     case .change(let change): describe(change)
     case .rememberIDs(let count): "remember at most \(count.grouped) client order ids"
+    case .rememberTransfers(let seconds):
+      "remember transfer ids for " + (seconds == 0 ? "ever" : "\(seconds.grouped) s")
     case .cancelAfter(let after):
       (after.milliseconds == 0 ? "cancel-after off" : "cancel-after \(after.milliseconds) ms")
         + ", account \(after.account)"

@@ -168,11 +168,14 @@ public actor DirectorySource: ReplicaSource {
     let position = file.store.auditPosition
     var rows: [Dot: ComparedOrder] = [:]
     for order in try inspector.tabledOrders() { rows[order.resting.dot] = order }
+    let tabled = try file.store.recentTransfers()
     return try history.replay(through: position) { replay, _ in
       replay.withBook { engine in
-        let transfers = (0..<engine.transferCount).compactMap { engine.transfer(number: $0) }
+        let remembered = engine.rememberedTransfers
+        let forgotten = tabled.records.prefix(max(0, remembered.lowerBound - tabled.start))
+        let transfers = Array(forgotten) + remembered.compactMap { engine.transfer(number: $0) }
         var ledger = LedgerImage(listings: engine.listings, balances: engine.allBalances, transfers: transfers)
-        ledger.accounts = engine.allAccountTerms
+        (ledger.accounts, ledger.firstTransfer) = (engine.allAccountTerms, min(tabled.start, remembered.lowerBound))
         return BookCapture(
           orders: engine.openOrders.map { ComparedOrder($0, asTabled: rows[$0.dot]) },
           ledger: ledger, id: newestCapture, position: position)

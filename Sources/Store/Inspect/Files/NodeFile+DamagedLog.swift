@@ -24,7 +24,7 @@ extension NodeFile {
   }
 
   private func isSound(_ snapshot: Snapshot) -> Bool {
-    guard SHA256().hash(snapshot.bytes) == snapshot.info.hash, store.isCovered(by: snapshot) else { return false }
+    guard snapshot.isIntact, store.isCovered(by: snapshot) else { return false }
     do {
       let contents = try store.contents(of: snapshot)
       return contents.bases == snapshot.bases

@@ -149,7 +149,7 @@ public final class NodeFile {
     if store.logBase.isEmpty { return nil }
     for info in store.snapshots {
       let snapshot = try store.snapshot(info)
-      if store.isCovered(by: snapshot), SHA256().hash(snapshot.bytes) == info.hash { return snapshot }
+      if store.isCovered(by: snapshot), snapshot.isIntact { return snapshot }
     }
     throw Inconclusive("the log is compacted, and no intact snapshot covers the dropped entries")
   }

@@ -156,8 +156,9 @@ public struct StoreInspector {
 
   /// The open orders and the ledger as stored in the history tables.
   public func tablesCapture(id: UInt64) throws(StoreError) -> BookCapture {
-    var ledger = try LedgerImage(listings: store.listings(), balances: store.balances(), transfers: store.transfers())
-    ledger.accounts = try store.accountTerms()
+    let transfers = try store.recentTransfers()
+    var ledger = try LedgerImage(listings: store.listings(), balances: store.balances(), transfers: transfers.records)
+    (ledger.accounts, ledger.firstTransfer) = (try store.accountTerms(), transfers.start)
     return BookCapture(orders: try tabledOrders(), ledger: ledger, id: id, position: store.auditPosition)
   }
 

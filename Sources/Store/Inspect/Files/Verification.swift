@@ -154,7 +154,7 @@ public struct Verification {
     for info in file.store.snapshots {
       report.counts.snapshots += 1
       let snapshot = try file.store.snapshot(info)
-      let isWhole = SHA256().hash(snapshot.bytes) == info.hash
+      let isWhole = snapshot.isIntact
       guard isWhole else { continue }  // Where it differs is known when it is derived again.
       do throws(CodecError) {
         let state = try file.store.contents(of: snapshot)
@@ -213,6 +213,7 @@ public struct Verification {
     progress(VerificationProgress(phase: .tables, done: 0, total: 1))
     let (differences, count, rows) = try file.store.compareTables(through: through, max: options.damagesMax)
     report.counts.rows = rows
+    if let lack = try file.store.lackOfTransfers() { report.notes.append(lack) }
     for difference in differences { report.add(Damage(difference)) }
     report.count(.derivedRow, UInt64(count - differences.count))
     progress(VerificationProgress(phase: .tables, done: 1, total: 1))

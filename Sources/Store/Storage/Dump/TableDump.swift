@@ -31,7 +31,8 @@ package final class TableDump {
     while let known = tables.popFirst() {
       // The file of an earlier version lacks some tables and columns.
       let found = try TableShape(known.name, in: store.database).columns
-      let table = TableShape(name: known.name, columns: known.columns.filter(found.contains))
+      var table = TableShape(name: known.name, columns: known.columns.filter(found.contains))
+      if try store.mark() < .version6 { table = table.withoutTransferNumbers() }
       if table.columns.isEmpty { continue }
       // 0.3.0 refuses a table that it does not know, and can restore a cluster that still follows its rules.
       let isLater = StoreSchema.laterTables.contains { $0.name == table.name }

@@ -33,7 +33,7 @@ extension TableWriter {
     let own = try reader.historyStart()
     var spans = try spans(from: own.mark, through: end)
     guard reader.audit.counts.orders > 0, seed.counts.orders > 0, let newest = spans.last else {
-      try deleteAuditRows(keepingAdminEntriesThrough: min(seed.state.position.stamp, agreed))
+      try deleteAuditRows(keepingNumberedRowsThrough: min(seed.state.position.stamp, agreed))
       try insert(seed)
       return try save(start)
     }
@@ -44,6 +44,7 @@ extension TableWriter {
     for table in DerivedTable.all where table.scope == .state || table.name == "instruments" {
       try database.run("DELETE FROM \(table.name)")
     }
+    try database.run("DELETE FROM transfers WHERE stamp > ?", [min(seed.state.position.stamp, agreed)])
     try dropPresent()
     try insert(seed)
     try database.accountFills?.skip(through: seed.counts.fills)

@@ -29,7 +29,8 @@ extension StoreSchema {
     let countsPrevented = try countsPrevented(database)
     let keepsPresent = try hasTable("present_pieces", database)
     let keepsMoney = try hasTable("balances", database)
-    let hasIndexes = try hasExportIndexes(database) ? hasTransferLists(database) : false
+    let hasIndexes = try ![hasExportIndexes(database), hasTransferLists(database), hasTransferNumbers(database)]
+      .contains(false)
     let marksHistory = try hasTable(spansTable, database)
     let missing = try missingLaterTables(database)
     if notesChanges && countsPrevented && keepsPresent && keepsMoney && hasIndexes && marksHistory && missing.isEmpty {
@@ -51,17 +52,18 @@ extension StoreSchema {
       try database.execute(historySQL)
       try database.execute(spansSQL)
       for table in missing { try database.execute(table.sql) }
+      try addTransferNumbers(database)
       if notesChanges && !countsPrevented { try database.execute(wideningChangedRowsSQL) }
       try database.execute(RowChanges.sql)
     }
   }
 
-  /// The derived tables that the files of 0.3.0 lack.
+  /// The history tables that the files of 0.3.0 lack.
   static let laterTables: [(name: String, sql: String)] = [
     (DerivedTable.accountTerms.name, accountTermsSQL), (DerivedTable.instrumentTerms.name, instrumentTermsSQL),
     (DerivedTable.adminEntries.name, adminEntriesSQL), (DerivedTable.adminCount.name, adminCountSQL),
     (adoptionsTable, adoptionsSQL), (DerivedTable.protection.name, protectionSQL), (DerivedTable.lists.name, listsSQL),
-    (DerivedTable.renamedOrders.name, renamedOrdersSQL),
+    (DerivedTable.renamedOrders.name, renamedOrdersSQL), (transferGapsTable, transferGapsSQL),
   ]
 
   private static func makeTables(_ database: SQLiteConnection, identity: StoreIdentity) throws(StoreError) {

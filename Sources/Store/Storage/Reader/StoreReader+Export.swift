@@ -50,6 +50,7 @@ extension StoreReader {
   /// - Complexity: O(open orders), or O(transfers).
   package func total(of rows: KeyedRows) throws(StoreError) -> UInt64 {
     switch rows {
+    case .transfers where try numbersTransfers(): return try newestTransferNumber()
     case .transfers: return UInt64(clamping: try database.integer("SELECT count(*) FROM transfers") ?? 0)
     case .endedOrders:
       let open = try database.integer("SELECT count(*) FROM orders WHERE \(StoreSchema.isOpenSQL)") ?? 0

@@ -40,13 +40,24 @@ extension StoreReader {
     }
   }
 
-  /// The first transfer of every id, in the order of entries.
+  /// All rows of the table `transfers`, in the order of entries.
   /// - Complexity: O(n log n) for n transfers.
   public func transfers() throws(StoreError) -> [TransferRecord] { try transfers("ORDER BY stamp, dot", []) }
 
-  func transfers(_ rest: String, _ values: [any SQLiteValue]) throws(StoreError) -> [TransferRecord] {
-    try database.rows("\(DerivedTable.transfers.sql.select) \(rest)", values) { try TransferRecord($0) }
+  /// The newest consecutive transfers, at least as many as a book can remember, and how many came before them.
+  package func recentTransfers() throws(StoreError) -> (start: Int, records: [TransferRecord]) {
+    guard try numbersTransfers() else { return (0, try transfers()) }
+    let beyondBook = Int(clamping: try newestTransferNumber()) - Limits.transfersForWithdrawalsMax
+    let start = max(beyondBook, Int(clamping: try transferGaps().first?.upperBound ?? 0))
+    return (start, try transfers("WHERE number > ? ORDER BY number", [start]))
   }
+
+  func transfers(_ rest: String, _ values: [any SQLiteValue]) throws(StoreError) -> [TransferRecord] {
+    try database.rows("SELECT \(Self.transferColumns) FROM transfers \(rest)", values) { try TransferRecord($0) }
+  }
+
+  /// Without the number, which the file of an earlier version lacks.
+  private static let transferColumns = DerivedTable.transfers.sql.columns.dropLast().joined(separator: ", ")
 
   /// Whether a definition, transfer, change or cancel-after took effect. Also false if the history tables have not
   /// reached it.
@@ -102,7 +113,7 @@ extension SQLiteStatement {
 }
 
 extension TransferRecord {
-  fileprivate init(_ row: SQLiteStatement) throws(StoreError) {
+  init(_ row: SQLiteStatement) throws(StoreError) {
     let from = row.isNull(3) ? nil : AccountID(row.bits(3))
     let to = row.isNull(4) ? nil : AccountID(row.bits(4))
     guard let account = from ?? to, let asset = Asset(row.string(5)) else {

@@ -1,15 +1,22 @@
 import OrderBook
 import Primitives
 
-/// A list of an account's successful transfers of one kind. Each list has its own SQL index, so a flood of payments
+/// A list of an account's successful transfers of one kind, or of its rejected ones. Each list has its own SQL index, so a flood of payments
 /// does not slow queries of another list.
 package enum TransferList: String, CaseIterable, Sendable {
   case deposits, withdrawals
   case paymentsIn = "payments_in"
   case paymentsOut = "payments_out"
+  case rejected
 
   fileprivate var index: String { "transfers_" + rawValue }
-  fileprivate var owner: String { self == .deposits || self == .paymentsIn ? "to_account" : "from_account" }
+  fileprivate var owner: String {
+    switch self {
+    case .deposits, .paymentsIn: "to_account"
+    case .withdrawals, .paymentsOut: "from_account"
+    case .rejected: "coalesce(from_account, to_account)"
+    }
+  }
 
   fileprivate var condition: String {
     switch self {
@@ -17,11 +24,12 @@ package enum TransferList: String, CaseIterable, Sendable {
     case .withdrawals: "reason = 0 AND to_account IS NULL"
     case .paymentsIn: "reason = 0 AND from_account NOT NULL"
     case .paymentsOut: "reason = 0 AND to_account NOT NULL"
+    case .rejected: "reason <> 0"
     }
   }
 
   /// Selects the rows of the account `?1`.
-  fileprivate var selection: String { "WHERE \(owner) = ?1 AND \(condition)" }
+  var selection: String { "WHERE \(owner) = ?1 AND \(condition)" }
 }
 
 extension StoreSchema {

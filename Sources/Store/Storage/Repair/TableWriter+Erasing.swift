@@ -9,10 +9,11 @@ extension TableWriter {
     reader.restartAudit(at: AuditState())
   }
 
+  /// - Parameter kept: admin entries and transfers up to this timestamp stay, since no snapshot has all of them.
   /// - Precondition: in a transaction.
-  func deleteAuditRows(keepingAdminEntriesThrough kept: Stamp? = nil) throws(StoreError) {
-    for table in DerivedTable.all.map(\.name) + [RowChanges.table] {
-      if let kept, table == DerivedTable.adminEntries.name {
+  func deleteAuditRows(keepingNumberedRowsThrough kept: Stamp? = nil) throws(StoreError) {
+    for table in DerivedTable.all.map(\.name) + [RowChanges.table, StoreSchema.transferGapsTable] {
+      if let kept, table == DerivedTable.adminEntries.name || table == DerivedTable.transfers.name {
         try database.run("DELETE FROM \(table) WHERE stamp > ?", [kept])
       } else {
         try database.run("DELETE FROM \(table)")

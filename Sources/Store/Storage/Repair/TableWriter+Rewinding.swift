@@ -34,11 +34,9 @@ extension TableWriter {
   private func replaceState(with seed: AuditSeed) throws(StoreError) {
     var seed = seed
     // Older transfers never change, and there may be millions.
-    seed.money.transfers = []
-    for table in DerivedTable.all where table.scope == .state {
-      let later = table.name == "transfers" ? "WHERE stamp > \(seed.state.position.stamp.stored)" : ""
-      try database.run("DELETE FROM \(table.name) \(later)")
-    }
+    seed.money.transfers = nil
+    try database.run("DELETE FROM transfers WHERE stamp > ?", [seed.state.position.stamp])
+    for table in DerivedTable.all where table.scope == .state { try database.run("DELETE FROM \(table.name)") }
     try insertState(of: seed)
   }
 

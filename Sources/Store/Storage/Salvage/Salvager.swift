@@ -100,7 +100,10 @@ public struct Salvager {
     try copyLog(&salvage)
     try copySnapshots(&salvage)
     try copyDerived(&salvage)
-    try store.file.write { try store.tables.index.restart() }
+    try store.file.write {
+      try store.tables.index.restart()
+      try store.tables.noteTransferGaps()
+    }
     for sql in Self.tidyingSQL { try database.execute(sql) }
     // If it stays attached, closing the new file lets it go.
     try? database.run("DETACH DATABASE damaged")

@@ -11,6 +11,8 @@ public final class ScratchTables {
   let store: Store
   /// The number of fills before the first derived one.
   private(set) var firstFill: UInt64 = 0
+  /// Likewise for transfers.
+  private(set) var firstTransfer = 0
   /// Smaller than a node's, so that the memory of a check soon stops growing with the history.
   private static let cacheKilobytes = min(16_384, Store.cacheKilobytes)
 
@@ -38,7 +40,7 @@ public final class ScratchTables {
   public func begin(from seed: AuditSeed) throws(StoreError) {
     try store.file.writeUnsynced { try store.tables.insert(seed) }
     store.reader.restartAudit(at: seed.state)
-    firstFill = seed.counts.fills
+    (firstFill, firstTransfer) = (seed.counts.fills, seed.money.transfers?.start ?? 0)
     for (place, base) in seed.bases.enumerated() where base.head.sequence > 0 {
       try store.file.database.run(
         "INSERT INTO derived_from (origin, sequence) VALUES (?, ?)", [place, base.head.sequence])

@@ -42,11 +42,18 @@ extension StoreReader {
     var rows: UInt64 = 0
     for table in DerivedTable.all where table.changed != nil || through.value == Int64.max {
       for isSeeded in [false, true] where !isSeeded || !table.seededColumns.isEmpty {
-        let more = try differences(of: table, isSeeded: isSeeded, through, afterFill: scratch.firstFill)
+        let more = try differences(of: table, isSeeded: isSeeded, through, scratch)
         count += more.count
         found += more.prefix(max)
       }
       rows += UInt64(try database.integer("SELECT count(*) FROM derived.\(table.name)") ?? 0)
+    }
+    // No snapshot has the forgotten transfers. Those that the node is known to lack are no damage.
+    let known = try transferGaps()
+    for gap in try missingTransfers() where gap.lowerBound <= scratch.firstTransfer && !known.contains(gap) {
+      let name = "transfers \(gap.lowerBound) to \(gap.upperBound)"
+      found.append(TableDifference(table: "transfers", kind: .missing, name: name, columns: []))
+      count += 1
     }
     if try isIndexDamaged() {
       let checksum = TableDifference.Column(name: "checksum", found: "wrong", derived: "right")
@@ -58,12 +65,13 @@ extension StoreReader {
 
   /// Every row that is on one side only, or differs; at most a million are looked at.
   private func differences(
-    of table: DerivedTable, isSeeded: Bool, _ through: Stamp, afterFill: UInt64
+    of table: DerivedTable, isSeeded: Bool, _ through: Stamp, _ scratch: ScratchTables
   ) throws(StoreError) -> [TableDifference] {
-    let columns = isSeeded ? table.seededColumns : table.columns.filter { !table.laterColumns.contains($0) }
+    let unwritten = try numbersTransfers() && table.scope == .transfers ? [] : table.laterColumns
+    let columns = isSeeded ? table.seededColumns : table.columns.filter { !unwritten.contains($0) }
     let key = table.key
     func isNew(_ row: String) -> String {
-      (isSeeded ? "NOT " : "") + table.isDerived(row, afterFill: afterFill)
+      (isSeeded ? "NOT " : "") + table.isDerived(row, in: scratch)
     }
     // A row that changed later cannot be compared.
     let end = Int64(bitPattern: through.value)
@@ -114,14 +122,13 @@ extension TableWriter {
   /// - Returns: how many rows were written.
   /// - Throws: `io` stops all writing.
   package func replaceTables(with derived: ScratchTables) throws(StoreError) -> UInt64 {
-    let first = derived.firstFill
     try database.run("ATTACH DATABASE ? AS derived", [derived.store.reader.path])
     var rows: UInt64 = 0
     try file.write {
       try putBackChangedRows()
       for table in DerivedTable.all {
         let columns = table.sql.columnList
-        let isNew = table.isDerived("t", afterFill: first)
+        let isNew = table.isDerived("t", in: derived)
         try database.run("DELETE FROM main.\(table.name) AS t WHERE \(isNew)")
         try database.run(
           """
@@ -141,6 +148,7 @@ extension TableWriter {
         UPDATE main.audit_state SET (stamp, origin, entries, orders, fills) =
           (SELECT stamp, origin, entries, orders, fills FROM derived.audit_state)
         """)
+      try noteTransferGaps()
       if reader.logBases.isEmpty { try forgetHistoryStart() }
       try database.accountFills?.forget()
       try index.restart()
@@ -156,11 +164,12 @@ extension TableWriter {
 
 extension DerivedTable {
   /// The condition that a row is derived whole: it is not from before the snapshot that `derived` started from.
-  fileprivate func isDerived(_ row: String, afterFill: UInt64) -> String {
+  fileprivate func isDerived(_ row: String, in scratch: ScratchTables) -> String {
     switch scope {
     case .entries:
       "\(row).sequence > coalesce((SELECT b.sequence FROM derived.derived_from b WHERE b.origin = \(row).origin), 0)"
-    case .fills: "\(row).number > \(afterFill)"
+    case .fills: "\(row).number > \(scratch.firstFill)"
+    case .transfers: scratch.firstTransfer == 0 ? "1" : "coalesce(\(row).number > \(scratch.firstTransfer), 1)"
     case .state: "1"
     }
   }

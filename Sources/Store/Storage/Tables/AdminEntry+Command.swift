@@ -20,6 +20,9 @@ extension AdminEntry {
     case .rememberIDs(let count):
       action = "set-client-ids"
       add("max", count)
+    case .rememberTransfers(let seconds):
+      action = "set-transfer-retention"
+      add("seconds", seconds)
     case .reconcile(let incident):
       action = "reconcile"
       add("since-ms", incident.since.milliseconds)

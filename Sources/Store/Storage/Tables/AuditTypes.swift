@@ -66,19 +66,20 @@ public struct AuditSeed: Sendable {
   var sharesSince: Stamp?
   var adminEntries: UInt64 = 0
 
-  /// The snapshot's instrument terms, transfers, balances and cancel-after deadlines. A snapshot has all of them, so
-  /// their tables are complete even on a node that joined from a snapshot.
+  /// The snapshot's instrument terms, transfers, balances and cancel-after deadlines. A snapshot has all of them
+  /// except the forgotten transfers.
   struct Money {
     /// The instruments that are funded, have terms or are not trading.
     var listings: [Listing] = []
-    var transfers: [TransferRecord] = []
+    /// Nil leaves the table as it is.
+    var transfers: SavedTransfers?
     var balances: [Balance] = []
     var deadlines: [Deadline] = []
 
-    var isEmpty: Bool { listings.isEmpty && transfers.isEmpty && balances.isEmpty && deadlines.isEmpty }
+    var isEmpty: Bool { listings.isEmpty && transfers?.isEmpty != false && balances.isEmpty && deadlines.isEmpty }
   }
 
-  /// - Complexity: O(n log n) for n orders and balances, and O(transfers).
+  /// - Complexity: O(n log n) for n orders and balances.
   package init(bases: [LogBase], counts: AuditCounts, adminEntries: UInt64 = 0, book: borrowing MatchingEngine) {
     let listings = book.listings
     self.init(
@@ -87,10 +88,7 @@ public struct AuditSeed: Sendable {
     for order in open { if let id = book.placedID(ofRenamed: order.dot) { placedIDs.append((order.dot, id)) } }
     money.listings = listings.filter(\.hasRules)
     (sharesSince, self.adminEntries) = (book.sharesSince, adminEntries)
-    money.transfers.reserveCapacity(book.transferCount)
-    for number in 0..<book.transferCount {
-      if let record = book.transfer(number: number) { money.transfers.append(record) }
-    }
+    money.transfers = SavedTransfers(book)
     (money.balances, money.deadlines) = (book.allBalances, book.allDeadlines)
   }
 

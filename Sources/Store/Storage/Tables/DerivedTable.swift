@@ -9,6 +9,8 @@ struct DerivedTable {
     case fills
     /// A snapshot has every row, so none is ever missing.
     case state
+    /// A row belongs to the transfer of its number. A snapshot has the newest ones.
+    case transfers
   }
 
   let name: String
@@ -62,7 +64,7 @@ struct DerivedTable {
   static let instrumentChanges = Self("instrument_changes", in: StoreSchema.moneySQL)
   static let quoteOrders = Self("quote_orders", in: StoreSchema.moneySQL)
   static let fillFees = Self("fill_fees", in: StoreSchema.moneySQL, scope: .fills)
-  static let transfers = Self("transfers", in: StoreSchema.moneySQL, scope: .state)
+  static let transfers = Self("transfers", in: StoreSchema.moneySQL, scope: .transfers, later: ["number"])
   static let cancelAfters = Self("cancel_afters", in: StoreSchema.moneySQL, seeded: ["account", "deadline"])
   static let balances = Self("balances", in: StoreSchema.moneySQL, scope: .state)
   static let accountTerms = Self("account_terms", in: StoreSchema.accountTermsSQL, scope: .state)

@@ -43,7 +43,8 @@ extension StoreSchema {
       to_account INTEGER,
       asset TEXT NOT NULL,
       amount TEXT NOT NULL,
-      reason INTEGER NOT NULL           -- 0 if the money moved
+      reason INTEGER NOT NULL,          -- 0 if the money moved
+      number INTEGER                    -- from 1, in the order of entries
     );
     CREATE TABLE cancel_afters (        -- those that took effect
       \(dotSQL),

@@ -15,13 +15,10 @@ extension TableWriter {
       try put(Listing(dot: dot, instrument: instrument))
     }
     for item in tally.done { try writeDone(item, &changes) }
-    for (item, reason, _) in tally.rejections {
+    for (item, _, _) in tally.rejections {
       if case .command(.account) = item.entry.payload { try insert(sharesSince: item.entry.stamp) }
-      guard case .command(.transfer(let transfer)) = item.entry.payload, transfer.takesID(rejectedAs: reason) else {
-        continue
-      }
-      try insert(TransferRecord(transfer, entry: item.dot, stamp: item.entry.stamp, rejection: reason))
     }
+    try writeTransfers(tally)
     for place in tally.quoteOrders { try insert(quoteOrder: tally.orders[place].state) }
     if try database.integer("SELECT 1 FROM listings WHERE base NOT NULL LIMIT 1") != nil {
       var funded = FundedInstruments(tables: self)
@@ -33,10 +30,10 @@ extension TableWriter {
 
   /// - Precondition: in a transaction; the tables that a snapshot supplies in full are empty.
   func insert(_ money: AuditSeed.Money) throws(StoreError) {
+    if let transfers = money.transfers { try replaceTransfers(with: transfers) }
     if money.isEmpty { return }
     try file.setFormat(Store.moneyFormat)
     for listing in money.listings { try put(listing) }
-    for record in money.transfers { try insert(record) }
     try put(money.balances.map { (Self.name($0.account, $0.asset), $0) })
     for deadline in money.deadlines {
       try insertCancelAfter(deadline.entry, .zero, deadline.account, deadline: deadline.stamp)
@@ -50,7 +47,6 @@ extension TableWriter {
     let stamp = item.entry.stamp
     switch command {
     case .transfer(let transfer):
-      try insert(TransferRecord(transfer, entry: item.dot, stamp: stamp, rejection: nil))
       if let from = transfer.from { changes[from, transfer.asset].total &-= transfer.amount.units }
       if let to = transfer.to { changes[to, transfer.asset].total &+= transfer.amount.units }
     case .change(let change): try write(change, item.dot, stamp)
@@ -61,7 +57,8 @@ extension TableWriter {
     case .account(let change):
       try insert(sharesSince: stamp)
       try writeTerms(change)
-    case .instrument, .order, .cancel, .amend, .cancelAll, .tick, .rememberIDs, .lockPayouts, .reconcile, .list,
+    case .instrument, .order, .cancel, .amend, .cancelAll, .tick, .rememberIDs, .rememberTransfers, .lockPayouts,
+      .reconcile, .list,
       .replace:
       break
     }
@@ -93,14 +90,6 @@ extension TableWriter {
         funding?.takerFee,
         funding?.minNotional,
       ])
-  }
-
-  private func insert(_ record: TransferRecord) throws(StoreError) {
-    let transfer = record.transfer
-    let reason: UInt8 = record.rejectCause?.rawValue ?? 0
-    try database.run(
-      DerivedTable.transfers.sql.insertOrReplace,
-      [record.entry, record.stamp, transfer.id, transfer.from, transfer.to, transfer.asset, transfer.amount, reason])
   }
 
   private func insertCancelAfter(_ dot: Dot, _ stamp: Stamp, _ account: AccountID, deadline: Stamp) throws(StoreError) {
@@ -309,13 +298,6 @@ private struct FundedInstruments {
     }
     known[dot] = .some(terms)
     return terms
-  }
-}
-
-extension Transfer {
-  /// Whether the ledger records this refusal as the first outcome of the id.
-  fileprivate func takesID(rejectedAs reason: RejectCause) -> Bool {
-    !id.isNone && ![.repeated, .duplicateID, .tooManyTransfers].contains(reason)
   }
 }
 

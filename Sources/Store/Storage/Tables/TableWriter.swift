@@ -216,7 +216,8 @@ public final class TableWriter {
     case .command(.transfer(let transfer)): (.transfer, transfer.account, .client(transfer.id))
     case .command(.change(let change)): (.change, AccountID(0), .dot(change.instrument))
     // Version 0.3.0 stores this kind, and every node must have the same rows.
-    case .command(.rememberIDs), .command(.lockPayouts), .command(.reconcile): (.change, AccountID(0), .dot(.none))
+    case .command(.rememberIDs), .command(.rememberTransfers), .command(.lockPayouts), .command(.reconcile):
+      (.change, AccountID(0), .dot(.none))
     case .command(.account(let change)): (.change, change.account, .dot(.none))
     case .command(.cancelAfter(let after)): (.cancelAfter, after.account, .dot(.none))
     case .command(.list(let list)): (.list, list.account, .client(list.clientID))

@@ -62,7 +62,7 @@ extension MatrixItems {
     let (account, point) = (Self.account, LedgerPoint(key: .zero, entries: 0, fills: 0))
     var all: [MoneyQuestion] = [
       .transfers(account, before: nil, count: 100), .audit(after: nil), .usage(account), .totals(account),
-      .movements(MovementRange(account: account, after: MovementPlace(.zero), before: .zero, point: point)),
+      .movements(MovementRange(account: account, after: MovementPlace(.zero), before: .zero, point: point)), .retention,
     ]
     for level in [ReadLevel.tentative, .final] {
       all += [.listings(after: .none, level), .funds(account, after: nil, level)]

@@ -64,6 +64,7 @@ extension RialtoClient {
       case .rows:
         let begins = try HistoryPage(bytes: answer).begins
         return .answer(answer.hex, lacking: begins == .start ? nil : "begins at \(begins)")
+      case .transfers: return .answer(try MoneyAnswer(bytes: answer))
       case .tradesHash(_, let last):
         let reached = try TradesHashState(bytes: answer).number
         return .answer(answer.hex, lacking: reached < last ? "through fill \(reached)" : nil)
@@ -82,6 +83,7 @@ extension RialtoClient {
     var question = question
     switch question {
     case .listings, .funds, .conditions, .transfer, .transfers, .audit, .usage, .totals, .externalTransfers: break
+    case .retention: break
     case .movements(var range):
       guard case .totals(let totals) = try await ask(.totals(range.account)) else { break }
       (range.point, range.before) = (totals.point, totals.finalThrough)

@@ -141,7 +141,8 @@ extension EngineCommand {
         return .amend(simpler)
       }
     case .cancelAll(let all): return [.cancelAll(CancelAll(account: all.account))]
-    case .instrument, .cancel, .transfer, .change, .cancelAfter, .tick, .rememberIDs, .lockPayouts, .reconcile,
+    case .instrument, .cancel, .transfer, .change, .cancelAfter, .tick, .rememberIDs, .rememberTransfers, .lockPayouts,
+      .reconcile,
       .adoptRules, .account, .list, .replace:
       return []
     }

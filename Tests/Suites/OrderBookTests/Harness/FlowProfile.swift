@@ -60,6 +60,8 @@ struct FlowProfile: Sendable, CustomTestStringConvertible {
   var endangersStops = false
   /// `Version6Flow` adopts protocol version 6, and aims at what that changes. It needs `lists`.
   var withVersion6 = false
+  /// Short retentions of transfers, locks of payouts, and pauses of days.
+  var withRetention = false
 
   var testDescription: String { name }
 
@@ -206,6 +208,11 @@ struct FlowProfile: Sendable, CustomTestStringConvertible {
     profile.money?.cancelAfters = 2
     return profile
   }
+
+  /// Many transfers, whose ids expire.
+  static let retention = FlowProfile(
+    name: "retention", money: MoneyProfile(transfers: 600, cancelAfters: 10), pauses: 4, withVersion6: true,
+    withRetention: true)
 
   /// Replacements, long queues and blocked stops among cascades, void lists, money and huge prices.
   static let version6 = ([cascades, listNames] + endangered.dropFirst()).map { plain in

@@ -76,8 +76,14 @@ enum OracleComparison {
     }
     if engine.auditFunds() != oracle.auditFunds() { return "the audit says \(engine.auditFunds())" }
     if engine.allDeadlines != oracle.deadlines { return "the deadlines are \(engine.allDeadlines)" }
-    if engine.transferCount != oracle.transfers.count { return "\(engine.transferCount) transfers" }
-    for (number, record) in oracle.transfers.enumerated() {
+    if engine.transferCount != oracle.rememberedTransfers.count { return "\(engine.transferCount) transfers" }
+    for account in Set(oracle.transfers.map(\.transfer.account)) {
+      let own = oracle.rememberedTransfers.indices.reversed().filter { oracle.transfers[$0].concerns(account) }
+      if engine.transferNumbers(of: account, below: oracle.transfers.count, count: .max) != own {
+        return "account \(account) has other transfers"
+      }
+    }
+    for (number, record) in zip(oracle.rememberedTransfers.indices, oracle.rememberedTransfers) {
       let found = engine.transfer(record.transfer.id, owner: record.transfer.idOwner)
       if found != record || engine.transfer(number: number) != record { return "\(record) is not found" }
     }

@@ -72,7 +72,8 @@ struct RandomFlow {
     }
     origin = generator.pick(0...2)
     let isLong = happens(profile.pauses)
-    let pause = isLong ? UInt64(generator.pick(100...400)) * 1000 : generator.below(400)
+    var pause = isLong ? UInt64(generator.pick(100...400)) * 1000 : generator.below(400)
+    if profile.withRetention, happens(12) { pause = 86_399_000 + generator.below(happens(500) ? 3_000 : 200_000_000) }
     let next = Stamp(milliseconds: stamp.milliseconds + pause, counter: stamp.counter &+ 1)
     stamp = next > stamp ? next : Stamp(milliseconds: next.milliseconds + 1)
     // Whole seconds, so that expiries and stamps meet.
@@ -89,11 +90,22 @@ struct RandomFlow {
     return dot.sequence % 4 == 0 ? .lockPayouts(incident) : .reconcile(incident)
   }
 
+  private mutating func retentionCommand(_ dot: Dot) -> EngineCommand {
+    let incident = Incident(since: Stamp(1), evidence: Stamp(2), through: Stamp(3), survivor: nil)
+    switch generator.below(12) {
+    case 0: return .lockPayouts(incident)
+    case 1: return .reconcile(incident)
+    case 2: return .transfer(Transfer(reconcilingLossAt: Stamp(generator.below(3))))
+    default: return .rememberTransfers(seconds: [0, 1, 3, 10, 86_400, 172_810, 1 << 40][generator.pick(0...6)])
+    }
+  }
+
   private mutating func happens(_ chance: UInt64) -> Bool { generator.chance(chance, of: 1000) }
 
   private mutating func command(_ dot: Dot) -> EngineCommand? {
     if let command = protection?.continueList(of: origin) { return command }
     if let rules = version6?.dueRules() { return .adoptRules(rules) }
+    if profile.withRetention, happens(30) { return retentionCommand(dot) }
     if profile.withBudgets, happens(40) {
       let budget = StepBudget(
         slicedSteps: generator.pick(0...4), stepsMax: [1, 1, 2, 2, 3, 4, 8][generator.pick(0...6)])

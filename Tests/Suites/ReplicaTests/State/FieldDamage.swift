@@ -185,10 +185,19 @@ struct FieldDamage: Sendable, CustomStringConvertible {
     }
     // In a full block, and in the last one.
     all += [3, 71].map { number in
-      Self("TransferLog.bytes \(number)") {
-        flip(&UnsafeMutableRawBufferPointer(mutating: $0.transfers.raw(number..<number + 1))[12])
+      Self("TransferLog.Block.bytes \(number)") {
+        let (block, bytes) = $0.transfers.position(of: number)
+        flip(&$0.transfers.blocks[block].bytes[bytes.lowerBound + 12])
       }
     }
+    all += [
+      Self("TransferLog.first") { flip(&$0.transfers.$first.raw) },
+      Self("TransferLog.base") { $0.transfers.base = SHA256().hash([1]) },
+      Self("MatchingEngine.forgettingSecond") { flip(&$0.forgettingSecond) },
+      Self("TransferRetention.seconds") { flip(&$0.$retention.raw.seconds) },
+      Self("TransferRetention.gaps") { $0.$retention.raw.gaps.append(TransferRetention.Gap(from: 0, to: 100_000)!) },
+      Self("TransferRetention.reconciliations") { $0.$retention.raw.reconciliations.append(TransferID(1)) },
+    ]
     return all
   }
 

@@ -9,9 +9,9 @@ enum StateCensus {
     books:BookTable ladder:PriceLadder stops:PriceLadder orders:OrderStore accounts:AccountIndex ids:ClientIDIndex
     lists:NameLists ownLimits:OwnListLimits expiries:ExpiryQueue bounds:Bounds budget:StepBudget ledger:Ledger
     transfers:TransferLog deadlines:Deadlines adoption:Adoption accountTable:AccountTable controls:AccountControls
-    extremes:Extremes pendingEntries:PendingEntry incidents:IncidentRecord
+    extremes:Extremes pendingEntries:PendingEntry incidents:IncidentRecord retention:TransferRetention
     """,
-    "BookTable": "books:Book", "IncidentRecord": "incident:Incident",
+    "BookTable": "books:Book", "IncidentRecord": "incident:Incident", "TransferLog": "blocks:TransferLog.Block",
     "Book": "instrument:Instrument money:BookMoney terms:TradingTerms trails:Trail turns:Turns",
     "Instrument": "funding:Funding", "BookMoney": "tenders:Tender fees:FillFees", "TradingTerms": "bands:PriceBands",
     "PriceLadder": "pages:LevelPages rows:PriceLadder.Row", "LevelPages": "levels:Level headers:LevelPage",
@@ -36,7 +36,8 @@ enum StateCensus {
     "ClientIDIndex": "table ring first total dotNames mixer owners counted ownerRing",
     "ClientIDRecord": "isInWindow references head nextName", "NameLists": "chains followers mixer owners",
     "NameLists.Ends": "oldest newest", "ListRecord": "isListed chain chainBack previous next older newer",
-    "ExpiryQueue.Item": "slot terms", "Ledger": "end table seed places", "TransferLog": "places table newest",
+    "ExpiryQueue.Item": "slot terms", "Ledger": "end table seed places", "TransferLog": "firstBlock end table newest",
+    "TransferLog.Block": "places",
     "Deadlines": "queue byAccount", "AccountTable": "users", "AccountControls": "count table",
     "Extremes.Group": "size references parent older newer",
   ]
@@ -47,7 +48,9 @@ enum StateCensus {
     "LevelPages": "blocks dirty",
     "OrderSlot": "block", "OrderTerms": "parity", "ClientIDIndex": "unchangedBelow", "ClientIDRecord": "parity",
     "NameLists": "isDirty hasBlocks changed", "NameLists.Ends": "checksum", "ListRecord": "mix parity",
-    "Ledger": "dirty checksum", "BalanceSlot": "mix isDirty parity", "AssetSlot": "trie", "TransferLog": "links last",
+    "Ledger": "dirty checksum", "BalanceSlot": "mix isDirty parity", "AssetSlot": "trie",
+    "TransferLog": "hashedBlocks last",
+    "TransferLog.Block": "link",
     "Extremes": "leaves", "Extremes.Group": "weight term",
   ]
 
@@ -56,7 +59,7 @@ enum StateCensus {
     "MatchingEngine": """
     undoLog lastKey settledSecond settledRecords triggered seam passedByAddress vanishedLevels awaited progress lookedAt
     foreignWork formerTurns formerListings formerLimits formerTerms formerPending undecidedLegs dueExitLots
-    triggerKeys refreshed ownersWork
+    triggerKeys refreshed ownersWork formerRetentions
     """,
     "LevelPages": "changed changeMarks", "ClientIDIndex": "pinnedFrom", "NameLists": "formerNexts withheld",
     "ListRecord": "formerPlace", "Ledger": "formerTotals scan", "BalanceSlot": "formerPlace",

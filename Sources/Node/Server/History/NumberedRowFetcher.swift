@@ -1,14 +1,15 @@
+import Exporting
 import Logging
 import NIOCore
-import OrderBook
+import RialtoClient
 import Storage
 
-/// Fetches the admin entries that are missing from this node's history tables from the other members, newest first.
+/// Fetches the admin entries or the transfers that this node's history tables lack from the other members, newest first.
 ///
 /// These rows are numbered and never pruned. So, unlike `HistoryFetcher`, this type ignores `--keep` and does not save
 /// its progress.
-final class AdminFetcher {
-  private static let pagesMax = 16
+final class NumberedRowFetcher<Row: NumberedRow> {
+  private static var pagesMax: Int { 16 }
 
   private typealias Gap = ClosedRange<UInt64>
 
@@ -19,7 +20,7 @@ final class AdminFetcher {
 
   private enum State {
     /// Rows wait for the thread; without any, it only looks for a gap. Can transition to: `storing`.
-    case toStore([AdminEntry], of: Gap?)
+    case toStore([Row], of: Gap?)
     /// Can transition to: `toAsk`, `toStore`, `whole`.
     case storing(TableJob<Step>)
     /// Can transition to: `asking`.
@@ -56,7 +57,7 @@ final class AdminFetcher {
     case .storing(let job):
       guard let (step, took) = job.outcome else { return }
       guard case .lacks(let gap) = step else {
-        logger.error("a member's admin entries contradict this node's; compare `rialto export admin` of all members")
+        logger.error("a member's rows contradict this node's; compare `rialto export \(Row.table)` of all members")
         return rest(then: .toStore([], of: nil))
       }
       state = gap.map(State.toAsk) ?? .whole
@@ -67,26 +68,26 @@ final class AdminFetcher {
     }
   }
 
-  private func store(_ rows: [AdminEntry], of gap: Gap?) {
+  private func store(_ rows: [Row], of gap: Gap?) {
     let job = TableJob<Step>(on: disk) { (store) throws(StoreError) in
       if let oldest = rows.last, let gap {
-        guard try store.tables.adopt(rows) else { return .rejected }
+        guard try Row.adopt(rows, store) else { return .rejected }
         if oldest.number > gap.lowerBound { return .lacks(gap.lowerBound...oldest.number - 1) }
       }
-      return .lacks(try store.reader.lackedAdminEntries())
+      return .lacks(try Row.newestGap(store))
     }
     if let job { state = .storing(job) }
   }
 
   private func ask(_ peers: [PeerQueries.Peer], for gap: Gap) {
     state = .asking
-    queries.ask(peers, as: AccountID(0)) { client -> [AdminEntry]? in
-      var rows: [AdminEntry] = []
+    queries.ask(peers, as: AccountID(0)) { client -> [Row]? in
+      var rows: [Row] = []
       for _ in 0..<Self.pagesMax where rows.count < gap.count {
-        let page = try? await client.adminEntries(
-          before: rows.last?.number ?? gap.upperBound + 1, count: gap.count - rows.count)
-        guard let page else { break }
-        rows += page.entries
+        let last = gap.upperBound - UInt64(rows.count)
+        guard let page = try? await Row.page(downFrom: last, count: gap.count - rows.count, client), !page.isEmpty
+        else { break }
+        rows += page
       }
       return rows.first?.number == gap.upperBound ? rows : nil
     } then: { [self, generation = pace.generation] outcome in
@@ -100,4 +101,48 @@ final class AdminFetcher {
     state = next
     pace.rest()
   }
+}
+
+/// A row of a history table whose rows are numbered from 1.
+protocol NumberedRow: Sendable {
+  static var table: ExportTable { get }
+  var number: UInt64 { get }
+
+  static func newestGap(_ store: Store) throws(StoreError) -> ClosedRange<UInt64>?
+  /// Asks a member for consecutive rows, newest first. It may send fewer.
+  static func page(downFrom last: UInt64, count: Int, _ peer: RialtoClient) async throws -> [Self]
+  /// - Returns: false if the rows contradict this node's.
+  static func adopt(_ rows: [Self], _ store: Store) throws(StoreError) -> Bool
+}
+
+extension AdminEntry: NumberedRow {
+  static var table: ExportTable { .admin }
+
+  static func newestGap(_ store: Store) throws(StoreError) -> ClosedRange<UInt64>? {
+    try store.reader.lackedAdminEntries()
+  }
+
+  static func page(downFrom last: UInt64, count: Int, _ peer: RialtoClient) async throws -> [Self] {
+    try await peer.adminEntries(before: last + 1, count: count).entries
+  }
+
+  static func adopt(_ rows: [Self], _ store: Store) throws(StoreError) -> Bool { try store.tables.adopt(rows) }
+}
+
+extension NumberedTransfer: NumberedRow {
+  static var table: ExportTable { .transfers }
+
+  static func newestGap(_ store: Store) throws(StoreError) -> ClosedRange<UInt64>? {
+    try store.tables.findTransferGap()
+  }
+
+  static func page(downFrom last: UInt64, count: Int, _ peer: RialtoClient) async throws -> [Self] {
+    let question = OlderHistoryQuestion.transfers(downFrom: last, count: min(count, TransferPage.countMax))
+    guard case .transfers(let page) = try await MoneyAnswer(bytes: peer.record(.olderHistory(question.bytes))) else {
+      return []
+    }
+    return page.records.prefix(count).enumerated().map { Self(number: last - UInt64($0), record: $1) }
+  }
+
+  static func adopt(_ rows: [Self], _ store: Store) throws(StoreError) -> Bool { try store.tables.adopt(rows) }
 }

@@ -1,0 +1,53 @@
+import Foundation
+
+/// Releases up to 0.5.0 write transfers without their numbers. They keep every transfer, so the rows can be counted.
+extension StoreSchema {
+  static func hasTransferNumbers(_ database: SQLiteConnection) throws(StoreError) -> Bool {
+    try database.integer("SELECT 1 FROM sqlite_master WHERE name = 'transfers_by_number'") != nil
+  }
+
+  /// Runs before `RowChanges.sql`, which creates the triggers again.
+  static func addTransferNumbers(_ database: SQLiteConnection) throws(StoreError) {
+    if try !TableShape("transfers", in: database).columns.contains("number") {
+      try database.execute("ALTER TABLE transfers ADD COLUMN number INTEGER")
+      for event in ["inserting", "inserted", "updated", "deleted"] {
+        try database.execute("DROP TRIGGER IF EXISTS transfers_\(event)")
+      }
+    }
+    try sortingTransfers(database) { try database.execute(transferIndexesSQL) }
+  }
+
+  /// Runs `body` with its temporary files beside the node's file, if there is anything to sort.
+  fileprivate static func sortingTransfers(_ database: SQLiteConnection, _ body: () throws -> Void) throws(StoreError) {
+    do {
+      guard try database.hasRows(in: "transfers") else { return try body() }
+      try Store.withTemporaryFiles(in: URL(fileURLWithPath: database.path).deletingLastPathComponent().path, body)
+    } catch {
+      throw StoreError(error)
+    }
+  }
+}
+
+extension TableWriter {
+  /// - Complexity: O(transfers) if any lacks its number.
+  func numberTransfers() throws(StoreError) {
+    guard try !reader.numbersTransfers() else { return }
+    try file.write {
+      try putBackChangedRows()
+      try StoreSchema.sortingTransfers(database) { try database.run(Self.numberingSQL) }
+    }
+  }
+
+  private static let numberingSQL = """
+    UPDATE transfers SET number = counted.number
+    FROM (SELECT dot, row_number() OVER (ORDER BY stamp, dot) AS number FROM transfers) counted
+    WHERE transfers.dot = counted.dot AND transfers.number IS NULL
+    """
+}
+
+extension TableShape {
+  /// Those releases restore no backup with a column that they do not know.
+  func withoutTransferNumbers() -> TableShape {
+    name == "transfers" ? TableShape(name: name, columns: columns.filter { $0 != "number" }) : self
+  }
+}

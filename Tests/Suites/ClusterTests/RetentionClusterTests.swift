@@ -1,0 +1,123 @@
+import Inspect
+import TestSupport
+import Testing
+
+@testable import RialtoClient
+@testable import Server
+
+/// Real nodes forget transfers, and still answer for them.
+@Suite(.takesTurns, .endsIfItHangs) struct RetentionClusterTests {
+  private static let count = 300
+  private let oldest = TransferID("d0")!
+
+  /// Deposits for account 1, of which the book has forgotten all.
+  private func forgetDeposits(_ client: RialtoClient) async throws {
+    let deposits = (0..<Self.count).map { EngineCommand.transfer(Transfer(.deposit, 1, of: 1, id: "d\($0)")) }
+    _ = try await client.submit(deposits)
+    try await client.done(.rememberTransfers(seconds: 1))
+    try await eventually("an idle cluster forgets them") {
+      try await client.transferRetention().forgotten == Self.count
+    }
+  }
+
+  private func allPages(_ client: RialtoClient) async throws -> [TransferRecord] {
+    var page = try await client.transfers(count: 70)
+    var all = page.records
+    while let next = page.next {
+      page = try await client.transfers(before: next, count: 70)
+      all += page.records
+    }
+    return all
+  }
+
+  @Test func theCommandWarnsAndShowsTheSetting() async throws {
+    try await withCluster(1) { cluster in
+      try await cluster.start("n1")
+      func retention(_ words: String...) async throws -> CommandOutcome {
+        try await rialto(["funds", "retention"] + words + ["--to", cluster.address("n1").description])
+      }
+      _ = try await cluster.connect("n1").outcome(of: Transfer(.deposit, 1, of: 1, id: "d"))
+      #expect(try await retention().output.contains("for ever\n1 transfer remembered, 0 forgotten\nthe oldest"))
+      #expect(try await retention("29d").errors.contains("--force"))
+      #expect(try await retention("1500ms", "--force").errors.contains("whole number of seconds"))
+      let set = try await retention("365d")
+      #expect(set.output.contains("for 365 days") && set.errors.contains("moves the money again"))
+      #expect(try await retention("forever", "--json").output.contains(#""retention_seconds":null"#))
+      let entries = try await cluster.connect("n1").adminEntries().entries
+      #expect(entries.prefix(2).map(\.terms) == ["seconds=0", "seconds=31536000"])
+    }
+  }
+
+  @Test func aListAndALookupContinueInTheHistory() async throws {
+    try await withCluster(1) { cluster in
+      try await cluster.start("n1")
+      let client = try await cluster.connect("n1")
+      try await forgetDeposits(client)
+      let first = try #require(try await client.transfer(id: oldest, owner: nil))
+      #expect(try await client.transfer(id: TransferID("never")!, owner: nil) == nil)
+      try await client.done(.rememberTransfers(seconds: 0))
+      let again = try await client.outcome(of: first.transfer)
+      #expect(!again.isRepeat)
+      #expect(try await client.transfer(id: oldest, owner: nil) == again.record)
+      #expect(try await client.transfers(count: 3).records.map(\.transfer.id.description) == ["d0", "d299", "d298"])
+      let all = try await allPages(client)
+      #expect(all.count == Self.count + 1 && all.last == first)
+      #expect(try await client.funds().balances == [Balance(1, usd, free: 301)])
+    }
+  }
+
+  @Test func aNodeThatJoinsFromASnapshotAsksForThemAndFetchesThem() async throws {
+    try await withCluster(1) { cluster in
+      func run(_ name: String, _ words: String...) async throws -> CommandOutcome {
+        try await rialto(words + ["--to", cluster.address(name).description])
+      }
+      func movements(_ name: String) async throws -> Int {
+        let statement = try await run(name, "funds", "statement", "--account", "1", "--format", "csv")
+        #expect(!statement.errors.contains("warning"), "\(statement.errors)")
+        return statement.output.split(separator: "\n").count { $0.contains("deposit") }
+      }
+      try await cluster.start("n1", snapshotSeconds: 1, retainedEntries: 0)
+      let client = try await cluster.connect("n1")
+      try await forgetDeposits(client)
+      let end = try await client.done(.rememberTransfers(seconds: 1))
+      let (all, whole) = try await (allPages(client), run("n1", "export", "transfers").output)
+      try #require(whole.split(separator: "\n").count == Self.count)
+      try await eventually("the entries are dropped from the log") {
+        try await client.done(.rememberIDs(atMost: 1_000))
+        try await Task.sleep(for: .milliseconds(100))
+        return try await client.status().logBase.first ?? 0 >= end.dot.sequence
+      }
+      // It would still send the entries that it has in memory.
+      try await cluster.stop("n1")
+      try await cluster.start("n1", snapshotSeconds: 1, retainedEntries: 0)
+      try await cluster.start("n2", peers: ["n1"], snapshotSeconds: 1, configure: { $0.fetchesHistory = false })
+      try await eventually("n2 is a member") { (try? await cluster.connect("n2").status().ready) == true }
+      var joined = try await cluster.connect("n2")
+      #expect(try await joined.transfer(id: oldest, owner: nil) == all.last)
+      #expect(try await allPages(joined) == all)
+      #expect(try await movements("n2") == Self.count)
+      #expect(try await run("n2", "export", "transfers").errors.contains("still fetching older history"))
+
+      for name in ["n1", "n2"] { try await cluster.stop(name) }
+      let lacking = try Verification.run(NodeFile(cluster.directory("n2"), genesis: cluster.genesis))
+      #expect(lacking.isSound && lacking.notes.contains { $0.contains("lacks 256 forgotten transfers") })
+      try await cluster.start("n2", snapshotSeconds: 1)
+      joined = try await cluster.connect("n2")
+      let error = await #expect(throws: ClientError.self) { try await joined.transfer(id: oldest, owner: nil) }
+      #expect("\(error as Any)".contains("forgotten transfers 1 to 256"))
+      let short = try await joined.transfers(count: 100)
+      #expect(short == TransferPage(records: Array(all[..<44]), next: 256))
+      #expect(try await refusalCode { _ = try await joined.transfers(before: short.next) } == .notReady)
+
+      try await cluster.start("n1", peers: ["n2"], snapshotSeconds: 1)
+      try await eventually("n2 has fetched the rows") { try await run("n2", "export", "transfers").output == whole }
+      try await cluster.stop("n1")
+      #expect(try await allPages(joined) == all)
+      try await cluster.stop("n2")
+      for name in ["n1", "n2"] {
+        let report = try Verification.run(NodeFile(cluster.directory(name), genesis: cluster.genesis))
+        #expect(report.isSound && !report.notes.contains { $0.contains("lacks") }, "\(report.damages)")
+      }
+    }
+  }
+}
