@@ -52,6 +52,7 @@ package enum Backup {
   ) throws -> BackupSummary {
     var decoder = BackupDecoder(name: name)
     var loader: TableLoader?
+    var accounts: [UInt8]?
     do {
       while let bytes = try next() {
         try decoder.feed(bytes) { piece in
@@ -59,7 +60,7 @@ package enum Backup {
           case .begin(let cluster, let node, let mark):
             let identity = StoreIdentity(cluster: cluster, node: node)
             loader = try TableLoader(directory: directory, identity: identity, mark: mark)
-          case .accounts(let bytes): try SecretFile.replace(directory + "/" + SecretFile.accountsName, bytes: bytes)
+          case .accounts(let bytes): accounts = (accounts ?? []) + bytes
           case .table(let name, let columns): try loader?.add(.table(TableShape(name: name, columns: columns)))
           case .rows(let bytes): try loader?.add(.rows(bytes))
           case .end: break
@@ -71,6 +72,7 @@ package enum Backup {
       throw decoder.unreadable(error)
     }
     let summary = try decoder.finish()
+    if let accounts { try SecretFile.replace(directory + "/" + SecretFile.accountsName, bytes: accounts) }
     try loader?.finish(isSecure: summary.isSecure) { progress(.indexing(done: $0, total: $1)) }
     if summary.isSecure { try SecureFile(in: directory).create() }
     try SecretFile.replace(directory + "/genesis.json", bytes: GenesisFile.encode(summary.genesis))

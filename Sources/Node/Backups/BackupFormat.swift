@@ -13,7 +13,7 @@ package struct BackupError: Error, Equatable, CustomStringConvertible {
 /// One piece of a backup. The first is `begin`, the last `end`. Source: `docs/internals/backup.md`.
 enum BackupPiece: Equatable {
   case begin(cluster: Hash256, node: NodeID, mark: FileMark)
-  /// The file `accounts`.
+  /// The next part of the file `accounts`.
   case accounts([UInt8])
   /// The rows that follow belong to this table.
   case table(String, columns: [String])
@@ -23,6 +23,8 @@ enum BackupPiece: Equatable {
   static let magic = Array("rialto backup\n".utf8)
   static let version: UInt8 = 1
   static let bytesMax = 64 << 20
+  /// Older releases restore only one part. No file that they can read is longer than this.
+  static let accountsBytesMax = 56 << 20
   private static let nameBytesMax = 128
   private static let columnsMax = 256
 

@@ -13,6 +13,8 @@ package final class BackupSource {
 
   private enum Stage {
     case new
+    /// The rest of the file `accounts`.
+    case accounts(Data)
     case dumping(TableDump)
     case counting(CommandTally)
     case done
@@ -53,7 +55,7 @@ package final class BackupSource {
     view = try (Decision.stored(store.record) ?? Decision(genesis: genesis)).value
     // Only a secure node has these secrets, and only there is every connection encrypted.
     let path = directory + "/" + SecretFile.accountsName
-    accounts = isSecure && access(path, F_OK) == 0 ? try Data(contentsOf: URL(fileURLWithPath: path)) : nil
+    accounts = isSecure && access(path, F_OK) == 0 ? try SecretFile.read(path) : nil
     summary = BackupSummary(
       genesis: genesis, isSecure: isSecure, nodeName: file.nodeName ?? "",
       takenMilliseconds: UInt64(max(0, Date().timeIntervalSince1970 * 1_000)), finalStamp: try file.finalStamp(),
@@ -102,8 +104,11 @@ package final class BackupSource {
     case .new:
       let (identity, mark) = (store.identity, try store.mark())
       try encoder.add(.begin(cluster: identity.cluster, node: identity.node, mark: min(mark, markMax ?? mark)))
-      if let accounts { try encoder.add(.accounts([UInt8](accounts))) }
-      stage = .dumping(try TableDump(store, logThrough: summary.isCut ? logEnd : nil))
+      stage = try accounts.map(Stage.accounts) ?? beginDump()
+    case .accounts(let rest):
+      let part = rest.prefix(BackupPiece.accountsBytesMax)
+      try encoder.add(.accounts([UInt8](part)))
+      stage = part.count < rest.count ? .accounts(rest.dropFirst(part.count)) : try beginDump()
     case .dumping(let dump):
       switch try dump.next() {
       case .table(let table)?: try encoder.add(.table(table.name, columns: table.columns))
@@ -122,6 +127,8 @@ package final class BackupSource {
     }
     return true
   }
+
+  private func beginDump() throws -> Stage { .dumping(try TableDump(store, logThrough: summary.isCut ? logEnd : nil)) }
 
   private func end(_ tally: CommandTally) throws {
     (summary.orders, summary.transfers) = (tally.orders, tally.transfers)

@@ -101,7 +101,7 @@ import Testing
   @Test func onlyAnAdminGetsTheBackupOfASecureNodeWithItsAccountKeys() async throws {
     let key = AccountKey.test("trader", account: 1, [.read, .trade])
     try await withSecureCluster(1, keys: [key]) { cluster in
-      let accounts = Data(SharedKeyFile.encode([]))
+      let accounts = Data(OlderKeyFile.encode([]))
       try accounts.write(to: URL(fileURLWithPath: cluster.directory("n1") + "/accounts"))
       let trader = try await cluster.connect("n1", with: Credential(key))
       await #expect(throws: ClientError.self) { try await trader.backup { _ in } }
@@ -110,6 +110,18 @@ import Testing
       #expect(FileManager.default.contents(atPath: copy + "/accounts") == accounts)
       #expect(FileManager.default.contents(atPath: copy + "/secure") == Data())
       #expect(!SecretFile.isExposed(copy + "/accounts"))
+    }
+  }
+
+  @Test func aKeyFileThatIsLongerThanAPieceIsCopiedWhole() async throws {
+    try await withSecureCluster(1) { cluster in
+      try await cluster.stop("n1")
+      let accounts = Data(repeating: 1, count: BackupPiece.bytesMax) + Data([2])
+      try accounts.write(to: URL(fileURLWithPath: cluster.directory("n1") + "/accounts"))
+      let copy = cluster.directory("copy")
+      _ = try Backup.unpack(cluster.directory("n1"), into: copy, genesis: cluster.genesis)
+      let isWhole = FileManager.default.contents(atPath: copy + "/accounts") == accounts
+      #expect(isWhole)
     }
   }
 

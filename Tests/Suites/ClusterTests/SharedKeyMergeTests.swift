@@ -2,11 +2,10 @@ import Primitives
 import TestSupport
 import Testing
 
-@testable import Backups
 @testable import RialtoClient
 @testable import Server
 
-/// Merging the account keys that members share, and the file that stores those keys.
+/// Merging the account keys that members share, and sending them in pages.
 @Suite(.takesTurns) struct SharedKeyMergeTests {
   private static func record(_ random: inout SeededGenerator, subjects: UInt64) -> KeyRecord {
     let (subject, version) = (random.next() % subjects, random.next() % 4)
@@ -41,7 +40,11 @@ import Testing
     }
     // The ends of a chain hear of each other only through the middle.
     for (reader, source) in [(1, 0), (1, 2), (0, 1), (2, 1)] { while try !pull(reader, source) {} }
-    #expect(copies.allSatisfy { Set($0.all) == Set(copies[0].all) && $0.all.count == $0.count })
+    for copy in copies {
+      let all = copy.changes(after: 0)
+      #expect(Set(all) == Set(copies[0].changes(after: 0)) && all.count == copy.count)
+      #expect(copy.validKeyCount == all.count(where: \.isKey) && copy.inForce == all.filter { !$0.isRemoval })
+    }
     for record in made {
       let kept = try #require(copies[2][record.subject])
       if case .removal = record { #expect(kept == record) } else { #expect(kept.version >= record.version) }
@@ -72,16 +75,50 @@ import Testing
     #expect(file.map { keys.key($0.key, orOfFile: byName) } == [both, nil, file[2]])
   }
 
-  @Test func aFileThatIsCutOrHasAFlippedBitIsRefused() {
-    var random = SeededGenerator(seed: 1)
-    let records = (0..<8).map { _ in Self.record(&random, subjects: 100) }
-    let bytes = SharedKeyFile.encode(records)
-    #expect(SharedKeyFile.decode(bytes) == records)
-    for place in bytes.indices {
-      var flipped = bytes
-      flipped[place] ^= 1 << UInt8(place % 8)
-      #expect(SharedKeyFile.decode(flipped) == nil && SharedKeyFile.decode(Array(bytes[..<place])) == nil)
+  /// The copy of a released gateway or command, which has a fixed size.
+  private struct ReleasedCopy {
+    var keys = SharedKeys()
+    var cursor: UInt64 = 0
+
+    mutating func follow(_ source: SharedKeys) {
+      while true {
+        let page = source.page(after: cursor, for: Features.client.subtracting(.version6))
+        for record in page.records where keys.count < SharedKeys.releasedRecordsMax || keys[record.subject] != nil {
+          keys.merge([record])
+        }
+        cursor = page.through
+        if page.isLast { return }
+      }
     }
+  }
+
+  @Test func aReleasedCopyThatOverflowsGetsTheValidKeysAndNoRemovedOne() {
+    var cluster = SharedKeys()
+    cluster.merge([.test("early"), .test("kept")])
+    let staleMember = cluster
+    var running = ReleasedCopy()
+    running.follow(cluster)
+
+    cluster.merge((0..<SharedKeys.releasedRecordsMax).map { .removal(key: "old\($0)") })
+    cluster.merge([.removal(key: "early"), .limit(AccountID(1), LimitChange(.sockets, 2), version: 1), .test("late")])
+    // One gateway connects again, and another one starts.
+    running.cursor = 0
+    for var copy in [running, ReleasedCopy()] {
+      copy.follow(cluster)
+      #expect(copy.keys.listed == cluster.listed && copy.cursor == cluster.serial)
+      copy.cursor = 0
+      copy.follow(staleMember)
+      #expect(copy.keys.listed.map(\.key) == ["kept", "late"])
+    }
+  }
+
+  @Test func limitsDoNotCrowdAKeyOutOfAReleasedCopy() {
+    var cluster = SharedKeys()
+    let accounts = (0..<UInt64(SharedKeys.releasedRecordsMax)).map { AccountID($0) }
+    cluster.merge(accounts.map { .limit($0, LimitChange(.sockets, 2), version: 1) } + [.test("late")])
+    var copy = ReleasedCopy()
+    copy.follow(cluster)
+    #expect(copy.keys.listed.map(\.key) == ["late"])
   }
 
   @Test func releasedProgramsGetOnlyWhatTheyCanRead() throws {
@@ -105,14 +142,16 @@ import Testing
     #expect(request.bytes.count < ClientLimits.questionBytesMax)
   }
 
-  @Test func theLongestRecordsFitFrameFileAndBackup() throws {
+  @Test func theLongestRecordsFitAFrame() throws {
     let key = AccountKey(
       key: String(repeating: "k", count: AccountKey.nameBytesMax),
       publicKey: try .longest(), account: AccountID(.max), scopes: .admin)
     let record = KeyRecord.key(key, comment: String(repeating: "c", count: KeyRecord.commentBytesMax), version: .max)
     let page = KeyPage(through: .max, isLast: true, records: Array(repeating: record, count: KeyPage.recordsMax))
     #expect(page.bytes.count <= ClientLimits.inspectionBytesMax)
-    #expect(record.bytes.count * SharedKeys.mergedRecordsMax + 1_000 <= SharedKeyFile.bytesMax)
-    #expect(SharedKeyFile.bytesMax < BackupPiece.bytesMax)
   }
+}
+
+extension KeyRecord {
+  static func test(_ name: String) -> KeyRecord { .key(.test(name, account: 1, .read), comment: "", version: 1) }
 }

@@ -1,5 +1,6 @@
 import Foundation
 import FoundationNetworking
+import Membership
 import Primitives
 import TestSupport
 import Testing
@@ -100,6 +101,44 @@ import Wire
         try #require(try await refusal(of: key, at: "n3", cluster)) == Denial.wrongKey.refusal
       }
       if !isDamaged { try await eventually("n2 has a file again") { records("n2") == [.removal(key: key.key)] } }
+    }
+  }
+
+  private func plant(_ records: [KeyRecord], at name: String, _ cluster: TestCluster) throws {
+    try SecretFile.replace(cluster.directory(name) + "/" + SharedKeyFile.name, bytes: OlderKeyFile.encode(records))
+  }
+
+  @Test(arguments: [Rules.budgets, .version6]) func aRemovedKeyMakesRoomFromVersion6On(rules: Rules) async throws {
+    try await withCluster(1) { cluster in
+      try plant((0..<SharedKeys.keysMax).map { .test("k\($0)") }, at: "n1", cluster)
+      try await cluster.start("n1", isDemo: false, configure: { ($0.isSecure, $0.rulesMax) = (true, rules) })
+      try await cluster.waitForMembers(["n1"])
+      let admin = try await cluster.administrator()
+      #expect(await refusal(of: Self.add, by: admin) == .tooMany)
+      _ = try await change(.remove(key: "k0"), at: "n1", cluster)
+      let expected: RequestRefusalCode? = rules == .version6 ? nil : .tooMany
+      #expect(await refusal(of: .limit(AccountID(1), [LimitChange(.sockets, 1)]), by: admin) == expected)
+      #expect(await refusal(of: Self.add, by: admin) == expected)
+      #expect(await refusal(of: Self.add, by: admin) == .tooMany)
+    }
+  }
+
+  @Test func aMemberThatWasDownLearnsARemovalBehindMoreThanAReleasedNodeHolds() async throws {
+    try await withCluster(2) { cluster in
+      let removals = (0...SharedKeys.releasedRecordsMax).map { KeyRecord.removal(key: "k\($0)") }
+      let missed = AccountKey.test("k\(SharedKeys.releasedRecordsMax)", account: 1, .read)
+      try plant(removals, at: "n1", cluster)
+      try plant([.test(missed.key)], at: "n2", cluster)
+      for name in cluster.names { try await cluster.startSecure(name) }
+      try await cluster.waitForMembers(cluster.names)
+      let added = try await change(Self.add, at: "n2", cluster)
+      try await eventually("both members have stored all removals") {
+        try await change(.remove(key: missed.key), at: "n1", cluster).isStoredByMajority
+      }
+      for name in cluster.names {
+        #expect(try await refusal(of: missed, at: name, cluster) == Denial.wrongKey.refusal)
+        #expect(try await cluster.administrator(name).keys() == [added.listed])
+      }
     }
   }
 
@@ -253,6 +292,9 @@ import Wire
       try await eventually("the gateway has its new key") { try await status(of: later, at: gateway) == 200 }
 
       _ = try await account("remove", "bot")
+      #expect(try await account("remove", key)["stored_by"] as? [String] == ["n1"])
+      let unknown = try await rialto("account", "remove", "bot", "--data", cluster.directory("n1"))
+      #expect(unknown.code == 2 && unknown.errors.contains("the cluster has no such key"))
       for process in [node, gateway] {
         try await eventually("the gateway refuses the key") { try await status(of: key, at: process) == 401 }
       }

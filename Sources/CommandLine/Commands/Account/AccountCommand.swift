@@ -106,27 +106,37 @@ struct AccountCommand: ParsableCommand {
       // Fail here, so that `edit` does not create the file.
       _ = try AccountKeyFile.load(path)
       try AccountKeyFile.edit(path) { lines, keys in
-        AccountKeyFile.remove(try find(among: keys, of: path), from: &lines, keys)
+        AccountKeyFile.remove(try find(among: keys), from: &lines, keys)
       }
       Output.result(asJSON: common.json, JSONLine(["removed": true]), ["removed the key from \(path)"])
     }
 
     private func removeFromCluster() async throws {
       let cluster = try await ClusterKeys(common.member)
-      let shared = try await cluster.read()
-      // Removing a key again shows how far the removal has spread.
-      let isRemoved = shared.all.contains(.removal(key: key))
-      let name = isRemoved ? key : try find(among: shared.keys(andOfFile: []), of: "the cluster").key
-      let outcome = try await cluster.change(.remove(key: name))
+      let keys = try await cluster.read().keys(andOfFile: [])
+      let outcome: KeyOutcome
+      do {
+        // The list lacks removed keys. Removing such a key again shows how far the removal has spread.
+        let isListed = keys.contains { $0.key == key || $0.label == key }
+        let isName = KeyRequest.remove(key: key).flaw == nil
+        outcome = try await cluster.change(.remove(key: !isListed && isName ? key : find(among: keys).key))
+      } catch ClientError.requestRefused(let refusal) where refusal.code == .notFound {
+        throw mismatch(count: 0)
+      }
       try outcome.report("removed the key", asJSON: common.json, JSONLine(["removed": true]), [])
     }
 
-    private func find(among keys: [AccountKey], of place: String) throws -> AccountKey {
+    private func find(among keys: [AccountKey]) throws -> AccountKey {
       let found = keys.first { $0.key == key }.map { [$0] } ?? keys.filter { $0.label == key }
-      if found.count == 1 { return found[0] }
-      let file = found.isEmpty && common.keys == nil ? " For a key in a file, give --keys FILE." : ""
-      throw CommandError(
-        "\(place) has \(found.isEmpty ? "no such key" : "\(found.count) keys with that label")",
+      guard found.count == 1 else { throw mismatch(count: found.count) }
+      return found[0]
+    }
+
+    /// The error for an argument that matches no key, or several.
+    private func mismatch(count: Int) -> CommandError {
+      let file = count == 0 && common.keys == nil ? " For a key in a file, give --keys FILE." : ""
+      return CommandError(
+        "\(common.keys ?? "the cluster") has \(count == 0 ? "no such key" : "\(count) keys with that label")",
         advice: "Give a key that `rialto account list` shows." + file)
     }
   }

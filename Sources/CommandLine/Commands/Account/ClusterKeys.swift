@@ -17,7 +17,7 @@ struct ClusterKeys {
 
   func read() async throws -> SharedKeys {
     try await client.warnIfStale()
-    return try await ask { try await client.sharedKeys() }
+    return try await ask { try await client.keysInForce() }
   }
 
   func change(_ request: KeyRequest) async throws -> KeyOutcome {

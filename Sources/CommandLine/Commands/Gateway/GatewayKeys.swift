@@ -99,7 +99,7 @@ actor GatewayKeys {
 
   /// A node that shares no keys will not begin to before it restarts.
   private func stay(with client: RialtoClient) async {
-    let level: Logger.Level = file.isEmpty || !shared.all.isEmpty ? .warning : .info
+    let level: Logger.Level = file.isEmpty || shared.count > 0 ? .warning : .info
     logger.log(
       level: level,
       """

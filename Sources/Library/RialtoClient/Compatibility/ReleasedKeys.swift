@@ -30,7 +30,7 @@ extension KeyRequest {
       guard publicKey == nil, !scopes.contains(.orders) else { return nil }
       return .add(label: label, account, scopes, comment: comment, limits)
     case .remove(let key, _): return .remove(key: key)
-    case .limit, .changes: return self
+    case .limit, .changes, .inForce: return self
     }
   }
 }

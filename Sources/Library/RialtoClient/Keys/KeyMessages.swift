@@ -32,9 +32,11 @@ package enum KeyRequest: Equatable, Sendable, ByteMessage {
   case remove(key: String, caller: KeyName? = nil)
   /// 3.
   case limit(AccountID, [LimitChange])
-  /// 4. The answer is a `KeyPage`; that of the others is a `KeyOutcome`.
+  /// 4. The answer is a `KeyPage`; that of the kinds above is a `KeyOutcome`.
   /// - Parameter waits: if nothing is new, the node answers at the next change, or after a second.
   case changes(after: UInt64, waits: Bool)
+  /// 6. The answer is a `KeyPage` without removals.
+  case inForce(after: UInt64)
 
   /// Ends the text with which a node that keeps no keys refuses. Commands of 0.3.0 look for it.
   package static let unsupportedEnding = "only the members of a secure cluster keep account keys"
@@ -50,6 +52,7 @@ package enum KeyRequest: Equatable, Sendable, ByteMessage {
       caller?.write(to: &writer)
     case .limit(let account, let limits): writer.writeKind(3, account.value, limits)
     case .changes(let serial, let waits): writer.writeKind(4, serial, waits)
+    case .inForce(let serial): writer.writeKind(6, serial)
     }
   }
 
@@ -71,6 +74,7 @@ package enum KeyRequest: Equatable, Sendable, ByteMessage {
         caller: reader.remaining > 0 ? KeyName(from: &reader) : nil)
     case 3: self = try .limit(AccountID(reader.readVarint("account")), reader.readList("limits", max: limitsMax))
     case 4: self = try .changes(after: reader.readField(), waits: reader.readField())
+    case 6: self = try .inForce(after: reader.readField())
     default: throw .invalid(field: "kind")
     }
   }
@@ -89,7 +93,7 @@ package enum KeyRequest: Equatable, Sendable, ByteMessage {
     case .remove(let key, _):
       let isWord = (1...AccountKey.nameBytesMax).contains(key.utf8.count) && key.utf8.allSatisfy { $0 > 32 && $0 < 127 }
       return isWord ? nil : ("key", "must be a key as the list of keys shows it")
-    case .limit, .changes: return nil
+    case .limit, .changes, .inForce: return nil
     }
   }
 }

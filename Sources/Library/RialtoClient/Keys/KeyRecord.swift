@@ -8,7 +8,7 @@
 /// ```
 package enum KeyRecord: Hashable, Sendable, ByteMessage {
   /// The key has no limits: they belong to its account.
-  case key(AccountKey, comment: String, version: UInt64)
+  indirect case key(AccountKey, comment: String, version: UInt64)
   case removal(key: String)
   case limit(AccountID, LimitChange, version: UInt64)
 
@@ -29,6 +29,7 @@ package enum KeyRecord: Hashable, Sendable, ByteMessage {
     }
   }
 
+  package var isKey: Bool { if case .key = self { true } else { false } }
   package var isRemoval: Bool { if case .removal = self { true } else { false } }
 
   /// Milliseconds since 1970, or later if the record replaces one from the future.
@@ -41,6 +42,7 @@ package enum KeyRecord: Hashable, Sendable, ByteMessage {
 
   /// A total order of the records of one subject. A removal overrides everything; otherwise the later version wins.
   func beats(_ other: KeyRecord) -> Bool {
+    if isRemoval || other.isRemoval { return !other.isRemoval }
     if version != other.version { return version > other.version }
     return self != other && other.bytes.lexicographicallyPrecedes(bytes)
   }

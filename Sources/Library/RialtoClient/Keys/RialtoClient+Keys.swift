@@ -73,7 +73,7 @@ extension RialtoClient {
   }
 
   /// Returns the cluster's keys as this member knows them, sorted by account and name. Keys from key files are omitted.
-  public func keys() async throws(ClientError) -> [ListedKey] { try await sharedKeys().listed }
+  public func keys() async throws(ClientError) -> [ListedKey] { try await keysInForce().listed }
 
   package func changeKeys(_ request: KeyRequest) async throws(ClientError) -> KeyOutcome {
     if let (field, rule) = request.flaw { throw .requestRefused(RequestRefusal(.malformed, "\(field) \(rule)")) }
@@ -85,10 +85,12 @@ extension RialtoClient {
     try KeyPage(received: try await record(.keys(KeyRequest.changes(after: serial, waits: waits).bytes)))
   }
 
-  package func sharedKeys() async throws(ClientError) -> SharedKeys {
+  /// The valid keys and the limits.
+  package func keysInForce() async throws(ClientError) -> SharedKeys {
     var (keys, serial): (SharedKeys, UInt64) = (SharedKeys(), 0)
     while true {
-      let page = try await keyChanges(after: serial, waits: false)
+      let request = KeyRequest.listing(after: serial, knownTo: features)
+      let page = try KeyPage(received: try await record(.keys(request.bytes)))
       keys.merge(page.records)
       if page.isLast { return keys }
       serial = page.through

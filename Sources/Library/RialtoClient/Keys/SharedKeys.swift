@@ -1,34 +1,45 @@
 /// The account keys and limits that the members of a secure cluster replicate.
 ///
-/// For each subject it keeps the one record that takes precedence over all others. So copies that have merged the same
-/// records are equal, whatever the order of merging. Each change gets a serial number, which a follower uses as a
-/// cursor to request the changes that it is missing.
+/// The keys are a two-phase set: a removal leaves a tombstone, the key's name, which is kept for ever. Each limit is a
+/// last-writer-wins register. So copies that have merged the same records are equal, whatever the order of merging.
+/// Each change gets a serial number, which a follower uses as a cursor to request the changes that it is missing.
+/// - Source: Shapiro et al., "A comprehensive study of Convergent and Commutative Replicated Data Types", 2011.
 package struct SharedKeys: Sendable {
-  /// Keys, removed keys and limits from which a node refuses to add more.
-  package static let recordsMax = 50_000
-  /// Members that add keys at the same time may pass `recordsMax` together. No copy grows beyond this.
-  package static let mergedRecordsMax = 60_000
+  /// A node refuses to add a key beyond this many valid ones. Members that add keys concurrently may exceed it.
+  package static let keysMax = 50_000
 
+  private typealias Change = (serial: UInt64, record: KeyRecord?)
+
+  /// The valid keys and the limits. Tombstones are kept apart, so that they are small and a listing need not read them.
   private var records: [KeyRecord.Subject: (record: KeyRecord, serial: UInt64)] = [:]
   /// By ascending serial number. An entry loses its record when the subject changes again.
-  private var history: [(serial: UInt64, record: KeyRecord?)] = []
+  private var history: [Change] = []
+  private var removedKeys: Set<String> = []
+  /// By ascending serial number.
+  private var removals: [(serial: UInt64, key: String)] = []
   /// The number of the latest change.
   package private(set) var serial: UInt64 = 0
+  package private(set) var validKeyCount = 0
 
   package init() {}
 
-  package var count: Int { records.count }
+  /// Valid keys, removed keys and limits.
+  package var count: Int { records.count + removals.count }
 
-  /// In the order of their latest change.
-  package var all: [KeyRecord] { history.compactMap(\.record) }
+  /// The valid keys and the limits, in the order of their latest change.
+  package var inForce: [KeyRecord] { history.compactMap(\.record) }
 
   /// The valid keys, ascending by account and name.
   package var listed: [ListedKey] {
-    all.compactMap { record in ListedKey(record) { limits(of: $0) } }
+    inForce.compactMap { record in ListedKey(record) { limits(of: $0) } }
       .sorted { ($0.account, $0.key) < ($1.account, $1.key) }
   }
 
-  package subscript(subject: KeyRecord.Subject) -> KeyRecord? { records[subject]?.record }
+  package subscript(subject: KeyRecord.Subject) -> KeyRecord? {
+    if let held = records[subject] { return held.record }
+    guard case .key(let name) = subject, removedKeys.contains(name) else { return nil }
+    return .removal(key: name)
+  }
 
   // MARK: Changes
 
@@ -36,18 +47,24 @@ package struct SharedKeys: Sendable {
   @discardableResult
   package mutating func merge(_ incoming: [KeyRecord]) -> [KeyRecord] {
     var news: [KeyRecord] = []
-    for record in incoming {
-      let subject = record.subject
-      guard self[subject].map(record.beats) ?? (count < Self.mergedRecordsMax) else { continue }
+    for record in incoming where self[record.subject].map(record.beats) ?? true {
       serial += 1
-      if let old = records.updateValue((record, serial), forKey: subject) {
-        let place = history.leadingCount { $0.serial < old.serial }
-        history[place].record = nil
+      if let old = records.removeValue(forKey: record.subject) {
+        let index = history.leadingCount { $0.serial < old.serial }
+        history[index].record = nil
+        if old.record.isKey { validKeyCount -= 1 }
       }
-      history.append((serial, record))
+      if case .removal(let name) = record {
+        removedKeys.insert(name)
+        removals.append((serial, name))
+      } else {
+        records[record.subject] = (record, serial)
+        history.append((serial, record))
+        if record.isKey { validKeyCount += 1 }
+      }
       news.append(record)
     }
-    if history.count > 2 * count { history.removeAll { $0.record == nil } }
+    if history.count > 2 * records.count { history.removeAll { $0.record == nil } }
     return news
   }
 
@@ -59,10 +76,40 @@ package struct SharedKeys: Sendable {
     }
   }
 
+  // MARK: Reading changes
+
+  /// All records that have changed since a serial number, in the order of their latest change.
+  package func changes(after start: UInt64) -> [KeyRecord] {
+    var page = self.page(after: start)
+    var changes = page.records
+    while !page.isLast {
+      page = self.page(after: page.through)
+      changes += page.records
+    }
+    return changes
+  }
+
   package func page(after start: UInt64) -> KeyPage {
-    let entries = history[history.leadingCount { $0.serial <= start }...].prefix(KeyPage.recordsMax)
+    let tombstones = removals[removals.leadingCount { $0.serial <= start }...].prefix(KeyPage.recordsMax)
+    var changes: [Change] = tombstones.map { ($0.serial, .removal(key: $0.key)) }
+    changes += history(after: start).prefix(KeyPage.recordsMax)
+    changes.sort { $0.serial < $1.serial }
+    let entries = changes.prefix(KeyPage.recordsMax)
     let through = entries.last?.serial ?? serial
     return KeyPage(through: through, isLast: through == serial, records: entries.compactMap(\.record))
+  }
+
+  /// A page without removals. It serves a listing; a follower would keep the keys that were removed.
+  package func pageInForce(after start: UInt64) -> KeyPage {
+    let rest = history(after: start)
+    let entries = rest.prefix(KeyPage.recordsMax)
+    return KeyPage(
+      through: entries.last?.serial ?? start, isLast: entries.count == rest.count,
+      records: entries.compactMap(\.record))
+  }
+
+  private func history(after start: UInt64) -> ArraySlice<Change> {
+    history[history.leadingCount { $0.serial <= start }...]
   }
 
   // MARK: Together with a key file
@@ -86,7 +133,7 @@ package struct SharedKeys: Sendable {
   /// All valid keys, each with the limits of its account.
   package func keys(andOfFile file: [AccountKey]) -> [AccountKey] {
     let fileLimits = AccountLimits.of(file)
-    let shared = all.compactMap { record -> AccountKey? in if case .key(let key, _, _) = record { key } else { nil } }
+    let shared: [AccountKey] = inForce.compactMap { if case .key(let key, _, _) = $0 { key } else { nil } }
     return (shared + file.filter { self[.key($0.key)] == nil }).map { key in
       var key = key
       key.limits = limits(of: key.account, andOfFile: fileLimits[key.account])

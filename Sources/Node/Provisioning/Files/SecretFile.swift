@@ -46,6 +46,36 @@ public enum SecretFile {
     return true
   }
 
+  /// Appends to a file, and then commits the new bytes by overwriting its header. Both are durable on return.
+  /// - Parameter header: the file's first bytes. They must fit in one sector, which a disk writes atomically.
+  /// - Returns: false, without a write, if the file is missing, or has another size or header.
+  package static func append(
+    _ bytes: [UInt8], to path: String, ofSize size: Int, header: (old: [UInt8], new: [UInt8])
+  ) throws(StartError) -> Bool {
+    let descriptor = open(path, O_RDWR | O_CLOEXEC)
+    guard descriptor >= 0 else { return false }
+    defer { close(descriptor) }
+    var found = [UInt8](repeating: 0, count: header.old.count)
+    guard pread(descriptor, &found, header.old.count, 0) == header.old.count, found == header.old,
+      lseek(descriptor, 0, SEEK_END) == size
+    else { return false }
+    flock(descriptor, LOCK_EX)
+    // A child process may share the descriptor for a moment, and would keep the lock.
+    defer { flock(descriptor, LOCK_UN) }
+    guard write(bytes, to: descriptor), fsync(descriptor) == 0,
+      pwrite(descriptor, header.new, header.new.count, 0) == header.new.count, fsync(descriptor) == 0
+    else { throw cannotWrite(path) }
+    return true
+  }
+
+  /// Reads a file between two calls of `append`.
+  package static func read(_ path: String) throws -> Data {
+    let file = try FileHandle(forReadingFrom: URL(fileURLWithPath: path))
+    flock(file.fileDescriptor, LOCK_SH)
+    defer { flock(file.fileDescriptor, LOCK_UN) }
+    return try file.readToEnd() ?? Data()
+  }
+
   /// Makes a directory and those above it.
   /// - Returns: false if it cannot be; `errno` says why.
   public static func makeDirectory(_ path: String) -> Bool {

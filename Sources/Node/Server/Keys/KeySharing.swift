@@ -12,11 +12,18 @@ final class KeySharing: NodePart, @unchecked Sendable {
   private let commands: CommandHandler
   /// Nil unless this node is a secure member.
   private let keyExchange: SharedKeyExchange?
+  private var nextOverflowWarning = NIODeadline.distantPast
 
   init(_ driver: ReplicaDriver, _ links: PeerLinks, _ access: AccessControl, _ commands: CommandHandler) {
     (self.driver, self.links, self.access, self.commands) = (driver, links, access, commands)
     keyExchange = driver.configuration.sharesKeys ? SharedKeyExchange(driver.configuration, access: access) : nil
   }
+
+  /// How many count against `SharedKeys.keysMax` now: the valid keys. Before protocol version 6, removed keys and limits
+  /// count too, because a member of an older release must be able to hold them all.
+  var countAgainstLimit: Int { countsOnlyValidKeys ? access.policy.shared.validKeyCount : access.policy.shared.count }
+
+  private var countsOnlyValidKeys: Bool { replica.viewValue.rules >= .version6 }
 
   func start() {
     keyExchange?.file.onWritten = { [weak self, loop = driver.loop] in
@@ -126,8 +133,10 @@ final class KeySharing: NodePart, @unchecked Sendable {
     var news: (verb: String, key: AccountKey, caller: KeyName?)?
     switch request {
     case .changes(let serial, let waits):
+      warnOfOverflow(at: call.session)
       if waits, serial == access.policy.shared.serial { return try exchange.calls.follow(call, after: serial) }
-      return call.answer(.record(access.policy.shared.page(after: serial).known(to: call.session.features).bytes))
+      return call.answer(.record(access.policy.shared.page(after: serial, for: call.session.features).bytes))
+    case .inForce(let serial): return call.answer(.record(access.policy.shared.pageInForce(after: serial).bytes))
     case .add(let label, let owner, let scopes, let comment, let limits, let publicKey, let caller):
       let new = AccountKey(label: label, account: owner, scopes: scopes, publicKey: publicKey)
       guard new.isKnownToReleased || replica.viewValue.rules >= .shares else { throw .hasOnlyReleasedKeys }
@@ -166,12 +175,32 @@ final class KeySharing: NodePart, @unchecked Sendable {
     share()
   }
 
-  private func checkAddition(_ records: [KeyRecord], _ exchange: SharedKeyExchange) throws(RequestRefusal) {
-    let new = records.count { access.policy.shared[$0.subject] == nil }
-    guard new == 0 || access.policy.shared.count + new <= SharedKeys.recordsMax else {
-      throw RequestRefusal(
-        .tooMany, "a cluster keeps \(SharedKeys.recordsMax.grouped) keys, removed keys and limits at most; use --keys")
+  private func warnOfOverflow(at session: ClientSession) {
+    guard access.policy.shared.overflowsCopy(ofReaderWith: session.features), .now() >= nextOverflowWarning else {
+      return
     }
+    nextOverflowWarning = .now() + .minutes(1)
+    logger.warning(
+      """
+      a client of an older release reads the account keys, but holds only \(SharedKeys.releasedRecordsMax.grouped) \
+      keys, removed keys and limits; if it is a gateway, it refuses new keys until it restarts, so upgrade it
+      """, metadata: ["from": "\(session.connection.remoteAddress)"])
+  }
+
+  private func checkRoom(for records: [KeyRecord]) throws(RequestRefusal) {
+    let new = records.count { access.policy.shared[$0.subject] == nil && ($0.isKey || !countsOnlyValidKeys) }
+    guard new > 0, countAgainstLimit + new > SharedKeys.keysMax else { return }
+    let limit = SharedKeys.keysMax.grouped
+    throw RequestRefusal(
+      .tooMany,
+      countsOnlyValidKeys
+        ? "a cluster keeps \(limit) valid keys at most; remove a key, or use --keys"
+        : "before protocol version 6, a cluster keeps \(limit) keys, removed keys and limits at most; upgrade all "
+          + "nodes, or use --keys")
+  }
+
+  private func checkAddition(_ records: [KeyRecord], _ exchange: SharedKeyExchange) throws(RequestRefusal) {
+    try checkRoom(for: records)
     let members = progress(through: .max, exchange)
     let absent = members.filter { $0.progress != .unconfirmed }
     guard members.count - absent.count <= members.count / 2 else { return }

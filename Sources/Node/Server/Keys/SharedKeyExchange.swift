@@ -80,8 +80,6 @@ final class SharedKeyExchange {
       guard page.isLast else { return hasChanged }
       peer.isCompared = true
       if isCurrent { access.noteKeysAreCurrent() }
-      // A full copy may have left records out.
-      guard access.policy.shared.count < SharedKeys.mergedRecordsMax else { return hasChanged }
       if peer.receiptsOwed.count == Self.receiptsOwedMax { peer.receiptsOwed.removeLast() }
       peer.receiptsOwed.append((page.through, access.policy.shared.serial))
       return hasChanged
@@ -91,7 +89,7 @@ final class SharedKeyExchange {
 
   /// Stores what has changed, and sends what peers lack.
   func tend(_ view: ViewValue, mayStore: Bool, now: NIODeadline) {
-    if mayStore { file.save(access.policy.shared, now: now) }
+    if mayStore { file.save(access.policy.shared, under: view.rules, now: now) }
     peers.removeAll { !$0.link.isOpen }
     for peer in peers where peer.hasOffered {
       if !peer.isTrusted {

@@ -1,28 +1,31 @@
 import Backups
 import Foundation
 import Logging
+import Membership
 import NIOCore
 import Provisioning
 import RialtoClient
 import Synchronization
 
-/// The file `accounts` in a member's directory: `"rialto.accounts.1\n" · records · SHA-256 of all before`.
+/// Keeps the file `accounts` in a member's directory up to date, off the event loop.
 ///
-/// It is replaced as a whole, off the event loop. An unreadable file is never replaced, because it may be a file of the
-/// operator's, or the last copy of the keys.
+/// It appends changes, and rewrites the file when a third of its records are outdated. An unreadable file is never
+/// replaced, because it may be a file of the operator's, or the last copy of the keys.
 final class SharedKeyFile {
   static let name = SecretFile.accountsName
-  private static let magic = Array("rialto.accounts.1\n".utf8)
-  static let bytesMax = 56 << 20
   private static let retrySeconds: Int64 = 1
 
-  private final class Slot: Sendable { let result = Mutex<Result<UInt64, StartError>?>(nil) }
+  /// The serial number through which a write has stored the keys, and the log if changes can be appended to it.
+  private typealias Written = (serial: UInt64, log: KeyLog?)
+  private final class Slot: Sendable { let result = Mutex<Result<Written, StartError>?>(nil) }
 
   private let path: String
   private let logger: Logger
   private let queue = DispatchQueue(label: "rialto.keys")
   private let slot = Slot()
   private var isWriting = false
+  /// Nil if the next write must replace the file, and while a write is in flight.
+  private var log: KeyLog?
   private var mayReplace = true
   private var nextTry = NIODeadline.distantPast
   /// The serial number through which the keys are on disk.
@@ -40,27 +43,13 @@ final class SharedKeyFile {
 
   init(in directory: String, logger: Logger) { (path, self.logger) = (directory + "/" + Self.name, logger) }
 
-  static func encode(_ records: [KeyRecord]) -> [UInt8] {
-    var writer = ByteWriter()
-    writer.write(magic)
-    writer.writeFields(records)
-    return writer.bytes + SHA256().hash(writer.bytes).bytes
-  }
-
-  static func decode(_ bytes: [UInt8]) -> [KeyRecord]? {
-    let content = Array(bytes.dropLast(Hash256.byteCount))
-    guard content.starts(with: magic), SHA256().hash(content).bytes == Array(bytes[content.count...]) else {
-      return nil
-    }
-    return try? Array(content[magic.count...]).decode { (reader) throws(CodecError) -> [KeyRecord] in
-      try reader.readList("records", max: SharedKeys.mergedRecordsMax)
-    }
-  }
+  /// - Returns: nil if the file is damaged.
+  static func decode(_ bytes: [UInt8]) -> [KeyRecord]? { KeyLog.decode(bytes) ?? OlderKeyFile.decode(bytes) }
 
   func load() -> SharedKeys {
     var keys = SharedKeys()
     guard FileManager.default.fileExists(atPath: path) else { return keys }
-    let data = try? FileHandle(forReadingAtPath: path)?.read(upToCount: Self.bytesMax)
+    let data = try? SecretFile.read(path)
     if let records = data.flatMap({ Self.decode(Array($0)) }) {
       keys.merge(records)
       (stored, isIntact, isWritten) = (keys.serial, true, true)
@@ -81,26 +70,40 @@ final class SharedKeyFile {
   }
 
   /// Takes the result of the last write, and starts the next one if the keys have changed.
-  func save(_ keys: SharedKeys, now: NIODeadline) {
+  func save(_ keys: SharedKeys, under rules: Rules, now: NIODeadline) {
     if isWriting, let result = slot.result.withLock({ $0.take() }) {
       isWriting = false
       switch result {
-      case .success(let serial):
+      case .success(let written):
         if fault != nil { logger.warning("the account keys are stored again") }
-        (stored, fault, mayReplace, isWritten) = (serial, nil, true, true)
+        (stored, log, fault, mayReplace, isWritten) = (written.serial, written.log, nil, true, true)
       case .failure(let error):
         nextTry = now + .seconds(Self.retrySeconds)
         report(error)
       }
     }
     guard isIntact, !isWriting, stored < keys.serial || hasFailed || !isWritten, now >= nextTry else { return }
-    isWriting = true
-    queue.async { [slot, path, mayReplace, onWritten] in
-      let result = Result { () throws(StartError) -> UInt64 in
-        guard mayReplace || !FileManager.default.fileExists(atPath: path) else { throw Self.unreadable(path) }
-        try SecretFile.replace(path, bytes: Self.encode(keys.all))
-        return keys.serial
+    if let log = log.take(), 2 * (log.recordCount + Int(keys.serial - stored)) <= 3 * keys.count {
+      // If this closure held `keys`, the next change would copy them all on the event loop.
+      write {
+        [path, stored, serial = keys.serial, changes = keys.changes(after: stored)] () throws(StartError) -> Written in
+        try log.append(changes, to: path) ? (serial, log) : (stored, nil)
       }
+    } else {
+      write { [path, mayReplace] () throws(StartError) -> Written in
+        guard mayReplace || !FileManager.default.fileExists(atPath: path) else { throw Self.unreadable(path) }
+        let records = keys.changes(after: 0)
+        if rules >= .version6 { return (keys.serial, try KeyLog(records, replacing: path)) }
+        try SecretFile.replace(path, bytes: OlderKeyFile.encode(records))
+        return (keys.serial, nil)
+      }
+    }
+  }
+
+  private func write(_ body: @escaping @Sendable () throws(StartError) -> Written) {
+    isWriting = true
+    queue.async { [slot, onWritten] in
+      let result = Result(catching: body)
       slot.result.withLock { $0 = result }
       onWritten()
     }
@@ -118,6 +121,6 @@ extension Backup {
   /// A secure member has the file even if its cluster has never had a key.
   package static func hasAccountKeys(in directory: String) -> Bool {
     let data = FileManager.default.contents(atPath: directory + "/" + SharedKeyFile.name)
-    return data.map { Array($0) != SharedKeyFile.encode([]) } ?? false
+    return data.map { SharedKeyFile.decode(Array($0)) != [] } ?? false
   }
 }

@@ -84,7 +84,7 @@ final class AccessControl: NodePart {
   /// Takes the cluster's keys as they are on disk. They admit nobody before `noteKeysAreCurrent`.
   func beginSharing(_ keys: SharedKeys) {
     (policy.shared, policy.sharesKeys, policy.awaitsKeys) = (keys, true, true)
-    for case .limit(let account, _, _) in keys.all { renewLimits(of: account) }
+    for case .limit(let account, _, _) in keys.inForce { renewLimits(of: account) }
   }
 
   func noteKeysAreCurrent() { policy.awaitsKeys = false }

@@ -28,7 +28,8 @@ enum KeyChecks {
     var (forward, backward) = (SharedKeys(), SharedKeys())
     forward.merge(records)
     backward.merge(records.reversed())
-    try expect(Set(forward.all) == Set(backward.all), "the order of records changes their merge")
+    try expect(
+      Set(forward.changes(after: 0)) == Set(backward.changes(after: 0)), "the order of records changes their merge")
     try expect(forward.merge(records).isEmpty, "a record is news twice")
   }
 }
