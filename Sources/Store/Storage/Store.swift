@@ -136,14 +136,7 @@ public final class Store {
   /// - Parameter holdingStill: sees only what is committed now and ignores later writes. A running node cannot truncate
   ///   its write-ahead log meanwhile.
   public static func openReadOnly(directory: String, holdingStill: Bool = false) throws(StoreError) -> StoreReader {
-    let path = directory + "/" + fileName
-    guard access(path, F_OK) == 0 else {
-      throw errno == EACCES ? .notReadable(path: directory) : .missing(path: path)
-    }
-    for part in ["", "-wal", "-shm"].map({ path + $0 }) where access(part, F_OK) == 0 && access(part, R_OK) != 0 {
-      throw .notReadable(path: part)
-    }
-    let database = try openForReading(path)
+    let database = try openForReading(in: directory)
     // Must come before `holdStill`: a query for a table's columns also reads attached files, and would freeze them in
     // their current state.
     let reader = try StoreReader(
@@ -163,7 +156,7 @@ public final class Store {
 
   /// Whose file a directory has, if its first pages can be read.
   public static func identity(of directory: String) throws(StoreError) -> StoreIdentity {
-    try StoreSchema.readIdentity(openForReading(directory + "/" + fileName))
+    try StoreSchema.readIdentity(openForReading(in: directory))
   }
 
   /// Runs `body` while SQLite keeps its temporary files in a directory, in the whole process. They grow as large as a
@@ -174,23 +167,6 @@ public final class Store {
     try? database.execute("PRAGMA temp_store_directory = '\(directory.replacing("'", with: "''"))'")
     defer { try? database.execute("PRAGMA temp_store_directory = ''") }
     return try body()
-  }
-
-  static func openForReading(_ path: String) throws(StoreError) -> SQLiteConnection {
-    do throws(StoreError) {
-      let database = try SQLiteConnection(path, flags: SQLITE_OPEN_READONLY)
-      // SQLite opens the file when it first reads from it.
-      _ = try database.integer("SELECT count(*) FROM sqlite_master")
-      return database
-    } catch {
-      // A write-ahead log needs a file for shared memory, which a directory that cannot be written to does not get.
-      // Without anything in that log the main file is all there is, and may be read as it stands.
-      let size = try? FileManager.default.attributesOfItem(atPath: path + "-wal")[.size] as? Int
-      guard case .io(_, let code, _) = error, code & 0xff == SQLITE_CANTOPEN, (size ?? 0) == 0,
-        let escaped = path.addingPercentEncoding(withAllowedCharacters: .urlPathAllowed)
-      else { throw error }
-      return try SQLiteConnection(path, uri: "file:\(escaped)?immutable=1", flags: SQLITE_OPEN_READONLY)
-    }
   }
 
   /// Applies the settings that make a commit durable.

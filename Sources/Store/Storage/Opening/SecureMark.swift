@@ -2,7 +2,7 @@
 extension Store {
   /// Whether a secure node opened the file in a directory last; false if there is no readable file.
   package static func isMarkedSecure(directory: String) -> Bool {
-    guard let database = try? openForReading(directory + "/" + fileName) else { return false }
+    guard let database = try? openForReading(in: directory) else { return false }
     return (try? hasSecureMark(database)) == true
   }
 

@@ -1,4 +1,5 @@
 import CSQLite
+import Foundation
 
 /// A connection to an SQLite file. It runs everything on the caller's thread, one call at a time.
 ///
@@ -14,16 +15,27 @@ final class SQLiteConnection {
   private(set) var damage: StoreError?
   private var statements: [String: SQLiteStatement] = [:]
   private var limitsBursts = false
+  private let usesURIs: Bool
 
   /// Reads nothing yet: the file may turn out to be no database.
   /// - Parameters:
-  ///   - uri: names the file to SQLite, with options; nil for the plain path.
+  ///   - options: the query of an SQLite URI.
   ///   - flags: without `SQLITE_OPEN_CREATE` the file must exist.
-  init(_ path: String, uri: String? = nil, flags: CInt = SQLITE_OPEN_READWRITE) throws(StoreError) {
-    self.path = path
-    let all = flags | SQLITE_OPEN_NOMUTEX | (uri == nil ? 0 : SQLITE_OPEN_URI)
-    guard sqlite3_open_v2(uri ?? path, &handle, all, nil) == SQLITE_OK else { throw failure() }
+  init(_ path: String, options: String? = nil, flags: CInt = SQLITE_OPEN_READWRITE) throws(StoreError) {
+    (self.path, usesURIs) = (path, options != nil)
+    let all = flags | SQLITE_OPEN_NOMUTEX | (usesURIs ? SQLITE_OPEN_URI : 0)
+    let name = options.map { Self.uri(path, $0) } ?? path
+    guard sqlite3_open_v2(name, &handle, all, nil) == SQLITE_OK else { throw failure() }
     wait(milliseconds: Self.busyMilliseconds)
+  }
+
+  private static func uri(_ path: String, _ options: String) -> String {
+    "file:\(path.addingPercentEncoding(withAllowedCharacters: .alphanumerics) ?? path)?\(options)"
+  }
+
+  /// Attaches a file with the usual locks, whatever the options of the main file.
+  func attach(_ path: String, as name: String) throws(StoreError) {
+    try run("ATTACH DATABASE ? AS \(name)", [usesURIs ? Self.uri(path, "vfs=unix") : path])
   }
 
   deinit { close() }

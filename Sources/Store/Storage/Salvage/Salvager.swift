@@ -91,7 +91,7 @@ public struct Salvager {
       salvage.emptied = Self.derivedTables
       return salvage
     }
-    try database.run("ATTACH DATABASE ? AS damaged", [damaged])
+    try database.attach(damaged, as: "damaged")
     try checkOwner()
     // A power cut before the end leaves the old file in its place.
     try database.execute("PRAGMA synchronous = OFF")

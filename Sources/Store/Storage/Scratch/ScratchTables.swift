@@ -59,7 +59,7 @@ extension StoreReader {
     guard isHeldStill, database.isOpen, derived == nil else { return derived }
     let scratch = try ScratchTables()
     // The open transaction sees the attached file as it is when it first reads from it.
-    try database.run("ATTACH DATABASE ? AS derived", [scratch.store.reader.path])
+    try database.attach(scratch.store.reader.path, as: "derived")
     derived = scratch
     return scratch
   }

@@ -122,7 +122,7 @@ extension TableWriter {
   /// - Returns: how many rows were written.
   /// - Throws: `io` stops all writing.
   package func replaceTables(with derived: ScratchTables) throws(StoreError) -> UInt64 {
-    try database.run("ATTACH DATABASE ? AS derived", [derived.store.reader.path])
+    try database.attach(derived.store.reader.path, as: "derived")
     var rows: UInt64 = 0
     try file.write {
       try putBackChangedRows()
