@@ -188,6 +188,14 @@ import Testing
     ] {
       #expect(rejected.output.contains(part), "\(part) is missing: \(rejected.output)")
     }
+    #expect(try await rialto("explain", "\(void)", "--to", address, "--json").json()["known_to_exist"] as? Bool == true)
+    let mistyped = Dot(origin: void.origin, sequence: 999_999)
+    let unknown = try await rialto("explain", "\(mistyped)", "--to", address)
+    #expect(unknown.output.hasPrefix("order \(mistyped)   unknown: void, or never issued\n"), "\(unknown)")
+    let fields = try await rialto("explain", "\(mistyped)", "--to", address, "--json").json()
+    #expect(fields["known_to_exist"] as? Bool == false)
+    let client = try await cluster.connect("n1")
+    #expect(try await refusal { _ = try await client.order(.dot(mistyped)) }.contains("void or was never issued"))
     let life = try await rialto("explain", again.description, "--to", address)
     #expect(life.code == 0, "\(life.errors)")
     let now = try #require(life.output.firstMatch(of: #/sent again as (\d+-\d+), which counts/#)?.1, "\(life.output)")

@@ -8,7 +8,7 @@ import RialtoClient
 /// Orders that a view change cut off their node's log. They are void there, and were resubmitted or rejected.
 extension ExplainCommand {
   /// What the queried nodes report about a void entry: an entry that has no effect, because a view change ended its log
-  /// before it.
+  /// before it. Every id past that end gets such a report, also one that no node has issued.
   struct VoidHistory {
     var dot: Dot
     var author = ""
@@ -20,8 +20,11 @@ extension ExplainCommand {
     var isSigned = false
     var again: Dot?
     var isForked = false
+    /// Whether a node has the entry, or a copy that names it.
+    var isKnownToExist = false
     var now: Stamp
 
+    static let unknown = "unknown: void, or never issued"
     /// The outcome of a void order whose log was signed twice.
     static let notAgain = "not sent again, since its node has signed that log twice: place it again"
     private static let listNotAgain = "rejected (sealed): the book never takes a void list, so place it again"
@@ -72,12 +75,16 @@ extension ExplainCommand {
   func tell(_ past: VoidHistory, _ text: EntryText) {
     Output.result(
       asJSON: json,
-      JSONLine(["order": past.dot.description, "status": past.reason, "before": Self.json(past, text)]),
+      JSONLine([
+        "order": past.dot.description, "status": past.reason, "before": Self.json(past, text),
+        "known_to_exist": past.isKnownToExist,
+      ]),
       Self.lines(past, text))
   }
 
   static func lines(_ past: VoidHistory, _ text: EntryText) -> [String] {
-    var lines = ["order \(past.dot)   \(past.entry.map(text.text) ?? "void")"]
+    let what = past.entry.map(text.text) ?? (past.isKnownToExist ? "void" : VoidHistory.unknown)
+    var lines = ["order \(past.dot)   \(what)"]
     let author = past.author.isEmpty ? "its node" : past.author
     if let entry = past.entry {
       lines.append(
@@ -85,9 +92,14 @@ extension ExplainCommand {
           + (past.isSigned ? "signed by \(author), checked" : "NOT what \(author) has signed"))
     }
     let view = past.view.map { "since view \($0)" } ?? "since an earlier view"
-    lines.append(
-      "void           \(view), which ended the log of \(author) (member \(past.dot.origin)) at "
-        + "\(Dot(origin: past.dot.origin, sequence: past.end))")
+    let end = Dot(origin: past.dot.origin, sequence: past.end)
+    guard past.isKnownToExist else {
+      return lines + [
+        "log            of member \(past.dot.origin) ends at \(end) \(view); a later id has no effect",
+        "next           no node that was asked knows this id: check it, or ask the node that took the order",
+      ]
+    }
+    lines.append("void           \(view), which ended the log of \(author) (member \(past.dot.origin)) at \(end)")
     lines.append("then           " + (past.again.map { "sent again as \($0), which counts" } ?? past.reason ?? ""))
     return lines
   }
@@ -105,6 +117,7 @@ extension ExplainCommand.VoidHistory {
   mutating func note(_ told: VoidEntry, _ cluster: Hash256) {
     view = [view, told.view].compactMap { $0 }.min()
     again = again ?? told.again
+    isKnownToExist = isKnownToExist || told.again != nil || told.batch != nil
     guard entry == nil, let stored = told.batch else { return }
     let batch = Divergence.CheckedBatch(checking: stored, of: dot.origin, cluster: cluster, NodeFile.signatures)
     author = stored.name

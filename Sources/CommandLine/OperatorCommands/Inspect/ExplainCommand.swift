@@ -21,7 +21,8 @@ package struct ExplainCommand: AsyncParsableCommand, ReviewsOptions {
       was closed.
 
       If a view change truncated the log of the order's node before the order, the order's entry is void: it has no \
-      effect. The report then shows the void entry, followed by the resubmitted entry or the reason for the rejection.
+      effect. The report then shows the void entry, followed by the resubmitted entry or the reason for the rejection. \
+      If no node has a trace of such an id, the report says that it is void or was never issued.
 
       Examples:
         rialto explain 2-1234 --to 127.0.0.1:7001
@@ -87,7 +88,7 @@ package struct ExplainCommand: AsyncParsableCommand, ReviewsOptions {
       stored = try await self.batch(with: again, source)
     }
     guard let stored else {
-      if let fork { return tellVoid(dot, fork, text) }
+      if let fork { return tellVoid(dot, fork, try await self.past(of: dot, source, overview), text) }
       let dropped = try await client.briefStatus().history.logBase.dropFirst(now.origin.int).first ?? 0
       if now.sequence > dropped { try await client.confirmAbsence(of: now) }
       let cause =
@@ -116,6 +117,8 @@ package struct ExplainCommand: AsyncParsableCommand, ReviewsOptions {
     if past == nil, case .command(.list(let list)) = entry.payload, !list.firstDot.isNone {
       past = try await self.past(of: list.firstDot, source, overview)
     }
+    // The entry in the log names the void one.
+    past?.isKnownToExist = true
     lifecycle.past = past
     Output.result(asJSON: json, Self.json(lifecycle, text), Self.lines(lifecycle, text))
   }
@@ -150,13 +153,18 @@ package struct ExplainCommand: AsyncParsableCommand, ReviewsOptions {
     return fork.isProven ? fork : nil
   }
 
-  /// The order is only in a version of its log that does not count.
-  private func tellVoid(_ dot: Dot, _ fork: Divergence.Fork, _ text: EntryText) {
-    var lines = ["order \(dot)   is in no log any more: void"] + Self.lines(fork, dot, text)
-    if let end = fork.log.end, dot.sequence > end { lines.append("then           \(VoidHistory.notAgain)") }
+  /// The order, if there was one, is only in a version of its log that does not count.
+  private func tellVoid(_ dot: Dot, _ fork: Divergence.Fork, _ past: VoidHistory?, _ text: EntryText) {
+    let exists = past?.isKnownToExist == true || fork.versions.contains { $0.1.entry(at: dot.sequence) != nil }
+    let what = exists ? "is in no log any more: void" : VoidHistory.unknown
+    var lines = ["order \(dot)   \(what)"] + Self.lines(fork, dot, text)
+    if exists, let end = fork.log.end, dot.sequence > end { lines.append("then           \(VoidHistory.notAgain)") }
     Output.result(
       asJSON: json,
-      JSONLine(["order": dot.description, "status": "void", "signed_twice": Self.json(fork, dot, text)]), lines)
+      JSONLine([
+        "order": dot.description, "status": "void", "signed_twice": Self.json(fork, dot, text),
+        "known_to_exist": exists,
+      ]), lines)
   }
 
   private static func lines(_ fork: Divergence.Fork, _ dot: Dot, _ text: EntryText) -> [String] {

@@ -80,7 +80,8 @@ struct OrderLookup {
       try resolve(named, replica).dot == named, try voidOrder(named, replica) == nil
     {
       throw RequestRefusal(
-        .notFound, "\(named) is void: the log of origin \(named.origin) was sealed after entry \(end)")
+        .notFound,
+        "\(named) is void or was never issued: the log of origin \(named.origin) was sealed after entry \(end)")
     }
     guard let found = try find(reference, isFinal: isFinal, replica) else {
       throw RequestRefusal(.notFound, missingText(isFinal: isFinal))
