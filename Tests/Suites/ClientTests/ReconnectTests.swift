@@ -319,4 +319,38 @@ struct ReconnectTests {
       #expect(error?.description.contains("the node lacks some of the trades 6 to 8") == true)
     }
   }
+
+  /// After a set-back, the second node has another trade 5 than the one that the reader got.
+  @Test(arguments: [false, true]) func theTapeDoesNotResumeAfterALostTrade(isLost: Bool) async throws {
+    @Sendable func trade(at milliseconds: UInt64) -> StoredFill {
+      let dot = Dot(origin: OriginIndex(0), sequence: 1)
+      return StoredFill(
+        number: 5, instrument: dot, maker: dot, taker: dot, priceTicks: 1, quantityLots: 1, takerSide: .buy,
+        stamp: Stamp(milliseconds: milliseconds))
+    }
+    func node(_ updates: [TapeUpdate]) async throws -> StandInNode {
+      try await StandInNode(keepsMoney: false) { request, connection, _ in
+        if case .query(let number, .inspect) = request {
+          connection.send(
+            .answer(request: number, .inspection(HistoryAnswer.trades([trade(at: isLost ? 2 : 1)]).bytes)))
+          return true
+        }
+        guard case .subscribe(let asked) = request else { return false }
+        connection.send(.answer(request: asked.request, .subscribed))
+        for update in updates { connection.send(.answer(request: asked.request, .inspection(update.bytes))) }
+        return true
+      }
+    }
+    let first = try await node([TapeUpdate(through: 5, trades: [trade(at: 1)])])
+    let second = try await node([TapeUpdate(through: 5), TapeUpdate(through: 6)])
+    var tape = try await reconnectingClient(first, second).tape().makeAsyncIterator()
+    #expect(try await tape.next()?.through == 5)
+    first.set { $0.isDead = true }
+    if isLost {
+      let error = await #expect(throws: ClientError.self) { try await tape.next() }
+      #expect(error?.description.contains("has lost trade 5") == true)
+    } else {
+      #expect(try await tape.next()?.through == 6)
+    }
+  }
 }

@@ -24,7 +24,7 @@ extension RialtoClient {
   /// stream otherwise behaves like `accountUpdates`.
   ///
   /// After a reconnect it yields the trades that it has missed, without duplicates. It throws if it cannot fetch them
-  /// all.
+  /// all, or if the cluster has lost the last trade that it yielded.
   public func tape() async throws(ClientError) -> AsyncThrowingStream<TapeUpdate, any Error> {
     try await resuming(TapeResumer()) { () throws(ClientError) in try await self.stream(.tape) }
   }

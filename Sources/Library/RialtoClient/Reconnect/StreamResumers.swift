@@ -138,13 +138,17 @@ struct AccountResumer: StreamResumer {
 struct TapeResumer: StreamResumer {
   /// The number of the last trade that the reader knows; nil before the first update.
   private var told: UInt64?
+  /// The last trade that the reader got.
+  private var last: StoredFill?
 
   static func isPart(_ update: TapeUpdate) -> Bool { false }
-  mutating func note(_ update: TapeUpdate) { told = update.through }
+  mutating func note(_ update: TapeUpdate) { (told, last) = (update.through, update.trades.last ?? last) }
 
   func bridge(to first: [TapeUpdate], at client: RialtoClient) async throws(ClientError) -> [TapeUpdate]? {
     guard let told, let through = first.first?.through else { return first }
-    guard through > told else { return through == told ? [] : nil }
+    guard through >= told else { return nil }
+    try await checkLastTrade(at: client)
+    guard through > told else { return [] }
     guard through - told <= ClientLimits.missedRowsMax else { throw .missedTooMany("trades") }
     var missed: [StoredFill] = []
     for listing in try await client.listings() where missed.count < through - told {
@@ -166,6 +170,21 @@ struct TapeResumer: StreamResumer {
       let trades = Array(missed[start...].prefix(TapeUpdate.tradesMax))
       return TapeUpdate(through: told + UInt64(start + trades.count), trades: trades)
     }
+  }
+
+  /// A cluster that was set back gives the numbers of its lost trades to new ones, which the reader would miss.
+  private func checkLastTrade(at client: RialtoClient) async throws(ClientError) {
+    guard let last else { return }
+    let found: [StoredFill]
+    do {
+      found = try await client.tradeHistory(of: last.instrument, HistoryWindow(first: last.number, count: 1))
+    } catch {
+      // The node's history begins later.
+      guard case .requestRefused(let refusal) = error, refusal.code == .notFound else { throw error }
+      return
+    }
+    guard found.first != last else { return }
+    throw .requestRefused(RequestRefusal(.notFound, "the cluster has lost trade \(last.number); was it set back?"))
   }
 }
 
