@@ -19,14 +19,14 @@ package enum ExportFormat: UInt8, CaseIterable, Sendable, ByteCodable {
 /// A cursor that identifies a row: `1234@9f3c01ab`, or `1234` if the row was written before protocol version 4 and
 /// before any restore.
 ///
-/// Another cluster gives the same numbers to different rows, and a restored cluster may do so too. The tag after `@`
-/// identifies the cluster.
+/// Another cluster gives the same numbers to different rows, and so may a cluster that was restored or set back. The
+/// tag after `@` tells such rows apart: see `ExportLineage`.
 package struct ExportCursor: Hashable, Sendable, ByteRecord, CustomStringConvertible {
   static let tagDigits = 8
 
   /// From 1, without gaps; 0 is the start.
   package var number: UInt64
-  /// The first digits of the id of the cluster that wrote the row; or empty.
+  /// Hexadecimal digits; or empty.
   var tag: String
 
   package init(number: UInt64, tag: String = "") { (self.number, self.tag) = (number, tag) }
@@ -51,8 +51,8 @@ package struct ExportCursor: Hashable, Sendable, ByteRecord, CustomStringConvert
   package var description: String { tag.isEmpty ? "\(number)" : "\(number)@\(tag)" }
 }
 
-/// The row number of an order or a transfer, with its key in the history tables. It saves a node the search for that
-/// row, and is valid at every node of the cluster.
+/// The number of a row, with its key in the history tables. It saves a node the search for an order or a transfer, and
+/// shows whether the row is still there. It is valid at every node of the cluster.
 package struct ExportMark: Hashable, Sendable, ByteRecord {
   var number: UInt64
   var stamp: Int64
@@ -66,6 +66,10 @@ package struct ExportMark: Hashable, Sendable, ByteRecord {
   package init(coding field: inout FieldCoder<Self>) throws(CodecError) {
     try self.init(number: field(\.number), stamp: field(\.stamp), entry: field(\.entry), dot: field(\.dot))
   }
+
+  var time: Stamp { Stamp(UInt64(clamping: stamp)) }
+  /// False if the key is only the end of a timestamp, because the node lacked the row.
+  var isRow: Bool { entry != .max }
 }
 
 /// A request for the rows after a cursor. A node keeps no state between two requests.
@@ -117,7 +121,7 @@ package struct ExportPage: Hashable, Sendable, ByteRecord {
   package var finalStamp = Stamp.zero
   /// Why the cluster may be ahead of this node for long; empty if the node keeps up.
   package var stall = ""
-  /// A warning of rows that the export lacks, such as admin entries before row 1. Other pages end without this field.
+  /// A warning of rows that the export may lack, such as admin entries before row 1. Other pages end without it.
   package var omission = ""
 
   init(last: ExportCursor, mark: ExportMark?) { (self.last, self.mark) = (last, mark) }
@@ -150,7 +154,7 @@ package enum ExportAnswer: Hashable, Sendable, ByteMessage {
   /// The node knows the next order only from a snapshot.
   case incomplete(Dot)
   /// The cursor belongs to another history than this cluster's. The two histories agree through this timestamp, which
-  /// is nil if the cursor's tag is unknown.
+  /// is nil if the node knows of no restore or set-back that explains the cursor.
   case diverged(Stamp?)
 
   package func write(to writer: inout ByteWriter) {

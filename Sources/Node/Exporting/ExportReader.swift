@@ -37,7 +37,7 @@ package struct ExportReader: Sendable {
   /// - Throws: `StoreError`.
   package func answer(_ question: ExportQuestion, from store: StoreReader) throws -> ExportAnswer {
     var reader = self
-    reader.lineage.nameFirstCluster(store.identity.cluster, after: try store.sharesSince())
+    try reader.lineage.readUpgrades(from: store)
     if question.after.number > 0, reader.lineage.isStranger(question.after) { return .diverged(nil) }
     do {
       switch question.table {
@@ -55,14 +55,14 @@ package struct ExportReader: Sendable {
 
   private func fills(_ question: ExportQuestion, _ store: StoreReader) throws -> ExportPage {
     let (after, total) = (question.after.number, store.counts().fills)
-    try checkEnd(question.after, total: total, store)
+    try checkEnd(question, total: total, store)
     let span = try store.historySpans().first { $0.last.fills > max(after, $0.first.fills) }
     let beginning = try span.map { (fills: $0.first.fills, stamp: $0.first.stamp) } ?? self.beginning(of: store)
     guard after >= beginning.fills else {
       throw Detour(.begins(after: lineage.cursor(beginning.fills, at: beginning.stamp), beginning.stamp))
     }
     let own = try store.fills(of: .none, after...after, count: 1, fromEnd: false).first
-    try checkLineage(question.after, at: own?.stamp ?? beginning.stamp, isExact: own != nil)
+    let start = try start(question, at: own.map { RowKey($0) } ?? RowKey(endOf: beginning.stamp))
     let rows =
       try span.map { try store.ownedFills(after: after, count: rowsMax, in: $0) }
       ?? store.ownedFills(after: after, count: rowsMax)
@@ -70,45 +70,42 @@ package struct ExportReader: Sendable {
       rows.last?.fill.number ?? after == after + UInt64(rows.count)
     else { throw StoreError.damagedAudit(table: "fills", column: "number") }
     var instruments = Instruments(store: store)
-    return try page(of: rows, question, mark: nil, span: span, store, stamp: \.fill.stamp) { text, row, cursor in
+    return try page(of: rows, question, from: start, span: span, store, key: { RowKey($0.fill) }) { text, row, cursor in
       text.add(row, cursor, try instruments.known(row.fill.instrument))
-      return nil
     }
   }
 
   private func orders(_ question: ExportQuestion, _ store: StoreReader) throws -> ExportPage {
     let span = try store.historySpans().first { !$0.isEmpty && $0.endedOrders > question.after.number }
     let floor = try span?.first.stamp ?? beginning(of: store).stamp
-    let mark = try find(question, in: .endedOrders, floor: floor, span: span, store)
-    var rows = try store.endedOrders(after: mark.key, count: rowsMax)
+    let key = try find(question, in: .endedOrders, floor: floor, span: span, store)
+    let start = try start(question, at: key)
+    var rows = try store.endedOrders(after: key, count: rowsMax)
     if let span {
       rows.removeAll { $0.changedStamp > span.last.stamp }
       if rows.isEmpty { throw StoreError.damagedAudit(table: "orders", column: "dot") }
     }
     var instruments = Instruments(store: store)
-    return try page(of: rows, question, mark: mark, span: span, store, stamp: \.changedStamp) { text, row, cursor in
+    return try page(of: rows, question, from: start, span: span, store, key: { RowKey($0) }) { text, row, cursor in
       guard row.stamp != .zero || question.allowsIncomplete else { throw Detour(.incomplete(row.dot)) }
       // A later entry may define the instrument that such an order named.
       let isUnknown = row.rejectCause == .unknownInstrument
       let list = question.addsProtection && !row.takenList.isNone ? try store.list(row.takenList) : nil
       let instrument = isUnknown ? nil : try instruments.known(row.order.instrument)
       text.add(row, cursor, instrument, list, addsProtection: question.addsProtection)
-      return RowKey(row)
     }
   }
 
   private func transfers(_ question: ExportQuestion, _ store: StoreReader) throws -> ExportPage {
-    let mark = try find(question, in: .transfers, floor: .zero, store)
-    let rows = try store.transfers(after: mark.key, count: rowsMax)
-    return try page(of: rows, question, mark: mark, store, stamp: \.stamp) { text, row, cursor in
-      text.add(row, cursor)
-      return RowKey(row)
-    }
+    let key = try find(question, in: .transfers, floor: .zero, store)
+    let start = try start(question, at: key)
+    let rows = try store.transfers(after: key, count: rowsMax)
+    return try page(of: rows, question, from: start, store, key: { RowKey($0) }) { $0.add($1, $2) }
   }
 
   private func adminEntries(_ question: ExportQuestion, _ store: StoreReader) throws -> ExportPage {
     let (after, total) = (question.after.number, try store.adminCount())
-    try checkEnd(question.after, total: total, store)
+    try checkEnd(question, total: total, store)
     let found = try store.adminEntries(from: after + 1, count: rowsMax)
     let rows = found.enumerated().prefix { $1.number == after + UInt64($0) + 1 }.map(\.element)
     let nextStamp = found.first?.stamp ?? store.auditPosition.stamp
@@ -117,11 +114,8 @@ package struct ExportReader: Sendable {
       throw Detour(.begins(after: lineage.cursor(lacked, at: nextStamp), nextStamp))
     }
     let own = try store.adminEntries(downFrom: after, count: 1).first
-    try checkLineage(question.after, at: own?.stamp ?? nextStamp, isExact: own != nil)
-    var page = try page(of: rows, question, mark: nil, store, stamp: \.stamp) { text, row, cursor in
-      text.add(row, cursor)
-      return nil
-    }
+    let start = try start(question, at: own.map { RowKey($0) } ?? RowKey(endOf: nextStamp))
+    var page = try page(of: rows, question, from: start, store, key: { RowKey($0) }) { $0.add($1, $2) }
     if let last = rows.last, page.last.number == last.number, last.number < total {
       // If a gap follows, the next answer names it.
       (page.completeThrough, page.hasMore) = (last.stamp.previous, true)
@@ -139,30 +133,32 @@ package struct ExportReader: Sendable {
       + "see `rialto export transfers` and `rialto log`"
   }
 
-  /// - Parameter add: writes a row, and returns its key if it has one. A `Detour` ends the page before that row.
+  /// - Parameter add: writes a row. A `Detour` ends the page before that row.
   private func page<Row>(
-    of rows: [Row], _ question: ExportQuestion, mark: ExportMark?, span: HistorySpan? = nil, _ store: StoreReader,
-    stamp: (Row) -> Stamp, add: (inout RowWriter, Row, ExportCursor) throws -> RowKey?
+    of rows: [Row], _ question: ExportQuestion, from start: ExportPage, span: HistorySpan? = nil, _ store: StoreReader,
+    key: (Row) -> RowKey, add: (inout RowWriter, Row, ExportCursor) throws -> Void
   ) throws -> ExportPage {
-    var page = ExportPage(last: question.after, mark: mark)
+    var page = start
     var text = RowWriter(question)
     var taken = 0
     for row in rows {
-      guard stamp(row) <= releasedThrough, text.byteCount < ExportPage.textBytesTarget else { break }
-      let cursor = lineage.cursor(page.last.number + 1, at: stamp(row))
+      let mark = ExportMark(page.last.number + 1, key(row))
+      guard mark.time <= releasedThrough, text.byteCount < ExportPage.textBytesTarget else { break }
+      let cursor = lineage.cursor(of: mark, in: question.table)
       do {
-        page.mark = try add(&text, row, cursor).map { ExportMark(cursor.number, $0) }
+        try add(&text, row, cursor)
       } catch is Detour where taken > 0 {
         break
       }
-      page.last = cursor
+      (page.last, page.mark) = (cursor, mark)
       taken += 1
     }
     page.text = text.takeText()
     page.finalStamp = final.stamp
     // Take the first row that is left over, or else the last row of a full read: other rows may share its timestamp.
     if let next = rows.dropFirst(taken).first ?? (rows.count == rowsMax ? rows.last : nil) {
-      (page.completeThrough, page.hasMore) = (stamp(next).previous, stamp(next) <= releasedThrough)
+      let stamp = Stamp(UInt64(clamping: key(next).stamp))
+      (page.completeThrough, page.hasMore) = (stamp.previous, stamp <= releasedThrough)
     } else if let span {
       // The next answer names the gap.
       (page.completeThrough, page.hasMore) = (span.last.stamp, true)
@@ -174,17 +170,20 @@ package struct ExportReader: Sendable {
 
   // MARK: Cursors
 
-  /// Finds the mark that corresponds to the request's cursor.
+  /// Finds the key of the row that has the number of the request's cursor.
   /// - Parameter floor: the history tables have all rows with later timestamps, or those up to the end of `span`.
   private func find(
     _ question: ExportQuestion, in rows: KeyedRows, floor: Stamp, span: HistorySpan? = nil, _ store: StoreReader
-  ) throws -> ExportMark {
+  ) throws -> RowKey {
     let (after, bottom) = (question.after.number, RowKey(endOf: floor))
-    if after == 0, floor == .zero { return ExportMark(0, bottom) }
+    if after == 0, floor == .zero { return bottom }
     let given = question.mark.flatMap { $0.number >= after && ($0.stamp > bottom.stamp || $0.key == bottom) ? $0 : nil }
-    if let given, given.number == after { return given }
+    if let given, given.number == after {
+      if hasPassed(given, store), try !store.has(given.key, in: rows) { throw lost(given) }
+      return given.key
+    }
     let total = try span?.endedOrders ?? store.total(of: rows)
-    try checkEnd(question.after, total: total, store)
+    try checkEnd(question, total: total, store)
     // A mark from a node that is further ahead may be beyond the last row here.
     let top = ExportMark(total, RowKey(endOf: span?.last.stamp ?? Stamp(.max)))
     let start = given.flatMap { $0.number <= total ? $0 : nil } ?? top
@@ -193,24 +192,45 @@ package struct ExportReader: Sendable {
     guard mark.number == after else {
       throw Detour(key == nil ? .begins(after: lineage.cursor(mark.number, at: floor), floor) : .searching(mark))
     }
-    try checkLineage(question.after, at: Stamp(UInt64(clamping: mark.stamp)), isExact: key != nil, mark: mark)
-    return mark
+    return mark.key
   }
 
-  private func checkEnd(_ cursor: ExportCursor, total: UInt64, _ store: StoreReader) throws {
+  private func checkEnd(_ question: ExportQuestion, total: UInt64, _ store: StoreReader) throws {
+    let cursor = question.after
     guard cursor.number > total else { return }
+    if let mark = question.mark, mark.number == cursor.number, hasPassed(mark, store) { throw lost(mark) }
     throw Detour(isComplete(store) ? lineage.divergence(ofFuture: cursor) ?? .beyond(rows: total) : .behind)
   }
 
-  private func checkLineage(_ cursor: ExportCursor, at stamp: Stamp, isExact: Bool, mark: ExportMark? = nil) throws {
-    if let answer = lineage.divergence(of: cursor, at: stamp, isExact: isExact) { throw Detour(answer) }
-    let whole = lineage.cursor(cursor.number, at: stamp)
-    guard isExact, cursor.number > 0, cursor.tag.isEmpty, whole != cursor else { return }
-    // A cursor without a tag is assumed to be from this cluster. An empty page sends the client the full cursor.
-    var page = ExportPage(last: whole, mark: mark)
-    (page.hasMore, page.finalStamp) = (true, final.stamp)
-    throw Detour(.page(page))
+  /// Checks that the request's cursor means the row that has its number here.
+  /// - Parameter key: of that row; if the node lacks it, the end of a timestamp that is no older.
+  /// - Returns: an empty page that ends at the cursor.
+  private func start(_ question: ExportQuestion, at key: RowKey) throws -> ExportPage {
+    let row = ExportMark(question.after.number, key)
+    var page = ExportPage(last: question.after, mark: row)
+    // A running export has the row's whole key, which says more than its cursor.
+    if let given = question.mark, given.number == row.number, given.isRow, row.isRow {
+      guard given == row else { throw lost(given) }
+      return page
+    }
+    switch lineage.check(question.after, against: row, in: question.table) {
+    case .valid: break
+    case .ambiguous(let since): page.omission = ExportLineage.warning(ofSetBack: since)
+    case .diverged(let stamp): throw Detour(.diverged(stamp))
+    case .assumed(let whole):
+      // An empty page sends the client the full cursor.
+      (page.last, page.hasMore, page.finalStamp) = (whole, true, final.stamp)
+      throw Detour(.page(page))
+    }
+    return page
   }
+
+  /// Whether the history tables must have the mark's row by now, unless the cluster has lost it.
+  private func hasPassed(_ mark: ExportMark, _ store: StoreReader) -> Bool {
+    mark.isRow && mark.time < store.auditPosition.stamp
+  }
+
+  private func lost(_ mark: ExportMark) -> Detour { Detour(.diverged(lineage.setBack(before: mark.time))) }
 
   package func beginning(of store: StoreReader) throws(StoreError) -> (fills: UInt64, stamp: Stamp) {
     if let knownBeginning { return knownBeginning }

@@ -75,6 +75,8 @@ import Testing
     let store: Store
     var lineage = ExportLineage(nil)
     var releasedThrough = Stamp(.max)
+    /// Of the last call of `read`.
+    var warning = ""
 
     init(_ runs: some Sequence<AppliedRun>) throws {
       folder = try TemporaryDirectory()
@@ -88,6 +90,7 @@ import Testing
       var reader = ExportReader(lineage, releasedThrough: releasedThrough, final: (0, .zero))
       (reader.rowsMax, reader.stepsMax) = (7, 11)
       var lines: [String] = []
+      warning = ""
       while true {
         let asked = try ExportQuestion(bytes: question.bytes)
         let answer = try ExportAnswer(
@@ -97,6 +100,7 @@ import Testing
           continue
         }
         guard case .page(let page) = answer else { return (lines, answer) }
+        warning += page.omission
         lines += page.text.split(separator: "\n").map(String.init)
         (question.after, question.mark) = (page.last, page.mark)
         if !page.hasMore { return (lines, answer) }
@@ -254,6 +258,123 @@ import Testing
     tables.lineage = ExportLineage(restores: [(restored, "9f3c01ab")])
     #expect(try tables.read(table, after: "\(next)@00000000").lines.count == all.count - next)
     #expect(try tables.read(table, after: "9999@00000000").last == .diverged(restored))
+  }
+
+  // MARK: Set-backs
+
+  /// The tables of a history, and those of a cluster that has lost its second half and then made more rows than that.
+  private struct SetBack {
+    let lost: Tables
+    let current: Tables
+    /// The rows up to here are in both.
+    let shared: Tables
+    let since: Stamp
+
+    /// - Parameter upgrade: the number of steps of the first half that come before the upgrade to these rules.
+    init(_ rules: BookRules, after upgrade: Int = 0) throws {
+      func history(seed: UInt64, rounds: Int) -> [AppliedRun] {
+        var market = Market()
+        var generator = SeededGenerator(seed: 8)
+        market.apply(.adoptRules(.shares))
+        market.trade(upgrade, &generator)
+        market.apply(.adoptRules(rules))
+        market.trade(61 - upgrade, &generator)
+        for _ in 0..<2 { market.apply(.account(AccountChange(account: AccountID(9), isFrozen: false))) }
+        generator = SeededGenerator(seed: seed)
+        market.stamp = Stamp(milliseconds: market.stamp.milliseconds + seed * 60_000)
+        for _ in 0..<rounds {
+          market.trade(40, &generator)
+          for _ in 0..<2 { market.apply(.account(AccountChange(account: AccountID(9), isFrozen: false))) }
+        }
+        return market.runs
+      }
+      let common = history(seed: 0, rounds: 0)
+      (shared, since) = (try Tables(common), common[common.count - 1].items[0].entry.stamp)
+      (lost, current) = try (Tables(history(seed: 1, rounds: 1)), Tables(history(seed: 2, rounds: 5)))
+    }
+  }
+
+  private static func cursor(_ line: String) -> String { String(line.split(separator: ",")[1]) }
+
+  @Test(arguments: ExportTable.allCases) func aSetBackRefusesTheCursorsOfLostRowsAndNoOthers(table: ExportTable) throws
+  {
+    let histories = try SetBack(.newest)
+    let (tables, since) = (histories.current, histories.since)
+    let (old, all) = try (histories.lost.read(table).lines, tables.read(table).lines)
+    let kept = try histories.shared.read(table).lines.count
+    try #require(0 < kept && kept < old.count && old.count < all.count)
+    // No survivor has shown the loss yet.
+    for line in old[kept...] { #expect(try tables.read(table, after: Self.cursor(line)).last == .diverged(nil)) }
+
+    tables.lineage.setBacks = [since]
+    for cursor in old[kept...].map(Self.cursor) + ["\(kept + 1)", "\(kept + 1)@00000000"] {
+      let (lines, last) = try tables.read(table, after: cursor)
+      #expect(lines.isEmpty && last == .diverged(since), "\(cursor)")
+    }
+    for number in [kept, kept + 1, all.count] {
+      #expect(try tables.read(table, after: Self.cursor(all[number - 1])).lines == Array(all[number...]))
+      #expect(tables.warning.isEmpty)
+    }
+    #expect(try tables.read(table, after: Self.cursor(old[kept - 1])).lines == Array(all[kept...]))
+  }
+
+  @Test(arguments: ExportTable.allCases, [BookRules.shares, .newest])
+  func aRunningExportNoticesASetBack(table: ExportTable, rules: BookRules) throws {
+    let histories = try SetBack(rules)
+    var question = ExportQuestion(table, .csv, after: ExportCursor(number: 0))
+    let old = try histories.lost.read(&question).lines
+    // A node that is only behind refuses nothing.
+    var asked = question
+    if case .diverged = try histories.shared.read(&asked).last { Issue.record("the node is only behind") }
+    let (lines, last) = try histories.current.read(&question)
+    #expect(lines.isEmpty && last == .diverged(nil))
+    try #require(histories.current.read(table).lines.count > old.count)
+  }
+
+  @Test(arguments: ExportTable.allCases) func cursorsWithoutAChecksumAreWarnedOfAfterASetBack(table: ExportTable) throws
+  {
+    let histories = try SetBack(.shares)
+    let tables = histories.current
+    tables.lineage.setBacks = [histories.since]
+    let (all, kept) = try (tables.read(table).lines, histories.shared.read(table).lines.count)
+    for number in [kept, kept + 1] {
+      #expect(try tables.read(table, after: "\(number)@00000000").lines == Array(all[number...]))
+      #expect(tables.warning.contains("set back") == (number > kept))
+    }
+  }
+
+  @Test(arguments: [ExportTable.fills, .orders, .transfers])
+  func anUpgradeChangesNoRowAndKeepsReleasedCursors(table: ExportTable) throws {
+    let tables = try SetBack(.newest, after: 40).current
+    let (all, released) = try (tables.read(table).lines, SetBack(.shares, after: 40).current.read(table).lines)
+    let older = zip(all, released).prefix { $0 == $1 }.count
+    try #require(0 < older && older < all.count)
+    #expect(all[older...].allSatisfy { !$0.contains("@00000000") })
+    for number in [older, older + 1] {
+      #expect(try tables.read(table, after: Self.cursor(released[number - 1])).lines == Array(all[number...]))
+    }
+  }
+
+  @Test func aChecksumIsOfOneTableAndNeverChanges() throws {
+    let tables = try SetBack(.newest).current
+    let cursor = Self.cursor(try tables.read(.fills).lines[0])
+    try tables.lineage.readUpgrades(from: tables.store.reader)
+    let row = ExportMark(number: 7, stamp: 1 << 60, entry: 2, dot: 3)
+    #expect(tables.lineage.cursor(of: row, in: .fills).description == "7@00098859")
+    #expect(try tables.read(.orders, after: cursor).last == .diverged(nil))
+  }
+
+  @Test func theCursorOfAPrunedRowStillNamesItsCluster() throws {
+    let histories = try SetBack(.newest)
+    let (tables, count) = (histories.current, try histories.shared.read(.fills).lines.count)
+    let all = try tables.read(.fills).lines
+    try tables.store.file.database.execute(
+      """
+      DELETE FROM fills WHERE number <= \(count);
+      INSERT OR REPLACE INTO history_start (id, fills, stamp) VALUES (1, \(count), \(histories.since.value))
+      """)
+    #expect(try tables.read(.fills, after: Self.cursor(all[count - 1])).lines == Array(all[count...]))
+    #expect(try tables.read(.fills, after: "\(count)@9f3c01ab").last == .diverged(nil))
   }
 
   @Test func cursorsAreDigitsAndATag() {

@@ -23,7 +23,7 @@ import Testing
       try await retry("funds withdraw 1 USD --account 7 --id w0", at: "n1")
     }
 
-    private func path(_ name: String) -> String { folder.path + "/" + name }
+    func path(_ name: String) -> String { folder.path + "/" + name }
 
     func start(_ names: String..., with more: [String] = []) async throws {
       for name in names {
@@ -115,6 +115,38 @@ import Testing
     try await venue.retry("funds withdraw 1 USD --account 7 --id refused", at: "n3")
     #expect(try await !venue.run("export transfers", at: "n2").output.contains("reconciled-"))
     #expect(try await venue.run("funds reconcile --json", at: "n2").json()["changed"] as? Bool == false)
+  }
+
+  @Test func anExportDoesNotResumeAfterALostRow() async throws {
+    let venue = try await Venue()
+    func lastCursor() async throws -> String {
+      try #require(await venue.run("export transfers", at: "n1").output.jsonLines().last?["cursor"] as? String)
+    }
+    let kept = try await lastCursor()
+    try await venue.copy("n2", "n3")
+    try await venue.trade(at: "n1")
+    let lost = try await lastCursor()
+    try await venue.kill("n1", "n2", "n3")
+    try await venue.setBack("n2", "n3")
+    try await venue.start("n2", "n3")
+    for id in ["new-1", "new-2"] { try await venue.retry("funds deposit 1 EUR --account 9 --id \(id)", at: "n2") }
+
+    func expectRefusal(_ text: String) async throws {
+      let resumed = try await venue.run("export transfers --after \(kept)", at: "n2")
+      #expect(try resumed.code == 0 && resumed.output.jsonLines().map { $0["id"] as? String } == ["new-1", "new-2"])
+      for refused in [
+        try await venue.run("export transfers --after \(lost)", at: "n2"),
+        try await venue.run("export transfers --follow --after \(lost)", at: "n2"),
+        try await rialto("export", "transfers", "--after", lost, "--data", venue.path("n2")),
+      ] {
+        #expect(refused.code == 2 && refused.output.isEmpty && refused.errors.contains(text), "\(refused)")
+      }
+    }
+    try await expectRefusal("If the cluster was set back")
+    try await venue.start("n1")
+    try await venue.expectLock(at: "n2")
+    try await venue.retry("funds reconcile", at: "n2")
+    try await expectRefusal("or set back to 20")
   }
 
   @Test(arguments: [("deposit", "n1"), ("transfer --to-account 8", "n2")].inDebugOnly(1))

@@ -3,7 +3,9 @@ import CommandSupport
 import Exporting
 import Glibc
 import Inspect
+import OrderBook
 import Primitives
+import Provisioning
 import Storage
 import StoredReplica
 
@@ -25,7 +27,9 @@ struct DirectoryExport {
     }
     (self.directory, self.sink) = (directory, sink)
     store = try Store.openReadOnly(directory: directory)
-    lineage = ExportLineage(try DataDirectory.genesis(nil, near: directory))
+    // Only the node's user may read that file. A cursor with a checksum is checked without it.
+    let setBacks = (try? IncidentFile(in: directory).load()) ?? []
+    lineage = ExportLineage(try DataDirectory.genesis(nil, near: directory), setBacks: setBacks.map(\.since))
   }
 
   func run() throws {

@@ -8,8 +8,9 @@ package struct ExportCommand: AsyncParsableCommand, ReviewsOptions {
     abstract: "Write final fills, closed orders, transfers or admin entries as JSON Lines or CSV.",
     discussion: """
       Rows are numbered from 1 in the order in which they happened, and never change. Every node returns the same \
-      bytes. To resume at any node, give the last row's cursor to --after. A cursor is the row's number and its \
-      cluster, as in 1234@9f3c01ab. Rows that an earlier version wrote may have only the number.
+      bytes. To resume at any node, give the last row's cursor to --after. A cursor is the row's number and a tag, \
+      as in 1234@9f3c01ab. Store all of it: by the tag, a node refuses a cursor of another cluster, or of a row that \
+      a restore or a set-back has lost. Rows that an earlier version wrote may have only the number.
 
       Without --follow, the export ends once it has all rows that were final at its start. If a node fails or lacks \
       rows, the export continues at the next node in --to. A secure cluster requires an admin key. With --data, the \

@@ -10,6 +10,9 @@ final class ExportSink {
   /// A write of up to this many bytes to a pipe is atomic (`PIPE_BUF`), so a killed export leaves no partial line in
   /// it.
   private static let pieceBytesMax = 4_096
+  private static let setBackAdvice =
+    "If the cluster was set back to older copies of its disks, set aside the rows that it has lost, and resume from "
+    + "the last one left."
 
   /// Asks for the rows that follow those written.
   private(set) var question: ExportQuestion
@@ -33,8 +36,8 @@ final class ExportSink {
     hasBegun = true
     if page.last.number == question.after.number, page.last != question.after {
       note(
-        "warning: --after \(question.after) names no cluster, and is taken for \(page.last). If it comes from another "
-          + "cluster, this export skips rows; give the last row's whole cursor")
+        "warning: --after \(question.after) cannot be checked, and is taken for \(page.last). If it comes from another "
+          + "cluster or a lost history, this export skips rows; give the last row's whole cursor")
     }
     if !page.omission.isEmpty, exchange(&omission, with: page.omission) != page.omission {
       note("warning: \(page.omission)")
@@ -104,7 +107,7 @@ final class ExportSink {
     case .beyond(let rows):
       return CommandError(
         "cursor \(after) is beyond the end: \(source) has \(rows.counted("row")) of \(table)",
-        advice: "Check that the cursor is of this table and this cluster.")
+        advice: "Check that the cursor is of this table and this cluster. " + Self.setBackAdvice)
     case .begins(let cursor, let stamp):
       return CommandError(
         "\(source) lacks the \(table) after \(after): its history begins after row \(cursor), at "
@@ -116,13 +119,13 @@ final class ExportSink {
         advice: "Ask another node, retry once this one has fetched its history, or add --allow-incomplete.")
     case .diverged(let stamp?):
       return CommandError(
-        "cursor \(after) names another row here: the cluster was restored to \(EntryText.time(stamp))",
+        "cursor \(after) names another row here: the cluster was restored or set back to \(EntryText.time(stamp))",
         advice: "Set aside the rows that you exported with a later time, and resume from the last one left. If the "
-          + "restored cluster wrote your last row, give its whole cursor, with the @.")
+          + "cluster wrote your last row after that loss, give its whole cursor, with the @.")
     case .diverged(nil):
       return CommandError(
         "cursor \(after) does not belong to the history of \(source)",
-        advice: "It comes from another cluster, or from another restore of this one.")
+        advice: "It may come from another table or cluster, or from another restore of this one. " + Self.setBackAdvice)
     }
   }
 }

@@ -29,6 +29,11 @@ final class PayoutLock: NodePart {
 
   var openSetBacks: [Incident] { wasEverSetBack ? openIncidents.filter { !$0.isRestore } : [] }
 
+  /// Reconciled ones too. One set-back may occur several times.
+  var allSetBacks: [Incident] {
+    incidents.setBacks + replica.withBook { $0.incidentRecords.map(\.incident).filter { !$0.isRestore } }
+  }
+
   private var wasEverSetBack: Bool {
     !incidents.setBacks.isEmpty || replica.withBook { $0.incidentRecords.contains { !$0.incident.isRestore } }
   }

@@ -1,6 +1,5 @@
 import EventLog
 import Exporting
-import Formats
 import Replica
 import RialtoClient
 import Storage
@@ -31,8 +30,8 @@ final class ExportReads: NodePart {
   func answer(_ question: ExportQuestion, _ call: ClientCall) {
     finalFeed.collectFinal()
     let reader = ExportReader(
-      ExportLineage(configuration.genesis), releasedThrough: exportableThrough,
-      final: (replica.finalEntries, replica.finalKey.stamp))
+      ExportLineage(configuration.genesis, setBacks: payouts.allSetBacks.map(\.since)),
+      releasedThrough: exportableThrough, final: (replica.finalEntries, replica.finalKey.stamp))
     // An export promises all rows that were final at its start, so it gets no two seconds of grace without a majority.
     let stall = readiness.doubt ?? (health.reachesMajority(replica) ? "" : readiness.causeOfDoubt)
     reads.readForClient(.bulkRows, call) { store in
@@ -46,12 +45,11 @@ final class ExportReads: NodePart {
       if case .page(var page) = found {
         page.stall = stall.clipped(utf8Max: Limits.reasonBytesMax)
         if !page.hasMore, page.completeThrough < min(page.finalStamp, exportableThrough) { tables.prioritize() }
-        // Exports of 0.3.0 cannot read that field.
-        if page.omission.isEmpty, call.session.features.contains(.shares), let since = payouts.withheldSince {
-          page.omission =
-            "the cluster was set back: rows after \(UTCTime.text(seconds: since.second)) may have other cursors now. "
-            + "Set aside those that you exported earlier, and resume from the last row before that time"
+        if page.omission.isEmpty, let since = payouts.withheldSince {
+          page.omission = ExportLineage.warning(ofSetBack: since)
         }
+        // Exports of 0.3.0 cannot read that field.
+        if !call.session.features.contains(.shares) { page.omission = "" }
         answer = .page(page)
       }
       if found == .behind { tables.prioritize() }

@@ -2,10 +2,10 @@ import EventLog
 import OrderBook
 import Primitives
 
-/// The position of a closed order or a transfer in the total order of entries. It is the same on every node.
+/// Identifies an exported row, and is the same on every node. Closed orders and transfers are sorted by it.
 package struct RowKey: Equatable, Sendable {
   package var stamp: Int64
-  /// The entry that ended the order, or made the transfer.
+  /// The entry that ended the order, or made the row. For a fill, its taker.
   package var entry: Int64
   package var dot: Int64
 
@@ -21,6 +21,12 @@ package struct RowKey: Equatable, Sendable {
   package init(_ record: TransferRecord) {
     self.init(stamp: record.stamp.stored, entry: record.entry.stored, dot: record.entry.stored)
   }
+
+  package init(_ fill: StoredFill) {
+    self.init(stamp: fill.stamp.stored, entry: fill.taker.stored, dot: fill.maker.stored)
+  }
+
+  package init(_ row: AdminEntry) { self.init(stamp: row.stamp.stored, entry: row.entry.stored, dot: row.entry.stored) }
 }
 
 /// The tables whose rows are sorted by `RowKey`, because they store no row number.
@@ -56,6 +62,11 @@ extension StoreReader {
       let open = try database.integer("SELECT count(*) FROM orders WHERE \(StoreSchema.isOpenSQL)") ?? 0
       return audit.counts.orders - min(audit.counts.orders, UInt64(clamping: open))
     }
+  }
+
+  package func has(_ key: RowKey, in rows: KeyedRows) throws(StoreError) -> Bool {
+    let query = "SELECT 1 FROM \(try keys(of: rows)) WHERE s = ? AND e = ? AND d = ?"
+    return try database.integer(query, [key.stamp, key.entry, key.dot]) != nil
   }
 
   /// Steps back from the last row at or before `key`, over rows that are newer than `floor`.

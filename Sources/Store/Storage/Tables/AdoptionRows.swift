@@ -12,16 +12,24 @@ extension StoreSchema {
 
 extension StoreReader {
   /// As `MatchingEngine.sharesSince`, at the position of the history tables.
-  package func sharesSince() throws(StoreError) -> Stamp? {
-    try database.first("SELECT stamp FROM adoptions WHERE name = 'rules 4'") { $0.stamp(0) }
+  package func sharesSince() throws(StoreError) -> Stamp? { try adoption(ofVersion: 4) }
+  /// The same for `MatchingEngine.version6Since`.
+  package func version6Since() throws(StoreError) -> Stamp? { try adoption(ofVersion: 6) }
+
+  private func adoption(ofVersion version: Int) throws(StoreError) -> Stamp? {
+    try database.first("SELECT stamp FROM adoptions WHERE name = ?", ["rules \(version)"]) { $0.stamp(0) }
   }
 }
 
 extension TableWriter {
+  func insert(sharesSince stamp: Stamp) throws(StoreError) { try insert(adoption: stamp, ofVersion: 4) }
+  func insert(version6Since stamp: Stamp) throws(StoreError) { try insert(adoption: stamp, ofVersion: 6) }
+
   /// Only the earliest entry counts.
   /// - Precondition: in a transaction.
-  func insert(sharesSince stamp: Stamp) throws(StoreError) {
+  private func insert(adoption stamp: Stamp, ofVersion version: Int) throws(StoreError) {
     try database.run(
-      "INSERT INTO adoptions VALUES ('rules 4', ?1) ON CONFLICT (name) DO UPDATE SET stamp = min(stamp, ?1)", [stamp])
+      "INSERT INTO adoptions VALUES (?1, ?2) ON CONFLICT (name) DO UPDATE SET stamp = min(stamp, ?2)",
+      ["rules \(version)", stamp])
   }
 }

@@ -64,6 +64,7 @@ public struct AuditSeed: Sendable {
   var money = Money()
   var accounts: [(account: AccountID, terms: AccountTerms)] = []
   var sharesSince: Stamp?
+  var version6Since: Stamp?
   var adminEntries: UInt64 = 0
 
   /// The snapshot's instrument terms, transfers, balances and cancel-after deadlines. A snapshot has all of them
@@ -84,7 +85,7 @@ public struct AuditSeed: Sendable {
     let listings = book.listings
     self.init(
       bases: bases, counts: counts, instruments: listings.map { ($0.dot, $0.instrument) }, open: book.openOrders)
-    (accounts, pending) = (book.allAccountTerms, book.pendingOrders)
+    (accounts, pending, version6Since) = (book.allAccountTerms, book.pendingOrders, book.version6Since)
     for order in open { if let id = book.placedID(ofRenamed: order.dot) { placedIDs.append((order.dot, id)) } }
     money.listings = listings.filter(\.hasRules)
     (sharesSince, self.adminEntries) = (book.sharesSince, adminEntries)

@@ -53,7 +53,9 @@ extension TableWriter {
     case .cancelAfter(let after):
       let deadline = after.milliseconds == 0 ? 0 : stamp.value &+ Stamp(milliseconds: after.milliseconds).value
       try insertCancelAfter(item.dot, stamp, after.account, deadline: Stamp(deadline))
-    case .adoptRules: try insert(sharesSince: stamp)
+    case .adoptRules(let rules):
+      try insert(sharesSince: stamp)
+      if case .version6 = rules { try insert(version6Since: stamp) }
     case .account(let change):
       try insert(sharesSince: stamp)
       try writeTerms(change)

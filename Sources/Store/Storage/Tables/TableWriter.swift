@@ -75,6 +75,7 @@ public final class TableWriter {
     try insert(seed.money)
     for (account, terms) in seed.accounts { try put(terms, of: account) }
     if let stamp = seed.sharesSince { try insert(sharesSince: stamp) }
+    if let stamp = seed.version6Since { try insert(version6Since: stamp) }
     try save(adminCount: seed.adminEntries)
     try writeState(seed.state)
   }
