@@ -154,7 +154,7 @@ public enum Effect: Sendable {
   case serve(to: PeerIndex, LogRange)
   /// Keep this snapshot when there is time, in as many transactions as it takes, and drop those that
   /// `SnapshotInfo.kept` leaves out; then give `Input.snapshotsKept`. The entries that it covers MUST be on disk before
-  /// it.
+  /// it. No other snapshot follows until this one is kept or dropped.
   indirect case keepSnapshot(Snapshot)
   /// Send the piece at this offset of a snapshot that is kept, or an empty one.
   indirect case servePiece(to: PeerIndex, SnapshotInfo, offset: UInt64)
@@ -243,6 +243,9 @@ public indirect enum Notice: Equatable, Sendable, CustomStringConvertible {
   case needsSnapshot(OriginIndex, through: UInt64)
   case fetchesSnapshot(SnapshotInfo)
   case badSnapshot(number: UInt64, from: PeerIndex, CodecError)
+  /// A snapshot that was due is skipped or abandoned.
+  case snapshotDropped(number: UInt64, SnapshotObstacle)
+  case snapshotOverdue(OverdueSnapshot)
   /// Something that should not be was noticed, or something was done about it.
   case finding(Finding)
   case injected(BookFlip)
@@ -325,6 +328,8 @@ public indirect enum Notice: Equatable, Sendable, CustomStringConvertible {
     case .fetchesSnapshot(let info): "fetching snapshot \(info.number): \(info.byteCount.byteText)"
     case .badSnapshot(let number, let from, let error):
       "snapshot \(number) is invalid (last piece from \(names.peer(from))): \(error)"
+    case .snapshotDropped(let number, let cause): "snapshot \(number) is dropped: \(cause.text)"
+    case .snapshotOverdue(let overdue): overdue.text
     case .finding(let finding): "\(finding)"
     case .injected(let flip): "injected fault: \(flip)"
     case .leftOut(let fill):

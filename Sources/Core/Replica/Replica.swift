@@ -157,7 +157,7 @@ public struct Replica: ~Copyable {
     case .tick:
       tick()
       isTurnDue = hasMoreToDo
-    case .snapshotsKept(let infos): snapshots.kept = infos
+    case .snapshotsKept(let infos): snapshots.noteKept(infos)
     case .handOver: standby.stoppingSinceMicroseconds = standby.stoppingSinceMicroseconds ?? now.monotonicMicroseconds
     case .stop: closeTerm()
     case .departed(let origins): membership.departed = Set(origins)

@@ -56,11 +56,7 @@ struct DiskQueue {
     jobs.append(.commit(number, whole))
   }
 
-  mutating func add(_ effect: Effect) {
-    // A newer snapshot replaces one that is not written yet.
-    if case .keepSnapshot = effect { jobs.removeAll { if case .effect(.keepSnapshot) = $0 { true } else { false } } }
-    jobs.append(.effect(effect))
-  }
+  mutating func add(_ effect: Effect) { jobs.append(.effect(effect)) }
 
   mutating func append(_ batch: Batch) {
     write.batches.append(batch)

@@ -17,6 +17,9 @@ final class ListDisk: Disk {
   /// The snapshot that it was told to start from.
   var installed: (snapshot: Snapshot, records: [(key: String, value: [UInt8])])?
 
+  /// Whether this snapshot is written by now.
+  var hasWritten: (Snapshot) -> Bool = { _ in true }
+
   struct Reader: LogReader {
     var rest: [Batch]
     var damages: [LogDamage] { [] }
@@ -115,6 +118,7 @@ final class ListDisk: Disk {
   func write(_ snapshot: Snapshot, pieces: Range<Int>) -> Bool { true }
 
   func finish(_ snapshot: Snapshot) -> Bool {
+    guard hasWritten(snapshot) else { return false }
     kept = (kept + [snapshot]).suffix(Limits.snapshotGenerations)
     return true
   }

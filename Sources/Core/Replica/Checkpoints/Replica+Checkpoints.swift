@@ -76,7 +76,7 @@ extension Replica {
   /// - Returns: false if it needs another turn.
   private mutating func closeCheckpoint(_ number: UInt64) -> Bool {
     let boundary = Checkpoint.boundary(number)
-    let isSnapshotDue = snapshotRule(for: number)
+    let (isSnapshotDue, causeToSkip) = (snapshotRule(for: number), causeToSkipSnapshot)
     let (cluster, units) = (configuration.cluster, configuration.bookUnitsPerSlice)
     var closing = audit.closing.take() ?? ClosingCheckpoint()
     guard budget.applying > 0 else {
@@ -85,8 +85,10 @@ extension Replica {
     }
     rollBackTail(ifOver: ClosingCheckpoint.reappliedRecordsMax)
     var snapshot: (writer: StateWriter, out: PieceWriter)?
+    var isDue = false
     let bookHash = orderedLog.withFinalBook { engine -> Hash256? in
-      let withSnapshot = isSnapshotDue(engine.savedRecords)
+      isDue = isSnapshotDue(engine.savedRecords)
+      let withSnapshot = isDue && causeToSkip == nil
       guard closing.prepare(&engine, withSnapshot: withSnapshot, units: units) else { return nil }
       if withSnapshot {
         var out = SnapshotContents.writeHead(cluster: cluster)
@@ -109,6 +111,7 @@ extension Replica {
     }
     for difference in differences { contradicted(by: difference) }
     if let snapshot { beginSnapshot(snapshot, of: checkpoint) }
+    if isDue, let causeToSkip { noteDroppedSnapshot(number, causeToSkip) }
     // It goes with the next commit; nothing waits for it.
     if orderedLog.hasRecovered { persistCheckpoints() }
     return true

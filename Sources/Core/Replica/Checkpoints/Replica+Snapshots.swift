@@ -14,8 +14,10 @@ extension Replica {
   /// after a multiple of the interval. That depends on the final log alone, so all nodes make the same snapshots.
   func snapshotRule(for number: UInt64) -> (_ records: Int) -> Bool {
     let configured = configuration.snapshotSeconds
-    guard configured > 0, health.state.serves, !snapshotAwaitsScrub, let before = audit.checkpoints.list.newest?.number,
-      !snapshots.kept.contains(where: { $0.number == number })
+    // A replay from an old snapshot passes those that are on disk, and those that the disk would not keep beside them.
+    guard configured > 0, let before = audit.checkpoints.list.newest?.number,
+      !snapshots.kept.contains(where: { $0.number == number }),
+      snapshots.kept.count(where: { $0.number > number }) < Limits.snapshotGenerations
     else { return { _ in false } }
     // While a long log is read back, the newest ones are enough.
     let end = orderedLog.hasRecovered ? number : configuration.finalStamp.second
@@ -25,11 +27,32 @@ extension Replica {
     }
   }
 
+  /// Why a snapshot that falls due now must be skipped; nil if it may begin.
+  ///
+  /// The members of a larger cluster replace an unfinished snapshot instead, so that they all end with the same one. An
+  /// only member finishes it: the next one would need a whole pass of the scrubber again, and might never be stored.
+  var causeToSkipSnapshot: SnapshotObstacle? {
+    guard health.state.serves else { return .repair }
+    return view.members == [me] && orderedLog.hasRecovered ? snapshotObstacle : nil
+  }
+
+  /// What the snapshots in progress wait for; nil if there are none.
+  private var snapshotObstacle: SnapshotObstacle? {
+    if snapshots.storing != nil { return .disk }
+    guard snapshots.making != nil else { return nil }
+    return health.disputes.isUndecided ? .dispute : snapshotAwaitsScrub ? .scrub : .encoding
+  }
+
+  private var snapshotSeconds: UInt64 {
+    Snapshots.seconds(atLeast: configuration.snapshotSeconds, records: orderedLog.engine.savedRecords)
+  }
+
   /// Adds the parts that follow the book. The next ticks encode and hash the whole.
   mutating func beginSnapshot(_ book: (writer: StateWriter, out: PieceWriter), of checkpoint: Checkpoint) {
     var making = Snapshots.Making(
       number: checkpoint.number, checkpointHash: checkpoint.hash, entries: orderedLog.finalEntries, bases: finalBases,
-      writer: book.writer, out: book.out)
+      writer: book.writer, out: book.out,
+      deadline: .init(nowMicroseconds: now.monotonicMicroseconds, intervalSeconds: snapshotSeconds))
     var rest = PieceWriter(pieceBytes: Limits.snapshotPieceBytes)
     SnapshotContents.writeRest(
       finalOrders: orderedLog.finalOrders, adminEntries: orderedLog.finalAdminEntries, audit.checkpoints,
@@ -40,18 +63,67 @@ extension Replica {
       health.scrubbing.cursor.restart()
       making.passesMin = health.scrubbing.cursor.passes + 1
     }
-    // Replace any snapshot that is not hashed yet: it is already too old.
+    if let older = snapshots.making?.number, let cause = snapshotObstacle { noteDroppedSnapshot(older, cause) }
+    snapshots.delays.begin(making.deadline)
     snapshots.making = making
   }
 
   /// Nobody contradicts an only member, so a snapshot of a damaged book would pass for good.
   var snapshotAwaitsScrub: Bool { health.scrubbing.cursor.passes < snapshots.making?.passesMin ?? 0 }
 
-  /// While it is open who is wrong, older snapshots must stay: a replay from a new one would repeat what is wrong here.
-  private mutating func hashSome() {
-    guard !health.disputes.isUndecided, !snapshotAwaitsScrub else { return }
-    if let snapshot = snapshots.hashSome() { effects.append(.keepSnapshot(snapshot)) }
+  /// The time that the scrubber may take for a snapshot that awaits it. The rest of the interval is for the disk.
+  var snapshotScrubMicroseconds: UInt64 { snapshotSeconds * 1_000_000 / 2 }
+
+  /// Encodes a slice of the snapshot that is being made.
+  mutating func encodeSnapshot() {
+    if let oversized = snapshots.encodeSome(of: &orderedLog.engine) { noteDroppedSnapshot(oversized, .size) }
   }
+
+  /// While it is open who is wrong, older snapshots must stay: a replay from a new one would repeat what is wrong here.
+  ///
+  /// The disk gets one snapshot at a time. If a newer one could displace it, a slow disk would never complete any.
+  private mutating func hashSome() {
+    guard snapshotObstacle == .encoding, let snapshot = snapshots.hashSome() else { return }
+    snapshots.storing = snapshot.info.number
+    effects.append(.keepSnapshot(snapshot))
+  }
+
+  // MARK: Dropping
+
+  /// Every snapshot that was due and will not be stored passes through here.
+  mutating func noteDroppedSnapshot(_ number: UInt64, _ cause: SnapshotObstacle) {
+    snapshots.delays.drop(cause)
+    notify(.snapshotDropped(number: number, cause))
+  }
+
+  /// Drops the snapshot that is being made of a book that is not trusted any more.
+  mutating func abandonSnapshot() {
+    if let number = snapshots.making.take()?.number { noteDroppedSnapshot(number, .repair) }
+    orderedLog.engine.abandonWriting()
+  }
+
+  /// Drops the later snapshots of such a book from the disk, including the one that is being written.
+  mutating func dropSnapshots(after number: UInt64) {
+    if let storing = snapshots.storing, storing > number {
+      snapshots.storing = nil
+      noteDroppedSnapshot(storing, .repair)
+    }
+    effects.append(.dropSnapshots(after: number))
+  }
+
+  package func snapshotStatus(_ now: LogicalTime) -> SnapshotStatus {
+    let delays = snapshots.delays
+    // A snapshot that has just begun does not show what its predecessors failed at.
+    let cause = snapshotObstacle == .encoding ? delays.lastCause : snapshotObstacle ?? delays.lastCause
+    return SnapshotStatus(
+      byteCount: snapshots.isOversized ? UInt64(Limits.snapshotBytesMax) : snapshots.kept.last?.byteCount ?? 0,
+      inProgress: snapshots.making?.number ?? snapshots.storing, dropped: delays.dropped,
+      overdue: delays.overdueSeconds(nowMicroseconds: now.monotonicMicroseconds).map {
+        OverdueSnapshot(seconds: $0, cause: cause ?? .encoding)
+      })
+  }
+
+  // MARK: Compacting
 
   /// How far behind a member may be, in entries of one log, for the others to keep what it lacks.
   static let awaitedEntriesMax: UInt64 = 1_000_000
@@ -88,10 +160,13 @@ extension Replica {
   // MARK: Needing
 
   mutating func tickSnapshots() {
-    snapshots.encodeSome(of: &orderedLog.engine)
+    encodeSnapshot()
     hashSome()
-    guard !snapshots.isInstalling else { return }
     let micros = now.monotonicMicroseconds
+    if snapshots.delays.takeReport(nowMicroseconds: micros), let overdue = snapshotStatus(now).overdue {
+      notify(.snapshotOverdue(overdue))
+    }
+    guard !snapshots.isInstalling else { return }
     snapshots.missing.removeAll { missing in orderedLog[missing.origin].held.sequence >= missing.through }
     if snapshots.missing.isEmpty, !isFarBehind, !snapshots.isWanted {
       if snapshots.isNeeded { snapshots.endFetch() }

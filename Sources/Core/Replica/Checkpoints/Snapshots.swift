@@ -33,6 +33,7 @@ struct Snapshots {
     var bases: [LogBase]
     var writer: StateWriter
     var out: PieceWriter
+    var deadline: SnapshotDelays.Deadline
     var entriesSinceSlice = 0
     var hashed = 0
     /// The snapshot is not kept until the self-check has completed this many passes.
@@ -51,6 +52,13 @@ struct Snapshots {
   /// The snapshots on disk, oldest first.
   var kept: [SnapshotInfo]
   var making: Making?
+  /// The number of the complete snapshot that the disk is writing.
+  var storing: UInt64?
+  var delays = SnapshotDelays()
+  /// Tests lower it.
+  var bytesMax = Limits.snapshotBytesMax
+  /// Whether a snapshot has exceeded `bytesMax` since one was stored.
+  private(set) var isOversized = false
   /// The number of entries covered by the snapshot from which this replica started.
   var restoredEntries: UInt64 = 0
   /// The logs whose missing entries no peer is known to retain, each with its last missing sequence number.
@@ -76,16 +84,31 @@ struct Snapshots {
   }
 
   /// Encodes a slice of the snapshot that is being made.
-  mutating func encodeSome(of engine: inout MatchingEngine) {
-    guard var made = making.take() else { return }
+  /// - Returns: its number, if it has grown too large and is dropped.
+  mutating func encodeSome(of engine: inout MatchingEngine) -> UInt64? {
+    guard var made = making.take() else { return nil }
     engine.continueWriting(&made.writer, recordsMax: Self.recordsPerSlice, to: &made.out)
     made.entriesSinceSlice = 0
-    if made.out.count <= Limits.snapshotBytesMax { making = made } else { engine.abandonWriting() }
+    guard made.out.count <= bytesMax else {
+      engine.abandonWriting()
+      isOversized = true
+      return made.number
+    }
+    making = made
+    return nil
   }
 
-  mutating func noteFinal(entries: Int, of engine: inout MatchingEngine) {
+  /// - Returns: whether another slice is due.
+  mutating func noteFinal(entries: Int) -> Bool {
     making?.entriesSinceSlice += entries
-    if making?.entriesSinceSlice ?? 0 >= Self.entriesPerSlice { encodeSome(of: &engine) }
+    return making?.entriesSinceSlice ?? 0 >= Self.entriesPerSlice
+  }
+
+  mutating func noteKept(_ infos: [SnapshotInfo]) {
+    kept = infos
+    guard infos.contains(where: { $0.number == storing }) else { return }
+    (storing, isOversized) = (nil, false)
+    delays.restart(with: making?.deadline)
   }
 
   /// Hashes some of the pieces of the snapshot in progress.

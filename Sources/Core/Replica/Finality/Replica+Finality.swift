@@ -49,7 +49,7 @@ extension Replica {
       clients.activity.charge(charge.account, surplus: Effort.surplus(charge.effort, entries: 0))
     }
     orderedLog.releaseFinal(count)
-    snapshots.noteFinal(entries: count, of: &orderedLog.engine)
+    if snapshots.noteFinal(entries: count) { encodeSnapshot() }
     leaveOutSkippedFill()
   }
 

@@ -75,9 +75,15 @@ extension Replica {
   private mutating func scrub() {
     guard seam(.scrub, configuration.scrubMicroseconds > 0) else { return }
     let whole = orderedLog.engine.scrubUnits
+    var pace = (units: UInt64(whole), microseconds: configuration.scrubMicroseconds)
+    if snapshotAwaitsScrub {
+      // At least full speed, and fast enough to finish before the next snapshot is due.
+      pace.units = Scrubbing.unitsPerIntervalMax
+      let inTime = snapshotScrubMicroseconds / (1 + UInt64(whole) / pace.units)
+      pace.microseconds = min(pace.microseconds, inTime)
+    }
     let units = health.scrubbing.units(
-      of: snapshotAwaitsScrub ? Scrubbing.unitsPerIntervalMax : UInt64(whole),
-      passMicroseconds: configuration.scrubMicroseconds, isUrgent: health.disputes.mismatch != nil,
+      of: pace.units, passMicroseconds: pace.microseconds, isUrgent: health.disputes.mismatch != nil,
       nowMicroseconds: now.monotonicMicroseconds)
     guard whole > 0 else {
       // Nothing is there to be damaged.
@@ -258,14 +264,13 @@ extension Replica {
     health.bookRepair.begin(isComparable: isComparable, lastGood: newestAttestedByMajority)
     health.disputes.wereRight()
     audit.publisher.restart([], attestedThrough: audit.publisher.attestedThrough)
-    snapshots.making = nil
+    abandonSnapshot()
     audit.closing = nil
     clients.copying?.builder.restart()
-    orderedLog.engine.abandonWriting()
     // Discard the final entries that were not handed out: their events may be wrong.
     orderedLog.finalRun.removeAll()
     let good = health.bookRepair.lastGood
-    if snapshots.kept.contains(where: { $0.number <= good }) { effects.append(.dropSnapshots(after: good)) }
+    if snapshots.kept.contains(where: { $0.number <= good }) { dropSnapshots(after: good) }
     var finding = newFinding(cause, .rebuilding)
     describe(&finding)
     health.current = finding.number

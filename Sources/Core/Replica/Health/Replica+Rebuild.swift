@@ -175,7 +175,7 @@ extension Replica {
   mutating func rewind(to snapshot: UInt64) {
     // Later snapshots may be the damaged book's, even where a majority attests their checkpoints: a kept hash hides a
     // flipped bit, bytes do not.
-    effects.append(.dropSnapshots(after: snapshot))
+    dropSnapshots(after: snapshot)
     orderedLog.finalRun.rewind = AppliedRun.Rewind(
       snapshot: snapshot, entries: finalEntries - UInt64(orderedLog.finalRun.items.count))
     health.bookRepair.awaitsTables = true

@@ -37,14 +37,14 @@ extension Notice {
     switch self {
     case .dropping(_, .stopping): .notice
     case .bookMismatch, .fork, .attestationDiffers, .checkpointChanged, .checkpointContradicted, .fillDiffers,
-      .badSnapshot, .forkUndecided, .finding, .noOriginsLeft, .clusterFull:
+      .badSnapshot, .forkUndecided, .finding, .noOriginsLeft, .clusterFull, .snapshotDropped(_, .size):
       .error
     case .badBatch, .badSignature, .badWord, .badAddress, .quarantined, .unbelieved, .unprovenClaim, .gaveUp, .sealed,
       .voided, .diskLost, .fillMissing, .voidTailLost, .injected, .leftOut, .sentTwice, .termOver, .dropping,
-      .dropped, .removing, .olderProgram:
+      .dropped, .removing, .olderProgram, .snapshotOverdue:
       .warning
     case .deepRollback, .entered, .resubmitted, .needsSnapshot, .fetchesSnapshot: .notice
-    case .suspected, .heardAgain, .wedged: .info
+    case .suspected, .heardAgain, .wedged, .snapshotDropped: .info
     }
   }
 }

@@ -117,6 +117,7 @@ extension NodeServer {
   func reloadFromDisk() {
     guard !phase.isStopping else { return }
     meter.begin(.reload)
+    logUnfinishedSnapshot()
     sessions.dropAll("this node is reloading from disk; reconnect")
     for link in links.removeAll() { link.close(reason: "reloading") }
     runtime.dropEverything()
@@ -130,6 +131,11 @@ extension NodeServer {
     } catch {
       life.fail("cannot read the log: \(error)")
     }
+  }
+
+  private func logUnfinishedSnapshot() {
+    guard let number = replica.snapshotStatus(driver.now()).inProgress else { return }
+    logger.info("snapshot \(number) is dropped unfinished; the node makes one again when it has read its log")
   }
 
   // MARK: Disk outages
@@ -222,6 +228,7 @@ extension NodeServer {
   }
 
   private func sayGoodbye(_ reason: String?) {
+    logUnfinishedSnapshot()
     for session in sessions.all { session.send(.goodbye(reason == nil ? "the node is stopping" : "the node failed")) }
     outbox.flush()
     for connection in connections.all { connection.close(reason: "stopping") }
