@@ -106,61 +106,23 @@ groups:
             A writer is repeatedly dropped and readmitted; the timeline on the live page shows which writer. Check its
             disk, network and load. A rolling restart can also trigger this alert.
 
-      - alert: RialtoOriginsRunningOut
-        expr: max by (job) (rialto_origins / rialto_origins_max) >= 0.75 < 1
+      - alert: RialtoLimitNearlyUsedUp
+        expr: max by (job, limit) (rialto_limit_used / rialto_limit_max) >= 0.8
+        labels: {severity: "{{ if ge $value 1.0 }}critical{{ else }}warning{{ end }}"}
+        annotations:
+          summary: "The cluster has used {{ $value | humanizePercentage }} of its limit {{ $labels.limit }}"
+          action: >-
+            `rialto status` says what happens at this limit, and what to do. If the limit concerns transfer ids or the
+            bytes of a snapshot, have the book forget old transfers with `rialto funds retention 365d`.
+
+      - alert: RialtoSnapshotOverdue
+        expr: rialto_snapshot_overdue == 1
         labels: {severity: warning}
         annotations:
-          summary: "The cluster has used {{ $value | humanizePercentage }} of its origins (log numbers)"
+          summary: "{{ $labels.instance }} stores no snapshots, so its restarts take longer and its log grows"
           action: >-
-            Each join uses an origin, and a crash may use one. Find the node that keeps crashing. If the protocol
-            version (`rialto_rules`) is 1, upgrade all nodes, which raises the limit.
-
-      - alert: RialtoOriginsUsedUp
-        expr: max by (job) (rialto_origins / rialto_origins_max) >= 1
-        labels: {severity: critical}
-        annotations:
-          summary: "The cluster has used all its origins (log numbers)"
-          action: >-
-            No node can join, and a node that crashes may never become a writer again. If the protocol version
-            (`rialto_rules`) is 1, upgrade all nodes. Otherwise stop nodes only with SIGTERM, and move to a new cluster.
-
-      - alert: RialtoTransferIDsRunningOut
-        expr: max by (job) (rialto_transfer_ids / rialto_transfer_ids_max) >= 0.75 < 1
-        labels: {severity: warning}
-        annotations:
-          summary: "The cluster has used {{ $value | humanizePercentage }} of its transfer ids"
-          action: >-
-            Every transfer uses an id permanently, even if the book rejects the transfer. Find the client that sends the
-            most transfers, and combine small transfers. Payments stop at five sixths of the limit. Move to a new
-            cluster before deposits stop too.
-
-      - alert: RialtoTransferIDsUsedUp
-        expr: max by (job) (rialto_transfer_ids / rialto_transfer_ids_max) >= 1
-        labels: {severity: critical}
-        annotations:
-          summary: The cluster has no transfer ids left for deposits
-          action: >-
-            Trading continues, but every new deposit and payment is refused. If the protocol version (`rialto_rules`) is
-            5 or higher, withdrawals can use a million more ids. Stop trading, and deposit the balances in a new
-            cluster.
-
-      - alert: RialtoAssetsRunningOut
-        expr: max by (job) (rialto_assets / rialto_assets_max) >= 0.75
-        labels: {severity: warning}
-        annotations:
-          summary: "The cluster has reached {{ $value | humanizePercentage }} of its limit on assets"
-          action: >-
-            A deposit or an instrument that names a new asset adds that asset permanently. `rialto funds audit` lists
-            the assets. Find the client that keeps adding assets.
-
-      - alert: RialtoCancelAftersRunningOut
-        expr: max by (job) (rialto_cancel_afters / rialto_cancel_afters_max) >= 0.75
-        labels: {severity: warning}
-        annotations:
-          summary: "The cluster has reached {{ $value | humanizePercentage }} of its limit on cancel-after timers"
-          action: >-
-            At the limit, no further account can set a cancel-after timer. Turn off the timers of idle accounts by
-            setting a timeout of 0, or use shorter timeouts.
+            `rialto status` gives the cause and the remedy. If the snapshots are too large, have the book forget old
+            transfers with `rialto funds retention 365d`.
 
       - alert: RialtoUpgradeUnfinished
         expr: max by (job, peer) (rialto_upgrade_awaits) == 1
@@ -241,7 +203,9 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its memory limit"
-          action: Raise the limit, or cancel resting orders. At 80% and above, new orders are refused.
+          action: >-
+            Raise the limit, cancel resting orders, or have the book forget old transfers with
+            `rialto funds retention 365d`. At 80% and above, new orders are refused.
 
       - alert: RialtoLogLinesDropped
         expr: increase(rialto_log_dropped_lines_total[15m]) > 0

@@ -14,6 +14,10 @@ public enum Limits {
   /// Numbers that an origin can have wherever one is written.
   public static let originsMax = 65_536
   public static let membersMax = 128
+  /// Accounts that may have terms of their own.
+  package static let accountsWithTermsMax = 1_000_000
+  /// The highest number of a view, far from where arithmetic on it could overflow.
+  package static let viewsMax = 1 << 31
 
   // Ledger
   public static let assetsMax = 8_192

@@ -81,7 +81,7 @@ package struct ClusterReport: Sendable {
         + [writers?.outlook(ofMissing: node.name)].compactMap(\.self)
     }
     let unready = statuses.filter { $0.isOutOfService && !$0.isAboutToWrite }
-    let warnings = statuses.flatMap { status in status.warnings.map { "\(status.name): \($0)" } }
+    let warnings = NodeStatus.warnings(of: statuses)
     return down + unready.map { "\($0.name): \($0.notReadyReason ?? "")" } + (writers?.remarks ?? []) + warnings
   }
 

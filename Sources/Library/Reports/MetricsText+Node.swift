@@ -27,6 +27,16 @@ extension MetricsText {
       family(name, type, help, [([:], text == "true" ? "1" : text == "false" ? "0" : text)])
     }
     addCluster(status)
+    let uses = status.limitUses
+    family(
+      "rialto_limit_used", "gauge", "How much of a limit the cluster has used.",
+      uses.map { (["limit": $0.limit.name], "\($0.used)") })
+    family(
+      "rialto_limit_max", "gauge", "How much the cluster may use.",
+      uses.map { (["limit": $0.limit.name], "\($0.max)") })
+    counters(
+      "rialto_snapshots_dropped_total", "Snapshots that were due, and were skipped or abandoned.", by: "cause",
+      status.droppedSnapshots ?? [:])
     counters("rialto_gossip_frames_total", "Frames sent to other members.", by: "kind", status.framesByKind ?? [:])
     counters("rialto_gossip_bytes_total", "Bytes sent to other members.", by: "kind", status.bytesByKind ?? [:])
     add(status.longestTurn, as: "rialto_longest_turn", "the most processor time since the start")

@@ -101,9 +101,20 @@ extension NodeStatus {
       Row(nil, cluster.bytesSent, counter: "rialto_peer_sent_bytes_total", "Bytes sent to other members."),
       Row(nil, cluster.messagesSent, counter: "rialto_peer_sent_messages_total", "Messages sent to other members."),
     ] + writerFields + moneyFields + historyFields + clientOrderIDFields + conditionFields + payoutFields
+      + limitFields
   }
 
   private var payoutFields: [StatusField] { [Row("payout_lock", cluster.payoutLock)] }
+
+  private var limitFields: [StatusField] {
+    [
+      Row("limits", limitUses.map { JSONLine(["limit": $0.limit.name, "used": $0.used, "max": $0.max]) }),
+      Row("snapshots_dropped", condition.droppedSnapshots?.values.reduce(0, +)),
+      Row(
+        "snapshot_overdue", condition.overdueSnapshot != nil, gauge: "rialto_snapshot_overdue",
+        "Whether a snapshot should be on disk by now, and is not."),
+    ]
+  }
 
   /// An earlier version reports none of these, and follows protocol version 1.
   private var writerFields: [StatusField] {

@@ -55,19 +55,7 @@ package struct WriterSummary: Sendable {
       "\($0) holds up finality: " + (rules == 1 ? "" : "it is dropped as soon as a majority can write without it; ")
         + "check its disk, load and network"
     }
-    return [originsRemark].compactMap(\.self) + idle + slow + [upgradeRemark].compactMap(\.self)
-  }
-
-  /// Nil until three quarters are used.
-  private var originsRemark: String? {
-    guard origins.used * 4 >= origins.max * 3 else { return nil }
-    let upgrade = "upgrade all nodes, which raises the limit"
-    guard hasOriginsLeft else {
-      return "all \(origins.max.grouped) origins are used: no node can join, and one that crashes may never write "
-        + "again; " + (rules == 1 ? upgrade : "stop nodes only with SIGTERM, and move to a new cluster")
-    }
-    return "\(origins.used.grouped) of \(origins.max.grouped) origins are used, and then no node can join; "
-      + (rules == 1 ? upgrade : "find the node that keeps crashing")
+    return idle + slow + [upgradeRemark].compactMap(\.self)
   }
 
   private var upgradeRemark: String? {

@@ -16,43 +16,35 @@ tests:
           - {labels: '{alertname="RialtoMemberNotWriting", peer="slow"}', value: 1}
           - {labels: '{alertname="RialtoNodeMissing", peer="down"}', value: 1}
 
-  - name: origins warn at three quarters, and are critical at the limit
+  - name: each limit warns at 80% on the fullest node, and is critical once it is used up
     interval: 10s
     input_series:
-      - {series: 'rialto_origins{job="rialto", instance="a"}', values: 74 75 100}
-      - {series: 'rialto_origins_max{job="rialto", instance="a"}', values: 100x2}
+      - {series: 'rialto_limit_used{job="rialto", instance="a", limit="origins"}', values: 79 80 100}
+      - {series: 'rialto_limit_used{job="rialto", instance="behind", limit="origins"}', values: 1x2}
+      - {series: 'rialto_limit_max{job="rialto", instance="a", limit="origins"}', values: 100x2}
+      - {series: 'rialto_limit_max{job="rialto", instance="behind", limit="origins"}', values: 100x2}
+      - {series: 'rialto_limit_used{job="rialto", instance="a", limit="assets"}', values: 5 5 7}
+      - {series: 'rialto_limit_max{job="rialto", instance="a", limit="assets"}', values: 8x2}
     promql_expr_test:
       - {expr: ALERTS, eval_time: 0s, exp_samples: []}
-      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+      - expr: count by (alertname, limit, severity) (ALERTS{alertstate="firing"})
         eval_time: 10s
-        exp_samples: [{labels: '{alertname="RialtoOriginsRunningOut"}', value: 1}]
-      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        exp_samples: [{labels: '{alertname="RialtoLimitNearlyUsedUp", limit="origins", severity="warning"}', value: 1}]
+      - expr: count by (limit, severity) (ALERTS{alertstate="firing"})
         eval_time: 20s
-        exp_samples: [{labels: '{alertname="RialtoOriginsUsedUp"}', value: 1}]
+        exp_samples:
+          - {labels: '{limit="origins", severity="critical"}', value: 1}
+          - {labels: '{limit="assets", severity="warning"}', value: 1}
 
-  - name: the ledger's limits warn at three quarters, and transfer ids are critical at theirs
+  - name: an overdue snapshot fires for its node
     interval: 10s
     input_series:
-      - {series: 'rialto_transfer_ids{job="rialto", instance="a"}', values: 74 75 100}
-      - {series: 'rialto_transfer_ids{job="rialto", instance="behind"}', values: 1x2}
-      - {series: 'rialto_transfer_ids_max{job="rialto", instance="a"}', values: 100x2}
-      - {series: 'rialto_transfer_ids_max{job="rialto", instance="behind"}', values: 100x2}
-      - {series: 'rialto_assets{job="rialto", instance="a"}', values: 5 5 6}
-      - {series: 'rialto_assets_max{job="rialto", instance="a"}', values: 8x2}
-      - {series: 'rialto_cancel_afters{job="rialto", instance="a"}', values: 2 4 0}
-      - {series: 'rialto_cancel_afters_max{job="rialto", instance="a"}', values: 4x2}
+      - {series: 'rialto_snapshot_overdue{job="rialto", instance="a"}', values: 0 1}
+      - {series: 'rialto_snapshot_overdue{job="rialto", instance="b"}', values: 0 0}
     promql_expr_test:
-      - {expr: ALERTS, eval_time: 0s, exp_samples: []}
-      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
         eval_time: 10s
-        exp_samples:
-          - {labels: '{alertname="RialtoTransferIDsRunningOut"}', value: 1}
-          - {labels: '{alertname="RialtoCancelAftersRunningOut"}', value: 1}
-      - expr: count by (alertname) (ALERTS{alertstate="firing"})
-        eval_time: 20s
-        exp_samples:
-          - {labels: '{alertname="RialtoTransferIDsUsedUp"}', value: 1}
-          - {labels: '{alertname="RialtoAssetsRunningOut"}', value: 1}
+        exp_samples: [{labels: '{alertname="RialtoSnapshotOverdue", instance="a"}', value: 1}]
 
   - name: an upgrade may take an hour, and a sync five seconds
     interval: 1m

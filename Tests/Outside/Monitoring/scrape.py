@@ -105,6 +105,10 @@ def check_ledger(prometheus: Prometheus, nodes: list[dict[str, str]]) -> None:
     run(RIALTO, "order", "cancel-after", "1h", *to)
     counted = "rialto_transfer_ids == 3 and rialto_assets == 2 and rialto_cancel_afters == 1"
     eventually("all nodes count transfer ids, assets and cancel-afters", lambda: len(prometheus.query(counted)) == 3)
+    for limit, used in [("transfer_ids", 3), ("instruments", 1), ("members", 3)]:
+        gauges = f'rialto_limit_used{{limit="{limit}"}} == {used} and rialto_limit_max > {used}'
+        eventually(f"all nodes report the limit {limit}", lambda: len(prometheus.query(gauges)) == 3)
+    assert not prometheus.query('ALERTS{alertname=~"RialtoLimitNearlyUsedUp|RialtoSnapshotOverdue"}')
 
 
 def check_backup(prometheus: Prometheus, nodes: list[dict[str, str]]) -> None:

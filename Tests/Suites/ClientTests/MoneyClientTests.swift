@@ -136,16 +136,4 @@ import Testing
     await #expect(throws: ClientError.closed) { try await replies[2].value() }
   }
 
-  @Test func aStatusWarnsWhenTransferIDsRunOut() {
-    var status = NodeStatus(
-      name: "", nodeID: "", clusterID: "", origin: nil, view: 0, entries: 0, orders: 0, fills: 0, applied: 0,
-      tentative: 0, finalStamp: 0, lagMilliseconds: 0, bookHash: "", tradesHash: "", vector: [], peers: [],
-      uptimeSeconds: 0, version: "")
-    (status.transfers, status.transfersMax) = (749, 1_000)
-    #expect(status.warnings.isEmpty)
-    status.transfers = 750
-    #expect(status.warnings.count == 1 && status.warnings[0].contains("withdrawals from 1,000 on"))
-    status.rules = 5
-    #expect(status.warnings[0].contains("withdrawals from 7,000,000 on"))
-  }
 }

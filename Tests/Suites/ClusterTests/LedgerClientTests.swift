@@ -65,6 +65,9 @@ import Testing
       #expect(try await refusalCode { _ = try await buyer.transfers(before: 1 << 40) } == .busy)
       let status = try await buyer.status()
       #expect(status.transfers == others.count + 5 && status.assets == 2 && status.warnings.isEmpty)
+      let used = Dictionary(uniqueKeysWithValues: status.limitUses.map { ($0.limit.name, $0.used) })
+      #expect(used["instruments"] == 1 && used["transfer_ids"] == status.transfers)
+      #expect(ClusterLimit.all.map(\.name).filter { used[$0] == nil } == ["keys"], "only a secure node has keys")
     }
   }
 

@@ -99,9 +99,9 @@ import Testing
         change(&$0)
       }
     }
-    #expect(healthy { _ in }.isGood && healthy { $0.origins = 74 }.remarks.isEmpty)
-    let (many, all) = (healthy { $0.origins = 75 }, healthy { $0.origins = 100 })
-    #expect(many.isGood && many.remarks.first?.hasPrefix("75 of 100 origins are used") == true)
+    #expect(healthy { _ in }.isGood && healthy { $0.origins = 79 }.remarks.isEmpty)
+    let (many, all) = (healthy { $0.origins = 80 }, healthy { $0.origins = 100 })
+    #expect(many.isGood && many.remarks.first?.hasPrefix("80 of 100 origins are used") == true)
     #expect(!all.isGood && all.remarks.first?.hasPrefix("all 100 origins are used") == true)
     let old = healthy { ($0.rules, $0.upgradeAwaits) = (1, ["n2"]) }
     #expect(old.isGood && old.remarks == ["the cluster follows the old rules until the new program runs on n2"])

@@ -95,15 +95,16 @@ actor Probes {
 
 extension MemoryWatch {
   /// Logs when memory runs low, and when it no longer does.
-  convenience init(logger: Logger) {
+  /// - Parameter advice: follows the warning.
+  convenience init(logger: Logger, advice: String = "raise the limit") {
     self.init { before, use in
       if use.pressure == .low {
         logger.notice("memory is well below its limit again: \(use.text) are used")
       } else if before == .low || before == .high && use.isShort {
         let percent = MemoryUse.Pressure.short.rawValue
-        logger.warning(
+        let text =
           "memory is near its limit: \(use.text) are used or reserved; orders are refused from \(percent)% of the limit"
-        )
+        logger.warning("\(text); \(advice)")
       }
     }
   }

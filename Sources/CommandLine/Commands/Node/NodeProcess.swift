@@ -41,7 +41,7 @@ final class NodeProcess: Sendable {
     if options.trading.flow != nil { configuration.onOutline = { [outline] in outline.value = $0 } }
     adjust(&configuration)
     let logger = configuration.logger
-    let memory = MemoryWatch(logger: logger)
+    let memory = MemoryWatch(logger: logger, advice: NodeStatus.memoryAdvice)
     (configuration.memoryUse, configuration.reserveMemory) = ({ memory.use }, { memory.reserve($0) })
     let offer = try options.gatewayConfiguration(ports, beside: configuration)
     ConnectionLimits.raiseFilesMax()

@@ -190,7 +190,7 @@ private struct Survey {
   }
 
   private var problems: [String] {
-    let warnings = found.flatMap { node in node.status.warnings.map { "\(node.status.name): \($0)" } }
+    let warnings = NodeStatus.warnings(of: found.map(\.status))
     let reasons = unready.filter { $0.lostDisks?.isEmpty != false }.map { "\($0.name): \($0.notReadyReason ?? "")" }
     let outlooks = missing.compactMap { writers?.outlook(ofMissing: $0.name) }
     return warnings + (writers?.remarks ?? []) + reasons + answers.missingLines + outlooks

@@ -10,8 +10,8 @@ public enum ViewLimits {
   /// Checkpoints that a promise reports, newest first.
   public static let checkpointsMax = 16
   public static let forksMax = 16
-  /// Numbers of views and ballots, far from where arithmetic on them could overflow.
-  public static let numberMax: UInt64 = 1 << 31
+  /// Numbers of views and ballots.
+  public static let numberMax = UInt64(Limits.viewsMax)
 
   /// A member that has been wedged this long starts a ballot of its own.
   public static let wedgeMicroseconds: UInt64 = 200_000

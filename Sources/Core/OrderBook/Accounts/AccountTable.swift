@@ -7,9 +7,6 @@ struct AccountTable {
     var refusedPayments = 0
   }
 
-  /// Accounts that may have terms of their own.
-  static var countMax: Int { 1_000_000 }
-
   /// In the order in which they were first changed.
   var changed: ContiguousArray<AccountID> = []
   private(set) var terms = AccountMap<AccountTerms>()

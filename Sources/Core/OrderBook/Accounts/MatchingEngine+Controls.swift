@@ -10,7 +10,7 @@ extension MatchingEngine {
     let (account, before) = (change.account, accountTable[change.account])
     let terms = change.applied(to: before ?? AccountTerms())
     guard terms.isValid else { return tape.refuse(dot, .invalidTerms) }
-    guard before != nil || accountTable.changed.count < AccountTable.countMax else {
+    guard before != nil || accountTable.changed.count < Limits.accountsWithTermsMax else {
       return tape.refuse(dot, .tooManyAccounts)
     }
     undoLog.push(UndoRecord(.termsChanged, slot: formerTerms.insert(before), old: account.value))
@@ -38,6 +38,8 @@ extension MatchingEngine {
   package var allAccountTerms: [(account: AccountID, terms: AccountTerms)] {
     accountTable.changed.map { ($0, accountTable[$0] ?? AccountTerms()) }
   }
+
+  package var accountsWithTerms: Int { accountTable.changed.count }
 
   /// As `openOrderCount`, but 0 for an account that has no terms of its own, and so no cap.
   package func ordersUnderCap(of account: AccountID) -> Int { Int(controls[controls.find(account.value)].openOrders) }

@@ -107,6 +107,8 @@ extension MatchingEngine {
 
   /// Every instrument that was ever defined, in that order. Delisted ones may share a symbol with a later one.
   public var listings: [Listing] { (0..<books.count).map { books[$0].listing } }
+  /// Delisted instruments count too.
+  package var instrumentCount: Int { Int(books.count) }
 
   public func listing(_ instrument: Dot) -> Listing? { books.search(instrument).map { books[$0].listing } }
 }

@@ -67,7 +67,7 @@ enum TermsPart: StatePart {
     throws(CodecError)
   {
     guard layout.contains(.shares) else { return }
-    for _ in 0..<(try reader.readCount("accounts with terms", max: AccountTable.countMax)) {
+    for _ in 0..<(try reader.readCount("accounts with terms", max: Limits.accountsWithTermsMax)) {
       let account: AccountID = try reader.readField()
       guard engine.accountTable[account] == nil else { throw .invalid(field: "account with terms") }
       engine.set(try AccountTerms(from: &reader), of: account)

@@ -31,6 +31,8 @@ extension NodeStatus {
   package static let syncMillisecondsMax: UInt64 = 1_000
   /// How a shortage of memory begins as an `obstacle`, in every version. Any other obstacle takes its place.
   package static let memoryWords = "this node is near its memory limit"
+  package static let memoryAdvice =
+    "cancel orders, raise the limit, or free the memory of old transfers with \(ClusterLimit.retention)"
 
   /// Why an order could not become final at this node now; nil if it could.
   public var notReadyReason: String? {
@@ -64,18 +66,20 @@ extension NodeStatus {
   }
 
   /// Lasting problems that need attention, although orders still become final.
-  package var warnings: [String] {
-    [self.clockLeadMilliseconds.flatMap(Self.clockWarning), self.longReader, transfersWarning, staleWarning].compactMap(
-      \.self)
+  package var warnings: [String] { limitUses.compactMap(\.warning) + ownWarnings }
+
+  /// The warnings of several nodes. A limit belongs to the cluster, so only its highest use is shown.
+  package static func warnings(of statuses: [NodeStatus]) -> [String] {
+    let uses = statuses.flatMap(\.limitUses)
+    let highest = ClusterLimit.all.compactMap { limit in
+      uses.filter { $0.limit.name == limit.name }.max { $0.used < $1.used }?.warning
+    }
+    return highest + statuses.flatMap { status in status.ownWarnings.map { "\(status.name): \($0)" } }
   }
 
-  /// Set once three quarters of all transfer ids are taken.
-  var transfersWarning: String? {
-    guard let count = self.transfers, let limit = self.transfersMax, count >= limit - limit / 4 else { return nil }
-    let last = self.rules ?? 1 >= 5 ? Limits.transfersForWithdrawalsMax : limit
-    return "the ledger holds \(count.grouped) transfers. It refuses payments from "
-      + "\(Limits.transfersForPaymentsMax.grouped) on, deposits from \(limit.grouped) on, and withdrawals from "
-      + "\(last.grouped) on; plan a move to a new cluster"
+  private var ownWarnings: [String] {
+    [self.clockLeadMilliseconds.flatMap(Self.clockWarning), self.longReader, self.overdueSnapshot, staleWarning]
+      .compactMap(\.self)
   }
 
   /// Whether one sync has lasted so long that the node cannot follow the others.

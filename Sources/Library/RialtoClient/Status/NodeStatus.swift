@@ -152,6 +152,8 @@ extension NodeStatus {
     public var snapshotNumber: UInt64 = 0
     /// How many final entries that snapshot covers; 0 if there is none.
     public var snapshotEntries: UInt64 = 0
+    /// The size of that snapshot, or the limit if a later one has exceeded it. Nil from an earlier version.
+    package var snapshotBytes: Int?
     /// For each origin, the sequence number up to which entries are no longer retained. It is no longer than `vector`.
     public var logBase: [UInt64] = []
     /// The total of entries that are no longer retained, over all origins; nil if `logBase` lists all origins.
@@ -177,6 +179,12 @@ extension NodeStatus {
     public var assets: Int?
     /// The number of accounts with an active cancel-after.
     public var cancelAfters: Int?
+    /// The number of instruments, including delisted ones. This field and the next two are nil from an earlier version.
+    package var instrumentCount: Int?
+    /// The number of accounts whose terms an admin has changed.
+    package var accountsWithTerms: Int?
+    /// The number of payout locks and reconciliations that the book has recorded.
+    package var incidentRecords: Int?
     /// The number of client order ids that the book remembers, excluding older ids of open orders. This field and the
     /// next two are nil from an earlier version.
     public var clientOrderIDs: UInt64?
@@ -208,6 +216,8 @@ extension NodeStatus {
     /// How many origins the cluster has used, and how many it may use.
     public var origins: Int?
     public var originsMax: Int?
+    /// The number of replicated keys that count against their limit. Nil unless the node is secure and reports it.
+    package var keyCount: Int?
     /// The newest 64 former members that have neither left nor been expelled. Nil from a node that does not track them.
     /// A member that is down is not listed here, except by an observer: use `missingNodes` for that.
     public var dropped: [MissingNode]?
@@ -284,6 +294,10 @@ extension NodeStatus {
     /// The turns of the last one to two minutes with the most processor time, and with the most wall time.
     package var recentLongestTurn: NodeTurn?
     package var recentSlowestTurn: NodeTurn?
+    /// The snapshots that the node has dropped since it started, by cause. Nil from an earlier version.
+    package var droppedSnapshots: [String: UInt64]?
+    /// A warning, with advice, that a snapshot should be on disk by now; nil if none is overdue.
+    package var overdueSnapshot: String?
     public var queues = QueueStatus()
     /// The node's latency histograms; nil if it does not measure them.
     public var latencies: NodeLatencies?

@@ -22,8 +22,7 @@ struct MemoryGuard {
     let isFull = use.pressure == .critical || resting >= (refusal == nil ? peak : peak - peak / 10)
     guard isFull != (refusal != nil) else { return }
     let text =
-      "\(NodeStatus.memoryWords) of \(use.limitBytes >> 20) MiB and takes no new orders; cancel orders, or "
-      + "raise the limit"
+      "\(NodeStatus.memoryWords) of \(use.limitBytes >> 20) MiB and takes no new orders; \(NodeStatus.memoryAdvice)"
     refusal = isFull ? RequestRefusal(.busy, text) : nil
   }
 }

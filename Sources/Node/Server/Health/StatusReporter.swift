@@ -26,18 +26,20 @@ final class StatusReporter: NodePart {
   private let backups: BackupService
   private let hashReads: BookHashReads
   private let commands: CommandHandler
+  private let keys: KeySharing
   private let started = NIODeadline.now()
 
   init(
     _ driver: ReplicaDriver, _ disk: NodeDisk, _ tables: TableKeeper, _ health: HealthMonitor,
     _ addresses: NodeAddresses, _ sessions: ClientSessions, _ links: PeerLinks, _ access: AccessControl,
     _ orders: OrderIntake, _ reads: Gatekeeper, _ payouts: PayoutLock, _ lostDisks: LostDisks, _ readiness: Readiness,
-    _ history: HistoryKeeper, _ backups: BackupService, _ hashReads: BookHashReads, _ commands: CommandHandler
+    _ history: HistoryKeeper, _ backups: BackupService, _ hashReads: BookHashReads, _ commands: CommandHandler,
+    _ keys: KeySharing
   ) {
     (self.driver, self.disk, self.tables, self.health, self.addresses) = (driver, disk, tables, health, addresses)
     (self.sessions, self.links, self.access, self.orders, self.reads) = (sessions, links, access, orders, reads)
     (self.payouts, self.lostDisks, self.readiness, self.history) = (payouts, lostDisks, readiness, history)
-    (self.backups, self.hashReads, self.commands) = (backups, hashReads, commands)
+    (self.backups, self.hashReads, self.commands, self.keys) = (backups, hashReads, commands, keys)
   }
 
   /// - Parameter trades: nil for a brief status.
@@ -169,20 +171,35 @@ final class StatusReporter: NodePart {
     status.clockMilliseconds = max(time, replica.clockStamp.milliseconds)
     status.tellsRejections = true
     status.tellsAccounts = true
-    status.transfersMax = Limits.transfersMax
-    if replica.healthState.serves {
-      let counts = replica.withBook { (transfers: $0.transferCount, assets: $0.assets.count, timers: $0.deadlineCount) }
-      (status.transfers, status.assets, status.cancelAfters) = (counts.transfers, counts.assets, counts.timers)
-      if replica.withBook({ $0.queueServedStamp != nil }) { status.hasQueuedOrders = true }
-      let ids = replica.withBook { $0.rememberedIDs(asOf: Stamp(milliseconds: time)) }
-      (status.clientOrderIDs, status.clientOrderIDsMax, status.clientOrderIDSeconds) = (
-        ids.count, ids.countMax, ids.seconds
-      )
-    }
+    addCounts(to: &status, asOf: Stamp(milliseconds: time))
+    addSnapshots(to: &status, replica.snapshotStatus(now))
     status.obstacle = status.obstacle ?? commands.memory.refusal?.text
     blameDisk(&status)
     driver.meter.add(to: &status.condition)
     return status
+  }
+
+  /// Adds the counts that have a limit, most of which `ClusterLimit` reads.
+  private func addCounts(to status: inout NodeStatus, asOf stamp: Stamp) {
+    status.transfersMax = Limits.transfersMax
+    if configuration.isSecure { status.keyCount = keys.countAgainstLimit }
+    guard replica.healthState.serves else { return }
+    replica.withBook { book in
+      (status.transfers, status.assets) = (book.transferCount, book.assets.count)
+      (status.cancelAfters, status.instrumentCount) = (book.deadlineCount, book.instrumentCount)
+      (status.accountsWithTerms, status.incidentRecords) = (book.accountsWithTerms, book.incidentRecords.count)
+      if book.queueServedStamp != nil { status.hasQueuedOrders = true }
+      let ids = book.rememberedIDs(asOf: stamp)
+      (status.clientOrderIDs, status.clientOrderIDsMax) = (ids.count, ids.countMax)
+      status.clientOrderIDSeconds = ids.seconds
+    }
+  }
+
+  private func addSnapshots(to status: inout NodeStatus, _ snapshots: SnapshotStatus) {
+    status.snapshotBytes = Int(snapshots.byteCount)
+    status.overdueSnapshot = snapshots.overdue?.text
+    status.droppedSnapshots = Dictionary(
+      uniqueKeysWithValues: SnapshotObstacle.allCases.map { ($0.rawValue, snapshots.dropped[$0] ?? 0) })
   }
 
   /// Names a sync that lasts as the obstacle, and a slow one as the likely reason why this node is no writer.

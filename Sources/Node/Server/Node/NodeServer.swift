@@ -108,7 +108,7 @@ public final class NodeServer: NodePart, @unchecked Sendable {
     keys = KeySharing(driver, links, access, commands)
     let statusReporter = StatusReporter(
       driver, disk, tables, health, addresses, sessions, links, access, orders, reads, payouts, lostDisks, readiness,
-      history, backups, hashReads, commands)
+      history, backups, hashReads, commands, keys)
     let presentReads = PresentReads(driver, present, readiness, finalFeed, reads, statusReporter)
     let queries = QueryRouter(
       driver, disk, reads, members, keys, backups, quorum, hashReads, tradesHash, ledgerReads, orderReads,
