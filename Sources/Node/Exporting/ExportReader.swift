@@ -6,7 +6,7 @@ import Storage
 
 /// Answers an `ExportQuestion` from the history tables, with a bounded amount of work.
 ///
-/// Fills and admin entries have stored row numbers. Closed orders and transfers are numbered by their position in the
+/// Fills, transfers and admin entries have stored row numbers. Closed orders are numbered by their position in the
 /// total order of entries. The reader finds such a row by counting back from the last row, so it needs no older
 /// history.
 package struct ExportReader: Sendable {
@@ -97,6 +97,16 @@ package struct ExportReader: Sendable {
   }
 
   private func transfers(_ question: ExportQuestion, _ store: StoreReader) throws -> ExportPage {
+    guard try store.numbersTransfers() else { return try countedTransfers(question, store) }
+    return try page(
+      ofNumbered: store.transfers(from: question.after.number &+ 1, count: rowsMax), question,
+      own: store.transfers(downFrom: question.after.number, count: 1).first, total: store.newestTransferNumber(), store,
+      mark: { ExportMark($0.number, RowKey($0.record)) }
+    ) { $0.add($1.record, $2) }
+  }
+
+  /// For the file of an earlier version.
+  private func countedTransfers(_ question: ExportQuestion, _ store: StoreReader) throws -> ExportPage {
     let key = try find(question, in: .transfers, floor: .zero, store)
     let start = try start(question, at: key)
     let rows = try store.transfers(after: key, count: rowsMax)
@@ -104,23 +114,38 @@ package struct ExportReader: Sendable {
   }
 
   private func adminEntries(_ question: ExportQuestion, _ store: StoreReader) throws -> ExportPage {
-    let (after, total) = (question.after.number, try store.adminCount())
-    try checkEnd(question, total: total, store)
-    let found = try store.adminEntries(from: after + 1, count: rowsMax)
-    let rows = found.enumerated().prefix { $1.number == after + UInt64($0) + 1 }.map(\.element)
-    let nextStamp = found.first?.stamp ?? store.auditPosition.stamp
-    guard !rows.isEmpty || after == total else {
-      let lacked = found.first.map { $0.number - 1 } ?? total
-      throw Detour(.begins(after: lineage.cursor(lacked, at: nextStamp), nextStamp))
-    }
-    let own = try store.adminEntries(downFrom: after, count: 1).first
-    let start = try start(question, at: own.map { RowKey($0) } ?? RowKey(endOf: nextStamp))
-    var page = try page(of: rows, question, from: start, store, key: { RowKey($0) }) { $0.add($1, $2) }
-    if let last = rows.last, page.last.number == last.number, last.number < total {
-      // If a gap follows, the next answer names it.
-      (page.completeThrough, page.hasMore) = (last.stamp.previous, true)
-    }
+    let after = question.after.number
+    var page = try page(
+      ofNumbered: store.adminEntries(from: after &+ 1, count: rowsMax), question,
+      own: store.adminEntries(downFrom: after, count: 1).first, total: store.adminCount(), store,
+      mark: { ExportMark($0.number, RowKey($0)) }
+    ) { $0.add($1, $2) }
     if after == 0 { page.omission = try omittedAdminEntries(store) }
+    return page
+  }
+
+  /// A page of a table whose rows are numbered, and that may lack any of them.
+  /// - Parameters:
+  ///   - found: the next rows that the table has after the cursor.
+  ///   - own: the cursor's row, if the table has it.
+  private func page<Row>(
+    ofNumbered found: [Row], _ question: ExportQuestion, own: Row?, total: UInt64, _ store: StoreReader,
+    mark: (Row) -> ExportMark, add: (inout RowWriter, Row, ExportCursor) throws -> Void
+  ) throws -> ExportPage {
+    let after = question.after.number
+    try checkEnd(question, total: total, store)
+    let rows = found.enumerated().prefix { mark($1).number == after + UInt64($0) + 1 }.map(\.element)
+    let next = found.first.map(mark)
+    let nextStamp = next?.time ?? store.auditPosition.stamp
+    guard !rows.isEmpty || after == total else {
+      throw Detour(.begins(after: lineage.cursor(next.map { $0.number - 1 } ?? total, at: nextStamp), nextStamp))
+    }
+    let start = try start(question, at: own.map { mark($0).key } ?? RowKey(endOf: nextStamp))
+    var page = try page(of: rows, question, from: start, store, key: { mark($0).key }, add: add)
+    if let last = rows.last.map(mark), page.last.number == last.number, last.number < total {
+      // If a gap follows, the next answer names it.
+      (page.completeThrough, page.hasMore) = (last.time.previous, true)
+    }
     return page
   }
 
