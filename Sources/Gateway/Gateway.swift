@@ -112,7 +112,7 @@ package actor Gateway {
     }
     upstream.connection.start()
     await marketData.start { [cluster, self] id in
-      await cluster.survey.keep(to: id)
+      await cluster.keep(to: id)
       await noteNewNode()
     }
     fixPort.startWatching(fixTasks)

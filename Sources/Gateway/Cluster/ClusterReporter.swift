@@ -27,6 +27,9 @@ struct NodeChanges {
 }
 
 /// Reports the status of the gateway's node and of its cluster, on request and as a stream of events.
+///
+/// The gateway logs in to nodes as an admin, so their answers have details that only admins may see. Routes get those
+/// answers only through this type, which shows each of them as its `Audience` may see it.
 actor ClusterReporter: LoopActor {
   /// A status grows with the cluster, so a larger one is asked less often.
   private static let clusterIntervalMilliseconds = (min: 250, perNode: 40, max: 1_000)
@@ -41,7 +44,7 @@ actor ClusterReporter: LoopActor {
   private let marketData: MarketData
   /// The node in whose process the gateway runs.
   private let home: Address?
-  let survey: ClusterSurvey
+  private let survey: ClusterSurvey
   nonisolated let demo: (any DemoCluster)?
   private var demoActions = 0
   private let traceEntry: @Sendable (RialtoClient, Dot, Stamp) async -> JSON?
@@ -52,8 +55,8 @@ actor ClusterReporter: LoopActor {
   /// Ask the node and the cluster, while there are streams that want it.
   private var nodeTask: Task<Void, Never>?
   private var clusterTask: Task<Void, Never>?
-  /// A new stream begins with it.
-  private var lastStatus: ServerEvent?
+  /// A new stream begins with the status for its audience.
+  private var lastStatus: [Audience: ServerEvent] = [:]
 
   init(
     _ configuration: GatewayConfiguration, _ upstream: Upstream, _ marketData: MarketData, on executor: LoopExecutor
@@ -74,7 +77,7 @@ actor ClusterReporter: LoopActor {
   }
 
   /// Queries the reported node.
-  func askNode<Value: Sendable>(
+  private func askNode<Value: Sendable>(
     _ query: @Sendable (RialtoClient) async throws -> Value
   ) async throws(APIError) -> Value {
     guard let client = await reportedNode() else {
@@ -84,9 +87,29 @@ actor ClusterReporter: LoopActor {
     do { return try await query(client) } catch { throw .notReady("\(error)") }
   }
 
-  func nodeStatus() async throws(APIError) -> NodeStatus { try await askNode { try await $0.status() } }
+  /// The node's status and findings.
+  /// - Parameter hashesTrades: whether the status needs `tradesHash`, which can take seconds.
+  func reading(for audience: Audience, hashesTrades: Bool = false) async throws(APIError) -> NodeReading {
+    try await askNode { client in
+      var reading = NodeReading(status: try await hashesTrades ? client.status() : client.briefStatus())
+      if reading.status.findingsTotal > 0 { reading.findings = try await client.findings() }
+      return reading.shown(to: audience)
+    }
+  }
 
-  func report() async -> ClusterReport { await survey.look(home: await reportedNode()?.welcome.nodeName) }
+  /// The status for probes and metrics, which anybody may read.
+  func briefStatus() async throws(APIError) -> NodeStatus {
+    try await askNode { NodeReading(status: try await $0.briefStatus()).shown(to: .anybody).status }
+  }
+
+  func report(for audience: Audience) async -> ClusterReport { await detailedReport().shown(to: audience) }
+
+  private func detailedReport() async -> ClusterReport {
+    await survey.look(home: await reportedNode()?.welcome.nodeName)
+  }
+
+  /// Reports only on this cluster from now on.
+  func keep(to cluster: Hash256) async { await survey.keep(to: cluster) }
 
   /// - Parameter number: nil for the newest checkpoint.
   func hash(_ number: UInt64?) async throws(APIError) -> JSON {
@@ -129,7 +152,7 @@ actor ClusterReporter: LoopActor {
 
   func add(_ stream: EventStream) {
     streams.append(stream)
-    if let status = lastStatus { stream.send(status) }
+    if let status = lastStatus[stream.audience] { stream.send(status) }
     if nodeTask == nil { nodeTask = Task { await reportNode() } }
     if stream.wantsCluster, clusterTask == nil { clusterTask = Task { await reportCluster() } }
     stream.whenClosed { [self] in
@@ -146,43 +169,55 @@ actor ClusterReporter: LoopActor {
 
   /// Silent while no node answers: that is how a client notices.
   private func reportNode() async {
-    var changes = NodeChanges()
+    var changes: [Audience: NodeChanges] = [:]
     while !streams.isEmpty, !Task.isCancelled {
       let next = ContinuousClock.now + .seconds(1)
-      lastStatus = nil
+      lastStatus = [:]
       if let client = await reportedNode(), let reading = await NodeReading(of: client, hashesTrades: true) {
-        let now = marketData.catalog.milliseconds
-        let status = ServerEvent("status", at: now, JSON(reading.status.json(at: reportedAddress)))
-        lastStatus = status
-        for stream in streams where stream.isWritable { stream.send(status) }
-        for (name, data) in changes.detect(reading.status, reading.checkpoints ?? [], reading.findings) {
-          let event = ServerEvent(name, at: now, JSON(data))
-          for stream in streams { stream.send(event) }
-        }
+        for audience in Audience.allCases { send(reading, to: audience, &changes[audience, default: NodeChanges()]) }
       }
       try? await Task.sleep(until: next)
     }
-    lastStatus = nil
+    lastStatus = [:]
     nodeTask = nil
   }
 
+  private func send(_ detailed: NodeReading, to audience: Audience, _ changes: inout NodeChanges) {
+    let (reading, now) = (detailed.shown(to: audience), marketData.catalog.milliseconds)
+    let readers = streams.filter { $0.audience == audience }
+    let status = ServerEvent("status", at: now, JSON(reading.status.json(at: reportedAddress)))
+    lastStatus[audience] = status
+    for stream in readers where stream.isWritable { stream.send(status) }
+    for (name, data) in changes.detect(reading.status, reading.checkpoints ?? [], reading.findings) {
+      let event = ServerEvent(name, at: now, JSON(data))
+      for stream in readers { stream.send(event) }
+    }
+  }
+
   private func reportCluster() async {
-    var last = (json: JSON(), number: 0)
+    var newestShown: [Audience: (json: JSON, number: Int)] = [:]
     while streams.contains(where: \.wantsCluster), !Task.isCancelled {
       let (start, interval) = (ContinuousClock.now, Self.clusterIntervalMilliseconds)
-      let newest = await report()
+      let newest = await detailedReport()
       let milliseconds: Int = min(max(interval.perNode * newest.nodes.count, interval.min), interval.max)
       let next = start + .milliseconds(milliseconds)
-      let json = JSON(newest.json)
-      if json != last.json { last = (json, last.number + 1) }
-      let event = ServerEvent("cluster", at: marketData.catalog.milliseconds, json)
-      for stream in streams where stream.wantsCluster && stream.isWritable && stream.lastReport != last.number {
-        stream.lastReport = last.number
-        stream.send(event)
-      }
+      for audience in Audience.allCases { send(newest, to: audience, &newestShown[audience, default: (JSON(), 0)]) }
       try? await Task.sleep(until: next)
     }
     clusterTask = nil
+  }
+
+  /// - Parameter last: the newest report that differed from the one before it.
+  private func send(_ detailed: ClusterReport, to audience: Audience, _ last: inout (json: JSON, number: Int)) {
+    let readers = streams.filter { $0.audience == audience && $0.wantsCluster && $0.isWritable }
+    guard !readers.isEmpty else { return }
+    let json = JSON(detailed.shown(to: audience).json)
+    if json != last.json { last = (json, last.number + 1) }
+    let event = ServerEvent("cluster", at: marketData.catalog.milliseconds, json)
+    for stream in readers where stream.lastReport != last.number {
+      stream.lastReport = last.number
+      stream.send(event)
+    }
   }
 }
 

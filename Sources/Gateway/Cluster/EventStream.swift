@@ -16,12 +16,14 @@ struct ServerEvent {
 /// A streaming HTTP response of Server-Sent Events. Belongs to the gateway's event loop.
 final class EventStream: @unchecked Sendable {
   private let channel: any Channel
+  let audience: Audience
   let wantsCluster: Bool
   /// Number of the last cluster report that was sent to it.
   var lastReport = 0
 
-  init(_ channel: any Channel, wantsCluster: Bool) {
+  init(_ channel: any Channel, for audience: Audience, wantsCluster: Bool) {
     self.channel = channel
+    self.audience = audience
     self.wantsCluster = wantsCluster
   }
 

@@ -46,7 +46,7 @@ actor HealthRoutes: LoopActor {
   func probeReadiness(for purpose: ReadinessPurpose) async -> HTTPResponse {
     do throws(APIError) {
       if configuration.isInNode {
-        let status = try await cluster.askNode { try await $0.briefStatus() }
+        let status = try await cluster.briefStatus()
         if let reason = status.notReadyReason, !purpose.tolerates(status) {
           throw .notReady("\(status.name): \(reason)")
         }
@@ -75,7 +75,7 @@ actor HealthRoutes: LoopActor {
   /// The dashboard and the alerts in `docs/monitoring` rely on these names.
   /// It answers even if no node does; `rialto_node_up` is 0 then.
   func metrics() async -> HTTPResponse {
-    let status = try? await cluster.askNode { try await $0.briefStatus() }
+    let status = try? await cluster.briefStatus()
     var metrics = MetricsText()
     metrics.addNode(isUp: status != nil)
     if let status { metrics.add(status) }

@@ -7,6 +7,8 @@ import NIOHTTP1
 actor OwnRoutes: LoopActor {
   static let prefix = "/rialto/v1/"
   private static let eventsPath = prefix + "events"
+  /// Besides the events, these answers have details for an admin.
+  private static let pathsWithDetails = ["status", "cluster", "findings"].map { prefix + $0 }
 
   /// Libraries ask for other markets, too, unless they are configured not to.
   private static let otherMarkets: [String: JSON] = [
@@ -43,23 +45,43 @@ actor OwnRoutes: LoopActor {
     }
     if request.method == .GET, request.path == Self.eventsPath { return await openEvents(request, on: connection) }
     var response: HTTPResponse
+    let admin = Self.pathsWithDetails.contains(request.path) ? signingAdmin(of: request, on: connection) : nil
     do throws(APIError) {
       if request.method == .OPTIONS { return connection.finish(try origins.preflight(request)) }
-      response = try await respond(request, from: connection.address)
+      response = try await respond(request, from: connection.address, Audience(of: admin))
       response.usedWeight = access.limits.requests(of: connection.address)
     } catch {
       response = access.refusal(error, to: connection.address)
     }
-    origins.responder(to: request, isSigned: request.path.hasPrefix(Self.prefix + "orders/"), on: connection).send(
-      response)
+    let isSigned = admin != nil || request.path.hasPrefix(Self.prefix + "orders/")
+    var responder = origins.responder(to: request, isSigned: isSigned, on: connection)
+    responder.isSecret = admin != nil
+    responder.send(response)
   }
 
-  private func respond(_ request: HTTPRequest, from address: ClientAddress) async throws(APIError) -> HTTPResponse {
+  /// The admin key that has signed a request which anybody may send.
+  ///
+  /// Any other signature only earns a warning, since the request is valid without one.
+  private func signingAdmin(of request: HTTPRequest, on connection: HTTPConnection) -> AccountKey? {
+    guard request.parameters.peek("signature") != nil else { return nil }
+    do throws(APIError) {
+      return try origins.caller(request, .admin).key
+    } catch {
+      // A customer's library may sign every request.
+      if error.code != APIError.permission.code { access.note(error, from: connection.address) }
+      request.parameters.warn("The request was not signed by an admin, and counts as unsigned: \(error.message)")
+      return nil
+    }
+  }
+
+  private func respond(
+    _ request: HTTPRequest, from address: ClientAddress, _ audience: Audience
+  ) async throws(APIError) -> HTTPResponse {
     if request.path.hasPrefix(Self.prefix) {
       let path = request.path.dropFirst(Self.prefix.count)
       // A load balancer's probe is no client's request, and must not be refused for its rate.
       if path != "ready", path != "live" { try access.countRequest(of: address) }
-      return HTTPResponse(200, try await answerOwn(path, request))
+      return HTTPResponse(200, try await answerOwn(path, request, audience))
     }
     if SocketUpgrader.isSocketPath(request.path) { throw .noUpgrade }
     let constant = Self.otherMarkets[request.path]
@@ -74,7 +96,9 @@ actor OwnRoutes: LoopActor {
   // MARK: /rialto/v1
 
   /// - Parameter path: what follows the prefix.
-  private func answerOwn(_ path: Substring, _ request: HTTPRequest) async throws(APIError) -> JSON {
+  private func answerOwn(
+    _ path: Substring, _ request: HTTPRequest, _ audience: Audience
+  ) async throws(APIError) -> JSON {
     let parts = path.split(separator: "/", maxSplits: 1, omittingEmptySubsequences: false)
     func expect(_ method: HTTPMethod) throws(APIError) { if request.method != method { throw .otherMethod } }
     switch (parts[0], parts.count) {
@@ -87,19 +111,19 @@ actor OwnRoutes: LoopActor {
       return HealthRoutes.liveness
     case ("status", 1):
       try expect(.GET)
-      var status = try await cluster.nodeStatus().json(at: cluster.reportedAddress)
+      var status = try await cluster.reading(for: audience, hashesTrades: true).status.json(at: cluster.reportedAddress)
       if let fault = access.certificateFault() { status.add("certificate_fault", fault) }
       return JSON(status)
     case ("cluster", 1):
       try expect(.GET)
-      return JSON(await cluster.report().json)
+      return JSON(await cluster.report(for: audience).json)
     case ("hash", 1):
       try expect(.GET)
       return try await cluster.hash(try origins.caller(request, .anybody).parameters.integer("checkpoint"))
     case ("findings", 1):
       try expect(.GET)
-      let status = try await cluster.askNode { try await $0.briefStatus() }
-      let findings = try await cluster.askNode { try await $0.findings() }
+      let reading = try await cluster.reading(for: audience)
+      let (status, findings) = (reading.status, reading.findings)
       return JSON(JSONLine(["node": status.name, "health": status.health, "findings": findings.map(\.json)]))
     case ("orders", 2):
       try expect(.GET)
@@ -120,9 +144,10 @@ actor OwnRoutes: LoopActor {
     let (wantsOrders, wantsCluster) = (request.parameters.isOn("orders"), request.parameters.isOn("cluster"))
     do throws(APIError) {
       try access.countRequest(of: connection.address)
-      let key = try origins.caller(request, wantsOrders ? .read : .anybody).key
-      if key != nil { try await freshness.requireCurrent() }
-      let session = if let key { try await sessions.session(key.account) } else { nil as AccountSession? }
+      let owner = try origins.caller(request, wantsOrders ? .read : .anybody).key
+      let key = owner ?? signingAdmin(of: request, on: connection)
+      if owner != nil { try await freshness.requireCurrent() }
+      let session = if let owner { try await sessions.session(owner.account) } else { nil as AccountSession? }
       if let key { connection.holder = .account(key.account) }
       try listener.makeRoomToListen(for: connection.holder)
       if let session { try sessions.checkRoom(toFollow: session) }
@@ -139,7 +164,7 @@ actor OwnRoutes: LoopActor {
         try access.attach(key, to: connection) { connection.stop() }
       }
       guard let channel = connection.beginStream(response) else { return access.detach(connection) }
-      let stream = EventStream(channel, wantsCluster: wantsCluster)
+      let stream = EventStream(channel, for: Audience(of: key), wantsCluster: wantsCluster)
       session?.watch(stream)
       stream.whenClosed { [access] in
         access.detach(connection)

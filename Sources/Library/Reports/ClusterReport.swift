@@ -64,6 +64,14 @@ package struct ClusterReport: Sendable {
     self.nodes = nodes
   }
 
+  /// The report as an audience may see it. A cluster that is becoming secure, node by node, counts as secure.
+  package func shown(to audience: Audience) -> ClusterReport {
+    if audience.seesDetails(isSecure: nodes.contains { $0.reading?.status.isSecure == true }) { return self }
+    var nodes = nodes
+    for place in nodes.indices { nodes[place].reading = nodes[place].reading?.summary }
+    return ClusterReport(nodes, home: home?.name, isDemo: isDemo)
+  }
+
   package var judgement: String { agreement.sentence(isAllWell: isGood) }
 
   /// Whether all nodes answer, none differs or is missing, every member writes and makes orders final, and origins
@@ -118,7 +126,7 @@ extension ClusterReport {
         JSONLine([
           "node": node, "number": finding.number, "cause": finding.cause, "state": finding.state,
           "noticed_ms": finding.noticedAt, "changed_ms": finding.changedAt, "text": finding.text,
-          "details": finding.differenceLines,
+          "details": finding.differenceLines, "details_withheld": finding.areDetailsWithheld == true,
         ])
       },
       "writers": writers?.writers, "holding_up": writers?.holdingUp, "rules": writers?.rules,

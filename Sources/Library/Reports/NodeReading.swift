@@ -20,6 +20,17 @@ package struct NodeReading: Sendable {
     if status.findingsTotal > 0 { findings = (try? await client.findings()) ?? [] }
   }
 
+  /// The reading as an audience may see it.
+  package func shown(to audience: Audience) -> NodeReading {
+    audience.seesDetails(isSecure: status.isSecure == true) ? self : summary
+  }
+
+  var summary: NodeReading {
+    var summary = NodeReading(status: status.summary(lastFinding: findings.last), checkpoints: checkpoints)
+    summary.findings = findings.map(\.summary)
+    return summary
+  }
+
   package var newestCheckpoint: UInt64? { checkpoints?.last?.number }
   package subscript(_ number: UInt64?) -> CheckpointHashes? { checkpoints?.first { $0.number == number } }
 

@@ -215,6 +215,7 @@ extension NodeStatus {
 
 extension NodeFinding {
   package var differenceLines: [String] {
+    guard areDetailsWithheld != true else { return [] }
     var lines = differences.map { difference in
       "order \(difference.order): \(Self.words(difference.here)) here, "
         + "\(Self.words(difference.rebuilt)) in the rebuilt book"
@@ -243,6 +244,7 @@ extension NodeFinding {
       "symbol": symbol, "side": side, "price": price, "orders": orders, "entry": entry, "fill": fill,
       "attempts": attempts, "differences": differences.map(\.json), "differences_total": differencesTotal,
       "text": text, "corrected_rows": rows, "corrected_rows_total": correctedRowsTotal,
+      "details_withheld": areDetailsWithheld == true,
     ])
   }
 }

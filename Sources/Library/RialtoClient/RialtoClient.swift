@@ -189,7 +189,7 @@ extension RialtoClient {
 // MARK: - Asking
 
 extension RialtoClient {
-  @inline(never) private func answer(to query: Query) async throws(ClientError) -> QueryAnswer {
+  @inline(never) func answer(to query: Query) async throws(ClientError) -> QueryAnswer {
     try await call { .query(query, $0) }
   }
 

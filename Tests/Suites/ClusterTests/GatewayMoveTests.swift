@@ -65,7 +65,7 @@ import Testing
       #expect(try await http.ask("DELETE", "order", target, as: Self.account)["status"] == "CANCELED")
       _ = try await gateway.health.readiness(for: .orders)
       #expect(try await [cluster.address("n1"), cluster.address("n2")].contains(gateway.usedNode))
-      let own = try await gateway.cluster.nodeStatus()
+      let own = try await gateway.cluster.briefStatus()
       #expect(own.name == "n3" && own.isWriter == false, "the status is still that of its own node")
 
       // Now a majority of writers needs n3.

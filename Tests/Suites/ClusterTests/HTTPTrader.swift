@@ -61,12 +61,18 @@ struct HTTPTrader: Sendable {
     return query
   }
 
-  /// As `ask`, for many slow requests at once: `URLSession` keeps a processor busy while it waits.
-  func askOnOwnConnection(_ request: String, _ query: String, as account: Int?) async throws -> Reply {
+  /// Sends a request, and leaves its answer to the caller.
+  func send(_ request: String, _ query: String, as account: Int?) throws -> RawConnection {
     let connection = try RawConnection(to: address)
     let key = account.map { "X-MBX-APIKEY: demo-\($0)\r\n" } ?? ""
     let head = "\(request)?\(Self.signed(query, by: account)) HTTP/1.1\r\nHost: \(address)\r\n\(key)"
     connection.send(Array("\(head)Connection: close\r\nContent-Length: 0\r\n\r\n".utf8))
+    return connection
+  }
+
+  /// As `ask`, for many slow requests at once: `URLSession` keeps a processor busy while it waits.
+  func askOnOwnConnection(_ request: String, _ query: String, as account: Int?) async throws -> Reply {
+    let connection = try send(request, query, as: account)
     var bytes: [UInt8] = []
     try await eventually("the answer to \(request)") { connection.bytesNow().map { bytes += $0 } == nil }
     let text = String(decoding: bytes, as: UTF8.self)

@@ -8,15 +8,16 @@ final class SocketTrader {
   typealias Message = [String: Any]
 
   private let connection: RawConnection
-  private let key: String
+  private let key: String?
   private var sent = 0
   private var unread: [UInt8] = []
   private var received: [Message] = []
 
-  init(_ address: Address, account: Int) async throws {
-    (connection, key) = (try RawConnection(to: address), "demo-\(account)")
+  /// - Parameter account: nil for a client without a key.
+  init(_ address: Address, account: Int?, path: String = "/ws-api/v3") async throws {
+    (connection, key) = (try RawConnection(to: address), account.map { "demo-\($0)" })
     let request =
-      "GET /ws-api/v3 HTTP/1.1\r\nHost: \(address)\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n"
+      "GET \(path) HTTP/1.1\r\nHost: \(address)\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n"
       + "Sec-WebSocket-Version: 13\r\nSec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\n\r\n"
     connection.send(Array(request.utf8))
     _ = try await connection.text(through: "\r\n\r\n")
@@ -41,9 +42,12 @@ final class SocketTrader {
 
   private func frame(_ method: String, _ query: String) -> [UInt8] {
     sent += 1
-    var pairs = "\(query)&apiKey=\(key)&recvWindow=60000&timestamp=\(nowMilliseconds())".split(separator: "&").sorted()
-    let signature = HMAC().code(of: [Array(pairs.joined(separator: "&").utf8)[...]], secret: Array(key.utf8))
-    pairs.append("signature=\(signature)")
+    let signer = key.map { "&apiKey=\($0)&recvWindow=60000&timestamp=\(nowMilliseconds())" } ?? ""
+    var pairs = (query + signer).split(separator: "&").sorted()
+    if let key {
+      let signature = HMAC().code(of: [Array(pairs.joined(separator: "&").utf8)[...]], secret: Array(key.utf8))
+      pairs.append("signature=\(signature)")
+    }
     let members = pairs.map { "\"" + $0.replacingOccurrences(of: "=", with: "\":\"") + "\"" }.joined(separator: ",")
     let text = Array(#"{"id":\#(sent),"method":"\#(method)","params":{\#(members)}}"#.utf8)
     // A text frame with a length of two bytes, and a mask of zeros.
@@ -51,7 +55,8 @@ final class SocketTrader {
     return head + text
   }
 
-  private func messages() throws -> [Message] {
+  /// All that has come so far.
+  func messages() throws -> [Message] {
     while let bytes = connection.bytesNow(), !bytes.isEmpty { unread += bytes }
     while unread.count >= 4 {
       let start = unread[1] == 126 ? 4 : 2

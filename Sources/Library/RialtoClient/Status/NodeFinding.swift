@@ -96,6 +96,9 @@ public struct NodeFinding: Codable, Equatable, Sendable {
   public var correctedRowsTotal: UInt64?
   /// A human-readable description of the whole finding.
   public var text: String
+  /// True if this is only a summary, because the cluster is secure and the client is no admin. The fields that describe
+  /// the book, the log and the corrected rows are then empty, except for their totals. Nil for a whole finding.
+  public var areDetailsWithheld: Bool?
 
   public init(number: UInt64, cause: String, state: String, noticedAt: UInt64, changedAt: UInt64, text: String) {
     self.number = number

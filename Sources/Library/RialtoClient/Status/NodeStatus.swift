@@ -283,7 +283,7 @@ extension NodeStatus {
     public var findingsOpen = 0
     /// How many findings there have been in total.
     public var findingsTotal: UInt64 = 0
-    /// The text of the last finding.
+    /// The text of the last finding. In a secure cluster, only an admin gets its details.
     public var lastFinding = ""
     public var fsyncP50Microseconds: UInt64 = 0
     public var fsyncP99Microseconds: UInt64 = 0

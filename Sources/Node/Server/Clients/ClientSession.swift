@@ -57,6 +57,7 @@ final class ClientSession {
   /// so, once for all ids of the item, and so does a node that forwards a query. Among this version's clients, only
   /// gateways reroute.
   var confirmsDenials: Bool { features.contains(.reroutes) || name == ClientSession.peerName }
+  var audience: Audience { confinement == nil && !mayPublishAnswers ? .admin : .anybody }
   /// The account whose quota in the node's queues this session uses. A key gains nothing by naming another account.
   var holder: AccountID { confinement ?? account }
 

@@ -53,8 +53,21 @@ final class StatusReporter: NodePart {
           (status.auditLag, status.queues.audit) = (1, 1)
         }
       }
+      if !showsDetails(to: call.session) {
+        let last = replica.findings.findings.last.map(FindingFormatter(replica, admission).report)
+        status = status.summary(lastFinding: last)
+      }
       call.answerIfFits(QueryAnswer.status(status))
     }
+  }
+
+  func sendFindings(_ call: ClientCall, _ admission: Admission) {
+    let findings = replica.findings.findings.map(FindingFormatter(replica, admission).report)
+    call.answerIfFits(QueryAnswer.findings(showsDetails(to: call.session) ? findings : findings.map(\.summary)))
+  }
+
+  private func showsDetails(to session: ClientSession) -> Bool {
+    session.audience.seesDetails(isSecure: configuration.isSecure)
   }
 
   var progress: NodeProgress {

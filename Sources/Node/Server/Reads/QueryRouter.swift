@@ -88,9 +88,7 @@ final class QueryRouter: NodePart {
       case .progress: call.answer(.record(statusReporter.progress.bytes))
       case .adminEntries(let before, let count):
         try exportReads.sendAdminEntries(before: before, count: count, call, admission)
-      case .findings:
-        let formatter = FindingFormatter(replica, admission)
-        call.answerIfFits(QueryAnswer.findings(replica.findings.findings.map(formatter.report)))
+      case .findings: statusReporter.sendFindings(call, admission)
       case .log(let origin, Query.endOfLog, _): call.answer(.log([], held: replica.heldSequence(of: origin)))
       case .log(let origin, let from, let through):
         let batches = try admission.batches(of: origin, from: from, through: through, for: call.session.features)

@@ -18,7 +18,7 @@ extension MatrixItems {
     return all + [.route("GET /rialto/v1/hash", "", as: nil)]
   }
 
-  private func parameters(of operation: Operation) -> [String] {
+  func parameters(of operation: Operation) -> [String] {
     let symbol = Self.symbol
     switch operation {
     case .exchangeInfo, .executionRules, .tradeFee, .accountStatus, .openOrders, .openLists, .allLists, .account,
