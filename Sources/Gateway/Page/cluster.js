@@ -175,7 +175,8 @@ function drawHistory() {
   const events = mergeRenewals(cluster.events);
   showList(byId("events"), newest(events), event => [event.at_ms, event.kind, event.member], event =>
     element("li", "", time(event.at_ms), element("span", "", eventSentences[event.kind]?.(event) ?? event.kind)));
-  showList(byId("findings"), newest(cluster.findings), finding => [finding.node, finding.number, finding.noticed_ms],
+  const findings = newest(cluster.findings).map(detailed);
+  showList(byId("findings"), findings, finding => [finding.node, finding.number, finding.noticed_ms],
     finding => element("li", "", time(finding.noticed_ms), element("span"), element("span")),
     (row, { node, state, text, details }) => {
       show(row.children[1], state, `badge ${findingTones[state] ?? "bad"}`);

@@ -2,7 +2,8 @@
 
 const changesShown = 50;
 
-const emptyOperator = () => ({ troubles: {}, isAdmin: false, refusal: "", subject: null, changes: [], keys: [] });
+const emptyOperator = () =>
+  ({ troubles: {}, isAdmin: false, refusal: "", subject: null, changes: [], keys: [], findings: [] });
 /** Replaced when the key changes. `subject` is the account that was looked up. */
 let operator = emptyOperator();
 
@@ -17,6 +18,7 @@ function showView() {
   for (const link of document.querySelectorAll("nav a")) link.ariaCurrent = link.hash === `#${view}` ? "page" : null;
   for (const slot of document.querySelectorAll(`[data-${view}-slot]`)) slot.append(byId(slot.dataset[`${view}Slot`]));
   drawNow(drawTransferForm, drawOperator, drawInstrumentForm);
+  drawFindings();
   refreshOperator();
 }
 
@@ -25,6 +27,7 @@ function resetOperator() {
   for (const note of byId("tasks").querySelectorAll(".note:not(#transfer-note)")) show(note, "");
   forgetNewKey();
   drawNow(drawOperator);
+  drawFindings();
   refreshOperator();
 }
 
@@ -49,11 +52,27 @@ async function refreshOperator(state = operator) {
   if (state === operator && !state.refusal && adminKey()) {
     const first = state.wasShown ? [] : [loadKeys(), isDemoKey() && lookUp(ownKey().name.slice("demo-".length))];
     state.wasShown = true;
-    await Promise.all([...first, refreshSubject(state)]);
+    await Promise.all([...first, refreshSubject(state), loadFindings(state)]);
   }
   state.isRefreshing = false;
   drawNow(drawOperator, drawTransferForm);
   if (state.isStale) refreshOperator();
+}
+
+/** The page's stream is not signed, so a secure cluster sends it only the summaries of findings. */
+async function loadFindings(state) {
+  if (!cluster?.findings.some(finding => detailed(finding).details_withheld)) return;
+  // The summaries stay until a later refresh succeeds.
+  state.findings = (await adminRequest("GET", "cluster").catch(() => state)).findings;
+  drawFindings();
+}
+
+/** A finding with its details, if the operator's view has loaded them. */
+const detailed = finding => isOperating() && operator.findings.find(whole =>
+  ["node", "number", "state", "changed_ms"].every(field => whole[field] === finding[field])) || finding;
+
+function drawFindings() {
+  if (cluster) drawNow(drawHistory, drawDamage);
 }
 
 function drawOperator() {

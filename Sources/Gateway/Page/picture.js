@@ -132,7 +132,7 @@ function drawMutex() {
 
 function drawDamage() {
   const create = () => element("div", "", element("h3", "bad"), element("p"), element("p"));
-  showList(byId("damage"), cluster.members.map(damageOf).filter(Boolean), ({ node }) => node, create,
+  showList(byId("damage"), cluster.members.map(damageOf).filter(Boolean).map(detailed), ({ node }) => node, create,
     ({ children: [title, finding, orders] }, { node, state, text, details }) => {
       show(title, `◆ Corruption at ${node}: ${state}`);
       show(finding, text);

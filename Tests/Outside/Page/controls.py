@@ -238,4 +238,28 @@ def manage_keys(screen: Screen, admin: dict[str, str]) -> None:
     expect(screen("#new-key-secret")).to_have_value("")
 
 
-SCENARIOS = [typing_wins, account_terms, steps_and_bands, phones, freeze, keys]
+def private_findings(screen: Screen) -> None:
+    """In a secure cluster only the operator's view shows the details of a finding."""
+    with Cluster(RIALTO) as cluster:
+        # Only a node of a local cluster can be corrupted.
+        cluster.up("--nodes", "1")
+        cluster.rialto("cluster", "down")
+        place = ["--data=rialto-cluster/n1", "--genesis=rialto-cluster/genesis.json", "--listen=127.0.0.1:0"]
+        node = cluster.start("n1", "node", *place, "--demo", "--secure", "--http=127.0.0.1:0")
+        cluster.default_key = "rialto-cluster/n1/key"
+        cluster.wait_for_members(["n1"])
+        admin = cluster.rialto("account", "add", "root", "--account", 0, "--scopes", "admin", "--json", at="n1")
+        cluster.rialto("funds", "deposit", "123456.78", "USD", "--account", 4711, "--id", "first", at="n1")
+        cluster.rialto("cluster", "corrupt", "n1", "--kind", "bitflip-balance")
+        other = Screen(screen.page.context.browser, http=node["http"])
+        expect(other("#findings")).to_contain_text("repaired; details need an admin key")
+        view(other, "Operator")
+        enter_key(other, json.loads(admin))
+        expect(other("#findings")).to_contain_text("free 123456.78 and locked 0 in the rebuilt book")
+        view(other, "Trade")
+        expect(other("body")).not_to_contain_text("rebuilt book")
+        other.expect_no_errors(allowed=REFUSED)
+        other.page.close()
+
+
+SCENARIOS = [typing_wins, account_terms, steps_and_bands, phones, freeze, keys, private_findings]
