@@ -428,6 +428,23 @@ def place_orders(cluster, http, account, placed, is_over):
         time.sleep(0.01)
 
 
+def meet_retention(cluster: MixedCluster, new: str, old: str) -> None:
+    """Released commands find a transfer that the book has forgotten, and read the entry that set the retention."""
+
+    def funds(program: str, line: str) -> dict:
+        return json.loads(cluster.using(program).rialto("funds", *line.split(), "--json", at="n1"))
+
+    entry = funds(old, "deposit 5 CHF --account 2 --id expiring")["entry"]
+    funds(new, "retention 1s --force")
+    wait_for("the book forgets", lambda: funds(new, "retention")["remembered"] == 0)
+    for line in ("history --account 2", "history --account 2 --id expiring"):
+        assert funds(old, line)["transfers"][0]["entry"] == entry
+    assert "expiring" in cluster.using(old).rialto("export", "transfers", at="n1")
+    assert "expiring" in cluster.using(old).rialto("log", cluster.address("n1"))
+    cluster.using(old).rialto("diff", cluster.address("n1"), cluster.address("n3"))
+    assert not funds(old, "deposit 5 CHF --account 2 --id expiring")["repeated"]
+
+
 def upgrade(cluster, new, old):
     """An old gateway and a new one take orders all the while. In the end every node has each order once.
 
@@ -511,6 +528,8 @@ def main(new, *released):
             if not is_secure:
                 meet_replacement(cluster, new, old, cluster.start_gateway(new, "replacing", ["n1"]))
             meet_budgets(cluster, new, old)
+            if newest_rules(cluster, old) >= 3:
+                meet_retention(cluster, new, old)
         with MixedCluster(old, is_secure) as cluster:
             trade_by_commands(cluster, new)
             trade_by_gateway(cluster, new)
