@@ -83,6 +83,7 @@ struct SimulateSummary: Sendable {
     let counts = JSONLine([
       "transfers": funds.transfers, "repeated_transfers": funds.repeats, "insufficient_funds": funds.uncovered,
       "funded_fills": funds.fills, "cancelled_after": funds.overdue, "ticks": funds.ticks,
+      "reused_transfer_ids": funds.reuses,
     ])
     line.add("funds", counts)
     if !hostile.isEmpty { line.add("hostile", Self.json(counts: hostile)) }
@@ -136,6 +137,7 @@ struct SimulateSummary: Sendable {
     if plan.first.profile.hasFunds {
       lines.append(
         "final: \(funds.transfers.counted("transfer")) and \(funds.repeats.counted("repeat")), "
+          + "\(funds.reuses.counted("expired id")) used again, "
           + "\(funds.fills.counted("funded fill")), \(funds.uncovered.counted("command")) short of funds, "
           + "\(funds.overdue.counted("order")) cancelled by a cancel-after, \(funds.ticks.counted("tick"))")
     }

@@ -60,6 +60,8 @@ package struct Clients {
   var renaming: RenamingTraders?
   /// Nil in a run without replacements.
   var replacing: ReplacingTraders?
+  /// Nil in a run without a retention of transfer ids.
+  var expiring: ExpiringTransfers?
   /// Nil in a run with the standard budget.
   var stopTraders: StopTraders?
   /// How often each command that is logged once has reached a node and was not refused. Looked up only.
@@ -172,12 +174,13 @@ package struct Clients {
   }
 
   /// The submissions of the protective and the renaming traders: about one each for three ordinary commands.
-  /// The replacing traders send half as many, and the stop traders keep their own pace.
+  /// The replacing traders send half as many, and the others keep their own pace.
   private mutating func addTraders(_ profile: SimulationProfile, client: Int, home: Int, _ now: UInt64) -> [Int] {
     var added: [Int] = []
     for _ in 0..<(profile.burstCommands + 2) / 3 {
       var requests = (protective?.next(nowMilliseconds: now) ?? []) + (renaming?.next() ?? [])
       requests += replacing?.next(nowMilliseconds: now) ?? []
+      requests += expiring?.next(nowMilliseconds: now) ?? []
       for request in requests + (stopTraders?.next(nowMilliseconds: now) ?? []) {
         let node = (home + request.node) % nodes
         added.append(add(request.commands, client: client, node: node, isRepeatable: request.isRepeatable))

@@ -144,6 +144,12 @@ package enum Defect: Sendable {
   case roundsExactFees
   /// Forgets the ids of transfers.
   case repeatsTransfers
+  /// Forgets a transfer one second before its retention ends.
+  case expiresEarly
+  /// Forgets a transfer three seconds after its retention has ended.
+  case expiresLate
+  /// Counts a jump of the clocks in full towards the age of a transfer.
+  case expiresAfterClockJump
   /// Frees a triggered stop's money until the stop enters.
   case freesTriggeredStops
   /// Takes a void order although its account's cancel-after has fired.
@@ -360,6 +366,9 @@ package enum Defect: Sendable {
     case .mintsFees: return [.fee: hook { (units: UInt128, _: Void) in units + 1 }]
     case .roundsExactFees: return [.feeRate: hook { (rate: FeeRate, _: Void) in rate.exact(false) }]
     case .repeatsTransfers: return [.transferID: no]
+    case .expiresEarly: return [.retention: hook { (seconds: UInt64, _: Void) in seconds &- 1 }]
+    case .expiresLate: return [.retention: hook { (seconds: UInt64, _: Void) in seconds + 3 }]
+    case .expiresAfterClockJump: return [.retentionGap: always(Never?.none)]
     case .freesTriggeredStops: return [.triggeredLock: no]
     case .outlivesCancelAfter: return [.deadline: no]
     case .keepsNoOwnNames: return [.ownName: no]

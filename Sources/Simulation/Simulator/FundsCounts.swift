@@ -7,6 +7,8 @@ package struct FundsCounts: Sendable {
   package var transfers = 0
   /// Transfers whose id was taken.
   package var repeats = 0
+  /// Transfers that took an id again after it had expired.
+  package var reuses = 0
   /// Orders, amends and transfers that were rejected or cut short for lack of money.
   package var uncovered = 0
   /// In funded instruments.
@@ -19,6 +21,7 @@ package struct FundsCounts: Sendable {
 
   package static func += (sum: inout Self, more: Self) {
     (sum.transfers, sum.repeats) = (sum.transfers + more.transfers, sum.repeats + more.repeats)
+    sum.reuses += more.reuses
     (sum.uncovered, sum.fills) = (sum.uncovered + more.uncovered, sum.fills + more.fills)
     (sum.overdue, sum.ticks) = (sum.overdue + more.overdue, sum.ticks + more.ticks)
   }
@@ -29,13 +32,15 @@ extension Simulation {
   package var fundsCounts: FundsCounts {
     var counts = FundsCounts()
     var funded: [Dot] = []
+    var ids = FinalTransferIDs()
     for item in history.entries {
+      _ = ids.follow(item)
       switch item.entry.command {
       case .instrument(let instrument)? where instrument.funding != nil: funded.append(item.dot)
       case .tick?: counts.ticks += 1
       case .transfer?:
         if item.rejection == nil { counts.transfers += 1 }
-        if item.rejection == .repeated || item.rejection == .duplicateID { counts.repeats += 1 }
+        if item.isRepeatedTransfer { counts.repeats += 1 }
       default: break
       }
       for event in item.countedEvents {
@@ -47,6 +52,7 @@ extension Simulation {
         }
       }
     }
+    counts.reuses = ids.reuses
     return counts
   }
 }

@@ -102,7 +102,7 @@ extension Simulation {
   }
 
   /// Sets all clocks together.
-  private func setClocks(aheadBy milliseconds: Int64) {
+  func setClocks(aheadBy milliseconds: Int64) {
     clocksOffsetMilliseconds += milliseconds
     for node in nodes { node.clock.offsetMilliseconds += milliseconds }
   }

@@ -88,6 +88,9 @@ package final class Simulation {
     if profile.hasProtection { clients.protective = ProtectiveTraders(seed: seed, accounts: profile.clients) }
     if profile.hasRenames { clients.renaming = RenamingTraders(seed: seed) }
     if profile.hasReplacements { clients.replacing = ReplacingTraders(seed: seed) }
+    if profile.hasRetention {
+      clients.expiring = ExpiringTransfers(seed: seed, accounts: profile.clients, nodes: profile.nodes)
+    }
     if profile.stepBudget != .standard {
       (stopQueues, clients.stopTraders) = (FinalQueues(), StopTraders(seed: seed, hasFunds: profile.hasFunds))
     }
@@ -151,11 +154,29 @@ package final class Simulation {
       schedule(.start(node: node.index), after: 1_000)
     }
     if !late.isEmpty { awaitAgreement("the last nodes came back") }
+    awaitForgetting()
     awaitDeadlines()
     check(nil) { $0.end(self) }
     for node in nodes {
       if let process = node.process { hash.mix(process.replica.bookHash()) }
     }
+  }
+
+  /// A node that remembers transfers, although its book has a retention and payouts are not locked.
+  var nodeWithTransfersToForget: SimulatedNode? {
+    nodes.first { node in
+      node.process?.replica.withBook { $0.retentionSeconds != 0 && !$0.arePayoutsLocked && $0.transferCount > 0 }
+        == true
+    }
+  }
+
+  /// Leaves the cluster idle until its ticks have made it forget all transfers, or should have.
+  private func awaitForgetting() {
+    guard violation == nil, profile.hasRetention, isEverybodyRunning, nodeWithTransfersToForget != nil else { return }
+    let (end, agreedAfter) = (now + Self.livenessMicrosecondsMax, agreedAfterMicroseconds)
+    while violation == nil, now < end, nodeWithTransfersToForget != nil { advance(until: now + 50_000) }
+    awaitAgreement("the last transfer expired")
+    agreedAfterMicroseconds = agreedAfter
   }
 
   /// Leaves the cluster idle until its cancel-afters have fired, or should have.
@@ -355,6 +376,7 @@ package final class Simulation {
       clients.protective?.saw(entry)
       clients.renaming?.saw(entry)
       clients.replacing?.saw(entry)
+      clients.expiring?.saw(entry)
       clients.stopTraders?.saw(entry)
       hostility?.saw(entry)
     }

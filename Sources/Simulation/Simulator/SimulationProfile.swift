@@ -190,6 +190,8 @@ package struct SimulationProfile: Hashable, Sendable {
   var hasRenames = false
   /// Clients also replace their orders, once the cluster has protocol version 6.
   package var hasReplacements = false
+  /// An operator sets a short retention of transfer ids, once the cluster has protocol version 6.
+  package var hasRetention = false
 
   // Limits of the nodes, small in some runs so that they are met
   package var retainedBatches = 512
@@ -433,7 +435,8 @@ package struct SimulationProfile: Hashable, Sendable {
   /// For a person, in a few lines.
   package var lines: [String] {
     let budget = stepBudget == .standard ? "" : ", \(stepsMax.counted("step")) an entry"
-    let extras = (hasReplacements ? " and replacements" : "") + (isHostile ? " and a hostile customer" : "")
+    var extras = (hasReplacements ? " and replacements" : "") + (hasRetention ? " and a retention" : "")
+    if isHostile { extras += " and a hostile customer" }
     return [
       nodes.counted("node") + (spares > 0 ? " and \(spares) that join" : "")
         + ", \(seconds) s, fanout \(fanout), \(clients.counted("client")), "

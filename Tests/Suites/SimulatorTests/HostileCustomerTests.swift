@@ -13,7 +13,7 @@ import Testing
   ) -> Simulation {
     var recipe = SimulationRecipe(seed: seed, name: name, nodes: 3, seconds: name == .calm && only != nil ? 3 : 5)
     (recipe.hasFunds, recipe.isHostile) = (true, true)
-    recipe.overrides[.rules] = UInt64(Rules.newest.rawValue)
+    recipe.overrides = [.rules: UInt64(Rules.newest.rawValue), .retention: 0]
     let simulation = Simulation(seed: seed, profile: recipe.profile, defect: defect, checkers: only.map { [$0] })
     simulation.run()
     return simulation

@@ -13,7 +13,7 @@ import Testing
     _ seed: UInt64, _ name: SimulationProfile.Name, defect: Defect? = nil, only: (any Checker)? = nil
   ) -> Simulation {
     var recipe = SimulationRecipe(seed: seed, name: name, nodes: 3, seconds: 4)
-    recipe.hasFunds = true
+    (recipe.hasFunds, recipe.overrides[.retention]) = (true, 0)
     return Simulation(seed: seed, profile: recipe.profile, defect: defect, checkers: only.map { [$0] })
   }
 

@@ -8,7 +8,8 @@ import Testing
 /// Runs with an operator. Every control blocks some command, and a single checker detects each injected defect.
 @Suite(.takesTurns) struct SimulatedControlsTests {
   private func run(_ seed: UInt64, defect: Defect? = nil, only: (any Checker)? = nil) -> Simulation {
-    let profile = SimulationRecipe(seed: seed, name: .controls, nodes: 3, seconds: 6).profile
+    var profile = SimulationRecipe(seed: seed, name: .controls, nodes: 3, seconds: 6).profile
+    profile.hasRetention = false
     let simulation = Simulation(seed: seed, profile: profile, defect: defect, checkers: only.map { [$0] })
     simulation.run()
     return simulation

@@ -13,8 +13,8 @@ import Testing
   ) -> Simulation {
     var recipe = SimulationRecipe(seed: seed, name: name, nodes: 3, seconds: seconds)
     recipe.hasFunds = true
-    // The seeds that show a rare defect were chosen under the standard budget.
-    if only != nil { recipe.overrides[.steps] = ProfileSetting.steps.allowed.upperBound }
+    // The seeds that show a rare defect were chosen under the standard budget, and without a retention.
+    if only != nil { recipe.overrides = [.steps: ProfileSetting.steps.allowed.upperBound, .retention: 0] }
     let simulation = Simulation(seed: seed, profile: recipe.profile, defect: defect, checkers: only.map { [$0] })
     simulation.run()
     return simulation

@@ -11,6 +11,7 @@ import Testing
 @Suite(.takesTurns) struct SimulatedProtectionTests {
   private func run(_ seed: UInt64, seconds: UInt64, defect: Defect? = nil, only: (any Checker)? = nil) -> Simulation {
     var profile = SimulationRecipe(seed: seed, name: .protection, nodes: 3, seconds: seconds).profile
+    profile.hasRetention = false
     // A checker that runs alone must not depend on the tracker of queues, which a defect may stop.
     if only != nil { (profile.stepsMax, profile.hasReplacements) = (SimulationProfile().stepsMax, false) }
     let simulation = Simulation(seed: seed, profile: profile, defect: defect, checkers: only.map { [$0] })

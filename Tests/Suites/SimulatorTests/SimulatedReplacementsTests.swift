@@ -12,7 +12,7 @@ import Testing
     _ seed: UInt64, _ name: SimulationProfile.Name, seconds: UInt64, defect: Defect? = nil, only: (any Checker)? = nil
   ) -> Simulation {
     var recipe = SimulationRecipe(seed: seed, name: name, nodes: 3, seconds: seconds)
-    recipe.hasFunds = true
+    (recipe.hasFunds, recipe.overrides[.retention]) = (true, 0)
     let simulation = Simulation(seed: seed, profile: recipe.profile, defect: defect, checkers: only.map { [$0] })
     simulation.run()
     return simulation

@@ -51,6 +51,7 @@ package struct SimulationRecipe: Hashable, Sendable {
       if seed % 14 == 0 { profile.stepsMax = Self.budgetsWithLongTurns[Int(seed / 14 % 2)] }
     }
     profile.hasReplacements = profile.hasFunds && Self.replacingProfiles.contains(name)
+    profile.hasRetention = profile.hasFunds && (profile.rules >= .version6 || profile.isUpgraded)
     if hasFunds, profile.isUpgraded, profile.rules == .budgets {
       // Protocol version 6 then inherits stalled stops.
       (profile.hasControls, profile.hasProtection) = (true, true)
@@ -154,6 +155,7 @@ package enum ProfileSetting: String, CaseIterable, Sendable {
   case `repeat`
   case chase
   case replacements
+  case retention
   case rules
   case steps
   case probation
@@ -180,6 +182,7 @@ package enum ProfileSetting: String, CaseIterable, Sendable {
     case .repeat: (\.repeatPerMille, 0...1_000, "‰")
     case .chase: (\.chasePerMille, 0...1_000, "‰")
     case .replacements: (\.hasReplacements.number, 0...1, "")
+    case .retention: (\.hasRetention.number, 0...1, "")
     case .rules: (\.rules.number, 1...UInt64(Rules.newest.rawValue), "")
     case .steps: (\.stepsMax.unsigned, 1...UInt64(StepBudget.standard.stepsMax), "")
     case .probation: (\.probationMicroseconds, 1_000...10_000_000, "µs")

@@ -6,7 +6,8 @@ import Primitives
 /// - The nodes' final balances equal those of the independent model `FinalAccounts`, and no free balance is ever
 ///   negative. So every exact fee is its rate times the amount received, rounded up to 10^-18, and no rebate exceeds
 ///   its fee.
-/// - Each transfer id takes effect at most once, and no transfer is logged more often than clients sent it.
+/// - Each transfer id takes effect at most once within its retention, and is free again after it (`FinalTransferIDs`).
+///   An idle cluster forgets transfers too. No transfer is logged more often than clients sent it.
 /// - A cancel-after fires at its deadline, even in an idle cluster. No void order of its account takes effect
 ///   afterwards.
 struct FundsChecker: Checker {
@@ -14,22 +15,17 @@ struct FundsChecker: Checker {
   /// By then an idle cluster without faults has fired a deadline.
   static let firingMilliseconds: UInt64 = 2_000
 
-  private struct TransferName: Hashable {
-    var owner: AccountID?
-    var id: TransferID
-  }
-
   private var accounts = FinalAccounts()
+  private var transferIDs = FinalTransferIDs()
   private var deadlines: [(account: AccountID, stamp: Stamp)] = []
-  /// Looked up only, like the next.
-  private var firstEntryByTransfer: [TransferName: Dot] = [:]
+  /// Looked up only.
   private var firedByAccount: [AccountID: Stamp] = [:]
   private var samples = 0
 
   // MARK: Final entries
 
   mutating func finalised(_ item: FinalEntry, _ node: SimulatedNode, _ world: Simulation) -> String? {
-    (follow(item) ?? repeatedTransfer(item) ?? revivedOrder(item, world)).map { "\(item.dot): \($0)" }
+    (follow(item) ?? transferIDs.follow(item) ?? revivedOrder(item, world)).map { "\(item.dot): \($0)" }
   }
 
   private mutating func follow(_ item: FinalEntry) -> String? {
@@ -56,17 +52,6 @@ struct FundsChecker: Checker {
       if after.milliseconds > 0 { deadlines.append((after.account, stamp)) }
     }
     return accounts.overdraft()
-  }
-
-  private mutating func repeatedTransfer(_ item: FinalEntry) -> String? {
-    guard case .transfer(let transfer)? = item.entry.command else { return nil }
-    let name = TransferName(owner: transfer.idOwner, id: transfer.id)
-    let isRepeat = item.rejection == .repeated || item.rejection == .duplicateID
-    guard let first = firstEntryByTransfer[name] else {
-      firstEntryByTransfer[name] = item.dot
-      return isRepeat ? "transfer \(transfer.id) is called a repeat, but its id is new" : nil
-    }
-    return isRepeat ? nil : "transfer \(transfer.id) was decided as \(first), and is decided again"
   }
 
   private func revivedOrder(_ item: FinalEntry, _ world: Simulation) -> String? {
@@ -116,6 +101,9 @@ struct FundsChecker: Checker {
     let now = world.wallMilliseconds
     if let late = deadlines.first(where: { $0.stamp.milliseconds + Self.firingMilliseconds <= now }) {
       return "the deadline of account \(late.account) passed \(now - late.stamp.milliseconds) ms ago, and has not fired"
+    }
+    if world.profile.hasRetention, transferIDs.forgets, let node = world.nodeWithTransfersToForget {
+      return "\(node.name) is idle, and has not forgotten its old transfers"
     }
     return commandOfNoClient(world)
   }

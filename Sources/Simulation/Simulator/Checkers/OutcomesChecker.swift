@@ -9,7 +9,7 @@ import Replica
 ///
 /// A void order, list or replacement must have the outcome of its first final resubmission. A void cancel must have
 /// the outcome of some final cancel of its account. A void command that was never resubmitted must be rejected as
-/// `sealed`, unless the book already knew its id.
+/// `sealed`, unless the book already knew its id, and cannot have forgotten it.
 struct OutcomesChecker: Checker {
   let name = "outcomes"
 
@@ -38,14 +38,15 @@ struct OutcomesChecker: Checker {
     }
   }
 
-  private var told: [(report: OrderReport, node: Int)] = []
+  /// With the newest timestamp in the node's book at that time.
+  private var told: [(report: OrderReport, node: Int, stamp: Stamp)] = []
   /// With the final entry that had its id when it was accepted. Looked up only, like all below.
   private var sentByDot: [Dot: (entry: Acknowledged, first: Acknowledged?)] = [:]
   private var endByDot: [Dot: Outcome] = [:]
   private var copies: [Dot: Dot] = [:]
   private var cancelEnds: [AccountID: Set<Outcome>] = [:]
   private var nameByDot: [Dot: Name] = [:]
-  /// The first entry that has taken effect under each id.
+  /// The first entry that has taken effect under each id; for a transfer id, the first one since it last expired.
   private var firsts: [Name: Acknowledged] = [:]
   /// The orders to which amends have given each id.
   private var renamedOrders: [Name: [Dot]] = [:]
@@ -68,7 +69,8 @@ struct OutcomesChecker: Checker {
 
   mutating func reported(_ reports: [OrderReport], _ node: SimulatedNode, _ world: Simulation) -> String? {
     guard !damagedMachines.contains(node.index) else { return nil }
-    for report in reports where report.isFinal && report.state.isTerminal { told.append((report, node.index)) }
+    let stamp = node.process?.replica.withBook { $0.newestKey.stamp } ?? .zero
+    for report in reports where report.isFinal && report.state.isTerminal { told.append((report, node.index, stamp)) }
     return nil
   }
 
@@ -101,6 +103,7 @@ struct OutcomesChecker: Checker {
       renamedOrders[name, default: []].append(order)
     }
     nameByDot[item.dot] = name
+    if case .transfer = command, !item.isRepeatedTransfer { firsts[name] = nil }
     // The order of a list has no answer yet. It is always resubmitted if void, so nothing below needs its id.
     if item.rejection == nil, !item.isPartOfList, firsts[name] == nil {
       firsts[name] = Acknowledged(dot: item.dot, stamp: item.entry.stamp, command: command)
@@ -109,16 +112,16 @@ struct OutcomesChecker: Checker {
   }
 
   mutating func end(_ world: Simulation) -> String? {
-    for (report, node) in told where !world.isForked(report.entry.origin) {
+    for (report, node, stamp) in told where !world.isForked(report.entry.origin) {
       let other = report.state == .rejected ? report.other : .none
       let outcome = Outcome(state: report.state, reason: report.reason, other: other)
-      guard let truth = contradiction(to: outcome, of: report.entry, world) else { continue }
+      guard let truth = contradiction(to: outcome, of: report.entry, at: stamp, world) else { continue }
       return "\(world.nodes[node].name) has reported \(report.entry) as \(outcome), final; \(truth)"
     }
     return nil
   }
 
-  private func contradiction(to outcome: Outcome, of dot: Dot, _ world: Simulation) -> String? {
+  private func contradiction(to outcome: Outcome, of dot: Dot, at stamp: Stamp, _ world: Simulation) -> String? {
     if let end = endByDot[copies[dot] ?? dot] { return end == outcome ? nil : "the book has \(end)" }
     guard let (entry, first) = sentByDot[dot] else { return "no node has accepted it" }
     // An order's date may be final before an entry takes it out of the book.
@@ -137,6 +140,8 @@ struct OutcomesChecker: Checker {
     }
     if outcome == .rejected(.sealed) {
       guard let first, first.stamp < entry.stamp, first.command == entry.command.canonical else { return nil }
+      let mayHaveExpired = stamp.second > first.stamp.second + ExpiringTransfers.secondsMin
+      if case .transfer = entry.command, world.profile.hasRetention, mayHaveExpired { return nil }
       return "it repeats \(first.dot)"
     }
     let isOfID = [.rejected(.repeated, outcome.other), .rejected(.duplicateID, outcome.other)].contains(outcome)
