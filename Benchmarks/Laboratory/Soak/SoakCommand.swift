@@ -12,12 +12,14 @@ extension BenchCommand {
       discussion: """
         Starts secure nodes and a separate gateway. Customers use every order type over the native protocol, HTTP and \
         FIX, and one account is hostile. An operator deposits, withdraws, freezes accounts, changes trading terms, \
-        rotates keys, backs up and exports. The nodes keep \(SoakServers.keepSeconds) s of history. Meanwhile the \
+        rotates keys, backs up and exports. The nodes keep \(SoakServers.keepSeconds) s of history, and \
+        remember transfer ids for \(SoakVenue.retentionSeconds) s once all of them are upgraded. Meanwhile the \
         nodes are killed, paused, partitioned in one or both directions, and replaced. Their disks fill up, stall, and \
         lose writes that were not fsynced. Customers keep querying the faulty node.
 
         The checker sees only the responses that the clients received. Nothing final may be lost, changed, duplicated \
-        or reported as not found. A stop that is moved must be neither lost nor doubled. Each account's own \
+        or reported as not found. A stop that is moved must be neither lost nor doubled. A transfer id may \
+        take effect again only after its retention. Each account's own \
         bookkeeping must equal its balances and its statements, and all exports must be equal.
 
         The seed chooses requests and faults, but real processes never repeat their timing. So a failed run keeps its \

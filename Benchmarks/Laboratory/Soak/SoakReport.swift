@@ -35,6 +35,8 @@ struct SoakReport: BenchReport, Sendable {
     counts["orders"] = checker.taken.values.reduce(0, +)
     counts["trades"] = Int(recorded.lastTrade)
     counts["transfers"] = recorded.history.transfers.count
+    counts["reused"] = recorded.history.reuses.values.reduce(0, +)
+    counts["transfer_lists"] = recorded.history.transferLists.count
     counts["statements"] = recorded.history.statements.count
   }
 
@@ -117,7 +119,9 @@ struct SoakReport: BenchReport, Sendable {
     for (key, label) in [
       ("requests", "requests"), ("refused", "refused or rejected"), ("resent", "sent again"),
       ("unknown", "left without an answer"), ("orders", "orders checked"), ("trades", "trades checked"),
-      ("transfers", "transfers checked"), ("statements", "statements checked"), ("rows", "exported rows compared"),
+      ("transfers", "transfers checked"), ("forgotten", "transfers forgotten"), ("reused", "expired ids used again"),
+      ("transfer_lists", "lists of transfers checked"), ("statements", "statements checked"),
+      ("rows", "exported rows compared"),
       ("answers_judged", "answers judged during faults"), ("answers_outdated", "of these, marked as out of date"),
       ("answers_refused", "queries refused during faults"), ("lost_bytes", "unsynced bytes lost"),
       ("torn_writes", "writes torn"),

@@ -62,6 +62,7 @@ struct SoakRun: Sendable {
       group.addTask { try await exports.finish() }
       group.addTask { try await auditor.takeBalances() }
     }
+    try await auditor.checkRetention()
     try await auditor.checkRemovedKeys()
     report.hasPruned = try await servers.askAsAdmin(servers.nodes[0]) {
       try await $0.briefStatus().historySinceMilliseconds ?? 0 > 0

@@ -13,6 +13,11 @@ final class SoakVenue: Sendable {
   static let house = AccountID(0)
   /// Whatever has to work must work within this time, at some node.
   static let patienceSeconds = 90
+  /// The retention of transfer ids. It is below `SoakServers.keepSeconds`, so statements can have forgotten transfers.
+  static let retentionSeconds: UInt64 = 25
+  /// An honest client sends a transfer again only within this time. The rest of the retention is for a request that a
+  /// faulty server holds up.
+  static let resendTime = Duration.seconds(11)
 
   let servers: SoakServers
   let market: SoakMarket

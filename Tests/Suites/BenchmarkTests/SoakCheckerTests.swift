@@ -112,6 +112,32 @@ struct SoakCheckerTests {
     try expect([.unasked, .balance]) { $0.transfers["d1"] = nil }
   }
 
+  /// The deposit d1 of 0.1 s is decided again at 9 s, and its account has the money twice.
+  private static func addReuse(retention: UInt64, to history: inout SoakHistory) throws {
+    history.retentionMilliseconds = retention
+    history.followed["transfers"]?.append("3,1970-01-01T00:00:09.000Z,d1,,1,BTC,5,done")
+    history.balances[1].free.add(try SoakMarket.units("5"), "BTC")
+  }
+
+  @Test func anIDPaysAgainOnlyAfterItsRetention() throws {
+    try expect([]) { try Self.addReuse(retention: 8_899, to: &$0) }
+    try expect([.doubled]) { try Self.addReuse(retention: 8_900, to: &$0) }
+    try expect([.doubled]) { $0.followed["transfers"]?.append("3,1970-01-01T00:00:09.000Z,d1,,1,BTC,5,rejected") }
+    try expect([.lost]) { $0.reuses["d1"] = 1 }
+  }
+
+  @Test func aListLacksOnlyTheNewestTransfers() throws {
+    let items = [100, 9_000].map { SoakHistory.TransferList.Item(id: "d1", milliseconds: $0, isDone: true) }
+    for (listed, isLast, isRight) in [
+      (0...1, true, true), (0...0, false, true), (0...0, true, false), (1...1, false, false),
+    ] {
+      try expect(isRight ? [] : [.changed]) {
+        try Self.addReuse(retention: 5_000, to: &$0)
+        $0.transferLists = [.init(account: 1, source: "n2", items: Array(items[listed]), isLast: isLast)]
+      }
+    }
+  }
+
   /// Account 1 has asked to move its stop s1 to s2, and to s3.
   /// - Parameter reasons: why each of those stops that took effect was cancelled.
   private static func addMoves(_ reasons: [String], isAtomic: Bool = true, to history: inout SoakHistory) {

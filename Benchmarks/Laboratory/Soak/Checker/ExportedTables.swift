@@ -3,11 +3,25 @@ import RialtoClient
 
 /// The rows that a soak exported continuously, converted to the form of the responses that customers receive.
 struct ExportedTables {
+  /// A transfer that took an id.
+  struct TransferRow {
+    var id: String
+    /// Payer, payee, asset and amount. The outside is empty.
+    var terms: [String]
+    var milliseconds: UInt64
+    var isDone: Bool
+
+    /// Whether the account has made it, or was paid by it.
+    func concerns(_ account: UInt64) -> Bool {
+      terms[0] == "\(account)" || terms[1] == "\(account)" && (isDone || terms[0].isEmpty)
+    }
+  }
+
   /// The orders that the book took.
   private(set) var orders: [(order: SoakHistory.ToldOrder, account: UInt64, base: String, side: Side)] = []
   private(set) var fills: [SoakHistory.FillID: (fill: SoakHistory.ToldFill, milliseconds: UInt64)] = [:]
-  /// The transfers that moved money.
-  private(set) var transfers: [(id: String, terms: [String], milliseconds: UInt64)] = []
+  private(set) var transfers: [TransferRow] = []
+  private(set) var transfersByID: [String: [TransferRow]] = [:]
   private(set) var changes: [String: Int] = [:]
   /// By account, the times of each freeze and of its end.
   private(set) var freezes: [UInt64: [(from: UInt64, until: UInt64)]] = [:]
@@ -22,10 +36,11 @@ struct ExportedTables {
     try Row.each(of: tables["orders"]) { if $0["status"] != "rejected" { try addOrder($0) } }
     try Row.each(of: tables["fills"]) { try addFill($0) }
     try Row.each(of: tables["transfers"]) { row in
-      guard row["status"] == "done" else { return }
       let terms = ["from_account", "to_account", "asset", "amount"].map { row[$0] }
-      transfers.append((row["id"], terms, try row.milliseconds()))
+      try transfers.append(
+        TransferRow(id: row["id"], terms: terms, milliseconds: row.milliseconds(), isDone: row["status"] == "done"))
     }
+    transfersByID = Dictionary(grouping: transfers, by: \.id)
     try Row.each(of: tables["admin"]) { if $0["status"] == "done" { try addChange($0) } }
   }
 

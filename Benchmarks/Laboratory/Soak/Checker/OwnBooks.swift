@@ -2,7 +2,8 @@ import RialtoClient
 
 /// Each account's own bookkeeping, computed from the fills and transfers that were reported to it.
 ///
-/// The export supplies only their times, and the outcome of transfers that never got a response.
+/// The export supplies only their times, the outcome of transfers that never got a response, and that of resends after
+/// an id has expired.
 struct OwnBooks {
   private static let feeAccount: UInt64 = 0
 
@@ -21,12 +22,12 @@ struct OwnBooks {
     for fill in history.fills.keys where seen.insert(fill.id).inserted {
       book(fill, at: tables.fills[fill.id]?.milliseconds ?? 0)
     }
-    let times = Dictionary(tables.transfers.map { ($0.id, $0.milliseconds) }) { first, _ in first }
-    for (id, sent) in history.transfers where sent.fate == .done || sent.fate == .unknown && times[id] != nil {
-      let (transfer, units) = (sent.transfer, Int128(sent.transfer.amount.units))
-      for case (let account?, let units) in [(transfer.from, -units), (transfer.to, units)] {
-        book(units, "\(transfer.asset)", to: account.value, for: id, at: times[id] ?? 0)
-      }
+    for (id, sent) in history.transfers {
+      let uses = tables.transfersByID[id, default: []]
+      var times = uses.dropFirst(sent.fate == .refused ? 1 : 0).filter(\.isDone).map(\.milliseconds)
+      if history.retentionMilliseconds == nil { times = Array(times.prefix(1)) }
+      if times.isEmpty, sent.fate == .done { times = [0] }
+      for time in times { book(sent.transfer, at: time) }
     }
     bookings = bookings.mapValues { $0.mapValues(Self.withBalances) }
   }
@@ -70,6 +71,13 @@ struct OwnBooks {
       }
     }
     return movements
+  }
+
+  private mutating func book(_ transfer: Transfer, at time: UInt64) {
+    let units = Int128(transfer.amount.units)
+    for case (let account?, let units) in [(transfer.from, -units), (transfer.to, units)] {
+      book(units, "\(transfer.asset)", to: account.value, for: "\(transfer.id)", at: time)
+    }
   }
 
   private mutating func book(_ fill: SoakHistory.ToldFill, at time: UInt64) {

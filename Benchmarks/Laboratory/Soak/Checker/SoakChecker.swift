@@ -21,7 +21,7 @@ struct SoakChecker {
     checkStopMoves()
     checkFills()
     checkStreams()
-    checkTransfers()
+    violations += TransferChecker(history, tables).violations
     let books = OwnBooks(history, tables)
     checkMoney(books)
     violations += FaultAnswerChecker(history, tables, books).violations
@@ -145,24 +145,6 @@ struct SoakChecker {
   }
 
   // MARK: Money
-
-  private mutating func checkTransfers() {
-    var booked: Set<String> = []
-    for (id, terms, _) in tables.transfers {
-      if !booked.insert(id).inserted { report(.doubled, "transfer \(id) is booked twice") }
-      guard let sent = history.transfers[id] else {
-        report(.unasked, "nobody has sent transfer \(id): \(terms)")
-        continue
-      }
-      let accounts = [sent.transfer.from, sent.transfer.to].map { $0?.description ?? "" }
-      if sent.fate == .refused || terms != accounts + ["\(sent.transfer.asset)", "\(sent.transfer.amount)"] {
-        report(.changed, "transfer \(id) of \(sent.transfer.amount) was \(sent.fate), and is booked as \(terms)")
-      }
-    }
-    for (id, sent) in history.transfers where sent.fate == .done && !booked.contains(id) {
-      report(.lost, "transfer \(id) was done, and is not exported")
-    }
-  }
 
   private mutating func checkMoney(_ books: OwnBooks) {
     for told in history.balances where told.free != books.sums(of: told.account, before: .max) {

@@ -78,6 +78,22 @@ struct SoakHistory: Sendable {
     var fate = Fate.unknown
   }
 
+  /// All pages of an account's list of transfers.
+  struct TransferList: Sendable {
+    struct Item: Equatable, Sendable {
+      var id: String
+      var milliseconds: UInt64
+      var isDone: Bool
+    }
+
+    var account: UInt64
+    var source: Source
+    /// Oldest first.
+    var items: [Item]
+    /// Whether it was requested after the last transfer.
+    var isLast = false
+  }
+
   /// A request to replace a stop that no other request names. Both are client order ids.
   struct StopMove: Sendable {
     var old: String
@@ -109,6 +125,11 @@ struct SoakHistory: Sendable {
   /// By client order id, and by transfer id. No two accounts use the same one.
   var sentOrders: [String: SentOrder] = [:]
   var transfers: [String: SentTransfer] = [:]
+  /// Nil until the operator asks for a retention of transfer ids.
+  var retentionMilliseconds: UInt64?
+  /// By transfer id, how often a resend after its retention was answered as a new transfer.
+  var reuses: [String: Int] = [:]
+  var transferLists: [TransferList] = []
   var stopMoves: [StopMove] = []
   var orders: [ToldOrder: Source] = [:]
   var fills: [ToldFill: Source] = [:]

@@ -93,8 +93,10 @@ actor SoakCustomer {
     let label = "\(kind.name) \(requestKind.rawValue)"
     let names = request.newOrders.map { " \($0.clientOrderID)" }.joined()
     var fate = SoakHistory.Fate.refused
-    for _ in 0..<Self.attemptsMax {
+    let (isPayment, resendEnd) = (requestKind == .payment, ContinuousClock.now + SoakVenue.resendTime)
+    attempts: for _ in 0..<Self.attemptsMax {
       guard let (connection, source) = try await connect() else { continue }
+      if isPayment, .now > resendEnd { break }
       let answer = try await attempt(label + names) { try await connection.send(request) }
       if let answer, answer != .done { venue.recorder.log("\(account) \(source): \(label)\(names): \(answer)") }
       // The refusal of a copy says nothing about an earlier one.
@@ -102,16 +104,15 @@ actor SoakCustomer {
       switch answer {
       case .unavailable: await disconnect()
       case nil where request.isRepeatable: venue.recorder.count("resent")
-      case .done where request.isRepeatable && random.chance(1, of: 150):
+      case .done where request.isRepeatable && random.chance(1, of: isPayment ? 3 : 150):
         // As if the answer had been lost.
         await disconnect()
         venue.recorder.count("resent")
-      case .done, .refused, nil:
-        record(request, label, fate)
-        return fate
+      case .done, .refused, nil: break attempts
       }
     }
     record(request, label, fate)
+    if case .pay(let transfer) = request, fate == .done { venue.told.take(transfer, resendEnd: resendEnd) }
     return fate
   }
 
@@ -121,9 +122,7 @@ actor SoakCustomer {
     if fate == .done { venue.recorder.noteEffect() }
     for order in request.newOrders { venue.record(order, label: label, fate) }
     if case .pay(let transfer) = request { venue.record(transfer, fate) }
-    guard fate == .done else { return }
-    if case .pay(let transfer) = request { venue.told.take(transfer) }
-    if case .move(let order, _, _, let name) = request { venue.told.take(newName: name, of: order) }
+    if case .move(let order, _, _, let name) = request, fate == .done { venue.told.take(newName: name, of: order) }
   }
 
   @discardableResult private func fetchFills() async throws -> Bool {

@@ -51,7 +51,8 @@ enum RequestKind: String, CaseIterable, Sendable {
     switch self {
     case .limit: 40
     case .cancel: 12
-    case .payment, .cancelAll, .cancelAfter: 1
+    case .payment: 2
+    case .cancelAll, .cancelAfter: 1
     // `SoakCustomer` draws it by itself.
     case .moveStop: 0
     default: 4

@@ -1,10 +1,14 @@
 import Measuring
 import RialtoClient
 
-/// Requests statements during a soak. At the end, it requests from each server all the state on which the servers must
-/// agree.
+/// Requests statements and lists of transfers during a soak. At the end, it requests from each server all the state on
+/// which the servers must agree.
 struct SoakAuditor: Sendable {
   private static let accounts = SoakVenue.customers + [SoakVenue.house]
+  /// A statement begins before the oldest remembered transfer, and well after the oldest history.
+  private static let statementSeconds = (SoakVenue.retentionSeconds + SoakServers.keepSeconds) / 2
+  /// Small, so that pages begin and end among both remembered and forgotten transfers.
+  private static let pageCount = 3
 
   let venue: SoakVenue
 
@@ -13,7 +17,9 @@ struct SoakAuditor: Sendable {
     while !venue.isOver {
       try await venue.rest(.seconds(2))
       guard venue.servers.isUpgraded else { continue }
-      try await takeStatement(of: random.one(of: Self.accounts), at: venue.servers.nodes.shuffled(using: &random))
+      let (account, nodes) = (random.one(of: Self.accounts), venue.servers.nodes.shuffled(using: &random))
+      try await takeStatement(of: account, at: nodes)
+      try await takeTransfers(of: account, at: nodes, isLast: false)
     }
   }
 
@@ -52,6 +58,7 @@ struct SoakAuditor: Sendable {
     for node in venue.servers.nodes {
       for account in Self.accounts {
         try await takeStatement(of: account, at: [node])
+        try await takeTransfers(of: account, at: [node], isLast: true)
         guard let funds = try await ask(account, "balances", at: [node], { try await $0.funds() }) else { continue }
         let free = Self.sums(funds.balances.map { ($0.asset, $0.free) })
         venue.recorder.record { $0.balances.append(.init(account: account.value, source: node.name, free: free)) }
@@ -62,6 +69,17 @@ struct SoakAuditor: Sendable {
     for server in venue.servers.all {
       for account in SoakVenue.customers { try await takeBalancesOverHTTP(of: account, at: server) }
     }
+  }
+
+  /// Counts the transfers that the book has forgotten, and checks that it keeps no old ones.
+  func checkRetention() async throws {
+    guard venue.recorder.read(\.history.retentionMilliseconds) != nil else { return }
+    let found = try await ask(SoakVenue.house, "the retention", at: venue.servers.nodes) {
+      try await $0.transferRetention()
+    }
+    venue.recorder.count("forgotten", Int(found?.forgotten ?? 0))
+    guard let oldest = found?.oldest, oldest.isLongExpired else { return }
+    venue.recorder.report(.service, "transfer \(oldest.transfer.id) is remembered long after its retention")
   }
 
   func checkRemovedKeys() async throws {
@@ -88,10 +106,35 @@ struct SoakAuditor: Sendable {
     }
   }
 
+  /// Lists all transfers of an account, and looks up the oldest one, which the book forgets first.
+  private func takeTransfers(of account: AccountID, at nodes: [SoakServer], isLast: Bool) async throws {
+    try await ask(account, "the transfers", at: nodes) { client in
+      var page = try await client.transfers(count: Self.pageCount)
+      var records = page.records
+      while let next = page.next {
+        page = try await client.transfers(before: next, count: max(Self.pageCount, records.count / 2))
+        records += page.records
+      }
+      let items = records.reversed().map {
+        SoakHistory.TransferList.Item(
+          id: "\($0.transfer.id)", milliseconds: $0.stamp.milliseconds, isDone: $0.rejectCause == nil)
+      }
+      let source = client.welcome.nodeName
+      venue.recorder.record {
+        $0.transferLists.append(.init(account: account.value, source: source, items: items, isLast: isLast))
+      }
+      guard let oldest = records.last else { return }
+      let found = try await client.transfer(id: oldest.transfer.id, owner: oldest.transfer.idOwner)
+      // If the id was used again, the lookup finds its newest use.
+      guard found?.transfer != oldest.transfer else { return }
+      venue.recorder.report(found == nil ? .denied : .changed, "\(source) lists \(oldest), and does not find it by id")
+    }
+  }
+
   private func takeStatement(of account: AccountID, at nodes: [SoakServer]) async throws {
     try await ask(account, "a statement", at: nodes) { client in
       let told = try await client.statement(
-        sinceMilliseconds: Timing.wallMilliseconds() - SoakServers.keepSeconds * 400)
+        sinceMilliseconds: Timing.wallMilliseconds() - Self.statementSeconds * 1_000)
       var statement = SoakHistory.Statement(
         account: account.value, source: client.welcome.nodeName,
         milliseconds: told.sinceMilliseconds..<told.untilMilliseconds,

@@ -21,6 +21,9 @@ struct SoakOperator: Sendable {
   private let venue: SoakVenue
   private var random: SeededGenerator
   private var lastTransfer = 0
+  private var hasRetention = false
+  /// The newest uses of the ids of the market maker's deposits, oldest first. The operator uses these ids again.
+  private var reusable: [TransferRecord] = []
   private var servers: SoakServers { venue.servers }
 
   init(_ venue: SoakVenue, random: SeededGenerator) { (self.venue, self.random) = (venue, random) }
@@ -41,6 +44,7 @@ struct SoakOperator: Sendable {
   mutating func run() async throws {
     while !venue.isOver {
       for chore in Chore.allCases.shuffled(using: &random) where !venue.isOver {
+        if servers.isUpgraded { try await hasRetention ? reuseExpiredID() : setRetention() }
         guard servers.isUpgraded || !chore.needsUpgrade else { continue }
         venue.recorder.log("operator: \(chore.rawValue)")
         try await run(chore, for: random.one(of: SoakVenue.traders))
@@ -48,6 +52,8 @@ struct SoakOperator: Sendable {
         try await venue.rest(.milliseconds(500))
       }
     }
+    // A short run ends with its last upgrade. Its closing checks should still meet forgotten transfers.
+    if servers.isUpgraded, !hasRetention { try await setRetention() }
   }
 
   private mutating func run(_ chore: Chore, for account: AccountID) async throws {
@@ -94,16 +100,45 @@ struct SoakOperator: Sendable {
   /// Sends each transfer twice, as after a lost answer.
   private mutating func book(_ transfer: Transfer) async throws {
     let key = venue.key(of: SoakVenue.house)
+    let (resendEnd, mayExpire) = (ContinuousClock.now + SoakVenue.resendTime, hasRetention)
     var fates: Set<SoakHistory.Fate> = []
     for _ in 0..<2 {
-      let outcome = try await insist(on: "transfer \(transfer.id)") { node in
-        try await node.ask(with: key) { try await $0.transfer(transfer) }
+      let outcome = try await insist(on: "transfer \(transfer.id)") { node -> TransferOutcome? in
+        try await node.ask(with: key) { mayExpire && .now > resendEnd ? nil : try await $0.transfer(transfer) }
       }
-      if let outcome, outcome.rejectCause == nil, fates.isEmpty { venue.told.take(transfer) }
-      if let outcome { fates.insert(outcome.rejectCause == nil ? .done : .refused) }
+      guard case let outcome?? = outcome else { continue }
+      if let record = outcome.record, outcome.rejectCause == nil, fates.isEmpty {
+        venue.told.take(transfer, resendEnd: resendEnd)
+        if transfer.account == SoakVenue.maker { reusable.append(record) }
+      }
+      fates.insert(outcome.rejectCause == nil ? .done : .refused)
     }
     if fates.count > 1 { venue.recorder.report(.changed, "transfer \(transfer.id) was both done and rejected") }
     venue.record(transfer, fates.first ?? .unknown)
+  }
+
+  private mutating func setRetention() async throws {
+    venue.recorder.record { $0.retentionMilliseconds = SoakVenue.retentionSeconds * 1_000 }
+    try await insist(on: "setting the retention") { [servers] in
+      try await servers.run(["funds", "retention", "\(SoakVenue.retentionSeconds)s", "--force"], at: $0)
+    }
+    venue.recorder.announce("transfer ids now expire after \(SoakVenue.retentionSeconds) s")
+    hasRetention = true
+  }
+
+  /// Deliberately sends a deposit again after its retention. It must move the money again.
+  private mutating func reuseExpiredID() async throws {
+    guard let first = reusable.first, first.isLongExpired else { return }
+    reusable.removeFirst()
+    let (key, id) = (venue.key(of: SoakVenue.house), "\(first.transfer.id)")
+    let outcome = try await insist(on: "the expired transfer \(id)") { node in
+      try await node.ask(with: key) { try await $0.transfer(first.transfer) }
+    }
+    guard let record = outcome?.record, record.stamp > first.stamp, record.rejectCause == nil else {
+      return venue.recorder.report(.service, "transfer \(id) moves no money after its retention")
+    }
+    reusable.append(record)
+    venue.recorder.record { $0.reuses[id, default: 0] += 1 }
   }
 
   private mutating func set(_ command: String, _ terms: String, undo: String) async throws {
@@ -158,4 +193,9 @@ struct SoakOperator: Sendable {
       venue.recorder.report(.lost, "the backup \(kept) of \(source): \(failure)")
     }
   }
+}
+
+extension TransferRecord {
+  /// Whether a cluster with the soak's retention has had some seconds to forget it.
+  var isLongExpired: Bool { stamp.milliseconds + (SoakVenue.retentionSeconds + 5) * 1_000 < Timing.wallMilliseconds() }
 }

@@ -17,7 +17,7 @@ final class ToldItems: Sendable {
   }
 
   private let orders = Mutex<[AccountID: [Sent]]>([:])
-  private let transfers = Mutex<[AccountID: [Transfer]]>([:])
+  private let transfers = Mutex<[AccountID: [(transfer: Transfer, resendEnd: ContinuousClock.Instant)]]>([:])
 
   func willSend(_ request: SoakRequest, of account: AccountID) {
     let new = request.newOrders.map { Sent(name: "\($0.clientOrderID)", order: $0, request: request) }
@@ -35,8 +35,11 @@ final class ToldItems: Sendable {
     change("\(order.clientOrderID)", of: order.account) { $0.names.append(.client(newName)) }
   }
 
-  func take(_ transfer: Transfer) {
-    transfers.withLock { $0[transfer.account] = ($0[transfer.account, default: []] + [transfer]).suffix(Self.countMax) }
+  /// - Parameter resendEnd: from then on the transfer is only looked up.
+  func take(_ transfer: Transfer, resendEnd: ContinuousClock.Instant) {
+    transfers.withLock {
+      $0[transfer.account] = ($0[transfer.account, default: []] + [(transfer, resendEnd)]).suffix(Self.countMax)
+    }
   }
 
   /// - Returns: nil if the account has no item for the randomly chosen query.
@@ -52,8 +55,9 @@ final class ToldItems: Sendable {
       let since = Timing.wallMilliseconds() - Self.fillsMilliseconds
       return .fills(random.one(of: market.listings), sinceMilliseconds: since)
     case 2:
-      guard let transfer = pick(transfers.withLock { $0[account] ?? [] }) else { return nil }
-      return transfer.idOwner != nil && random.chance(1, of: 5) ? .resend(.pay(transfer)) : .transfer(transfer)
+      guard let (transfer, resendEnd) = pick(transfers.withLock { $0[account] ?? [] }) else { return nil }
+      let resends = transfer.idOwner != nil && .now < resendEnd && random.chance(1, of: 2)
+      return resends ? .resend(.pay(transfer)) : .transfer(transfer)
     case 3, 4:
       guard let sent = pick(all.filter { !$0.listNames.isEmpty }), case .placeList(let list) = sent.request else {
         return nil
