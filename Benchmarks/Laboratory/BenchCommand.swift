@@ -9,6 +9,6 @@ struct BenchCommand: AsyncParsableCommand {
     subcommands: [
       All.self, Engine.self, Funds.self, Stops.self, Stages.self, ConvergeCommand.self, Scale.self, Detect.self,
       Sick.self, Join.self, Latency.self, Replicate.self, Growth.self, Crowded.self, Soak.self, HTTP.self, Diff.self,
-      Backups.self, EngineChild.self, ReplicateChild.self,
+      Backups.self, Retention.self, EngineChild.self, ReplicateChild.self,
     ])
 }

@@ -48,6 +48,10 @@ final class BenchChild: @unchecked Sendable {
     }
   }
 
+  /// The next part of its output; empty at the end.
+  /// - Precondition: no line was read.
+  func nextBytes() -> Data { output.fileHandleForReading.availableData }
+
   /// Makes a blocking call on a thread of its own. Cancelling the task ends the process.
   func waiting<Value: Sendable>(_ call: @escaping @Sendable (BenchChild) throws -> Value) async throws -> Value {
     try await withTaskCancellationHandler {

@@ -46,7 +46,7 @@ struct BenchFilesTests {
   func everyCommand() throws {
     for name in [
       "replicate", "latency", "stages", "detect", "sick", "join", "diff", "engine", "converge", "http", "growth",
-      "crowd", "soak", "scale",
+      "crowd", "soak", "scale", "retention",
     ] {
       #expect(throws: Never.self, "\(name)") {
         try BenchCommand.parseAsRoot([name, "--csv", "a.csv", "--svg", "a.svg"])

@@ -5,7 +5,7 @@ import Testing
 @testable import Experiments
 @testable import Laboratory
 
-@Suite("rialto bench growth and crowd", .takesTurns)
+@Suite("rialto bench growth, retention and crowd", .takesTurns)
 struct LongBenchTests {
   @Test("a small history has its costs and right answers at each size", .needsOptimisedCode)
   func growth() async throws {
@@ -21,6 +21,33 @@ struct LongBenchTests {
     }
     let questions = try #require(result["questions"] as? [[String: Any]])
     #expect(questions.compactMap { $0["answered"] as? Int } == Array(repeating: 2, count: 22))
+  }
+
+  @Test("forgotten transfers are whole after a join, a repair and a restore")
+  func retention() async throws {
+    let outcome = try await rialto(
+      "bench", "retention", "--transfers", "2000", "--accounts", "50", "--retention", "1", "--rate", "400", "--json")
+    try #require(outcome.code == 0, "\(outcome)")
+    let result = try outcome.json()
+    let points = try #require(result["points"] as? [[String: Any]])
+    #expect(points.compactMap { $0["transfers"] as? Int } == [250, 500, 1_000, 2_000])
+    #expect(points.last?["remembered"] as? Int ?? .max < 1_500 && points.last?["snapshot_bytes"] as? Int ?? 0 > 0)
+    let copies = try #require(result["copies"] as? [[String: Any]])
+    #expect(copies.compactMap { $0["rows"] as? Int } == Array(repeating: 2_000, count: 4))
+  }
+
+  @Test("a history that differs from the first node's, or lacks a transfer, fails the run")
+  func wrongCopies() {
+    let first = TransferHistory(rows: 10, exportHash: "a", movements: 4, statementsHash: "b")
+    func failures(_ second: TransferHistory, sent: Int = 10, movements: Int = 4) -> Int {
+      var report = RetentionBenchReport(transfers: sent, accounts: 2, retentionSeconds: 1, movements: movements)
+      report.copies = [first, second].map { .init(name: "node", microseconds: nil, history: $0) }
+      return report.failures.count
+    }
+    #expect(failures(first) == 0)
+    #expect(failures(first, sent: 11) == 2 && failures(first, movements: 5) == 2)
+    #expect(failures(TransferHistory(rows: 10, exportHash: "c", movements: 4, statementsHash: "b")) == 1)
+    #expect(failures(TransferHistory(rows: 10, exportHash: "a", movements: 4, statementsHash: "c")) == 1)
   }
 
   @Test("a full page may lack one trade, but no order", arguments: [(498, 0), (499, 1), (500, 2), (501, 0)])

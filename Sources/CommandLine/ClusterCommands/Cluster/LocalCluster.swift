@@ -51,8 +51,8 @@ package final class LocalCluster: Sendable {
     process?.wait()
   }
 
-  package func restart(_ name: String) async throws {
-    let process = try await directory.start(name, attached: true)
+  package func restart(_ name: String, further: [String] = []) async throws {
+    let process = try await directory.start(name, attached: true, further: further)
     processes.withLock { list in
       if let place = list.firstIndex(where: { $0.name == name }) { list[place].process = process }
     }
