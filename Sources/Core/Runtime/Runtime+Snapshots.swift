@@ -5,8 +5,11 @@ import Replica
 
 /// Snapshots: written between turns, served, and started from.
 extension Runtime {
-  /// Pieces that are written at once: half a megabyte, a few milliseconds.
-  private static var piecesAtOnce: Int { 4 }
+  /// Pieces that are written for each tick: half a megabyte, a few milliseconds.
+  private static var piecesPerTick: Int { 4 }
+  /// A disk that is busy with the history tables takes pieces only between two runs, which may be seconds apart. It then
+  /// gets the pieces of all the ticks that it has missed, up to 32 MiB.
+  private static var piecesAtOnceMax: Int { 256 }
   private static var compactionMicroseconds: UInt64 { 250_000 }
 
   /// Writes more of the pending snapshot, and drops entries that no restart needs.
@@ -23,10 +26,12 @@ extension Runtime {
   }
 
   private func writeSnapshot() {
-    guard let (snapshot, written) = snapshotUnderWay else { return }
-    let end = min(snapshot.pieces.count, written + Self.piecesAtOnce)
-    if written < end {
-      if host.disk.write(snapshot, pieces: written..<end) { snapshotUnderWay?.pieces = end }
+    guard let (snapshot, waiting) = snapshotUnderWay else { return }
+    let count = min(waiting.count + Self.piecesPerTick, Self.piecesAtOnceMax)
+    let due = (waiting.lowerBound..<snapshot.pieces.count).prefix(count)
+    if !due.isEmpty {
+      let isTaken = host.disk.write(snapshot, pieces: due)
+      snapshotUnderWay?.waiting = isTaken ? due.upperBound..<due.upperBound : due
       return
     }
     // The entries that the snapshot covers must be on disk first.

@@ -32,7 +32,8 @@ package final class Runtime<Machine: Host> {
   private var isInstalling = false
 
   // The log, besides new entries
-  var snapshotUnderWay: (snapshot: Snapshot, pieces: Int)?
+  /// `waiting` are the pieces that the disk has refused so far. It has taken all earlier ones.
+  var snapshotUnderWay: (snapshot: Snapshot, waiting: Range<Int>)?
   var lastCompactionMicroseconds: UInt64 = 0
   var reader: Machine.File.Reader?
   var scrub = ScrubPace()
@@ -141,7 +142,7 @@ package final class Runtime<Machine: Host> {
     case .refused(let session, let request, let count, let reason):
       host.refused(session, firstRequest: request, count: count, reason)
     case .report(let session, let reports, _): host.report(reports, to: session)
-    case .keepSnapshot(let snapshot): snapshotUnderWay = (snapshot, 0)
+    case .keepSnapshot(let snapshot): snapshotUnderWay = (snapshot, 0..<0)
     case .servePiece(let peer, let info, let offset): servePiece(of: info, at: offset, to: peer)
     case .install(let snapshot, let ends, let records): install(snapshot, ends: ends, records: records)
     case .dropSnapshots(let number): dropSnapshots(after: number)

@@ -5,6 +5,7 @@ import TestSupport
 import Testing
 
 @testable import Replica
+@testable import Runtime
 
 /// Slow work must not keep a node from ever storing a snapshot, and a node reports each snapshot that it drops.
 @Suite(.takesTurns) struct DroppedSnapshotTests {
@@ -52,6 +53,25 @@ import Testing
     cluster.run(milliseconds: 8_000)
     #expect(status(slow).inProgress == nil)
     #expect(slow.snapshots.last == cluster.nodes[0].snapshots.last, "a joining node needs the same one from a quorum")
+  }
+
+  /// While the history tables catch up, their thread takes pieces only between two long runs.
+  @Test func aBusyDiskGetsThePiecesOfTheTicksThatItMissed() throws {
+    let cluster = try VirtualCluster(nodes: 1, seed: 1)
+    let node = cluster.nodes[0]
+    let info = SnapshotInfo(number: 1, checkpointHash: .zero, entries: 0, byteCount: 0, hash: .zero)
+    let snapshot = Snapshot(info: info, bases: [], pieces: Array(repeating: [], count: 600))
+    var (offers, taken) = (0, [Range<Int>]())
+    node.disk.takesPieces = { pieces in
+      offers += 1
+      guard [1, 11, 200, 400, 401, 600].contains(offers) else { return false }
+      taken.append(pieces)
+      return true
+    }
+    node.runtime.snapshotUnderWay = (snapshot, 0..<0)
+    for _ in 0...600 { node.runtime.keepSnapshots() }
+    #expect(taken == [0..<4, 4..<44, 44..<300, 300..<556, 556..<560, 560..<600])
+    #expect(node.snapshots == [snapshot])
   }
 
   /// Each pass of the scrubber takes equally long. So if one ends just before the next snapshot is due, all may.

@@ -17,6 +17,7 @@ final class ListDisk: Disk {
   /// The snapshot that it was told to start from.
   var installed: (snapshot: Snapshot, records: [(key: String, value: [UInt8])])?
 
+  var takesPieces: (Range<Int>) -> Bool = { _ in true }
   /// Whether this snapshot is written by now.
   var hasWritten: (Snapshot) -> Bool = { _ in true }
 
@@ -115,7 +116,7 @@ final class ListDisk: Disk {
     return place < pieces.count ? pieces[place] : []
   }
 
-  func write(_ snapshot: Snapshot, pieces: Range<Int>) -> Bool { true }
+  func write(_ snapshot: Snapshot, pieces: Range<Int>) -> Bool { takesPieces(pieces) }
 
   func finish(_ snapshot: Snapshot) -> Bool {
     guard hasWritten(snapshot) else { return false }
