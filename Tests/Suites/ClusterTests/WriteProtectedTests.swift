@@ -15,6 +15,19 @@ import Testing
     return try await shell(#"exec \#(prefix) "$0" "$@""#, words)
   }
 
+  @Test func aCleanStopWritesTheNewestRows() async throws {
+    try await withCluster(1, salt: 68) { cluster in
+      try await cluster.start("n1")
+      let instrument = try await cluster.defineInstrument()
+      let client = try await cluster.connect("n1")
+      _ = try await client.accepted(.limit(instrument, .sell, 5, 1))
+      try await client.settled(.limit(instrument, .buy, 5, 1))
+      try await cluster.stop("n1")
+      let export = try await rialto("export", "fills", "--data", cluster.directory("n1"))
+      #expect(export.code == 0 && export.output.count { $0 == "\n" } == 1, "\(export)")
+    }
+  }
+
   @Test(.enabled(if: getuid() != 0 || access(setpriv, X_OK) == 0, "needs setpriv, or an unprivileged user"))
   func readersNeedNoFileBesideTheDatabase() async throws {
     try await withCluster(1, salt: 67) { cluster in

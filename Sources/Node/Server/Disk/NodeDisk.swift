@@ -88,20 +88,23 @@ final class NodeDisk {
   }
 
   /// Gives up on a commit that is stalled: nothing in it was acknowledged.
-  func close() {
+  /// - Parameter rest: final entries that the history tables may lack.
+  func close(writing rest: AuditBacklog? = nil) {
     // The loop may be gone when it ends.
     syncer.onLateEnd = {}
     _ = finishCommit(waiting: Int(SyncThread.stalledMilliseconds))
-    closeStores(waiting: syncer.isBusy ? 0 : Self.closeMilliseconds)
+    closeStores(waiting: syncer.isBusy ? 0 : Self.closeMilliseconds, writing: rest)
     syncer.thread.end()
   }
 
   /// On the sync thread, so that the directory stays locked until the last write to the journal has ended.
-  private func closeStores(waiting milliseconds: Int?) {
+  private func closeStores(waiting milliseconds: Int?, writing rest: AuditBacklog? = nil) {
     endReading()
     reader.close()
     heldSave = nil
-    let closing = syncer.thread.start { [thread, isIdle = !syncer.isBusy] in thread.end(hasAllCommits: isIdle) }
+    let closing = syncer.thread.start { [thread, isIdle = !syncer.isBusy] in
+      thread.end(hasAllCommits: isIdle, writing: rest)
+    }
     if syncer.thread.wait(for: closing, milliseconds: milliseconds) == true { return }
     logger.notice("the newest commits stay in the journal until the next start")
   }

@@ -212,7 +212,6 @@ extension NodeServer {
   }
 
   private func shutDown(_ reason: String?) {
-    // The tables may stay behind: the next start derives the missing rows from the log.
     driver.cancelTick()
     addresses.listeners.close()
     guard reason == nil else { return sayGoodbye(reason) }
@@ -246,11 +245,13 @@ extension NodeServer {
 
   /// - Returns: false if they were already closed.
   private func closeFiles() -> Bool {
+    // A clean stop writes the history that is in memory, so that readers of the directory find all of it.
+    let rest = phase == .stopping(nil) ? tables.backlog.prefix(through: runtime.storedFinal.key) : nil
     guard life.phase.endStop() else { return false }
     backups.end(.shuttingDown, "this node is stopping")
     reads.close()
     keys.close()
-    disk.close()
+    disk.close(writing: rest)
     (life.onStop, life.onReload, driver.callbacks) = ({ _ in }, { _ in }, .init())
     return true
   }

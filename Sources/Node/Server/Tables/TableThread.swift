@@ -129,9 +129,11 @@ final class TableThread: @unchecked Sendable {
   }
 
   /// Ends the thread and closes the store. If all commits can be filed at once, the journal ends as well.
-  /// - Parameter hasAllCommits: false if the journal may hold a commit that was not added.
+  /// - Parameters:
+  ///   - hasAllCommits: false if the journal may hold a commit that was not added.
+  ///   - rest: final entries for one last transaction.
   /// - Returns: whether the journal has ended.
-  func end(hasAllCommits: Bool) -> Bool {
+  func end(hasAllCommits: Bool, writing rest: AuditBacklog?) -> Bool {
     let hasEnded = try? borrow(filing: false) { store in
       condition.withLock {
         isEnding = true
@@ -140,6 +142,10 @@ final class TableThread: @unchecked Sendable {
       defer { store.close() }
       return try store.file.withoutWaiting { () throws(StoreError) -> Bool in
         guard hasAllCommits, try file(parts: Self.partsAtTheEnd) else { return false }
+        // If this fails, the next start derives the rows from the log.
+        if let rest, !rest.isBehind(store.reader.auditPosition) {
+          _ = try? writer.writeRun(of: rest, to: store, chainStarts: [])
+        }
         try store.log.endJournal()
         return true
       }
