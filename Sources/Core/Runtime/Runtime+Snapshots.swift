@@ -7,8 +7,8 @@ import Replica
 extension Runtime {
   /// Pieces that are written for each tick: half a megabyte, a few milliseconds.
   private static var piecesPerTick: Int { 4 }
-  /// A disk that is busy with the history tables takes pieces only between two runs, which may be seconds apart. It then
-  /// gets the pieces of all the ticks that it has missed, up to 32 MiB.
+  /// A disk that is busy with the history tables takes pieces only between two runs, which may be seconds apart. It
+  /// then gets the pieces of all the ticks that it has missed, up to 32 MiB.
   private static var piecesAtOnceMax: Int { 256 }
   private static var compactionMicroseconds: UInt64 { 250_000 }
 

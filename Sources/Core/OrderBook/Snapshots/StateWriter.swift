@@ -3,8 +3,8 @@ import Primitives
 /// Encodes an engine's state incrementally, while the engine applies further entries.
 ///
 /// At the start it holds the books and the small fields in encoded form, but notes only the extent of each large table.
-/// Order names never change, so the engine only has to retain them, and it shares the blocks of its transfers. For lists
-/// and balances, the engine saves the old values in `FormerValues`.
+/// Order names never change, so the engine only has to retain them, and it shares the blocks of its transfers. For
+/// lists and balances, the engine saves the old values in `FormerValues`.
 package struct StateWriter {
   /// A section of the output that has not been written yet.
   enum Stretch {

@@ -71,7 +71,7 @@ enum TransfersPart: StatePart {
   }
 
   /// If no transfer is forgotten, it also checks that the balances add up to deposits less withdrawals. Otherwise only
-  /// the book hash vouches for the supplies.
+  /// the book hash confirms the supplies.
   private static func readRecords(_ reader: inout ByteReader, into engine: inout MatchingEngine) throws(CodecError) {
     let countMax = Limits.transfersForWithdrawalsMax + engine.transfers.first - engine.transfers.end
     var supplies = [UInt128](repeating: 0, count: engine.ledger.assets.count)

@@ -4,7 +4,8 @@ import NIOCore
 import RialtoClient
 import Storage
 
-/// Fetches the admin entries or the transfers that this node's history tables lack from the other members, newest first.
+/// Fetches the admin entries or the transfers that this node's history tables lack from the other members, newest
+/// first.
 ///
 /// These rows are numbered and never pruned. So, unlike `HistoryFetcher`, this type ignores `--keep` and does not save
 /// its progress.

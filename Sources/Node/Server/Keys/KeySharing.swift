@@ -19,8 +19,8 @@ final class KeySharing: NodePart, @unchecked Sendable {
     keyExchange = driver.configuration.sharesKeys ? SharedKeyExchange(driver.configuration, access: access) : nil
   }
 
-  /// How many count against `SharedKeys.keysMax` now: the valid keys. Before protocol version 6, removed keys and limits
-  /// count too, because a member of an older release must be able to hold them all.
+  /// How many count against `SharedKeys.keysMax` now: the valid keys. Before protocol version 6, removed keys and
+  /// limits count too, because a member of an older release must be able to hold them all.
   var countAgainstLimit: Int { countsOnlyValidKeys ? access.policy.shared.validKeyCount : access.policy.shared.count }
 
   private var countsOnlyValidKeys: Bool { replica.viewValue.rules >= .version6 }

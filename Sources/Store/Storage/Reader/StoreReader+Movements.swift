@@ -1,8 +1,8 @@
 import OrderBook
 import Primitives
 
-/// A list of an account's successful transfers of one kind, or of its rejected ones. Each list has its own SQL index, so a flood of payments
-/// does not slow queries of another list.
+/// A list of an account's successful transfers of one kind, or of its rejected ones. Each list has its own SQL index,
+/// so a flood of payments does not slow queries of another list.
 package enum TransferList: String, CaseIterable, Sendable {
   case deposits, withdrawals
   case paymentsIn = "payments_in"
