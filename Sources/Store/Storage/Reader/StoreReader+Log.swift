@@ -94,7 +94,13 @@ extension StoreReader {
     let pieces = try database.rows("SELECT bytes FROM snapshot_pieces WHERE number = ? ORDER BY place", [info.number]) {
       $0.bytes(0)
     }
+    forgetPages(of: info)
     return Snapshot(info: info, bases: try bases(of: info), pieces: pieces)
+  }
+
+  /// Empties the page cache if a snapshot has filled much of it. Nobody reads those pages again.
+  func forgetPages(of info: SnapshotInfo) {
+    if info.byteCount >= Store.cacheKilobytes * 1_024 / 4 { forgetPages() }
   }
 
   /// One piece of a snapshot; empty if it is not here.
