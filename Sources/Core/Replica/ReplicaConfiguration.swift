@@ -15,6 +15,8 @@ public struct ReplicaConfiguration: Sendable {
   public var otherName: String?
   /// False for an observer, which follows and never asks to become a member.
   public var wantsMembership = true
+  /// The restore that founded this cluster, if one did.
+  package var restore: Restore?
   public var gossip = GossipConfiguration()
   public var writers = WriterConfiguration()
   /// With older rules the replica behaves like a program that knows no newer ones: for tests of upgrades.

@@ -145,9 +145,9 @@ package struct Oracle: Sendable {
     expire(at: stamp)
     fireDeadlines(at: stamp)
     applied[dot.origin] = dot.sequence
-    if command != nil {
+    if let command {
       advanceClock(to: stamp.second)
-      forgetOldTransfers()
+      if !command.isOfIncident { forgetOldTransfers() }
     }
     forgetOld()
     rejectStrays(before: command, dot, stamp)

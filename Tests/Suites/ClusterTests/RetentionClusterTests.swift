@@ -1,3 +1,4 @@
+import Foundation
 import Inspect
 import TestSupport
 import Testing
@@ -63,6 +64,28 @@ import Testing
       let all = try await allPages(client)
       #expect(all.count == Self.count + 1 && all.last == first)
       #expect(try await client.funds().balances == [Balance(1, usd, free: 301)])
+    }
+  }
+
+  @Test func aRestoredClusterKnowsTheIDsOfItsBackupUntilItIsReconciled() async throws {
+    try await withCluster(1) { cluster in
+      // The backup is an hour old.
+      try await cluster.start("n1", wallClock: { NodeConfiguration.systemMilliseconds() - 3_600_000 })
+      let (client, deposit) = (try await cluster.connect("n1"), Transfer(.deposit, 1, of: 1, id: "d0"))
+      try await client.done(.rememberTransfers(seconds: 1_800))
+      _ = try await client.outcome(of: deposit)
+      try await cluster.stop("n1")
+      let restored = cluster.directory("restored")
+      let restore = try await rialto("restore", cluster.directory("n1"), "--data", restored)
+      try #require(restore.code == 0, "\(restore)")
+      let node = try RialtoProcess(node: ["--data", restored, "--json"])
+      let address = try await node.address()
+      let again = try await RialtoClient.connect(to: address, account: AccountID(1))
+      try await eventually("the node is ready") { try await again.status().ready }
+      #expect(try await again.outcome(of: deposit).isRepeat)
+      #expect(try await rialto("funds", "reconcile", "--to", address.description).code == 0)
+      try await eventually("the id is forgotten") { try await again.transferRetention().forgotten == 1 }
+      node.signal(SIGTERM)
     }
   }
 

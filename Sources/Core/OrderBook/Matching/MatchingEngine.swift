@@ -209,7 +209,7 @@ public struct MatchingEngine: ~Copyable {
     let start = tape.end
     begin(dot, stamp, &tape)
     if command != nil { keepTime(stamp) }
-    if forgettingSecond <= second, command != nil, !progress.isEstimate {
+    if forgettingSecond <= second, let command, !command.isOfIncident, !progress.isEstimate {
       counting(asForeign: true) { $0.forgetOldTransfers() }
     }
     if !pendingEntries.isEmpty { dropStrayEntries(before: command, at: dot, &tape) }

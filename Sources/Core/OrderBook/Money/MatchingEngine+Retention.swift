@@ -16,6 +16,9 @@ extension MatchingEngine {
     transfers.first > 0 ? transfers[transfers.first - 1]?.stamp ?? lastKey.stamp : nil
   }
 
+  /// Whether the book has applied a command of a later second than this timestamp's.
+  package func hasCommand(afterSecondOf stamp: Stamp) -> Bool { second > stamp.second }
+
   /// Whether the hash and the snapshot have a section for the retention.
   var usesRetention: Bool { transfers.first > 0 || retention != TransferRetention() }
 

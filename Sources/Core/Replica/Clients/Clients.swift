@@ -88,6 +88,7 @@ extension Replica {
     guard !clock.isTooFarAhead(latest) else { return refuse(.stampAhead) }
     clock.merge(latest)
     announceTerm()
+    lockPayoutsAfterRestore()
     // Released clients cannot check the signature of a batch that has an entry of protocol version 4. Orders and amends
     // are too frequent to get a signature each.
     let standsAlone = count == 1 && submission.commands[0].needsShares && !submission.commands[0].isOrderOrAmend

@@ -43,9 +43,20 @@ extension Replica {
     guard !health.isStopped, let me, isDeadlineDue(me) || isQueueDue(me), own.open.isEmpty, isReady, views.mayVote,
       !views.isWedged, !views.isBehind, tentativeRoom > 0
     else { return }
+    lockPayoutsAfterRestore()
     let stamp = clock.proposal()
     _ = log(.tick, at: stamp)
     own.queuePace.noteTick(at: stamp)
+  }
+
+  /// Makes the payout lock the first command of a restored cluster with a retention. Any other command would let the
+  /// book forget the transfers that have aged since the backup, whose ids the reconciliation needs.
+  /// - Precondition: the node is a ready writer.
+  mutating func lockPayoutsAfterRestore() {
+    guard let restore = configuration.restore, orderedLog.engine.retentionSeconds != 0, own.open.isEmpty,
+      !orderedLog.engine.hasCommand(afterSecondOf: restore.floor)
+    else { return }
+    _ = log(.lockPayouts(restore.incident), at: clock.proposal())
   }
 
   /// Whether a deadline, a funded order's date or many other dates have passed, and no entry has come since.

@@ -21,9 +21,7 @@ final class KnownIncidents {
 
   init(_ configuration: NodeConfiguration) throws(StartError) {
     file = IncidentFile(in: configuration.dataDirectory)
-    restore = configuration.genesis.restores.last.map {
-      Incident(since: $0.completeThrough, evidence: $0.floor, through: $0.floor, survivor: nil)
-    }
+    restore = configuration.genesis.restores.last?.incident
     setBacks = try file.load()
   }
 

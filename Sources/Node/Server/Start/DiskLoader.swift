@@ -73,6 +73,7 @@ struct DiskLoader {
       cluster: configuration.genesis.logID, records: records, name: configuration.name,
       listenAddress: addresses.initial?.description ?? "", seeds: configuration.peers.map(\.description),
       bootMilliseconds: boot, seed: configuration.seed &+ boot)
+    settings.restore = configuration.genesis.restores.last
     settings.otherName = configuration.otherName
     settings.wantsMembership = configuration.wantsMembership
     settings.gossip = configuration.gossip
