@@ -67,6 +67,25 @@ import Testing
     }
   }
 
+  @Test func anAccountFindsItsOwnTransferAfterAnotherHasReusedTheID() async throws {
+    try await withCluster(1) { cluster in
+      try await cluster.start("n1")
+      let client = try await cluster.connect("n1")
+      try await forgetDeposits(client)
+      let own = try await client.transfer(id: oldest, owner: nil)
+      _ = try await client.outcome(of: Transfer(.deposit, 1, of: 2, id: "d0"))
+      try await cluster.stop("n1")
+      let store = try NodeFile(cluster.directory("n1"), genesis: cluster.genesis).store
+      func find(of account: UInt64?) throws -> TransferRecord? {
+        let target = ForgottenTransferSearch.Target.one(oldest, owner: nil, of: account.map { AccountID($0) })
+        let search = ForgottenTransferSearch(target: target, last: UInt64(Self.count + 1))
+        return try search.run(in: store, finalEntries: 0).page.records.first
+      }
+      #expect(try find(of: nil)?.transfer.account == AccountID(2))
+      #expect(try own != nil && find(of: 1) == own && find(of: 3) == nil)
+    }
+  }
+
   @Test func aRestoredClusterKnowsTheIDsOfItsBackupUntilItIsReconciled() async throws {
     try await withCluster(1) { cluster in
       // The backup is an hour old.

@@ -4,7 +4,8 @@ import Storage
 /// The part of a query for transfers that only the history tables can answer, because the book has forgotten them.
 struct ForgottenTransferSearch: Sendable {
   enum Target: Sendable {
-    case one(TransferID, owner: AccountID?)
+    /// With `of`, only a transfer that this account has made: another account may have used the id since.
+    case one(TransferID, owner: AccountID?, of: AccountID?)
     case page(AccountID, count: Int)
   }
 
@@ -32,8 +33,8 @@ struct ForgottenTransferSearch: Sendable {
     let floor = gap?.upperBound ?? 0
     guard floor < last else { return Finding(page: TransferPage(records: [], next: last), gap: gap) }
     switch target {
-    case .one(let id, let owner):
-      guard let row = try store.transfer(id, owner: owner, through: last), row.number > floor else {
+    case .one(let id, let owner, let account):
+      guard let row = try store.transfer(id, owner: owner, of: account, through: last), row.number > floor else {
         return Finding(gap: gap)
       }
       return Finding(page: TransferPage(records: [row.record], next: nil))
@@ -50,9 +51,14 @@ struct ForgottenTransferSearch: Sendable {
   /// Asks another member, which answers from its own tables.
   func ask(_ peer: RialtoClient) async throws -> TransferPage {
     switch target {
-    case .one(let id, let owner):
-      TransferPage(records: try await peer.transfer(id: id, owner: owner).map { [$0] } ?? [], next: nil)
-    case .page(let account, let count): try await peer.transfers(of: account, before: last, count: count)
+    case .one(let id, let owner, let account):
+      let record = try await peer.transfer(id: id, owner: owner)
+      // A member answers another member with the newest transfer of any account.
+      if let record, let account, record.transfer.account != account {
+        throw ClientError.requestRefused(.lacks(transfers: 1...last))
+      }
+      return TransferPage(records: record.map { [$0] } ?? [], next: nil)
+    case .page(let account, let count): return try await peer.transfers(of: account, before: last, count: count)
     }
   }
 }

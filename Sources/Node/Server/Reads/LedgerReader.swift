@@ -42,13 +42,19 @@ struct LedgerReader {
 
   /// The search that must complete an answer of the book; nil if no forgotten transfer can belong to the answer.
   func search(
-    completing question: MoneyQuestion, _ found: Result<MoneyAnswer, RequestRefusal>, _ book: borrowing MatchingEngine
+    completing question: MoneyQuestion, for account: AccountID?, _ found: Result<MoneyAnswer, RequestRefusal>,
+    _ book: borrowing MatchingEngine
   ) -> ForgottenTransferSearch? {
     let forgotten = UInt64(clamping: book.rememberedTransfers.lowerBound)
     guard forgotten > 0 else { return nil }
     switch (question, found) {
-    case (.transfer(let id, let owner), _) where book.transfer(id, owner: owner).map(isFinal) != true:
-      return ForgottenTransferSearch(target: .one(id, owner: owner), last: forgotten)
+    case (.transfer(let id, let owner), _):
+      // The ids of payments belong to their payer. Those of deposits and withdrawals are shared by all accounts.
+      let maker = owner == nil ? account : nil
+      let known = book.transfer(id, owner: owner).map {
+        isFinal($0) && maker ?? $0.transfer.account == $0.transfer.account
+      }
+      return known == true ? nil : ForgottenTransferSearch(target: .one(id, owner: owner, of: maker), last: forgotten)
     case (.transfers(let account, _, let count), .success(.transfers(let page))) where page.records.count < count:
       return page.next.map {
         ForgottenTransferSearch(target: .page(account, count: count - page.records.count), last: $0)

@@ -82,7 +82,9 @@ final class LedgerReads: NodePart {
     if case .usage = question { return lookAtLedger([(question, call)]) }
     let reader = ledgerReader(at: isFinal ? replica.finalThrough : replica.clockStamp, for: call.session)
     let found = replica.withBook { reader.answer(question, for: call.session.confinement, from: $0) }
-    guard let search = replica.withBook({ reader.search(completing: question, found, $0) }) else {
+    guard
+      let search = replica.withBook({ reader.search(completing: question, for: call.session.confinement, found, $0) })
+    else {
       return send(found, to: question, read, isFinal: isFinal)
     }
     forgotten.run(search, read) { [self] older in

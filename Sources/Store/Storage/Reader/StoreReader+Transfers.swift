@@ -35,16 +35,15 @@ extension StoreReader {
   }
 
   /// The newest row with this id, up to a number. An id may be used again once it is forgotten.
+  /// - Parameter account: nil for a row of any account.
   package func transfer(
-    _ id: TransferID, owner: AccountID?, through last: UInt64
-  ) throws(StoreError)
-    -> NumberedTransfer?
-  {
+    _ id: TransferID, owner: AccountID?, of account: AccountID? = nil, through last: UInt64
+  ) throws(StoreError) -> NumberedTransfer? {
     try numberedTransfers(
       """
-      INDEXED BY transfers_by_id WHERE id = ? AND \(StoreSchema.idOwnerSQL) IS ? AND number <= ?
-      ORDER BY number DESC LIMIT 1
-      """, [id, owner, Int64(clamping: last)]
+      INDEXED BY transfers_by_id WHERE id = ?1 AND \(StoreSchema.idOwnerSQL) IS ?2 AND number <= ?3
+      AND account = coalesce(?4, account) ORDER BY number DESC LIMIT 1
+      """, [id, owner, Int64(clamping: last), account]
     ).first
   }
 
