@@ -26,6 +26,7 @@ extension StoreLog {
       for info in reader.snapshots where !kept.contains(info) { try drop(info.number) }
     }
     reader.note(snapshots: kept)
+    reader.forgetPages(of: snapshot.info)
   }
 
   /// The log's part of `Store.install`.
