@@ -158,6 +158,9 @@ extension NodeStatus {
       Row(
         "history_wanted", history.wantsHistory, gauge: "rialto_history_wanted",
         "Whether the node asks other members for history that it lacks."),
+      Row(
+        "missing_transfers", history.missingTransfers, gauge: "rialto_missing_transfers",
+        "Forgotten transfers that the node's history lacks."),
     ]
   }
 

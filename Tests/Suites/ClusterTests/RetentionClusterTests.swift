@@ -147,6 +147,7 @@ import Testing
       joined = try await cluster.connect("n2")
       let error = await #expect(throws: ClientError.self) { try await joined.transfer(id: oldest, owner: nil) }
       #expect("\(error as Any)".contains("forgotten transfers 1 to 256"))
+      #expect(try await run("n2", "status").output.contains("lacks 256 forgotten transfers"))
       let short = try await joined.transfers(count: 100)
       #expect(short == TransferPage(records: Array(all[..<44]), next: 256))
       #expect(try await refusalCode { _ = try await joined.transfers(before: short.next) } == .notReady)

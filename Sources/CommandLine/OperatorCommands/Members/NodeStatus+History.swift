@@ -3,6 +3,12 @@ import Inspect
 import RialtoClient
 
 extension NodeStatus {
+  var missingTransfersRemark: String? {
+    guard let count = history.missingTransfers, count > 0 else { return nil }
+    return "the history of \(identity.name) lacks \(count.counted("forgotten transfer")); it fetches them from any "
+      + "member that has them"
+  }
+
   /// Since when the node has history; nil if it has all.
   var historyRemark: String? {
     guard let since = history.historySinceMilliseconds, since > 0 else { return nil }

@@ -159,7 +159,11 @@ private struct Survey {
       return faults + exposure + payoutLock + survivors.prefix(1).map { "\($0.name): \($0.notReadyReason ?? "")" }
     }
     return [writers?.line].compactMap(\.self) + faults + lateTables + exposure + formerMembers + problems
-      + restoreAdvice + found.compactMap(\.status.historyRemark) + shortMemory + feeAdvice
+      + restoreAdvice + missingHistory + shortMemory + feeAdvice
+  }
+
+  private var missingHistory: [String] {
+    found.compactMap(\.status.historyRemark) + found.compactMap(\.status.missingTransfersRemark)
   }
 
   private var feeAdvice: [String] {

@@ -167,6 +167,8 @@ extension NodeStatus {
     public var keepMilliseconds: UInt64?
     /// Whether the node is missing history that it should retain, and is requesting it from the other members.
     public var wantsHistory: Bool?
+    /// How many forgotten transfers the node's history lacks. Nil from an earlier version.
+    package var missingTransfers: UInt64?
     /// When the newest backup from this node began, in milliseconds since 1970; 0 if there is none. Nil from an earlier
     /// version.
     public var lastBackupMilliseconds: UInt64?

@@ -71,6 +71,7 @@ final class HistoryKeeper: NodePart {
 
   func addHistory(to status: inout NodeStatus, _ admission: Admission) {
     status.history.keepMilliseconds = configuration.keepMilliseconds
+    status.history.missingTransfers = try? admission.file.missingTransferCount()
     guard let start = try? admission.file.historyStart() else { return }
     status.history.historySinceMilliseconds = start.mark.stamp.milliseconds
     status.history.wantsHistory = start.lacksRows(since: wantedSince)

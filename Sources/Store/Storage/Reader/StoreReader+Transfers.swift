@@ -81,11 +81,15 @@ extension StoreReader {
     return try transfers(from: gap.upperBound &+ 1, count: 1).first?.record.stamp ?? auditPosition.stamp
   }
 
+  /// Any file may be asked.
+  package func missingTransferCount() throws(StoreError) -> UInt64 {
+    try transferGaps().reduce(0) { $0 &+ ($1.upperBound - $1.lowerBound) &+ 1 }
+  }
+
   /// A sentence for an operator; nil if the table lacks no transfer. Any file may be asked.
   package func lackOfTransfers() throws(StoreError) -> String? {
-    let gaps = try transferGaps()
-    guard let newest = gaps.first else { return nil }
-    let count = gaps.reduce(UInt64(0)) { $0 &+ ($1.upperBound - $1.lowerBound) &+ 1 }
+    guard let newest = try transferGaps().first else { return nil }
+    let count = try missingTransferCount()
     return "the history lacks \(count.counted("forgotten transfer")), up to number \(newest.upperBound.grouped); "
       + "a running node fetches them from any member that has them"
   }
