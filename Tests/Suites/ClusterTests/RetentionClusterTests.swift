@@ -5,6 +5,7 @@ import Testing
 
 @testable import RialtoClient
 @testable import Server
+@testable import Storage
 
 /// Real nodes forget transfers, and still answer for them.
 @Suite(.takesTurns, .endsIfItHangs) struct RetentionClusterTests {
@@ -161,6 +162,13 @@ import Testing
         let report = try Verification.run(NodeFile(cluster.directory(name), genesis: cluster.genesis))
         #expect(report.isSound && !report.notes.contains { $0.contains("lacks") }, "\(report.damages)")
       }
+      try SQLiteConnection(cluster.directory("n2") + "/node.sqlite").execute(
+        "UPDATE transfers SET account = 2 WHERE number = 7")
+      let damaged = try Verification.run(NodeFile(cluster.directory("n2"), genesis: cluster.genesis))
+      #expect(damaged.damages.map(\.kind) == [.forgottenTransfers])
+      let restore = try await rialto("restore", cluster.directory("n2"), "--data", cluster.directory("restored"))
+      #expect(
+        restore.code == 0 && (restore.output + restore.errors).contains("do not give the book's hash"), "\(restore)")
     }
   }
 }

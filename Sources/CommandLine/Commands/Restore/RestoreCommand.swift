@@ -97,13 +97,18 @@ struct RestoreCommand: ParsableCommand, ReviewsOptions {
   }
 
   /// Leaves a sound file in `work`. Nobody could join a node whose log has a hole, so `--unverified` drops that part.
-  /// - Returns: a warning if it did.
+  /// - Returns: a warning if it did, or if forgotten transfers are damaged.
   private func verify(_ work: String, _ genesis: Genesis) throws -> String? {
     var options = Verification.Options()
     options.threads = ProcessInfo.processInfo.activeProcessorCount
     let file = try NodeFile(work, genesis: genesis)
     defer { file.store.close() }
-    guard let damage = try Verification.runShowingProgress(file, options).damages.first else { return nil }
+    // A wrong row of the history must not keep the money from being restored.
+    func isFatal(_ damage: Damage) -> Bool { damage.kind != .forgottenTransfers }
+    let damages = try Verification.runShowingProgress(file, options).damages
+    guard let damage = damages.first(where: isFatal) else {
+      return damages.first.map { "warning: \(source) is damaged: \($0.text)" }
+    }
     func refusal(_ text: String, _ more: String = "") -> any Error {
       ExitCode.notGood(
         "\(source) is damaged, and nothing is restored: \(text)",
@@ -116,7 +121,7 @@ struct RestoreCommand: ParsableCommand, ReviewsOptions {
     let time = EntryText.time(snapshot.lastStamp)
     let rest = try NodeFile(work, genesis: genesis)
     defer { rest.store.close() }
-    if let later = try Verification.runShowingProgress(rest, options).damages.first {
+    if let later = try Verification.runShowingProgress(rest, options).damages.first(where: isFatal) {
       throw refusal("\(later.text); its newest sound snapshot, of \(time), does not cover that")
     }
     return "warning: \(source) is damaged: \(damage.text). The log before its snapshot of \(time) is left out; the "

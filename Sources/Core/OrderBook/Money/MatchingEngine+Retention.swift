@@ -119,6 +119,22 @@ extension MatchingEngine {
     return milliseconds <= Stamp(.max).milliseconds ? Stamp(milliseconds: milliseconds) : nil
   }
 
+  /// Whether the history has the forgotten transfers that no snapshot holds any more. The book's hash still covers
+  /// them.
+  /// - Parameter records: this many transfers, from this number on; the first has the number 0.
+  package func matchesForgottenTransfers(
+    _ records: (_ first: Int, _ count: Int) throws -> [TransferRecord]
+  ) rethrows -> Bool {
+    let (blocks, sha) = (TransferLog.savedStart(first: transfers.first) / TransferLog.blockRecords, SHA256())
+    var chain = Hash256.zero
+    for block in 0..<blocks {
+      var bytes = ByteWriter()
+      for record in try records(block * TransferLog.blockRecords, TransferLog.blockRecords) { record.write(to: &bytes) }
+      chain = bytes.bytes.withUnsafeBytes { TransferLog.link($0, after: chain, sha) }
+    }
+    return chain == transfers.chain(before: blocks, sha)
+  }
+
   /// Whether the book has forgotten a reconciliation with this id.
   package func hasForgotten(reconciliation id: TransferID) -> Bool { retention.reconciliations.contains(id) }
 }

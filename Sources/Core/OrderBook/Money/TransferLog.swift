@@ -263,13 +263,20 @@ struct TransferLog: ~Copyable {
   }
 
   private func link(_ block: Int, after previous: Hash256, below bound: Int = .max, _ sha: SHA256) -> Hash256 {
+    guard let number = numbers(of: block).clamped(to: 0..<bound).last else {
+      return Self.link(UnsafeRawBufferPointer(start: nil, count: 0), after: previous, sha)
+    }
+    let (index, bytes) = position(of: number)
+    return blocks[index].bytes.withUnsafeBytes {
+      Self.link(UnsafeRawBufferPointer(rebasing: $0[..<bytes.upperBound]), after: previous, sha)
+    }
+  }
+
+  static func link(_ records: UnsafeRawBufferPointer, after previous: Hash256, _ sha: SHA256) -> Hash256 {
     sha.begin()
     sha.update([HashTag.transfers])
     sha.update(previous)
-    if let number = numbers(of: block).clamped(to: 0..<bound).last {
-      let (index, bytes) = position(of: number)
-      blocks[index].bytes.withUnsafeBytes { sha.update(UnsafeRawBufferPointer(rebasing: $0[..<bytes.upperBound])) }
-    }
+    if !records.isEmpty { sha.update(records) }
     return sha.finish()
   }
 }

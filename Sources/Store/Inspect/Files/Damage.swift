@@ -33,6 +33,8 @@ public struct Damage: Hashable, Sendable {
     case snapshot = "snapshot"
     case derivedRow = "derived row"
     case derivedCounts = "derived counts"
+    /// Rows of the history differ from the transfers that the book has forgotten. The file cannot derive them again.
+    case forgottenTransfers = "forgotten transfers"
     /// The log itself leads to a ledger that does not add up: a fault of the program.
     case ledger = "ledger"
   }

@@ -145,6 +145,7 @@ public struct Verification {
     // An intact log derives all of the history tables, so a row with a timestamp past their position is an error too.
     let through = soundThrough == nil ? Stamp(UInt64(Int64.max)) : min(final, position.stamp)
     try compareTables(derived, isWhole: soundThrough == nil, through: through, position)
+    try checkForgottenTransfers(&replay)
   }
 
   /// The oldest intact snapshot that covers the compacted part of the log; nil if nothing is compacted. Reports
@@ -203,6 +204,22 @@ public struct Verification {
       let difference = LedgerCheck.firstDifference(replay.withBook { $0.allBalances }, try derived.balances())
     else { return }
     report.add(Damage(kind: .ledger, text: "by its transfers, fills and orders, " + LedgerCheck.describe(difference)))
+  }
+
+  /// The replay cannot derive the rows from before its snapshot. A history that lacks rows is not checked.
+  private mutating func checkForgottenTransfers(_ replay: inout HistoryReplay) throws {
+    let (store, forgotten) = (file.store, replay.withBook { $0.rememberedTransfers.lowerBound })
+    guard forgotten > 0, try store.transferGaps().isEmpty, try store.newestTransferNumber() >= forgotten else { return }
+    let isSame = replay.withBook { book in
+      try? book.matchesForgottenTransfers { try store.transfers(from: UInt64($0 + 1), count: $1).map(\.record) }
+    }
+    guard isSame != true else { return }
+    report.add(
+      Damage(
+        kind: .forgottenTransfers, table: "transfers",
+        text:
+          "the history's first \(forgotten.counted("transfer")) do not give the book's hash; balances are not affected")
+    )
   }
 
   // MARK: Tables
