@@ -242,4 +242,6 @@ def book_hash(state: SavedBook) -> bytes:
         out += bytes([23]) + state.budget_data
     if state.rules_6_since:
         out += bytes([28]) + varint(state.rules_6_since)
+    if state.retention:
+        out += bytes([29]) + state.retention_data
     return digest(11, out)

@@ -257,6 +257,8 @@ def read_account_change(reader: Reader, state: State, flags: int) -> str:
 def read_kind_13(reader: Reader, state: State, flags: int) -> str:
     if not flags:
         return f"remember-ids max={reader.varint('ids at most')}"
+    if flags == 3:
+        return f"remember-transfers {reader.varint('retention')}"
     since, evidence, through = (reader.varint("stamp") for _ in range(3))
     survivor = reader.varint("origin", high=65_535) if reader.varint("presence flag", high=1) else "none"
     if not since <= evidence <= through:
@@ -475,7 +477,7 @@ def read_payload(reader, state):
         if state.in_batch:
             raise Refused("invalid", "protection")
         return read_replacement(reader)
-    if head >> 4 not in PAYLOADS or (head >> 4 >= 12 and head & 15 and head not in (0xC1, 0xC2, 0xD1, 0xD2)):
+    if head >> 4 not in PAYLOADS or (head >> 4 >= 12 and head & 15 and head not in (0xC1, 0xC2, 0xD1, 0xD2, 0xD3)):
         raise Refused("unknown", f"kind {head >> 4}")
     read, flags = PAYLOADS[head >> 4]
     if head & 15 & ~flags:

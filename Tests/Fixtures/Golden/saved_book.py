@@ -210,6 +210,13 @@ class SavedBook:
         self.lists = [read_records(reader, which, rules_5) for which in LISTS]
         self.lost_before = reader.number()
         self.assets = dict(reader.each(lambda: read_asset(reader))) if has_ledger else {}
+        start = reader.at
+        forgotten, self.retention = reader.pair() if self.rules >= 6 else (0, 0)
+        if self.rules >= 6:
+            reader.each(reader.pair)
+            if forgotten or reader.number():
+                raise decode.Refused("unknown", "a book that has forgotten transfers")
+        self.retention_data = reader.since(start)
         self.transfers = reader.each(lambda: Transfer(reader)) if has_ledger else []
         self.deadlines = reader.each(lambda: (reader.number(), reader.number(), reader.pair())) if has_ledger else []
         sides = [*range(QUEUED if has_parts else TRACKING_BUYS), *([QUEUED, STALLED] if rules_5 else [])]

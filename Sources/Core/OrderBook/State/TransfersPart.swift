@@ -97,7 +97,10 @@ enum TransfersPart: StatePart {
   // MARK: Comparison
 
   static func list(_ engine: borrowing MatchingEngine, in image: inout LedgerImage) {
-    if engine.usesRetention { listRetention(engine, in: &image) }
+    // Without a retention, only damage sets the other two.
+    if engine.usesRetention || engine.forgettingSecond != .max || engine.transfers.base != .zero {
+      listRetention(engine, in: &image)
+    }
     guard image.isWhole else { return }
     image.firstTransfer = engine.transfers.remembered.lowerBound
     for number in engine.transfers.remembered {

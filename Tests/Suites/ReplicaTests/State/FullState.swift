@@ -64,6 +64,7 @@ struct FullState {
     if withIncidents { _ = apply(incidents) }
     let state = FullState(milliseconds: stamp.milliseconds, apply: apply)
     let isVersion6 = rules == .version6(budget)
+    if isVersion6 { _ = apply([.rememberTransfers(seconds: 86_400)]) }
     if rules != .shares { state.stallAndReduce(behindBid: isVersion6, apply: apply) }
     _ = apply([state.pendingOrder])
     origin = OriginIndex(2)
