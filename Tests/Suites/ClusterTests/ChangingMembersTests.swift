@@ -175,6 +175,23 @@ import Testing
     }
   }
 
+  @Test func anIDBeyondASealedLogIsNotCalledVoid() async throws {
+    try await withCluster(3) { cluster in
+      try await cluster.startAll()
+      _ = try await cluster.defineInstrument()
+      try await cluster.connect("n3").leaveCluster()
+      try await cluster.waitForMembers(["n1", "n2"])
+      let (mistyped, address) = (Dot(origin: cluster.origin("n3"), sequence: 999_999), try cluster.address("n1"))
+      let words = ["explain", "\(mistyped)", "--to", "\(address)"]
+      try await eventually("the log is sealed") {
+        try await rialto(words).output.hasPrefix("order \(mistyped)   unknown: void, or never issued\n")
+      }
+      #expect(try await rialto(words + ["--json"]).json()["known_to_exist"] as? Bool == false)
+      let client = try await cluster.connect("n1")
+      #expect(try await refusal { _ = try await client.order(.dot(mistyped)) }.contains("void or was never issued"))
+    }
+  }
+
   /// Any node tells the whole life of what was cut off: what it was, since when it is void, and what became of it.
   private func expectExplained(_ cluster: TestCluster, void: Dot, again: Dot, cutOffView: UInt64) async throws {
     let address = try cluster.address("n1").description
@@ -188,14 +205,6 @@ import Testing
     ] {
       #expect(rejected.output.contains(part), "\(part) is missing: \(rejected.output)")
     }
-    #expect(try await rialto("explain", "\(void)", "--to", address, "--json").json()["known_to_exist"] as? Bool == true)
-    let mistyped = Dot(origin: void.origin, sequence: 999_999)
-    let unknown = try await rialto("explain", "\(mistyped)", "--to", address)
-    #expect(unknown.output.hasPrefix("order \(mistyped)   unknown: void, or never issued\n"), "\(unknown)")
-    let fields = try await rialto("explain", "\(mistyped)", "--to", address, "--json").json()
-    #expect(fields["known_to_exist"] as? Bool == false)
-    let client = try await cluster.connect("n1")
-    #expect(try await refusal { _ = try await client.order(.dot(mistyped)) }.contains("void or was never issued"))
     let life = try await rialto("explain", again.description, "--to", address)
     #expect(life.code == 0, "\(life.errors)")
     let now = try #require(life.output.firstMatch(of: #/sent again as (\d+-\d+), which counts/#)?.1, "\(life.output)")

@@ -153,5 +153,8 @@ import Testing
 }
 
 extension KeyRecord {
-  static func test(_ name: String) -> KeyRecord { .key(.test(name, account: 1, .read), comment: "", version: 1) }
+  static func test(_ name: String) -> KeyRecord {
+    let key = AccountKey(key: name, secret: Array("secret-of-\(name)".utf8), account: AccountID(1), scopes: .read)
+    return .key(key, comment: "", version: 1)
+  }
 }

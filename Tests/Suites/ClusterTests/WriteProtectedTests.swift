@@ -46,7 +46,12 @@ import Testing
         let copy = "\(folder.path)/100% of \(kept.count)?\(mode)"
         let database = copy + "/node.sqlite"
         try files.copyItem(atPath: source, toPath: copy)
-        if kept.isEmpty { try SQLiteConnection(database).checkpointWAL() }
+        if kept.isEmpty {
+          // SQLite knows of no write-ahead log before the first read.
+          let connection = try SQLiteConnection(database)
+          try connection.execute("SELECT count(*) FROM sqlite_master")
+          try connection.checkpointWAL()
+        }
         for suffix in ["-wal", "-shm"] where !kept.contains(suffix) { unlink(database + suffix) }
         for suffix in [""] + kept { chmod(database + suffix, 0o444) }
         chmod(copy, mode_t(mode))

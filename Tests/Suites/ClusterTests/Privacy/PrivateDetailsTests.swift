@@ -121,8 +121,11 @@ import Wire
     var texts = asked.map { _ in "" }
     func waitForEvents(with parts: String...) async throws {
       try await eventually("events with \(parts)") {
-        for place in events.indices { events[place].appendText(to: &texts[place]) }
-        return texts.allSatisfy { text in parts.allSatisfy { text.contains($0) } }
+        events.indices.allSatisfy { place in
+          // A repair of its only node ends a stream of orders.
+          let hasEnded = !events[place].appendText(to: &texts[place]) && asked[place].1.contains("orders")
+          return hasEnded || parts.allSatisfy { texts[place].contains($0) }
+        }
       }
     }
     let kinds = ["depth", "depth20", "bookTicker", "trade", "aggTrade", "ticker", "kline_1m"]
@@ -211,7 +214,9 @@ import Wire
           expectNoSecret(in: "\(try socket.messages().suffix(1))", to: "\(method) \(query)")
         }
         let isAllowed = operation.permission == .anybody || operation.permission == .read && signer != nil
-        #expect(isAnswered || !isAllowed || ordinary.isEmpty, "\(operation.request) was only refused")
+        // The payout lock withholds withdrawals.
+        let isWithheld = operation.request.hasSuffix("withdraw/history")
+        #expect(isAnswered || !isAllowed || isWithheld || ordinary.isEmpty, "\(operation.request) was only refused")
       }
     }
   }

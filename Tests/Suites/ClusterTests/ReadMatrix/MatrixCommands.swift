@@ -34,7 +34,7 @@ extension MatrixItems {
       .command("hash --to HEALTHY,NODE --json", only: ["agreement"]),
       .command("status --json", only: ["nodes", "orders", "fills", "book_hash"]),
       .command("instrument list"), .command("funds history --account 1"), .command("funds audit"),
-      .command("account show --account 1"), .command("client-ids"),
+      .command("account show --account 1"), .command("client-ids"), .command("funds retention"),
     ]
     all += transfers.map { .command("funds history --account 1 --id \($0.name)") }
     for (level, denial): (String, MatrixRead.Denial) in [("--tentative", .needsWarning), ("--final", .needsMajority)] {
