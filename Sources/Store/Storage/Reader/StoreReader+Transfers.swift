@@ -42,7 +42,7 @@ extension StoreReader {
     try numberedTransfers(
       """
       INDEXED BY transfers_by_id WHERE id = ?1 AND \(StoreSchema.idOwnerSQL) IS ?2 AND number <= ?3
-      AND account = coalesce(?4, account) ORDER BY number DESC LIMIT 1
+      AND (?4 IS NULL OR coalesce(from_account, to_account) = ?4) ORDER BY number DESC LIMIT 1
       """, [id, owner, Int64(clamping: last), account]
     ).first
   }
