@@ -163,7 +163,7 @@ import Testing
         #expect(report.isSound && !report.notes.contains { $0.contains("lacks") }, "\(report.damages)")
       }
       try SQLiteConnection(cluster.directory("n2") + "/node.sqlite").execute(
-        "UPDATE transfers SET to_account = 2 WHERE number = 7")
+        "DROP TRIGGER transfers_updated; UPDATE transfers SET to_account = 2 WHERE number = 7")
       let damaged = try Verification.run(NodeFile(cluster.directory("n2"), genesis: cluster.genesis))
       #expect(damaged.damages.map(\.kind) == [.forgottenTransfers])
       let restore = try await rialto("restore", cluster.directory("n2"), "--data", cluster.directory("restored"))
