@@ -1,5 +1,4 @@
 import EventLog
-import OrderBook
 import Primitives
 
 /// The record of a restore, which founds a new cluster on the log of an earlier cluster.
@@ -29,9 +28,6 @@ public struct Restore: Hashable, Sendable {
     (self.publicKey, self.name, self.origin) = (publicKey, name, origin)
     (self.completeThrough, self.floor) = (completeThrough, floor)
   }
-
-  /// The period whose entries the restore may have lost.
-  package var incident: Incident { Incident(since: completeThrough, evidence: floor, through: floor, survivor: nil) }
 
   /// `SHA-256("rialto.restore.1" ‖ the id before ‖ public key ‖ name prefixed ‖ origin varint ‖ both stamps)`.
   func clusterID(after previous: Hash256) -> Hash256 {

@@ -1,3 +1,4 @@
+import Membership
 import OrderBook
 import Primitives
 
@@ -86,4 +87,9 @@ extension Replica {
     let turn = Stamp(due.value + min(stagger, .max - due.value))
     return clock.reaches(turn) ? turn : nil
   }
+}
+
+extension Restore {
+  /// The period whose entries the restore may have lost.
+  package var incident: Incident { Incident(since: completeThrough, evidence: floor, through: floor, survivor: nil) }
 }

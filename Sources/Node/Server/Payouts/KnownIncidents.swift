@@ -1,5 +1,6 @@
 import OrderBook
 import Primitives
+import Replica
 
 /// The incidents (losses of final entries) that a node knows in addition to those in its book: the restore that created
 /// its cluster, and the set-backs in its file `incidents`. In a set-back, a majority of the members has restarted from
