@@ -39,7 +39,7 @@ struct SnapshotDelays {
   private(set) var dropped: [SnapshotObstacle: UInt64] = [:]
   /// The cause of the latest drop since a snapshot was stored.
   private(set) var lastCause: SnapshotObstacle?
-  /// Of the first snapshot that fell due since one was stored.
+  /// The deadline of the first snapshot that became due after the last one was stored.
   private var deadline: Deadline?
   private var isReported = false
 

@@ -1,4 +1,4 @@
-/// Who reads a node's status and findings.
+/// The kind of reader that gets a node's status and findings.
 ///
 /// A finding can quote any customer's balances, orders and ids. So in a secure cluster only an admin gets its details,
 /// and everybody else gets a summary.
@@ -17,8 +17,8 @@ package enum Audience: CaseIterable, Sendable {
 extension NodeFinding {
   /// The part of the finding that anybody may read: its cause and state, and the nodes and checkpoint that it concerns.
   ///
-  /// The summary is built from chosen fields, and its text from those alone. So a new field, and anything that a node
-  /// of any version writes into `text`, is private unless it is added here.
+  /// The summary is built from chosen fields, and its text from those alone. So a new field stays private until it
+  /// is added here. The original `text` is never shown, whichever version wrote it.
   package var summary: NodeFinding {
     let about = cause.split(separator: "_").joined(separator: " ") + (member.map { " (\($0))" } ?? "")
     var summary = NodeFinding(

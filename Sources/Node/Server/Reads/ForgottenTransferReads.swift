@@ -9,11 +9,11 @@ struct ForgottenTransferSearch: Sendable {
     case page(AccountID, count: Int)
   }
 
-  /// What the tables of one node say.
+  /// The result of a search in one node's history tables.
   struct Finding: Sendable {
     /// Newest first. Nothing that the query wants is missing between these rows, or after them.
     var page = TransferPage(records: [], next: nil)
-    /// The rows that the tables lack, and that may belong to the answer.
+    /// The numbers of missing rows that may belong to the answer.
     var gap: ClosedRange<UInt64>?
   }
 
