@@ -13,7 +13,7 @@ import Primitives
 /// - Source: `docs/internals/protocol.md`.
 package struct FairQueue {
   /// The work that an account may have in flight while others are active.
-  static let quantum = 512
+  static let quantum = 256
   /// With distant members, an account has one such quantum for each this much of the shortest time to finality.
   static let quantumMicroseconds: UInt64 = 2_500
   /// The quantum of an account that is alone. It is large enough to keep the cluster busy.
