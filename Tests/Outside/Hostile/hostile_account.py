@@ -10,11 +10,14 @@ import million
 from clients import Refused
 from customers import Customers
 from floods import FLOODS
-from loads import LOADS, withstand
+from loads import LOADS, TooSlow, withstand
 from venue import Venue
 from waiting import PATIENCE_SECONDS
 
-faults: list[str] = []
+# A busy host adds to the latency under load, and never subtracts. So the fastest of these runs counts.
+RUNS_MAX = 3
+
+faults: list[tuple[str, Exception]] = []
 
 
 async def passes(name, step):
@@ -24,10 +27,9 @@ async def passes(name, step):
     except (AssertionError, Refused, TimeoutError) as error:
         frames = [frame for frame in traceback.extract_tb(error.__traceback__) if "Hostile" in frame.filename]
         fault = f"FAILED in {', '.join(f'{frame.name}:{frame.lineno}' for frame in frames[1:])}: {error!r:.600}"
+        faults.append((f"hostile: {name}: {fault}", error))
     result = fault or (f"passed; {figures}" if figures else "passed")
     print(f"hostile: {name}, {time.monotonic() - start:.1f} s: {result}", flush=True)
-    if fault:
-        faults.append(f"hostile: {name}: {fault}")
     return fault is None
 
 
@@ -57,6 +59,17 @@ def on_new_nodes(program: str, test: Callable[..., Coroutine], subject: object) 
         return has_passed
 
 
+def withstands(program: str, name: str) -> bool:
+    for run_number in range(1, RUNS_MAX + 1):
+        if on_new_nodes(program, run_load, name):
+            return True
+        if run_number == RUNS_MAX or not isinstance(faults[-1][1], TooSlow):
+            break
+        faults.pop()
+        print(f"hostile: {name}: measuring again, run {run_number + 1} of {RUNS_MAX}", flush=True)
+    return False
+
+
 def main(program, *names):
     if names == ("million_orders",):
         return million.measure(program)
@@ -66,9 +79,9 @@ def main(program, *names):
     floods = [name for name in names or known if name in FLOODS]
     results = [on_new_nodes(program, run, floods)] if floods else []
     # A load leaves the tables behind, and their work would slow the next load's quiet orders.
-    results += [on_new_nodes(program, run_load, name) for name in names or known if name in LOADS]
+    results += [withstands(program, name) for name in names or known if name in LOADS]
     if not all(results):
-        sys.exit("\n".join(faults))
+        sys.exit("\n".join(text for text, _ in faults))
 
 
 main(*sys.argv[1:])

@@ -31,6 +31,10 @@ HEADER = "id,op,side,price,qty,display,stop,account,asset,amount,to_account"
 START = f"start,Y,,,,,,{RICH},USD,1000,{HONEST[1]}"
 
 
+class TooSlow(AssertionError):
+    """Honest orders have waited longer than the load allows."""
+
+
 @dataclasses.dataclass
 class Load:
     """Rows of flow files, from `op` to `stop`. `book` is placed in ETH-USD first; then `rows` repeat in `symbol`."""
@@ -144,7 +148,7 @@ async def withstand(venue: Venue, load: Load) -> str:
     for earlier, later in zip(before, after):
         assert later["writers_dropped"] == earlier["writers_dropped"], f"a writer was dropped; {figures}"
     assert flooder.wait() in (0, -signal.SIGKILL), f"the flow failed; {figures}"
-    for median, usual in zip(loaded.medians, quiet.medians):
-        assert median <= load.slowdown_max * usual, f"honest orders are too slow; {figures}"
+    if any(median > load.slowdown_max * usual for median, usual in zip(loaded.medians, quiet.medians)):
+        raise TooSlow(f"honest orders are too slow; {figures}")
     assert entries >= ENTRIES_MIN and fills >= load.fills, f"the load has missed its aim; {figures}"
     return figures
