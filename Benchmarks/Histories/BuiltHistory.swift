@@ -128,7 +128,7 @@ public struct BuiltHistory: Sendable {
       }
       for snapshot in [older.snapshot, newest.snapshot] {
         guard let snapshot else { continue }
-        try store.log.write(snapshot, pieces: snapshot.pieces.indices)
+        try store.log.write(snapshot, pieces: snapshot.pieceIndices)
         try store.log.finish(snapshot)
       }
     }

@@ -48,36 +48,6 @@ public struct SnapshotInfo: Hashable, Sendable, ByteRecord {
   }
 }
 
-/// A complete snapshot, split into pieces of `Limits.snapshotPieceBytes`. The last piece may be shorter.
-public struct Snapshot: Equatable, Sendable {
-  public let info: SnapshotInfo
-  /// Up to where it stands for an origin's log, by place in the register; its bytes have the same.
-  public let bases: [LogBase]
-  public let pieces: [[UInt8]]
-
-  public init(info: SnapshotInfo, bases: [LogBase], pieces: [[UInt8]]) {
-    self.info = info
-    self.bases = bases
-    self.pieces = pieces
-  }
-
-  /// - Complexity: O(bytes).
-  public var bytes: [UInt8] {
-    var bytes: [UInt8] = []
-    bytes.reserveCapacity(Int(info.byteCount))
-    for piece in pieces { bytes.append(contentsOf: piece) }
-    return bytes
-  }
-
-  /// Whether the pieces have the hash that `info` names. It copies nothing.
-  package var isIntact: Bool {
-    let sha = SHA256()
-    sha.begin()
-    for piece in pieces { sha.update(piece) }
-    return sha.finish() == info.hash
-  }
-}
-
 /// The position in an origin's log from which entries are retained. A snapshot covers all earlier entries.
 public struct LogBase: Equatable, Sendable {
   /// End of the last batch below.

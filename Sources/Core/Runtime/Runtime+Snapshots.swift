@@ -28,7 +28,7 @@ extension Runtime {
   private func writeSnapshot() {
     guard let (snapshot, waiting) = snapshotUnderWay else { return }
     let count = min(waiting.count + Self.piecesPerTick, Self.piecesAtOnceMax)
-    let due = (waiting.lowerBound..<snapshot.pieces.count).prefix(count)
+    let due = snapshot.pieceIndices.dropFirst(waiting.lowerBound).prefix(count)
     if !due.isEmpty {
       let isTaken = host.disk.write(snapshot, pieces: due)
       snapshotUnderWay?.waiting = isTaken ? due.upperBound..<due.upperBound : due

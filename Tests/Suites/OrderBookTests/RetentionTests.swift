@@ -132,6 +132,21 @@ import Testing
     }
     #expect(restored == hash)
   }
+
+  @Test func aSnapshotInProgressCopiesNoTransfer() {
+    var venue = venue(retention: nil, deposits: 500)
+    var (shared, copied) = (PieceWriter(pieceBytes: 1_000), PieceWriter(pieceBytes: 1_000))
+    var writer = venue.engine.beginWriting(to: &shared)
+    venue.engine.continueWriting(&writer, recordsMax: .max, to: &shared)
+    venue.engine.write(to: &copied)
+    #expect(shared.count == copied.count)
+    let (pieces, blocks) = (shared.finish(), venue.engine.transfers.savedBlocks)
+    #expect(Array(pieces.joined()) == Array(copied.finish().joined()))
+    func addresses(_ arrays: [[UInt8]]) -> Set<UnsafeRawPointer?> {
+      Set(arrays.map { $0.withUnsafeBytes(\.baseAddress) })
+    }
+    #expect(addresses(pieces).intersection(addresses(blocks)).count == 8)
+  }
 }
 
 extension Venue {

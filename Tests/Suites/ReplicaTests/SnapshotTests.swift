@@ -297,7 +297,7 @@ import Testing
     var dropped: Int?
     for _ in 0..<400 where dropped == nil {
       cluster.run(milliseconds: 5)
-      if let fetch = cluster.nodes[3].replica.snapshots.fetch, fetch.pieces.count == 3 {
+      if let fetch = cluster.nodes[3].replica.snapshots.fetch, fetch.bytes.count == 3 * Limits.snapshotPieceBytes {
         dropped = fetch.peer.int
         for other in 0..<3 where other == fetch.peer.int {
           cluster.give(.linkDown(cluster.peer(other)), to: 3)

@@ -5,11 +5,13 @@ import Primitives
   @available(*, deprecated, message: "internal to Rialto; use RialtoClient")
 #endif
 public struct PieceWriter: Sendable {
-  /// Bytes of every piece but the last.
+  /// Bytes of every piece but the last, unless `share` has added some.
   public let pieceBytes: Int
   public private(set) var pieces: [[UInt8]] = []
   /// The bytes after them; `cut` keeps it below a piece and a record.
   public var open: ByteWriter
+  /// The bytes in `pieces`.
+  private var closedCount = 0
 
   /// - Precondition: `pieceBytes` is positive.
   public init(pieceBytes: Int) {
@@ -18,7 +20,7 @@ public struct PieceWriter: Sendable {
     open = ByteWriter(reserving: pieceBytes + 512)
   }
 
-  public var count: Int { pieces.count * pieceBytes + open.count }
+  public var count: Int { closedCount + open.count }
 
   @inline(__always) public mutating func cut() { if open.count >= pieceBytes { cutFull() } }
 
@@ -27,10 +29,23 @@ public struct PieceWriter: Sendable {
     while open.count >= pieceBytes {
       next.bytes.append(contentsOf: open.bytes[pieceBytes...])
       open.bytes.removeLast(open.count - pieceBytes)
-      pieces.append(open.bytes)
+      close(open.bytes)
       open = next
       next = ByteWriter(reserving: pieceBytes + 512)
     }
+  }
+
+  /// Adds bytes as a piece of their own, without copying them.
+  mutating func share(_ bytes: [UInt8]) {
+    cut()
+    if open.count > 0 { close(open.bytes.withUnsafeBytes { [UInt8]($0) }) }
+    open.bytes.removeAll(keepingCapacity: true)
+    close(bytes)
+  }
+
+  private mutating func close(_ piece: [UInt8]) {
+    pieces.append(piece)
+    closedCount += piece.count
   }
 
   /// All pieces; the last one may be short, and is left out if it is empty.

@@ -18,7 +18,7 @@ package struct StateWriter {
     case slots(Range<UInt32>)
     case asset(Int, name: Asset)
     case balances(asset: Int, after: UInt64)
-    /// Bytes that the engine shares with the writer.
+    /// Bytes that the engine shares with the writer. A frozen writer's output shares them too.
     case blocks(ArraySlice<[UInt8]>)
   }
 
@@ -126,7 +126,7 @@ package struct StateWriter {
       return .balances(asset: asset, after: account)
     case .blocks(var blocks):
       while left > 0, let block = blocks.popFirst() {
-        out.open.write(block)
+        if isFrozen { out.share(block) } else { out.open.write(block) }
         out.cut()
         left -= 1 + block.count / Self.bytesPerRecord
       }

@@ -287,21 +287,21 @@ extension Replica {
   }
 
   private mutating func receivePiece(_ hash: Hash256, _ offset: UInt64, _ bytes: [UInt8], from peer: PeerIndex) {
-    guard let fetch = snapshots.fetch, fetch.peer == peer, fetch.info.hash == hash, offset == fetch.byteCount else {
-      return
-    }
-    let wanted = min(UInt64(Limits.snapshotPieceBytes), fetch.info.byteCount - offset)
+    // A copy of `fetch` would make each `append` copy all bytes.
+    guard let info = snapshots.fetch?.info, info.hash == hash, snapshots.fetch?.peer == peer,
+      snapshots.fetch?.byteCount == offset
+    else { return }
+    let wanted = min(UInt64(Limits.snapshotPieceBytes), info.byteCount - offset)
     guard UInt64(bytes.count) == wanted, wanted > 0 else {
       // It does not have it any more.
       snapshots.offers.removeAll { $0.peer == peer }
       snapshots.fetch?.deadline = 0
       return
     }
-    snapshots.fetch?.pieces.append(bytes)
-    snapshots.fetch?.byteCount += wanted
-    if offset + wanted < fetch.info.byteCount { return ask(peer, now.monotonicMicroseconds) }
-    guard let whole = snapshots.fetch else { return }
-    install(whole.info, whole.pieces, from: peer)
+    snapshots.fetch?.bytes.reserveCapacity(Int(info.byteCount))
+    snapshots.fetch?.bytes.append(contentsOf: bytes)
+    if offset + wanted < info.byteCount { return ask(peer, now.monotonicMicroseconds) }
+    if let whole = snapshots.fetch?.bytes { install(info, whole, from: peer) }
   }
 
   /// Not inlined: a function that holds a whole engine is slow to compile.
@@ -309,9 +309,9 @@ extension Replica {
     try SnapshotContents(snapshot.info, snapshot.bytes, cluster: configuration.cluster, origins: origins).bases
   }
 
-  private mutating func install(_ info: SnapshotInfo, _ pieces: [[UInt8]], from peer: PeerIndex) {
+  private mutating func install(_ info: SnapshotInfo, _ bytes: [UInt8], from peer: PeerIndex) {
     let newest = views.newestKnown
-    var snapshot = Snapshot(info: info, bases: [], pieces: pieces)
+    var snapshot = Snapshot(info: info, bases: [], pieces: [bytes])
     do throws(CodecError) {
       let bases = try verifiedBases(of: snapshot, origins: newest.value.origins.count)
       for (place, base) in bases.enumerated() {
@@ -323,7 +323,7 @@ extension Replica {
         snapshots.fetch = nil
         return
       }
-      snapshot = Snapshot(info: info, bases: bases, pieces: pieces)
+      snapshot = Snapshot(info: info, bases: bases, pieces: [bytes])
     } catch {
       // The hash does not show which peer sent the bad piece, so start again with the next one.
       notify(.badSnapshot(number: snapshot.info.number, from: peer, error))

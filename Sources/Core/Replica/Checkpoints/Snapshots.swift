@@ -20,8 +20,7 @@ struct Snapshots {
   static let entriesPerSlice = 1_024
   /// The snapshot interval allows one second for this many records of the book, so that each snapshot finishes in time.
   static let recordsPerSecondMax = 250_000
-  /// Pieces that are hashed in one tick.
-  static let piecesPerTick = 4
+  static let hashedBytesPerTick = 4 * Limits.snapshotPieceBytes
   /// How many unreadable snapshots offered by a majority are remembered; the oldest is evicted.
   static let refusedMax = 8
 
@@ -44,9 +43,10 @@ struct Snapshots {
   struct Fetch {
     var info: SnapshotInfo
     var peer: PeerIndex
-    var pieces: [[UInt8]] = []
-    var byteCount: UInt64 = 0
+    var bytes: [UInt8] = []
     var deadline: UInt64
+
+    var byteCount: UInt64 { UInt64(bytes.count) }
   }
 
   /// The snapshots on disk, oldest first.
@@ -115,9 +115,12 @@ struct Snapshots {
   /// - Returns: the snapshot, once it is complete.
   mutating func hashSome() -> Snapshot? {
     guard var made = making.take() else { return nil }
-    let next = made.hashed..<min(made.hashed + Self.piecesPerTick, made.out.pieces.count)
-    for piece in made.out.pieces[next] { made.sha.update(piece) }
-    made.hashed = next.upperBound
+    var left = Self.hashedBytesPerTick
+    while left > 0, made.hashed < made.out.pieces.count {
+      let piece = made.out.pieces[made.hashed]
+      made.sha.update(piece)
+      (made.hashed, left) = (made.hashed + 1, left - piece.count)
+    }
     guard made.writer.isDone, made.hashed == made.out.pieces.count else {
       making = made
       return nil

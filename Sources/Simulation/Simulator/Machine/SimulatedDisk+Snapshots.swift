@@ -16,7 +16,7 @@ extension SimulatedDisk {
 
   /// Empty if the piece is not there.
   package func piece(of info: SnapshotInfo, at offset: UInt64) -> [UInt8]? {
-    (try? snapshot(info))?.pieces.dropFirst(Int(offset) / Limits.snapshotPieceBytes).first ?? []
+    (try? snapshot(info))?.piece(Int(offset) / Limits.snapshotPieceBytes) ?? []
   }
 
   /// `finish` stores all pieces at once.

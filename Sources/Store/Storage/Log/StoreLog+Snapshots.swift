@@ -37,7 +37,7 @@ extension StoreLog {
       try rebase(OriginIndex(UInt32(place)), base)
     }
     for info in reader.snapshots { try drop(info.number) }
-    try insert(snapshot, snapshot.pieces.indices)
+    try insert(snapshot, snapshot.pieceIndices)
     try insertRow(snapshot)
   }
 
@@ -147,7 +147,7 @@ extension StoreLog {
 
   private func insert(_ snapshot: Snapshot, _ places: Range<Int>) throws(StoreError) {
     let insert = try database.statement(StoreSchema.snapshotPieces.insertOrReplace)
-    for place in places { try insert.run([snapshot.info.number, place], blob: snapshot.pieces[place]) }
+    for place in places { try insert.run([snapshot.info.number, place], blob: snapshot.piece(place)) }
   }
 
   private func insertRow(_ snapshot: Snapshot) throws(StoreError) {

@@ -91,11 +91,13 @@ extension StoreReader {
   /// Reads a complete snapshot. The caller checks its hash.
   /// - Complexity: O(bytes).
   public func snapshot(_ info: SnapshotInfo) throws(StoreError) -> Snapshot {
-    let pieces = try database.rows("SELECT bytes FROM snapshot_pieces WHERE number = ? ORDER BY place", [info.number]) {
-      $0.bytes(0)
+    var bytes: [UInt8] = []
+    bytes.reserveCapacity(min(Int(clamping: info.byteCount), Limits.snapshotBytesMax))
+    _ = try database.rows("SELECT bytes FROM snapshot_pieces WHERE number = ? ORDER BY place", [info.number]) {
+      bytes += $0.bytes(0)
     }
     forgetPages(of: info)
-    return Snapshot(info: info, bases: try bases(of: info), pieces: pieces)
+    return Snapshot(info: info, bases: try bases(of: info), pieces: [bytes])
   }
 
   /// Empties the page cache if a snapshot has filled much of it. Nobody reads those pages again.
