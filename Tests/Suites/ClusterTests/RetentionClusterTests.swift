@@ -22,6 +22,17 @@ import Testing
     }
   }
 
+  /// Stops n1 once its log has dropped the deposits. A running node would still send those that it has in memory.
+  private func compactAndStop(_ client: RialtoClient, _ cluster: TestCluster) async throws {
+    let end = try await client.done(.rememberTransfers(seconds: 1))
+    try await eventually("the entries are dropped from the log") {
+      try await client.done(.rememberIDs(atMost: 1_000))
+      try await Task.sleep(for: .milliseconds(100))
+      return try await client.status().logBase.first ?? 0 >= end.dot.sequence
+    }
+    try await cluster.stop("n1")
+  }
+
   private func allPages(_ client: RialtoClient) async throws -> [TransferRecord] {
     var page = try await client.transfers(count: 70)
     var all = page.records
@@ -109,6 +120,22 @@ import Testing
     }
   }
 
+  @Test func aJoiningNodeFetchesTheRowsAroundThoseThatAreLost() async throws {
+    try await withCluster(1) { cluster in
+      try await cluster.start("n1", snapshotSeconds: 1, retainedEntries: 0)
+      let client = try await cluster.connect("n1")
+      try await forgetDeposits(client)
+      try await compactAndStop(client, cluster)
+      try SQLiteConnection(cluster.directory("n1") + "/node.sqlite").execute(
+        "DROP TRIGGER transfers_deleted; DELETE FROM transfers WHERE number IN (100, 200, 201)")
+      try await cluster.start("n1", snapshotSeconds: 1, retainedEntries: 0)
+      try await cluster.start("n2", peers: ["n1"], snapshotSeconds: 1)
+      try await eventually("n2 lacks only those rows") {
+        (try? await cluster.connect("n2").status().history.missingTransfers) == 3
+      }
+    }
+  }
+
   @Test func aNodeThatJoinsFromASnapshotAsksForThemAndFetchesThem() async throws {
     try await withCluster(1) { cluster in
       func run(_ name: String, _ words: String...) async throws -> CommandOutcome {
@@ -122,16 +149,9 @@ import Testing
       try await cluster.start("n1", snapshotSeconds: 1, retainedEntries: 0)
       let client = try await cluster.connect("n1")
       try await forgetDeposits(client)
-      let end = try await client.done(.rememberTransfers(seconds: 1))
       let (all, whole) = try await (allPages(client), run("n1", "export", "transfers").output)
       try #require(whole.split(separator: "\n").count == Self.count)
-      try await eventually("the entries are dropped from the log") {
-        try await client.done(.rememberIDs(atMost: 1_000))
-        try await Task.sleep(for: .milliseconds(100))
-        return try await client.status().logBase.first ?? 0 >= end.dot.sequence
-      }
-      // It would still send the entries that it has in memory.
-      try await cluster.stop("n1")
+      try await compactAndStop(client, cluster)
       try await cluster.start("n1", snapshotSeconds: 1, retainedEntries: 0)
       try await cluster.start("n2", peers: ["n1"], snapshotSeconds: 1, configure: { $0.fetchesHistory = false })
       try await eventually("n2 is a member") { (try? await cluster.connect("n2").status().ready) == true }

@@ -102,10 +102,12 @@ import Testing
       #expect(try store.reader.transferGaps() == [51...192] && store.reader.lackOfTransfers() != nil)
       let lacked = Array(all[108..<250])
       let late = NumberedTransfer(number: 192, record: all[0].record)
-      for wrong in [[all[107]], [lacked[1]], [lacked[0], lacked[2]], [late], Array(all[108...])] {
+      for wrong in [[all[107]], [lacked[0], lacked[2]], [late], Array(all[108...])] {
         #expect(try !store.tables.adopt(wrong))
       }
-      #expect(try store.tables.adopt(Array(lacked[..<100])) && store.reader.transferGaps() == [51...92])
+      #expect(try store.tables.adopt(Array(lacked[1..<100])) && store.reader.transferGaps() == [192...192, 51...92])
+      #expect(try store.reader.transferRun(through: 192, count: 999) == Array(lacked[1..<100]))
+      #expect(try store.tables.adopt([lacked[0]]) && store.reader.transferGaps() == [51...92])
       #expect(try store.tables.adopt(Array(lacked[100...])) && store.reader.transfersBeginning() == nil)
       #expect(try store.reader.transfers(downFrom: 300, count: 999) == all)
     }
@@ -115,7 +117,8 @@ import Testing
     try withStore { store in
       try store.tables.writeAudit(run)
       try store.file.database.execute("DELETE FROM transfers WHERE number IN (1, 70, 71)")
-      #expect(try store.tables.findTransferGap() == 70...71 && store.reader.transferGaps() == [70...71, 1...1])
+      #expect(
+        try store.tables.findTransferGaps() == [70...71, 1...1] && store.reader.transferGaps() == [70...71, 1...1])
     }
   }
 

@@ -15,17 +15,18 @@ final class NumberedRowFetcher<Row: NumberedRow> {
   private typealias Gap = ClosedRange<UInt64>
 
   private enum Step: Sendable {
-    case lacks(Gap?)
+    /// Newest first.
+    case lacks([Gap])
     case rejected
   }
 
   private enum State {
-    /// Rows wait for the thread; without any, it only looks for a gap. Can transition to: `storing`.
-    case toStore([Row], of: Gap?)
+    /// Rows wait for the thread; without any, it only looks for gaps. Can transition to: `storing`.
+    case toStore([Row], of: [Gap])
     /// Can transition to: `toAsk`, `toStore`, `whole`.
     case storing(TableJob<Step>)
     /// Can transition to: `asking`.
-    case toAsk(Gap)
+    case toAsk([Gap])
     /// Can transition to: `toStore`, `toAsk`.
     case asking
     case whole
@@ -34,7 +35,7 @@ final class NumberedRowFetcher<Row: NumberedRow> {
   private let disk: NodeDisk
   private let queries: PeerQueries
   private let logger: Logger
-  private var state = State.toStore([], of: nil)
+  private var state = State.toStore([], of: [])
   private var pace = FetchPace()
 
   init(_ disk: NodeDisk, _ queries: PeerQueries, logger: Logger) {
@@ -46,7 +47,7 @@ final class NumberedRowFetcher<Row: NumberedRow> {
 
   /// The tables may have been replaced.
   func reset() {
-    state = .toStore([], of: nil)
+    state = .toStore([], of: [])
     pace.reset()
   }
 
@@ -54,48 +55,59 @@ final class NumberedRowFetcher<Row: NumberedRow> {
   func tend(isNodeIdle: Bool, at now: NIODeadline, peers: () -> [PeerQueries.Peer]) {
     guard now >= pace.nextStep else { return }
     switch state {
-    case .toStore(let rows, let gap): store(rows, of: gap)
+    case .toStore(let rows, let gaps): store(rows, of: gaps)
     case .storing(let job):
       guard let (step, took) = job.outcome else { return }
-      guard case .lacks(let gap) = step else {
+      guard case .lacks(let gaps) = step else {
         logger.error("a member's rows contradict this node's; compare `rialto export \(Row.table)` of all members")
-        return rest(then: .toStore([], of: nil))
+        return rest(then: .toStore([], of: []))
       }
-      state = gap.map(State.toAsk) ?? .whole
+      state = gaps.isEmpty ? .whole : .toAsk(gaps)
       pace.pause(afterWriting: took, isNodeIdle: isNodeIdle, at: now)
     // In any order, so that one member with wrong rows does not stop the fetch.
-    case .toAsk(let gap): ask(peers().shuffled(), for: gap)
+    case .toAsk(let gaps): ask(peers().shuffled(), for: gaps)
     case .asking, .whole: break
     }
   }
 
-  private func store(_ rows: [Row], of gap: Gap?) {
+  private func store(_ rows: [Row], of gaps: [Gap]) {
     let job = TableJob<Step>(on: disk) { (store) throws(StoreError) in
-      if let oldest = rows.last, let gap {
+      if let newest = rows.first, let oldest = rows.last {
         guard try Row.adopt(rows, store) else { return .rejected }
-        if oldest.number > gap.lowerBound { return .lacks(gap.lowerBound...oldest.number - 1) }
+        let left = gaps.flatMap { $0.contains(newest.number) ? $0.gaps(around: oldest.number...newest.number) : [$0] }
+        if !left.isEmpty { return .lacks(left) }
       }
-      return .lacks(try Row.newestGap(store))
+      return .lacks(try Row.gaps(store))
     }
     if let job { state = .storing(job) }
   }
 
-  private func ask(_ peers: [PeerQueries.Peer], for gap: Gap) {
+  private func ask(_ peers: [PeerQueries.Peer], for gaps: [Gap]) {
     state = .asking
     queries.ask(peers, as: AccountID(0)) { client -> [Row]? in
-      var rows: [Row] = []
-      for _ in 0..<Self.pagesMax where rows.count < gap.count {
-        let last = gap.upperBound - UInt64(rows.count)
-        guard let page = try? await Row.page(downFrom: last, count: gap.count - rows.count, client), !page.isEmpty
-        else { break }
-        rows += page
+      for gap in gaps {
+        if case let rows = await Self.rows(in: gap, of: client), !rows.isEmpty { return rows }
       }
-      return rows.first?.number == gap.upperBound ? rows : nil
+      return nil
     } then: { [self, generation = pace.generation] outcome in
       guard generation == pace.generation else { return }
-      guard let rows = outcome.value else { return rest(then: .toAsk(gap)) }
-      state = .toStore(rows, of: gap)
+      guard let rows = outcome.value else { return rest(then: .toAsk(gaps)) }
+      state = .toStore(rows, of: gaps)
     }
+  }
+
+  /// The newest consecutive rows that a member has in a gap.
+  private static func rows(in gap: Gap, of peer: RialtoClient) async -> [Row] {
+    var (rows, last) = ([Row](), gap.upperBound)
+    for _ in 0..<pagesMax where gap.contains(last) {
+      let page = try? await Row.page(downFrom: last, count: (gap.lowerBound...last).count, peer)
+      guard let wanted = page?.prefix(while: { gap.contains($0.number) }), let oldest = wanted.last,
+        rows.isEmpty || wanted.first?.number == last
+      else { break }
+      rows += wanted
+      last = oldest.number - 1
+    }
+    return rows
   }
 
   private func rest(then next: State) {
@@ -109,8 +121,9 @@ protocol NumberedRow: Sendable {
   static var table: ExportTable { get }
   var number: UInt64 { get }
 
-  static func newestGap(_ store: Store) throws(StoreError) -> ClosedRange<UInt64>?
-  /// Asks a member for consecutive rows, newest first. It may send fewer.
+  /// Newest first; at least the newest one.
+  static func gaps(_ store: Store) throws(StoreError) -> [ClosedRange<UInt64>]
+  /// Asks a member for consecutive rows, newest first. It may send fewer, or begin lower.
   static func page(downFrom last: UInt64, count: Int, _ peer: RialtoClient) async throws -> [Self]
   /// - Returns: false if the rows contradict this node's.
   static func adopt(_ rows: [Self], _ store: Store) throws(StoreError) -> Bool
@@ -119,8 +132,8 @@ protocol NumberedRow: Sendable {
 extension AdminEntry: NumberedRow {
   static var table: ExportTable { .admin }
 
-  static func newestGap(_ store: Store) throws(StoreError) -> ClosedRange<UInt64>? {
-    try store.reader.lackedAdminEntries()
+  static func gaps(_ store: Store) throws(StoreError) -> [ClosedRange<UInt64>] {
+    try store.reader.lackedAdminEntries().map { [$0] } ?? []
   }
 
   static func page(downFrom last: UInt64, count: Int, _ peer: RialtoClient) async throws -> [Self] {
@@ -133,16 +146,16 @@ extension AdminEntry: NumberedRow {
 extension NumberedTransfer: NumberedRow {
   static var table: ExportTable { .transfers }
 
-  static func newestGap(_ store: Store) throws(StoreError) -> ClosedRange<UInt64>? {
-    try store.tables.findTransferGap()
-  }
+  static func gaps(_ store: Store) throws(StoreError) -> [ClosedRange<UInt64>] { try store.tables.findTransferGaps() }
 
   static func page(downFrom last: UInt64, count: Int, _ peer: RialtoClient) async throws -> [Self] {
     let question = OlderHistoryQuestion.transfers(downFrom: last, count: min(count, TransferPage.countMax))
     guard case .transfers(let page) = try await MoneyAnswer(bytes: peer.record(.olderHistory(question.bytes))) else {
       return []
     }
-    return page.records.prefix(count).enumerated().map { Self(number: last - UInt64($0), record: $1) }
+    let newest = (page.next ?? 0) &+ UInt64(page.records.count)
+    guard newest <= last, newest >= page.records.count else { return [] }
+    return page.records.enumerated().map { Self(number: newest - UInt64($0), record: $1) }
   }
 
   static func adopt(_ rows: [Self], _ store: Store) throws(StoreError) -> Bool { try store.tables.adopt(rows) }

@@ -7,7 +7,8 @@ enum OlderHistoryQuestion: Equatable, Sendable {
   case rows(HistoryRequest)
   /// The answer is a `TradesHashState` that is further than `after`, unless that has reached the fill `through`.
   case tradesHash(after: TradesHashState?, through: UInt64)
-  /// The answer is `MoneyAnswer.transfers` with consecutive rows, from this number down; none if the member lacks it.
+  /// The answer is `MoneyAnswer.transfers` with the member's newest consecutive rows up to this number. Its `next` is
+  /// the number below them.
   case transfers(downFrom: UInt64, count: Int)
 
   var bytes: [UInt8] {

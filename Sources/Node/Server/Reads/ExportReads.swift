@@ -98,14 +98,19 @@ final class ExportReads: NodePart {
         case .rows(let request): try store.historyPage(request)?.bytes
         case .tradesHash(let after, let last): try store.tradesHash(continuing: after, through: last)?.bytes
         case .transfers(let last, let count):
-          MoneyAnswer.transfers(
-            TransferPage(records: try store.transfers(downFrom: last, count: count).map(\.record), next: nil)
-          ).bytes
+          MoneyAnswer.transfers(TransferPage(try store.transferRun(through: last, count: count))).bytes
         }
       }
     } then: { bytes in
       guard let bytes else { return call.refuse(.notFound, "this node does not have that history") }
       call.answerIfFits(record: bytes)
     }
+  }
+}
+
+extension TransferPage {
+  /// - Parameter run: consecutive rows, newest first.
+  fileprivate init(_ run: [NumberedTransfer]) {
+    self.init(records: run.map(\.record), next: run.last.flatMap { $0.number > 1 ? $0.number - 1 : nil })
   }
 }

@@ -3,20 +3,20 @@ import Primitives
 
 extension TableWriter {
   /// Searches the table for missing rows, whatever has removed them.
-  /// - Returns: the newest gap.
+  /// - Returns: the gaps, newest first.
   /// - Complexity: O(transfers).
-  package func findTransferGap() throws(StoreError) -> ClosedRange<UInt64>? {
+  package func findTransferGaps() throws(StoreError) -> [ClosedRange<UInt64>] {
     if try reader.missingTransfers() != reader.transferGaps() { try writeOnRestoredRows { try noteTransferGaps() } }
-    return try reader.transferGaps().first
+    return try reader.transferGaps()
   }
 
   /// Stores consecutive rows of another member, newest first. It never replaces a row.
-  /// - Returns: false, and stores nothing, unless they end a gap and fit between the rows of this file.
+  /// - Returns: false, and stores nothing, unless they lie in a gap and fit between the rows of this file.
   package func adopt(_ fetched: [NumberedTransfer]) throws(StoreError) -> Bool {
     guard let newest = fetched.first, let oldest = fetched.last else { return false }
     var isStored = false
     try writeOnRestoredRows {
-      guard let gap = try reader.transferGaps().first(where: { $0.upperBound == newest.number }),
+      guard let gap = try reader.transferGaps().first(where: { $0.contains(newest.number) }),
         gap.contains(oldest.number), zip(fetched, fetched.dropFirst()).allSatisfy({ $0.number == $1.number &+ 1 })
       else { return }
       let all =
@@ -31,9 +31,17 @@ extension TableWriter {
       }
       try insert(fetched.reversed())
       try database.run("DELETE FROM \(StoreSchema.transferGapsTable) WHERE last = ?", [gap.upperBound])
-      if gap.lowerBound < oldest.number { try insert(transferGap: gap.lowerBound...oldest.number - 1) }
+      for rest in gap.gaps(around: oldest.number...newest.number) { try insert(transferGap: rest) }
       isStored = true
     }
     return isStored
+  }
+}
+
+extension ClosedRange<UInt64> {
+  /// What remains of a gap once these numbers in it are filled, newest first.
+  package func gaps(around filled: Self) -> [Self] {
+    (filled.upperBound < upperBound ? [filled.upperBound + 1...upperBound] : [])
+      + (lowerBound < filled.lowerBound ? [lowerBound...filled.lowerBound - 1] : [])
   }
 }

@@ -29,6 +29,12 @@ extension StoreReader {
     return rows.enumerated().prefix { $1.number &+ UInt64($0) == last }.map(\.element)
   }
 
+  /// The newest consecutive rows up to `last`, newest first.
+  package func transferRun(through last: UInt64, count: Int) throws(StoreError) -> [NumberedTransfer] {
+    let newest = try database.integer("SELECT max(number) FROM transfers WHERE number <= ?", [Int64(clamping: last)])
+    return try transfers(downFrom: UInt64(clamping: newest ?? 0), count: count)
+  }
+
   /// The next rows that this file has, oldest first.
   package func transfers(from first: UInt64, count: Int) throws(StoreError) -> [NumberedTransfer] {
     try numberedTransfers("WHERE number >= ? ORDER BY number LIMIT ?", [Int64(clamping: first), count])
