@@ -85,16 +85,18 @@ import Testing
       let client = try await cluster.connect("n1")
       try await forgetDeposits(client)
       let own = try await client.transfer(id: oldest, owner: nil)
-      _ = try await client.outcome(of: Transfer(.deposit, 1, of: 2, id: "d0"))
-      try await cluster.stop("n1")
-      let store = try NodeFile(cluster.directory("n1"), genesis: cluster.genesis).store
-      func find(of account: UInt64?) throws -> TransferRecord? {
-        let target = ForgottenTransferSearch.Target.one(oldest, owner: nil, of: account.map { AccountID($0) })
-        let search = ForgottenTransferSearch(target: target, last: UInt64(Self.count + 1))
-        return try search.run(in: store, finalEntries: 0).page.records.first
+      let rejected = try await client.outcome(of: Transfer(.withdrawal, 5, of: 2, id: "d0")).record
+      try await eventually("the withdrawal is forgotten") {
+        try await client.transferRetention().forgotten == Self.count + 1
       }
-      #expect(try find(of: nil)?.transfer.account == AccountID(2))
-      #expect(try own != nil && find(of: 1) == own && find(of: 3) == nil)
+      try await client.done(.rememberTransfers(seconds: 0))
+      let newest = try await client.outcome(of: Transfer(.deposit, 1, of: 3, id: "d0")).record
+      func find(for account: UInt64?) async throws -> TransferRecord? {
+        try await client.transfer(id: oldest, owner: nil, preferring: account.map { AccountID($0) })
+      }
+      #expect(own != nil && rejected.rejectCause == .insufficientFunds)
+      #expect(try await [find(for: 1), find(for: 2), find(for: 3)] == [own, rejected, newest])
+      #expect(try await [find(for: 4), find(for: nil)] == [newest, newest])
     }
   }
 

@@ -98,7 +98,8 @@ package struct FundsCommand: AsyncParsableCommand {
         var doubt: RequestRefusal?
         for owner in [nil, client.account] {
           do {
-            if let record = try await client.transfer(id: id, owner: owner) { page.records.append(record) }
+            let record = try await client.transfer(id: id, owner: owner, preferring: client.account)
+            if let record { page.records.append(record) }
           } catch {
             guard case .requestRefused(let refusal) = error, refusal.code == .notReady else { throw error }
             doubt = refusal

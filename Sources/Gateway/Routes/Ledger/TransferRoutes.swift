@@ -59,17 +59,9 @@ actor TransferRoutes: LoopActor {
     try call.parameters.refuse { $0 == "before" || $0 == "limit" }
     let (type, id) = (try call.parameters.transferType(), try call.parameters.clientOrderID("id"))
     if type == .payment { call.warnOfDefaultAccount() }
-    let record = try await sessions.ask(try call.signer()) { [isAdmin = call.isAdmin] client in
-      let newest = try await client.transfer(id: id, owner: type == .payment ? account : nil)
-      guard let newest, newest.transfer.account != account, !isAdmin, client.features.contains(.version6)
-      else { return newest }
-      // Another account may have reused a forgotten id. Only a secure node looks for the caller's own transfer.
-      var search = ExternalTransferSearch(account: account, isDeposit: type == .deposit)
-      (search.id, search.count) = (id, 1)
-      guard case .externalTransfers(let own, _) = try await client.askAboutMovements(.externalTransfers(search)) else {
-        return nil
-      }
-      return own.first
+    let preferred = call.isAdmin && call.parameters["account"] == nil ? nil : account
+    let record = try await sessions.ask(try call.signer()) {
+      try await $0.transfer(id: id, owner: type == .payment ? account : nil, preferring: preferred)
     }
     guard let record, call.isAdmin || record.transfer.account == account else { throw .unknownTransfer }
     // Deposits and withdrawals of all accounts share their ids.

@@ -13,11 +13,12 @@
 /// | 9 | an account's deposits or withdrawals | `ExternalTransferSearch` |
 /// | 12 | `OrderConditions` | [account] · instrument, or none · `ReadLevel` |
 /// | 13 | `RetentionReport` | |
+/// | 14 | as 3, but only a transfer of this account; needs protocol version 6 | id · [owner] · account |
 package enum MoneyQuestion: Equatable, Sendable, ByteMessage {
   case listings(after: Dot, ReadLevel)
   case funds(AccountID, after: Asset?, ReadLevel)
   case conditions(AccountID?, instrument: Dot, ReadLevel)
-  case transfer(TransferID, owner: AccountID?)
+  case transfer(TransferID, owner: AccountID?, of: AccountID? = nil)
   case transfers(AccountID, before: UInt64?, count: Int)
   case audit(after: Asset?)
   case usage(AccountID)
@@ -38,7 +39,8 @@ package enum MoneyQuestion: Equatable, Sendable, ByteMessage {
     case .listings(let after, let level): writer.writeKind(1, after, level)
     case .funds(let account, let after, let level): writer.writeKind(2, account, after, level)
     case .conditions(let account, let instrument, let level): writer.writeKind(12, account, instrument, level)
-    case .transfer(let id, let owner): writer.writeKind(3, id, owner)
+    case .transfer(let id, let owner, nil): writer.writeKind(3, id, owner)
+    case .transfer(let id, let owner, let account?): writer.writeKind(14, id, owner, account)
     case .transfers(let account, let before, let count): writer.writeKind(4, account, before, count)
     case .audit(let after): writer.writeKind(5, after)
     case .usage(let account): writer.writeKind(6, account)
@@ -65,6 +67,7 @@ package enum MoneyQuestion: Equatable, Sendable, ByteMessage {
     case 9: self = .externalTransfers(try reader.readField())
     case 12: self = try .conditions(reader.readField(), instrument: reader.readEntry("instrument"), reader.readField())
     case 13: self = .retention
+    case 14: self = try .transfer(reader.readField(), owner: reader.readField(), of: reader.readField() as AccountID)
     case let kind: throw .unknown(field: "money question", value: UInt64(kind))
     }
   }

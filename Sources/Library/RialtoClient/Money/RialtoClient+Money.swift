@@ -119,12 +119,23 @@ extension RialtoClient {
     return try await transfer(id: id, owner: owner, until: deadline)
   }
 
+  /// As above, but if another account has reused the id, it returns this account's newest transfer with it, if any.
+  package func transfer(
+    id: TransferID, owner: AccountID?, preferring account: AccountID?
+  ) async throws(ClientError) -> TransferRecord? {
+    let newest = try await transfer(id: id, owner: owner)
+    guard let newest, let account, newest.transfer.account != account, features.contains(.version6) else {
+      return newest
+    }
+    return try await transfer(id: id, owner: owner, of: account, until: .now + .seconds(10)) ?? newest
+  }
+
   private func transfer(
-    id: TransferID, owner: AccountID?, until deadline: ContinuousClock.Instant
+    id: TransferID, owner: AccountID?, of account: AccountID? = nil, until deadline: ContinuousClock.Instant
   ) async throws(ClientError) -> TransferRecord? {
     while true {
       do throws(ClientError) {
-        return try await ask(.transfer(id, owner: owner)) { answer -> TransferRecord?? in
+        return try await ask(.transfer(id, owner: owner, of: account)) { answer -> TransferRecord?? in
           if case .transfer(let record) = answer { .some(record) } else { nil }
         }
       } catch {

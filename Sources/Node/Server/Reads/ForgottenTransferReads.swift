@@ -52,11 +52,7 @@ struct ForgottenTransferSearch: Sendable {
   func ask(_ peer: RialtoClient) async throws -> TransferPage {
     switch target {
     case .one(let id, let owner, let account):
-      let record = try await peer.transfer(id: id, owner: owner)
-      // A member answers another member with the newest transfer of any account.
-      if let record, let account, record.transfer.account != account {
-        throw ClientError.requestRefused(.lacks(transfers: 1...last))
-      }
+      let record = try await peer.transfer(id: id, owner: owner, preferring: account)
       return TransferPage(records: record.map { [$0] } ?? [], next: nil)
     case .page(let account, let count): return try await peer.transfers(of: account, before: last, count: count)
     }

@@ -24,8 +24,9 @@ struct LedgerReader {
       return .success(.funds(AccountFunds(account: account, stamp: stamp, balances: balances, deadline: deadline)))
     case .conditions(let account, let instrument, _):
       return .success(.conditions(OrderConditions(of: account, in: instrument, book)))
-    case .transfer(let id, let owner):
-      return judge(book.transfer(id, owner: owner).flatMap { isFinal($0) ? $0 : nil }, owner: owner, for: account)
+    case .transfer(let id, let owner, let named):
+      let record = book.transfer(id, owner: owner).flatMap { isFinal($0) ? $0 : nil }
+      return judge(record, owner: owner, for: account ?? named)
     case .transfers(let account, let before, let count):
       return transfers(of: account, before: before, count: count, book).flatMap(judge)
     case .retention: return .success(.retention(RetentionReport(book)))
@@ -48,9 +49,9 @@ struct LedgerReader {
     let forgotten = UInt64(clamping: book.rememberedTransfers.lowerBound)
     guard forgotten > 0 else { return nil }
     switch (question, found) {
-    case (.transfer(let id, let owner), _):
+    case (.transfer(let id, let owner, let named), _):
       // The ids of payments belong to their payer. Those of deposits and withdrawals are shared by all accounts.
-      let maker = owner == nil ? account : nil
+      let maker = owner == nil ? account ?? named : nil
       let known = book.transfer(id, owner: owner).map {
         isFinal($0) && maker ?? $0.transfer.account == $0.transfer.account
       }
@@ -68,8 +69,8 @@ struct LedgerReader {
     _ question: MoneyQuestion, for account: AccountID?, _ found: Result<MoneyAnswer, RequestRefusal>,
     _ forgotten: Result<TransferPage, RequestRefusal>
   ) -> Result<MoneyAnswer, RequestRefusal> {
-    if case .transfer(_, let owner) = question {
-      return forgotten.flatMap { judge($0.records.first, owner: owner, for: account) }
+    if case .transfer(_, let owner, let named) = question {
+      return forgotten.flatMap { judge($0.records.first, owner: owner, for: account ?? named) }
     }
     guard case .success(.transfers(let newer)) = found else { return found }
     switch forgotten {

@@ -58,7 +58,8 @@ extension Query {
     case .money(.usage(let account)), .money(.conditions(let account?, _, _)):
       account != acting ? .admin : key.scopes.allows(.orders) ? .orders : .read
     // A repeated payment ends by looking up the original payment.
-    case .money(.transfer(_, let owner)): owner ?? acting != acting ? .admin : key.scopes == .trade ? .trade : .read
+    case .money(.transfer(_, let owner, let named)):
+      owner ?? acting != acting || named ?? acting != acting ? .admin : key.scopes == .trade ? .trade : .read
     case .history(.order), .history(.orders), .history(.accountTrades), .history(.holdings), .lists: .read
     case .money(.conditions(nil, _, _)): []
     case .backup, .export, .keys, .money(.audit), .money(.retention), .paidOut, .olderHistory, .present(.piece),

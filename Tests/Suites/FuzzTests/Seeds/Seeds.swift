@@ -423,6 +423,7 @@ extension Seeds {
       .listings(after: .none, .final), .funds(account, after: Asset("BTC"), .tentative),
       .conditions(account, instrument: .none, .final),
       .transfer(TransferID(1), owner: account), .transfers(account, before: 9, count: 5), .audit(after: nil),
+      .transfer(TransferID(1), owner: nil, of: account),
     ]
     let answers: [MoneyAnswer] = [
       .totals(LedgerTotals(point: point, finalThrough: stamp, totals: balances.map { .init($0.asset, $0.free) })),
