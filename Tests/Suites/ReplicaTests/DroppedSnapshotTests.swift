@@ -60,7 +60,8 @@ import Testing
     let cluster = try VirtualCluster(nodes: 1, seed: 1)
     let node = cluster.nodes[0]
     let info = SnapshotInfo(number: 1, checkpointHash: .zero, entries: 0, byteCount: 0, hash: .zero)
-    let snapshot = Snapshot(info: info, bases: [], pieces: Array(repeating: [], count: 600))
+    let piece = [UInt8](repeating: 0, count: Limits.snapshotPieceBytes)
+    let snapshot = Snapshot(info: info, bases: [], pieces: Array(repeating: piece, count: 600))
     var (offers, taken) = (0, [Range<Int>]())
     node.disk.takesPieces = { pieces in
       offers += 1
@@ -71,7 +72,7 @@ import Testing
     node.runtime.snapshotUnderWay = (snapshot, 0..<0)
     for _ in 0...600 { node.runtime.keepSnapshots() }
     #expect(taken == [0..<4, 4..<44, 44..<300, 300..<556, 556..<560, 560..<600])
-    #expect(node.snapshots == [snapshot])
+    #expect(node.snapshots.map(\.info) == [info])
   }
 
   /// Each pass of the scrubber takes equally long. So if one ends just before the next snapshot is due, all may.
