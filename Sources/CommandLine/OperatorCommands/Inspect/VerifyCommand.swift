@@ -241,8 +241,8 @@ package struct VerifyCommand: AsyncParsableCommand, ReviewsOptions {
     }
     if isBackup { return "the node's own file had this damage: verify that node, and take a backup of another one" }
     if report.count(.forgottenTransfers) == report.damageCount {
-      return "--repair cannot derive these rows: if another member is sound, let this node join again with an empty "
-        + "directory; otherwise restore a sound backup"
+      return "--repair cannot derive these rows: if all other members are sound, let this node join again with an "
+        + "empty directory; otherwise restore a sound backup"
     }
     if report.entriesLost > 0 {
       return "to repair it, start its node: the log has lost \(report.entriesLost.counted("entry")) at its end, and "

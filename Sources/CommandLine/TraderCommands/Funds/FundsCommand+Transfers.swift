@@ -6,9 +6,9 @@ import RialtoClient
 
 extension FundsCommand {
   private static let rules = """
-    Transfers are idempotent: an --id takes effect only once and is remembered for ever. Its first outcome is \
-    permanent, even if that is a rejection. So if you are unsure of the outcome, run the same command again, on any \
-    node. The command waits until the outcome is final.
+    Transfers are idempotent: an --id takes effect only once, for ever unless `rialto funds retention` says otherwise. \
+    Its first outcome stands, even if that is a rejection. So if you are unsure of the outcome, run the same command \
+    again, on any node. The command waits until the outcome is final.
     """
   private static let exitCodes = """
     Exit codes: 0 the money has moved, now or in an earlier attempt; 1 rejected, refused, or the outcome is not known; \

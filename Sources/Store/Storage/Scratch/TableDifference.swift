@@ -51,7 +51,7 @@ extension StoreReader {
     // No snapshot has the forgotten transfers. Those that the node is known to lack are no damage.
     let known = try transferGaps()
     for gap in try missingTransfers() where gap.lowerBound <= scratch.firstTransfer && !known.contains(gap) {
-      let name = "transfers \(gap.lowerBound) to \(gap.upperBound)"
+      let name = "numbered \(gap.lowerBound) to \(gap.upperBound)"
       found.append(TableDifference(table: "transfers", kind: .missing, name: name, columns: []))
       count += 1
     }
