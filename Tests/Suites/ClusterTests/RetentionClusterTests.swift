@@ -94,7 +94,7 @@ import Testing
       func find(for account: UInt64?) async throws -> TransferRecord? {
         try await client.transfer(id: oldest, owner: nil, preferring: account.map { AccountID($0) })
       }
-      #expect(own != nil && rejected.rejectCause == .insufficientFunds)
+      #expect(own != nil && rejected?.rejectCause == .insufficientFunds)
       #expect(try await [find(for: 1), find(for: 2), find(for: 3)] == [own, rejected, newest])
       #expect(try await [find(for: 4), find(for: nil)] == [newest, newest])
     }
