@@ -59,11 +59,12 @@ actor TransferRoutes: LoopActor {
     try call.parameters.refuse { $0 == "before" || $0 == "limit" }
     let (type, id) = (try call.parameters.transferType(), try call.parameters.clientOrderID("id"))
     if type == .payment { call.warnOfDefaultAccount() }
-    let preferred = call.isAdmin && call.parameters["account"] == nil ? nil : account
-    let record = try await sessions.ask(try call.signer()) {
-      try await $0.transfer(id: id, owner: type == .payment ? account : nil, preferring: preferred)
+    let (payer, named) = (type == .payment ? account : nil, call.parameters["account"] == nil ? nil : account)
+    let record = try await sessions.ask(try call.signer()) { [isAdmin = call.isAdmin] client in
+      guard isAdmin else { return try await client.transfer(id: id, owner: payer, of: account) }
+      return try await client.transfer(id: id, owner: payer, preferring: named)
     }
-    guard let record, call.isAdmin || record.transfer.account == account else { throw .unknownTransfer }
+    guard let record else { throw .unknownTransfer }
     // Deposits and withdrawals of all accounts share their ids.
     let (found, owner) = (TransferType(record.transfer.kind), record.transfer.account)
     if found != type { call.parameters.warn(ignoring: "type", because: "the id belongs to a \(found.rawValue)") }

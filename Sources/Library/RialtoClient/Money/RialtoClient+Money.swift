@@ -119,15 +119,23 @@ extension RialtoClient {
     return try await transfer(id: id, owner: owner, until: deadline)
   }
 
-  /// As above, but if another account has reused the id, it returns this account's newest transfer with it, if any.
+  /// As above, but finds only this account's newest transfer with the id, even if another account has reused it.
+  package func transfer(
+    id: TransferID, owner: AccountID?, of account: AccountID
+  ) async throws(ClientError) -> TransferRecord? {
+    if features.contains(.version6) {
+      return try await transfer(id: id, owner: owner, of: account, until: .now + .seconds(10))
+    }
+    return try await transfer(id: id, owner: owner).flatMap { $0.transfer.account == account ? $0 : nil }
+  }
+
+  /// Returns this account's newest transfer with the id if the node finds one, and otherwise that of any account.
   package func transfer(
     id: TransferID, owner: AccountID?, preferring account: AccountID?
   ) async throws(ClientError) -> TransferRecord? {
     let newest = try await transfer(id: id, owner: owner)
-    guard let newest, let account, newest.transfer.account != account, features.contains(.version6) else {
-      return newest
-    }
-    return try await transfer(id: id, owner: owner, of: account, until: .now + .seconds(10)) ?? newest
+    guard let newest, let account, newest.transfer.account != account else { return newest }
+    return (try? await transfer(id: id, owner: owner, of: account)) ?? newest
   }
 
   private func transfer(

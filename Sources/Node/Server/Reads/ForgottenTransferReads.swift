@@ -52,7 +52,12 @@ struct ForgottenTransferSearch: Sendable {
   func ask(_ peer: RialtoClient) async throws -> TransferPage {
     switch target {
     case .one(let id, let owner, let account):
-      let record = try await peer.transfer(id: id, owner: owner, preferring: account)
+      let record =
+        if let account {
+          try await peer.transfer(id: id, owner: owner, of: account)
+        } else {
+          try await peer.transfer(id: id, owner: owner)
+        }
       return TransferPage(records: record.map { [$0] } ?? [], next: nil)
     case .page(let account, let count): return try await peer.transfers(of: account, before: last, count: count)
     }

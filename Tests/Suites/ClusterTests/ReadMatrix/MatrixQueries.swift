@@ -69,7 +69,8 @@ extension MatrixItems {
       all.append(.conditions(account, instrument: market, level))
     }
     all += [true, false].map { .externalTransfers(ExternalTransferSearch(account: account, isDeposit: $0)) }
-    return all + (transfers.map(\.id) + [Self.absent]).map { .transfer($0, owner: nil) }
+    let ids = transfers.map(\.id) + [Self.absent]
+    return all + ids.flatMap { [.transfer($0, owner: nil), .transfer($0, owner: nil, of: account)] }
   }
 
   var presentQuestions: [PresentQuestion] {
