@@ -21,7 +21,7 @@ public enum Limits {
 
   // Ledger
   public static let assetsMax = 8_192
-  /// Transfer ids are kept for ever, in memory and in every snapshot. Deposits are refused from here on.
+  /// Remembered transfer ids, which are in memory and in every snapshot. Deposits are refused from here on.
   public static let transfersMax = 6_000_000
   /// In protocol version 5, withdrawals continue up to this limit. `LedgerLimitTests` shows that this many fit a
   /// snapshot.

@@ -44,12 +44,12 @@ package struct ReplayRejections: Sendable {
 
   private static func text(_ reason: RejectCause, _ transfer: Transfer) -> String {
     let money = "\(transfer.amount) \(transfer.asset)"
+    let usedUp = "transfer \(transfer.id) is rejected, and its id is used up"
     return switch reason {
     case .repeated: "transfer \(transfer.id) was made before, and counts once"
     case .duplicateID: "id \(transfer.id) belongs to another transfer; give this one a new id"
-    case .insufficientFunds:
-      "transfer \(transfer.id) is rejected, and its id is used up: account \(transfer.account) did not have \(money) free"
-    case .frozen: "transfer \(transfer.id) is rejected, and its id is used up: account \(transfer.account) was frozen"
+    case .insufficientFunds: "\(usedUp): account \(transfer.account) did not have \(money) free"
+    case .frozen: "\(usedUp): account \(transfer.account) was frozen"
     case .invalidAmount: "transfer \(transfer.id) would take the supply of \(transfer.asset) above 10^20"
     case .tooManyAssets: "\(transfer.asset) is one more than the limit of \(Limits.assetsMax.grouped) assets"
     case .tooManyTransfers: "the ledger has reached its limit of transfer ids"
