@@ -92,11 +92,37 @@ import Testing
       try await client.done(.rememberTransfers(seconds: 0))
       let newest = try await client.outcome(of: Transfer(.deposit, 1, of: 3, id: "d0")).record
       func find(for account: UInt64?) async throws -> TransferRecord? {
-        try await client.transfer(id: oldest, owner: nil, preferring: account.map { AccountID($0) })
+        try await client.transfer(id: oldest, owner: nil, preferring: account.map { AccountID($0) }).record
       }
       #expect(own != nil && rejected?.rejectCause == .insufficientFunds)
       #expect(try await [find(for: 1), find(for: 2), find(for: 3)] == [own, rejected, newest])
       #expect(try await [find(for: 4), find(for: nil)] == [newest, newest])
+    }
+  }
+
+  @Test func aLookupOfAReusedIDSaysThatTheAccountsOwnRowMayBeLost() async throws {
+    try await withCluster(1) { cluster in
+      try await cluster.start("n1", snapshotSeconds: 1, retainedEntries: 0)
+      var client = try await cluster.connect("n1")
+      try await forgetDeposits(client)
+      try await compactAndStop(client, cluster)
+      try SQLiteConnection(cluster.directory("n1") + "/node.sqlite").execute(
+        "DROP TRIGGER transfers_deleted; DELETE FROM transfers WHERE number = 100")
+      try await cluster.start("n1")
+      try await cluster.start("n2", peers: ["n1"], snapshotSeconds: 1)
+      try await eventually("n2 lacks only that row") {
+        let status = try? await cluster.connect("n2").status()
+        return status?.ready == true && status?.history.missingTransfers == 1
+      }
+      try await cluster.connect("n1").done(.rememberTransfers(seconds: 0))
+      client = try await cluster.connect("n2")
+      let reuse = Transfer(.deposit, 1, of: 3, id: "d99")
+      let newest = try await client.outcome(of: reuse).record
+      try await cluster.stop("n1")
+      let lost = try await client.transfer(id: reuse.id, owner: nil, preferring: AccountID(1))
+      #expect(lost.record == newest && lost.doubt?.code == .notReady)
+      let own = try await client.transfer(id: reuse.id, owner: nil, preferring: AccountID(3))
+      #expect(own.record == newest && own.doubt == nil)
     }
   }
 

@@ -98,8 +98,9 @@ package struct FundsCommand: AsyncParsableCommand {
         var doubt: RequestRefusal?
         for owner in [nil, client.account] {
           do {
-            let record = try await client.transfer(id: id, owner: owner, preferring: client.account)
-            if let record { page.records.append(record) }
+            let found = try await client.transfer(id: id, owner: owner, preferring: client.account)
+            if let record = found.record { page.records.append(record) }
+            doubt = found.doubt ?? doubt
           } catch {
             guard case .requestRefused(let refusal) = error, refusal.code == .notReady else { throw error }
             doubt = refusal

@@ -60,11 +60,13 @@ actor TransferRoutes: LoopActor {
     let (type, id) = (try call.parameters.transferType(), try call.parameters.clientOrderID("id"))
     if type == .payment { call.warnOfDefaultAccount() }
     let (payer, named) = (type == .payment ? account : nil, call.parameters["account"] == nil ? nil : account)
-    let record = try await sessions.ask(try call.signer()) { [isAdmin = call.isAdmin] client in
-      guard isAdmin else { return try await client.transfer(id: id, owner: payer, of: account) }
+    let (record, doubt) = try await sessions.ask(try call.signer()) {
+      [isAdmin = call.isAdmin] client -> (TransferRecord?, RequestRefusal?) in
+      guard isAdmin else { return (try await client.transfer(id: id, owner: payer, of: account), nil) }
       return try await client.transfer(id: id, owner: payer, preferring: named)
     }
     guard let record else { throw .unknownTransfer }
+    if doubt != nil { call.parameters.warn("This node cannot rule out a transfer of account \(account) with this id.") }
     // Deposits and withdrawals of all accounts share their ids.
     let (found, owner) = (TransferType(record.transfer.kind), record.transfer.account)
     if found != type { call.parameters.warn(ignoring: "type", because: "the id belongs to a \(found.rawValue)") }

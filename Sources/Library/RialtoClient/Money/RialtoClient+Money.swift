@@ -130,12 +130,18 @@ extension RialtoClient {
   }
 
   /// Returns this account's newest transfer with the id if the node finds one, and otherwise that of any account.
+  /// - Returns: with another account's transfer, `doubt` says why the node cannot rule out one of this account.
   package func transfer(
     id: TransferID, owner: AccountID?, preferring account: AccountID?
-  ) async throws(ClientError) -> TransferRecord? {
+  ) async throws(ClientError) -> (record: TransferRecord?, doubt: RequestRefusal?) {
     let newest = try await transfer(id: id, owner: owner)
-    guard let newest, let account, newest.transfer.account != account else { return newest }
-    return (try? await transfer(id: id, owner: owner, of: account)) ?? newest
+    guard let newest, let account, newest.transfer.account != account else { return (newest, nil) }
+    do {
+      return (try await transfer(id: id, owner: owner, of: account) ?? newest, nil)
+    } catch {
+      guard case .requestRefused(let refusal) = error, refusal.code == .notReady else { throw error }
+      return (newest, refusal)
+    }
   }
 
   private func transfer(
