@@ -126,6 +126,32 @@ import Testing
     }
   }
 
+  @Test func aDamagedRowDoesNotConfirmAForgottenWithdrawal() async throws {
+    try await withCluster(3) { cluster in
+      for name in ["n1", "n2", "n3"] { try await cluster.start(name, peers: name == "n1" ? [] : ["n1"]) }
+      func find(_ id: String, at name: String) async throws -> TransferRecord? {
+        try await cluster.connect(name).transfer(id: TransferID(id)!, owner: nil)
+      }
+      let client = try await cluster.connect("n3")
+      try await eventually("n3 is ready") { try await client.status().ready }
+      let damaged = try await client.outcome(of: Transfer(.withdrawal, 5, of: 1, id: "damaged")).record
+      let sound = try await client.outcome(of: Transfer(.withdrawal, 6, of: 1, id: "sound")).record
+      try #require(damaged?.rejectCause == .insufficientFunds && sound != nil)
+      try await client.done(.rememberTransfers(seconds: 1))
+      try await eventually("both are forgotten") { try await client.transferRetention().forgotten == 2 }
+      try await cluster.stop("n3")
+      try SQLiteConnection(cluster.directory("n3") + "/node.sqlite").execute(
+        "DROP TRIGGER transfers_updated; UPDATE transfers SET reason = 0 WHERE id = 'damaged'")
+      try await cluster.start("n3", peers: ["n1", "n2"])
+      try await eventually("n3 confirms its sound row") {
+        guard try await cluster.connect("n3").transferRetention().forgotten == 2 else { return false }
+        return (try? await find("sound", at: "n3")) == sound
+      }
+      #expect(try await refusalCode { _ = try await find("damaged", at: "n3") } == .notReady)
+      #expect(try await find("damaged", at: "n1") == damaged)
+    }
+  }
+
   @Test func aRestoredClusterKnowsTheIDsOfItsBackupUntilItIsReconciled() async throws {
     try await withCluster(1) { cluster in
       // The backup is an hour old.

@@ -1,5 +1,7 @@
+import Replica
 import RialtoClient
 import Storage
+import Synchronization
 
 /// The part of a query for transfers that only the history tables can answer, because the book has forgotten them.
 struct ForgottenTransferSearch: Sendable {
@@ -85,14 +87,38 @@ final class ForgottenTransferReads: NodePart {
     orderReads.readTables(.listRows, history) {
       try search.run(in: $0, finalEntries: entries)
     } then: { [self] finding in
-      guard let gap = finding.gap else { return then(.success(finding.page)) }
-      guard read.call.session.name != ClientSession.peerName else { return then(.failure(.lacks(transfers: gap))) }
-      orderReads.askPeers(for: read.call, history.forward) { outcome in
+      guard read.call.session.name != ClientSession.peerName else {
+        return then(finding.gap.map { .failure(.lacks(transfers: $0)) } ?? .success(finding.page))
+      }
+      guard let gap = finding.gap else { return confirm(finding.page, isOwn: true, search, read.call, then: then) }
+      orderReads.askPeers(for: read.call, history.forward) { [self] outcome in
         if case .record(let bytes)? = outcome.value, case .transfers(let page)? = try? MoneyAnswer(bytes: bytes) {
-          return then(.success(page))
+          return confirm(page, isOwn: false, search, read.call, then: then)
         }
         then(finding.page.records.isEmpty ? .failure(.lacks(transfers: gap)) : .success(finding.page))
       }
+    }
+  }
+
+  /// Passes on a withdrawal that was looked up only if a majority of the members has the same row. Money leaves the
+  /// venue on that answer, and a row on a damaged disk is not checked against the book's hash.
+  /// - Parameter isOwn: whether the page comes from this node's history tables.
+  private func confirm(
+    _ page: TransferPage, isOwn: Bool, _ search: ForgottenTransferSearch, _ call: ClientCall,
+    then: @escaping (Result<TransferPage, RequestRefusal>) -> Void
+  ) {
+    guard case .one = search.target, page.records.first?.transfer.kind == .withdrawal else {
+      return then(.success(page))
+    }
+    let hasVote = isOwn && replica.viewValue.members.contains { [own = replica.member] in $0.origin == own }
+    let needed = replica.viewValue.view.majority - (hasVote ? 1 : 0)
+    guard needed > 0 else { return then(.success(page)) }
+    let votes = Atomic(0)
+    orderReads.askPeers(for: call) { peer in
+      guard try await search.ask(peer).records == page.records else { return nil }
+      return votes.add(1, ordering: .relaxed).newValue == needed ? .record([]) : nil
+    } then: { outcome in
+      then(outcome.value == nil ? .failure(.unconfirmedWithdrawal) : .success(page))
     }
   }
 }
@@ -105,4 +131,9 @@ extension RequestRefusal {
       "the answer may depend on the forgotten transfers \(gap.lowerBound.grouped) to \(gap.upperBound.grouped), which "
         + "this node's history lacks and no other member has supplied; retry later, or ask another node")
   }
+
+  fileprivate static let unconfirmedWithdrawal = RequestRefusal(
+    .notReady,
+    "the book has forgotten this withdrawal, and no majority of the members has confirmed this node's record of it; "
+      + "retry, or ask another node. If all members are up, check this node's history with `rialto verify`")
 }

@@ -70,6 +70,8 @@ struct LedgerReader {
     _ forgotten: Result<TransferPage, RequestRefusal>
   ) -> Result<MoneyAnswer, RequestRefusal> {
     if case .transfer(_, let owner, let named) = question {
+      // While payouts are locked, the other members confirm no withdrawal either.
+      if case .failure = forgotten, owner == nil, withheldSince != nil { return .failure(.withheld) }
       return forgotten.flatMap { judge($0.records.first, owner: owner, for: account ?? named) }
     }
     guard case .success(.transfers(let newer)) = found else { return found }
