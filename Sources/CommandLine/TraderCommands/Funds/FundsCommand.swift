@@ -128,7 +128,8 @@ package struct FundsCommand: AsyncParsableCommand {
       if let id, page.records.isEmpty {
         throw ExitCode.notGood(
           "no final transfer has the id \(id)",
-          advice: "A payment is found with the --account that paid. Sending a transfer again with its id is safe.")
+          advice: "A payment is found with the --account that paid. Sending a transfer again with its id is safe, "
+            + "unless it is older than `rialto funds retention`.")
       }
     }
   }
