@@ -105,6 +105,8 @@ import Testing
     for name in ["n2", "n3", "eye"] { try await venue.expectLock(at: name) }
     let repeated = try await venue.run("funds withdraw 1 USD --account 7 --id w0", at: "n2")
     #expect(repeated.code == 1, "\(repeated)")
+    let deposit = try await venue.run("funds history --id d0", at: "n2")
+    #expect(deposit.code == 0 && deposit.output.contains("deposit"), "\(deposit)")
 
     try await venue.retry("funds withdraw 90 USD --account 7 --id w1 --paid-out", at: "n2")
     try await venue.retry("funds reconcile", at: "n2")

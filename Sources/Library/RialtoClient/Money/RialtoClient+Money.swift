@@ -139,7 +139,10 @@ extension RialtoClient {
     do {
       return (try await transfer(id: id, owner: owner, of: account) ?? newest, nil)
     } catch {
-      guard case .requestRefused(let refusal) = error, refusal.code == .notReady else { throw error }
+      // After a set-back, the node refuses as `unsupported` to deny that a withdrawal exists.
+      guard case .requestRefused(let refusal) = error, [.notReady, .unsupported].contains(refusal.code) else {
+        throw error
+      }
       return (newest, refusal)
     }
   }
