@@ -38,6 +38,18 @@ import Testing
     #expect(answered { $0.withheldSince = Stamp(3) } == [true, false, false, true, true])
   }
 
+  @Test func aSetBackIsNamedAsTheCauseOfAFailedSearchForAWithdrawal() {
+    let point = LedgerPoint(key: .zero, entries: 0, fills: 0)
+    var reader = LedgerReader(stamp: Stamp(2), point: point, attestedThrough: Stamp(2))
+    let failed = RequestRefusal.lacks(transfers: 1...1)
+    func answer(owner: AccountID?) -> Result<MoneyAnswer, RequestRefusal> {
+      reader.answer(.transfer(TransferID(3), owner: owner), for: nil, .success(.transfer(nil)), .failure(failed))
+    }
+    #expect(answer(owner: nil) == .failure(failed))
+    reader.withheldSince = Stamp(2)
+    #expect(answer(owner: nil) == .failure(.withheld) && answer(owner: account) == .failure(failed))
+  }
+
   @Test func aStreamWaitsForTheDiskAndLaterTransfersDoNotStarveIt() {
     var book = MatchingEngine()
     fill(&book)
