@@ -30,6 +30,8 @@ import Testing
     "with ZipFile(f, 'w', ZIP_DEFLATED) as z: z.writestr('d/', ''); z.writestr('d/a', text); "
       + "z.writestr('__MACOSX/a', 'x')",
     "import zipfile; zipfile.ZIP64_LIMIT = 9\nwith ZipFile(f, 'w', ZIP_DEFLATED) as z: z.writestr('a', text)",
+    "import zipfile; zipfile.ZIP64_LIMIT = 9\nwith ZipFile(f, 'w') as z: z.writestr('d/', ''); z.writestr('a', text)",
+    "with ZipFile(f, 'w') as z: z.writestr('a.txt', 'a report'); z.writestr('a.csv', text)",
   ])
   func areReadWholeUpToALimit(script: String) async throws {
     let directory = try TemporaryDirectory()

@@ -55,12 +55,19 @@ package struct LargeFile {
     guard entry.number(8, 2) & 1 == 0, [0, 8].contains(entry.number(10, 2)) else {
       throw CommandError("\(path) is encrypted, or packed in an unusual way", advice: "unpack it, and name the file")
     }
-    // Numbers of more than 32 bits stand in an extra field, which begins with the size.
-    var (left, extra) = (entry.number(24, 4), entry.dropFirst(46 + entry.number(28, 2)))
+    var extra = entry.dropFirst(46 + entry.number(28, 2)).prefix(entry.number(30, 2))
     while !extra.isEmpty, extra.number(0, 2) != 1 { extra = extra.dropFirst(4 + extra.number(2, 2)) }
-    if left == 0xffff_ffff { left = extra.number(4, 7) }
+    // The size, the packed size and the offset may each stand in the 64-bit extra field instead, in this order.
+    var wide = extra.dropFirst(4)
+    let numbers = [24, 20, 42].map { place in
+      guard entry.number(place, 4) == 0xffff_ffff else { return entry.number(place, 4) }
+      defer { wide = wide.dropFirst(8) }
+      return wide.number(0, 7)
+    }
+    var left = numbers[0]
     guard left <= bytesMax else { throw Files.tooLong(path, bytesMax: bytesMax) }
-    try file.seek(toOffset: UInt64(entry.number(42, 4)))
+    guard numbers[2] < size else { throw damaged }
+    try file.seek(toOffset: UInt64(numbers[2]))
     let header = try next(30)[...]
     guard header.starts(with: "PK\u{3}\u{4}".utf8) else { throw damaged }
     _ = try next(header.number(26, 2) + header.number(28, 2))
@@ -82,6 +89,7 @@ package struct LargeFile {
   }
 
   /// The entry of the one file in the list at the end. Folders and the attributes that macOS adds do not count.
+  /// Nor does `NAME.txt` beside `NAME.csv`, which is the report that HistData adds.
   private func onlyEntry() throws -> ArraySlice<UInt8> {
     guard size > 0 else { throw CommandError("\(path) is a zip in a pipe", advice: "name the file itself") }
     let start = max(size - Self.tailBytes, 0)
@@ -93,20 +101,26 @@ package struct LargeFile {
     guard let end = record("PK\u{5}\u{6}"), end.count >= 22 else { throw Deflate.damaged(path, isGzip: false) }
     var offset = end.number(16, 4)
     if offset == 0xffff_ffff, let wide = record("PK\u{6}\u{6}") { offset = wide.number(48, 7) }
-    var (rest, files) = (offset < start ? [] : tail.dropFirst(offset - start), [ArraySlice<UInt8>]())
+    var (rest, files) = (
+      offset < start ? [] : tail.dropFirst(offset - start), [(name: String, entry: ArraySlice<UInt8>)]()
+    )
     while rest.starts(with: "PK\u{1}\u{2}".utf8) {
       let name = String(decoding: rest.dropFirst(46).prefix(rest.number(28, 2)), as: UTF8.self)
       guard name != "[Content_Types].xml", name != "mimetype" else {
         throw CommandError("\(path) is a spreadsheet", advice: "save the sheet as CSV")
       }
       let entry = rest.prefix(46 + rest.number(28, 2) + rest.number(30, 2) + rest.number(32, 2))
-      if !name.hasSuffix("/"), !name.hasPrefix("__MACOSX/"), !name.hasSuffix(".DS_Store") { files.append(entry) }
+      if !name.hasSuffix("/"), !name.hasPrefix("__MACOSX/"), !name.hasSuffix(".DS_Store") {
+        files.append((name, entry))
+      }
       rest = rest.dropFirst(entry.count)
     }
+    let reports = files.filter { $0.name.hasSuffix(".csv") }.map { $0.name.dropLast(4) + ".txt" }
+    files.removeAll { reports.contains($0.name[...]) }
     guard files.count == 1 else {
       throw CommandError("\(path) is a zip, but not of exactly one file", advice: "unpack it, and name the files")
     }
-    return files[0]
+    return files[0].entry
   }
 }
 
