@@ -5,11 +5,23 @@ package struct RecordedTime {
   /// The order of day and month in a date such as `1/2/2025`.
   enum DateOrder { case dayFirst, monthFirst, unknown }
 
+  /// What only a whole column of times can show about their spelling.
+  struct Format {
+    /// Whether a number such as 45659.5 is a spreadsheet's count of days.
+    var countsDays = false
+    /// Whether a number such as 202501021400 is a date and a time of day.
+    var isCompact = false
+    var order = DateOrder.unknown
+    /// How many digits a separate time of day without colons has, with its leading zeros; 0 if it has colons.
+    var clockDigits = 0
+  }
+
   package static let forms = "a time from 1970 on, such as 2025-01-02T14:00 or 1735826400"
   private static let secondsMax: Int64 = 7_258_118_400
   private static let second: Int64 = 1_000_000_000
-  private static let day = 86_400 * second
+  static let day = 86_400 * second
   private static let monthNames = "jan feb mar apr may jun jul aug sep oct nov dec".split(separator: " ")
+  private static let weekdayNames = "mon tue wed thu fri sat sun".split(separator: " ")
 
   /// Since 1970. A date of unknown order is read with the month first.
   package private(set) var nanoseconds: Int64 = 0
@@ -21,19 +33,36 @@ package struct RecordedTime {
   /// - Returns: nil also for a date that can be read in two ways.
   package init?(_ text: String) {
     var text = text
-    guard let time = text.withUTF8({ RecordedTime($0, countsDays: false) }), time.order != .unknown else { return nil }
+    guard let time = text.withUTF8({ RecordedTime($0, format: Format()) }), time.order != .unknown else { return nil }
     self = time
   }
 
-  /// - Parameter countsDays: whether a number such as 45659.5 is a spreadsheet's count of days.
-  init?(_ text: UnsafeBufferPointer<UInt8>, countsDays: Bool) {
-    if let number = try? FlowNumber(text, habit: .point) {
-      guard read(number, countsDays: countsDays) else { return nil }
+  /// - Parameter clock: the time of day, if it has a column of its own.
+  init?(_ text: UnsafeBufferPointer<UInt8>, clock: UnsafeBufferPointer<UInt8>? = nil, format: Format) {
+    if !format.isCompact, let number = try? FlowNumber(text, habit: .point) {
+      guard read(number, countsDays: format.countsDays) else { return nil }
     } else {
       var rest = text[...]
-      guard readDate(&rest), readClock(&rest), rest.isEmpty else { return nil }
+      guard readDate(&rest, usual: format.order) else { return nil }
+      rest.skip("Tt, D_")
+      guard rest.isEmpty || readClock(rest) else { return nil }
     }
     guard (0..<Self.secondsMax * Self.second).contains(nanoseconds) else { return nil }
+    if let clock {
+      guard readClock(clock[...], digits: format.clockDigits), nanoseconds >= 0 else { return nil }
+    }
+  }
+
+  private init() {}
+
+  static func isTime(_ text: ArraySlice<UInt8>) -> Bool {
+    text.withUnsafeBufferPointer { RecordedTime($0, format: Format()) != nil }
+  }
+
+  /// Whether a text is a time of day without a date.
+  static func isClock(_ text: UnsafeBufferPointer<UInt8>, digits: Int) -> Bool {
+    var time = RecordedTime()
+    return time.readClock(text[...], digits: digits)
   }
 
   /// The same time of day on the date with day and month exchanged.
@@ -72,8 +101,17 @@ package struct RecordedTime {
     return true
   }
 
-  /// `2025-01-02`, `2025/01/02`, `02.01.2025`, `1/2/25`, `2 Jan 2025` or `Jan 2, 2025`.
-  private mutating func readDate(_ rest: inout Text) -> Bool {
+  /// `2025-01-02`, `2025/01/02`, `02.01.2025`, `1/2/25`, `20250102`, `Thu, 2 Jan 2025` or `Jan 2, 2025`.
+  /// - Parameter usual: the order of day and month in the file's other dates.
+  private mutating func readDate(_ rest: inout Text, usual: DateOrder) -> Bool {
+    if rest.count >= 8, let date = FlowNumbers.digits(rest.base, rest.indices.prefix(8)) {
+      rest.removeFirst(8)
+      return setDate(date / 10_000, date / 100 % 100, date % 100)
+    }
+    if var after = rest.first?.isDigit == false ? rest : nil, Self.weekdayNames.contains(after.takeWord().prefix(3)) {
+      after.skip("., ")
+      rest = after
+    }
     var (parts, named, mark) = (SIMD3<Int64>(), nil as Int?, nil as UInt8?)
     for place in 0..<3 {
       if place == 1 { mark = rest.first }
@@ -91,42 +129,36 @@ package struct RecordedTime {
     if parts[2] < 100, named == nil, mark == UInt8(ascii: "-") { return false }
     let year = parts[2] >= 100 ? parts[2] : parts[2] + (parts[2] < 70 ? 2_000 : 1_900)
     if named == nil, mark != UInt8(ascii: "."), parts[0] != parts[1] {
-      order = parts[0] > 12 ? .dayFirst : parts[1] > 12 ? .monthFirst : .unknown
+      order = parts[0] > 12 ? .dayFirst : parts[1] > 12 ? .monthFirst : usual
     }
     let isDayFirst = order.map { $0 == .dayFirst } ?? (named != 0)
     return isDayFirst ? setDate(year, parts[1], parts[0]) : setDate(year, parts[0], parts[1])
   }
 
-  /// Nothing, `T14:00:05.25+01:00`, `2:00 PM` or `02-PM`.
-  private mutating func readClock(_ rest: inout Text) -> Bool {
-    rest.skip("Tt, ")
-    guard var hour = rest.takeNumber()?.value else { return true }
-    guard let minute = rest.skip(":") ? rest.takeNumber()?.value : 0,
-      let second = rest.skip(":") ? rest.takeNumber()?.value : 0,
-      let fraction = rest.skip(".,") ? rest.takeNumber() : (0, 9), hour < 24, minute < 60, second < 61
-    else { return false }
+  /// `14:00:05.25+01:00`, `140005`, `2:00 PM` or `02-PM`, and nothing after it.
+  /// - Parameter digits: as `Format.clockDigits`.
+  private mutating func readClock(_ text: Text, digits: Int = 0) -> Bool {
+    var rest = text
+    guard var clock = rest.takeClock(digits: digits), clock.hour < 24, clock.minute < 60, clock.second < 61 else {
+      return false
+    }
     rest.skip(" ")
     if rest.dropFirst().first ?? 0 > UInt8(ascii: "9") { rest.skip("-") }
     var word = rest.takeWord()
     if word == "am" || word == "pm" {
-      guard hour <= 12 else { return false }
-      hour = hour % 12 + (word == "pm" ? 12 : 0)
+      guard clock.hour <= 12 else { return false }
+      clock.hour = clock.hour % 12 + (word == "pm" ? 12 : 0)
       rest.skip(" ")
       word = rest.takeWord()
     }
     guard word.isEmpty || word == "z" || word == "utc" || word == "gmt" else { return false }
     var zone: Int64 = 0
-    let sign: Int64 = rest.first == UInt8(ascii: "-") ? -1 : 1
-    // A zone could move the time to a day that `swappingDayAndMonth` does not expect.
-    if order == nil, rest.skip("+-") {
-      guard let first = rest.takeNumber(), let minutes = rest.skip(":") ? rest.takeNumber()?.value : 0 else {
-        return false
-      }
-      zone = first.count > 2 ? first.value / 100 * 60 + first.value % 100 : first.value * 60 + minutes
+    if !rest.isEmpty {
+      // A zone could move the time to a day that `swappingDayAndMonth` does not expect.
+      guard order != .unknown, let minutes = rest.takeZone(), abs(minutes) <= 24 * 60 else { return false }
+      zone = minutes
     }
-    guard zone <= 24 * 60 else { return false }
-    nanoseconds += ((hour * 60 + minute - sign * zone) * 60 + second) * Self.second
-    nanoseconds += (fraction.count..<9).reduce(fraction.value) { value, _ in value * 10 }
+    nanoseconds += ((clock.hour * 60 + clock.minute - zone) * 60 + clock.second) * Self.second + clock.nanosecond
     return true
   }
 }
@@ -141,9 +173,41 @@ extension Text {
     return count < before
   }
 
+  fileprivate mutating func takeClock(digits: Int) -> (hour: Int64, minute: Int64, second: Int64, nanosecond: Int64)? {
+    guard let (value, count) = takeNumber() else { return nil }
+    var clock = (hour: value, minute: Int64(0), second: Int64(0), nanosecond: Int64(0))
+    switch isEmpty && digits > 0 ? (count <= digits ? digits : 0) : count {
+    case 1, 2:
+      // Some countries write 14.00.05.
+      let isDotted = first == UInt8(ascii: ".")
+      guard skip(isDotted ? "." : ":") else { return clock }
+      guard let minute = takeNumber(), minute.count == 2 || !isDotted else { return nil }
+      clock.minute = minute.value
+      guard skip(isDotted ? "." : ":") else { return clock }
+      guard let second = takeNumber() else { return nil }
+      clock.second = second.value
+    case 4: return (value / 100, value % 100, 0, 0)
+    case 6: clock = (value / 10_000, value / 100 % 100, value % 100, 0)
+    case 9: return (value / 10_000_000, value / 100_000 % 100, value / 1_000 % 100, value % 1_000 * 1_000_000)
+    default: return nil
+    }
+    guard skip(".,") else { return clock }
+    guard let fraction = takeNumber() else { return nil }
+    clock.nanosecond = (fraction.count..<9).reduce(fraction.value) { value, _ in value * 10 }
+    return clock
+  }
+
+  /// An offset from UTC that ends the text, in minutes. The zone's name may follow: `+0100 (CET)`.
+  fileprivate mutating func takeZone() -> Int64? {
+    let sign: Int64 = first == UInt8(ascii: "-") ? -1 : 1
+    guard skip("+-"), let hours = takeNumber(), let minutes = skip(":") ? takeNumber()?.value : 0 else { return nil }
+    guard isEmpty || skip(" ([") && !contains(where: \.isDigit) else { return nil }
+    return sign * (hours.count > 2 ? hours.value / 100 * 60 + hours.value % 100 : hours.value * 60 + minutes)
+  }
+
   /// One to nine digits.
   fileprivate mutating func takeNumber() -> (value: Int64, count: Int)? {
-    let digits = prefix(9).prefix { $0 &- UInt8(ascii: "0") < 10 }
+    let digits = prefix(9).prefix(while: \.isDigit)
     removeFirst(digits.count)
     return FlowNumbers.digits(base, digits.indices).map { ($0, digits.count) }
   }

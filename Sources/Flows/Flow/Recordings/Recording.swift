@@ -36,7 +36,8 @@ package struct Recording: Sendable {
   }
 
   package let isOfTrades: Bool
-  package private(set) var candleMilliseconds: Int64 = 1_000
+  package let grid: CandleGrid
+  package var candleMilliseconds: Int64 { grid.length }
   package private(set) var candleCount = 0
   /// The largest power of ten, up to a hundredth, that divides every price.
   package private(set) var tick: Int64 = 1_000_000
@@ -48,9 +49,9 @@ package struct Recording: Sendable {
   /// - Precondition: there is at least one point.
   package init(_ points: consuming [Point], isOfTrades: Bool) {
     points.sort { $0.nanoseconds < $1.nanoseconds }
+    grid = isOfTrades ? CandleGrid() : CandleGrid(aligning: &points)
     self.points = consume points
     self.isOfTrades = isOfTrades
-    if !isOfTrades { keepLastDuplicates() }
     var index = 0
     while index < self.points.count {
       let (candle, next) = candle(at: index)
@@ -72,19 +73,17 @@ package struct Recording: Sendable {
     self.init(points, isOfTrades: parts[0].isOfTrades)
   }
 
-  /// Also finds the candle length: the smallest gap, or a minute for a single candle.
-  private mutating func keepLastDuplicates() {
-    var (kept, gap) = (0, Int64.max)
-    for index in stride(from: 0, to: points.count, by: 4) {
-      if index + 4 < points.count {
-        if time(at: index + 4) == time(at: index) { continue }
-        gap = min(gap, time(at: index + 4) - time(at: index))
-      }
-      for place in 0..<4 { points[kept + place] = points[index + place] }
-      kept += 4
+  /// Whether each candle closes near the open of the one before, instead of opening near its close.
+  var seemsToRunBackwards: Bool {
+    let pairs = min(candleCount - 1, 100_000)
+    guard !isOfTrades, pairs >= 8 else { return false }
+    var (forwards, backwards) = (Int128(0), Int128(0))
+    for index in stride(from: 0, to: 4 * pairs, by: 4) {
+      forwards += Int128(abs(points[index + 4].price - points[index + 3].price))
+      backwards += Int128(abs(points[index + 7].price - points[index].price))
     }
-    points.removeLast(points.count - kept)
-    candleMilliseconds = gap == .max ? 60_000 : gap
+    // The fewer the candles, the clearer the difference must be to rule out chance.
+    return backwards * Int128(2 + 100 / pairs) < forwards
   }
 
   // MARK: The path

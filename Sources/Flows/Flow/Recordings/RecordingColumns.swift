@@ -4,83 +4,122 @@ struct RecordingColumns {
   private static let linesAboveMax = 20
   /// The comma is last, because a file with other separators may have decimal commas.
   private static let separators = [FlowRows.semicolon, FlowRows.tab, UInt8(ascii: "|"), FlowRows.comma]
-  private static let priceNames = ["open", "high", "low", "close"]
-  private static let needed = "a header needs a time, and either price or all of open, high, low and close"
+  static let needed = "a header needs a time, and either price or all of open, high, low and close"
+  static let headerAdvice = "add a header that names them, such as time,open,high,low,close,volume or time,price,volume"
 
-  /// By position, for messages.
-  private(set) var names: [String]
-  private(set) var time = 0
+  /// By position, for messages. A column without a name has its number.
+  var names: [String]
+  /// For a file without a header, the layout that it was recognised as.
+  var source: String?
+  var time = 0
+  var clock: Int?
+  var timeFormat = RecordedTime.Format()
   /// Open, high, low and close; or the one price of a trade.
-  private(set) var prices = [1, 2, 3, 4]
-  private(set) var volume: Int?
-  /// Whether a small number in the column of times is a spreadsheet's count of days.
-  private(set) var countsDays = false
+  var prices: [Int] = []
+  var volume: Int?
+  var filters: [RowFilter] = []
+  /// Whether the rows run backwards in time. That decides the order of trades with equal times.
+  var isNewestFirst = false
+  /// What is unclear about the columns.
+  var warnings: [String] = []
+
+  var isOfTrades: Bool { prices.count == 1 }
+
+  /// Names the column taken for each role.
+  var summary: String {
+    func name(_ place: Int) -> String { names[place] == "\(place + 1)" ? "column \(place + 1)" : "'\(names[place])'" }
+    var parts = ["time: " + name(time) + (clock.map { " and " + name($0) } ?? "")]
+    parts += zip(isOfTrades ? [.price] : ColumnRole.candlePrices, prices).map { "\($0): \(name($1))" }
+    parts.append("volume: " + (volume.map(name) ?? "none (1 for each row)"))
+    parts += filters.map { "\($0.role): \(name($0.place))" + ($0.keptText.map { " (\($0))" } ?? "") }
+    return (source.map { "no header, read as \($0); " } ?? "") + parts.joined(separator: ", ")
+  }
 
   /// Finds the columns and the separator; then `rows` is at the first row of values.
-  init(reading rows: inout FlowRows) throws(FlowFileError) {
+  /// - Parameter pair: the market that the file is for.
+  static func find(in rows: inout FlowRows, pair: RecordedPair) throws(FlowFileError) -> RecordingColumns {
     // A line that names prices, and is no whole header.
-    var incomplete: (error: FlowFileError, names: [String], words: [String])?
+    var incomplete: FlowFileError?
+    // The last line of text, as each separator splits it.
+    var above: [RecordingHeader] = []
     var firstLine: Int?
-    for _ in 0...Self.linesAboveMax {
-      var following = rows
-      for separator in Self.separators {
+    for _ in 0...linesAboveMax {
+      var (following, splits) = (rows, [RecordingHeader]())
+      for separator in separators {
         rows.separator = separator
         var probe = rows
-        guard let fields = try? probe.next() else { continue }
+        guard let line = RecordingHeader(reading: &probe) else { continue }
         following = probe
-        if !probe.isBlankRow { firstLine = firstLine ?? probe.line }
-        var (words, names) = (fields.map(probe.word), fields.map { probe.text(probe.trimmed($0)) })
-        // pandas names the column of times alone, on a line below the other names.
-        if let above = incomplete, above.words.count == words.count, words.dropFirst().allSatisfy(\.isEmpty) {
-          (words, names) = ([words[0]] + above.words.dropFirst(), [names[0]] + above.names.dropFirst())
-        }
-        if let columns = Self(header: words, names: names) {
-          (self, rows) = (columns, probe)
-          return
-        }
-        if let columns = Self(values: words) {
+        guard !probe.isBlankRow else { continue }
+        firstLine = firstLine ?? line.number
+        let previous = above.first { $0.separator == separator && $0.keys.count == line.keys.count }
+        if line.isOfValues {
           // Such a header says that the columns may be in another order.
-          if let incomplete { throw incomplete.error }
-          self = columns
-          return
+          if let incomplete { throw incomplete }
+          var columns = try RecordingColumns(guessingFrom: RecordingSample(rows), first: line, pair: pair)
+          if let previous, !previous.isOfNumbers {
+            columns.warnings.append("line \(previous.number): the header is not understood; check the columns' order")
+          }
+          return columns
         }
-        if incomplete == nil, words.count > 1, words.contains(where: (Self.priceNames + ["price"]).contains) {
-          let problem = FlowFileError.Problem.other("a column is missing: " + Self.needed)
-          incomplete = (FlowFileError(line: probe.line, column: nil, problem), names, words)
+        splits.append(line)
+        guard line.namesPrices else { continue }
+        do throws(FlowFileError) {
+          let header = try line.completed(above: previous, below: &probe, pair: pair)
+          let columns = try RecordingColumns(header, RecordingSample(probe), pair: pair)
+          rows = probe
+          return columns
+        } catch {
+          incomplete = incomplete ?? error
         }
       }
-      rows = following
+      (rows, above) = (following, splits.isEmpty ? above : splits)
     }
-    let reason = firstLine == nil ? "the file has no rows" : "the file has neither candles nor trades; " + Self.needed
-    throw incomplete?.error ?? FlowFileError(line: firstLine ?? 1, column: nil, .other(reason))
+    let reason = firstLine == nil ? "the file has no rows" : "the file has neither candles nor trades; " + needed
+    throw incomplete ?? FlowFileError(line: firstLine ?? 1, column: nil, .other(reason))
   }
 
-  private init?(header words: [String], names: [String]) {
-    func has(_ word: String, _ part: String) -> Bool { word.indices.contains { word[$0...].hasPrefix(part) } }
-    guard let time = words.firstIndex(where: { word in ["time", "date", "unix"].contains { has(word, $0) } }) else {
-      return nil
-    }
-    (self.names, self.time, countsDays) = (names, time, !has(words[time], "unix"))
-    prices = Self.priceNames.compactMap(words.firstIndex)
-    if prices.count < 4 {
-      guard let price = words.firstIndex(of: "price") else { return nil }
-      // Some vendors call the close "price".
-      prices = prices.count == 3 && !words.contains("close") ? prices + [price] : [price]
-    }
-    volume = words.firstIndex { word in ["volume", "qty", "quantity", "amount"].contains(where: word.hasPrefix) }
+  /// Takes from the rows what names and positions do not say, once each role has its column.
+  /// - Throws: if the rows contradict the order of the prices.
+  mutating func complete(with sample: RecordingSample, countsDays: Bool) throws(FlowFileError) {
+    timeFormat = sample.timeFormat(time, clock: clock, countsDays: countsDays)
+    let times = sample.times(time, clock: clock, countsDays: countsDays)
+    isNewestFirst = times.first != times.last && zip(times, times.dropFirst()).allSatisfy { $0 >= $1 }
+    if !isOfTrades { try check(CandleFit(sample, prices), line: sample.line) }
   }
 
-  /// A file without a header: Binance's trades or aggregate trades, or candles.
-  private init?(values words: [String]) {
-    let isNumber = words.map { $0.utf8.first.map { $0 &- UInt8(ascii: "0") < 10 } ?? false }
-    // A first row that is damaged must not pass for a title.
-    guard words.count >= 5 && isNumber[0] || isNumber.count(where: \.self) >= min(max(words.count, 2), 3) else {
-      return nil
-    }
-    names = (1...max(words.count, 5)).map { "\($0)" }
-    volume = words.count > 5 ? 5 : nil
-    if let flag = words.prefix(7).dropFirst(5).firstIndex(where: { $0 == "true" || $0 == "false" }) {
-      (time, prices, volume) = (flag - 1, [1], 2)
-    }
+  /// - Throws: if so many candles are impossible that the prices must be in another order.
+  func check(_ fit: CandleFit, line: Int) throws(FlowFileError) {
+    // Some vendors' closes do lie outside now and then. A header is evidence too, so it takes more to overrule it.
+    guard fit.outside >= 3, fit.outside * (source == nil ? 2 : 4) > fit.moving else { return }
+    let reason =
+      "the columns seem to be in another order: in \(fit.outside) of \(fit.rows) rows checked, the open or close lies "
+      + "outside the low and high; " + (source == nil ? "check the names in the header" : Self.headerAdvice)
+    throw FlowFileError(line: line, column: nil, .other(reason))
+  }
+}
+
+/// Counts how well rows fit an order of open, high, low and close.
+struct CandleFit {
+  private(set) var rows = 0
+  /// Rows whose prices are not all equal. Only these say anything about the order.
+  private(set) var moving = 0
+  /// Rows whose open or close lies outside the low and high.
+  private(set) var outside = 0
+
+  init() {}
+
+  init(_ sample: RecordingSample, _ places: [Int]) {
+    for row in sample.numbers(places) { add(open: row[0], high: row[1], low: row[2], close: row[3]) }
+  }
+
+  /// - Returns: whether the candle is possible.
+  @discardableResult @inline(__always)
+  mutating func add<Price: Comparable>(open: Price, high: Price, low: Price, close: Price) -> Bool {
+    let isPossible = low <= min(open, close) && max(open, close) <= high
+    rows += 1
+    if !isPossible || low < high { moving += 1 }
+    if !isPossible { outside += 1 }
+    return isPossible
   }
 }

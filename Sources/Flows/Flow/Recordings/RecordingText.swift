@@ -1,12 +1,7 @@
-/// Incrementally converts the bytes of a market recording to CSV in UTF-8. In a JSON array of arrays, each inner array
-/// becomes one line.
+/// Incrementally converts the bytes of a market recording, which may be UTF-16 or JSON, to CSV in UTF-8.
 struct RecordingText {
-  private static let lineFeed = UInt8(ascii: "\n")
-
   private let order: FlowText.ByteOrder?
-  private let isJSON: Bool
-  /// Open brackets, and rows that have ended.
-  private var json = (depth: 0, rows: 0)
+  private var json: RecordingJSON?
 
   /// - Parameter start: the file's first bytes.
   /// - Throws: for a file that is no text.
@@ -17,34 +12,20 @@ struct RecordingText {
     }
     order = FlowText.byteOrder(start)
     // Blanks and byte order marks may come first.
-    isJSON = start.first { $0 > UInt8(ascii: " ") && $0 < 0x80 } == UInt8(ascii: "[")
-    if !isJSON { _ = try FlowText.utf8(Array(start.prefix(64))) }
+    let first = start.first { $0 > UInt8(ascii: " ") && $0 < 0x80 }
+    if first == UInt8(ascii: "[") || first == UInt8(ascii: "{") {
+      json = RecordingJSON(start)
+    } else {
+      _ = try FlowText.utf8(Array(start.prefix(64)))
+    }
   }
+
+  /// The number of the first line of the CSV. Errors name the rows of JSON, so a header made from its keys is line 0.
+  var firstLine: Int { json?.hasHeader == true ? 0 : 1 }
 
   /// - Precondition: only the last piece has an odd length.
   mutating func convert(_ bytes: [UInt8], isLast: Bool) throws(FlowFileError) -> [UInt8] {
     let text = order.map { FlowText.utf8(bytes, from: $0) } ?? bytes
-    guard isJSON else { return text }
-    var lines: [UInt8] = []
-    lines.reserveCapacity(text.count)
-    // A space may be part of a time.
-    for byte in text where byte > UInt8(ascii: " ") || byte == UInt8(ascii: " ") && json.depth == 2 {
-      switch (json.depth, byte) {
-      case (0...1, UInt8(ascii: "[")): json.depth += 1
-      case (1, UInt8(ascii: "]")): json.depth = 0
-      case (1, UInt8(ascii: ",")), (0, 0x80...): break
-      case (2, UInt8(ascii: "]")):
-        json = (1, json.rows + 1)
-        lines.append(Self.lineFeed)
-      case (2, _) where byte != UInt8(ascii: "["): lines.append(byte)
-      default: throw error("JSON must be an array of rows such as [time, open, high, low, close, volume]")
-      }
-    }
-    guard !isLast || json.depth == 0 else { throw error("the JSON ends before its last ']'; is the file cut off?") }
-    return lines
-  }
-
-  private func error(_ reason: String) -> FlowFileError {
-    FlowFileError(line: json.rows + 1, column: nil, .other(reason))
+    return try json?.convert(text, isLast: isLast) ?? text
   }
 }

@@ -21,7 +21,7 @@ enum MarketFiles {
       }
     }
     if paths.count > 1 { try AvailableMemory.require(2 * points * Recording.pointBytes, "\(pair) has many rows") }
-    let parts = kinds.map { $0.count == 1 ? $0[0] : Recording(joining: $0) }.sorted(on: \.span.lowerBound)
+    let parts = kinds.map { join($0, of: pair) }.sorted(on: \.span.lowerBound)
     for (earlier, later) in zip(parts, parts.dropFirst()) where earlier.span.overlaps(later.span) {
       throw CommandError(
         "\(pair) has both \(kind(of: earlier)) and \(kind(of: later)) for \(later.span.lowerBound.timeText)",
@@ -30,8 +30,15 @@ enum MarketFiles {
     return PricePath(parts)
   }
 
+  private static func join(_ files: [Recording], of pair: String) -> Recording {
+    guard files.count > 1 else { return files[0] }
+    let joined = Recording(joining: files)
+    warnOfUnevenGaps(in: joined, "the files of \(pair)")
+    return joined
+  }
+
   private static func read(_ path: String, of pair: String, pointsMax: Int) throws -> Recording {
-    var (reader, progress) = (RecordingReader(), ProgressLine())
+    var (reader, progress) = (RecordingReader(pair: pair), ProgressLine())
     defer { progress.clear() }
     let file = try LargeFile(path)
     // The points need their room twice while their array grows, and while it is sorted.
@@ -51,8 +58,7 @@ enum MarketFiles {
       let recording = try reader.finish()
       guard recording.pointCount <= pointsMax else { throw tooMany }
       progress.clear()
-      if let note = reader.note { Output.warning("\(path): \(note)") }
-      describe(recording, path, rows: reader.rowCount)
+      describe(recording, path, reader)
       return recording
     } catch let error as FlowFileError {
       throw CommandError("\(path):\(error)")
@@ -60,17 +66,28 @@ enum MarketFiles {
   }
 
   /// Lets the user see that the file was understood.
-  private static func describe(_ recording: Recording, _ path: String, rows: Int) {
+  private static func describe(_ recording: Recording, _ path: String, _ reader: RecordingReader) {
     guard let all = recording.piece(recording.span, lot: 1) else { return }
     let (high, low) = (Amount(recorded: all.high), Amount(recorded: all.low))
     let last = recording.opening(by: recording.span.upperBound)
     Output.note(
-      "\(path): \(rows.counted("row")), \(kind(of: recording)), \(recording.span.lowerBound.timeText) to "
+      "\(path): \(reader.rowCount.counted("row")), \(kind(of: recording)), \(recording.span.lowerBound.timeText) to "
         + "\(last.timeText), high \(high), low \(low)")
-    if !recording.isOfTrades, rows > recording.candleCount {
-      Output.warning(
-        "\(path): left out \((rows - recording.candleCount).counted("row")) whose time a later row has too")
-    }
+    Output.note("\(path): \(reader.columnSummary)")
+    for warning in reader.warnings { Output.warning("\(path): \(warning)") }
+    warn(of: recording.grid.repeated, path) { "left out \($0) whose time a later row has too" }
+    warnOfUnevenGaps(in: recording, path)
+  }
+
+  private static func warnOfUnevenGaps(in recording: Recording, _ source: String) {
+    warn(of: recording.grid.moved, source) { "the gaps are uneven; moved \($0) into step with the other candles" }
+    warn(of: recording.grid.overlapping, source) { "the gaps are uneven; left out \($0) within another candle" }
+  }
+
+  private static func warn(of rows: CandleGrid.Rows, _ source: String, _ text: (String) -> String) {
+    guard rows.count > 0 else { return }
+    let first = (rows.count == 1 ? "at " : "the first at ") + rows.first.timeText
+    Output.warning("\(source): \(text(rows.count.counted("row"))) (\(first))")
   }
 
   private static func kind(of recording: Recording) -> String {

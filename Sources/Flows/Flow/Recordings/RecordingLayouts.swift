@@ -1,0 +1,141 @@
+/// What a column of a market file holds.
+enum ColumnRole: String {
+  case time, open, high, low, close, price, bid, volume
+  /// The time of day, if `time` holds only the date.
+  case clock
+  /// A row label, as pandas writes it. It may be the time, or only a row number.
+  case index
+  /// Columns that tell rows of different markets, candle intervals or kinds apart.
+  case symbol, interval, kind
+  /// Columns that are not read, but help to recognise a file.
+  case id, ask, average, side, flag, number, any
+
+  static let candlePrices: [ColumnRole] = [.open, .high, .low, .close]
+}
+
+/// The column names and column orders that vendors use. To support another vendor, add its names or its order here.
+enum RecordingLayouts {
+  /// The columns of a file without a header.
+  struct Layout {
+    let source: String
+    let roles: [ColumnRole]
+    /// How many fields a row may have.
+    let widths: ClosedRange<Int>
+
+    fileprivate init(_ source: String, _ widths: ClosedRange<Int>, _ roles: ColumnRole...) {
+      (self.source, self.widths, self.roles) = (source, widths, roles)
+    }
+  }
+
+  /// If several layouts fit the rows equally well, the first one wins.
+  static let layouts: [Layout] = [
+    Layout("Binance's trades", 6...9, .id, .price, .volume, .any, .time, .flag),
+    Layout("Binance's aggTrades", 7...9, .id, .price, .volume, .any, .any, .time, .flag),
+    Layout("freqtrade's trades", 6...7, .time, .any, .any, .side, .price, .volume),
+    Layout("Kraken's trades", 4...7, .price, .volume, .time, .side),
+    Layout("Kraken's trades", 4...7, .time, .price, .volume, .side),
+    Layout("Kraken's candles", 8...8, .time, .open, .high, .low, .close, .average, .volume, .id),
+    Layout("Yahoo's candles", 7...7, .time, .open, .high, .low, .close, .average, .volume),
+    Layout("Gate's candles", 8...8, .time, .number, .close, .high, .low, .open, .volume, .flag),
+    // Binance, Bybit, OKX, Gemini, Kraken's OHLCVT files, HistData, ccxt and freqtrade.
+    Layout("candles", 5...Int.max, .time, .open, .high, .low, .close, .volume),
+    Layout("Coinbase's candles", 5...7, .time, .low, .high, .open, .close, .volume),
+    Layout("Bitfinex's or KuCoin's candles", 5...7, .time, .open, .close, .high, .low, .volume),
+    Layout("MetaTrader's candles", 6...9, .time, .clock, .open, .high, .low, .close, .volume),
+    Layout("numbered candles", 6...Int.max, .id, .time, .open, .high, .low, .close, .volume),
+    Layout("candles with a symbol", 6...Int.max, .symbol, .time, .open, .high, .low, .close, .volume),
+    Layout("candles with a symbol", 6...Int.max, .time, .symbol, .open, .high, .low, .close, .volume),
+    Layout("HistData's ticks", 3...4, .time, .bid, .ask, .number),
+    Layout("Bitfinex's trades", 4...4, .id, .time, .volume, .price),
+    // Kraken's trade history files.
+    Layout("trades", 2...3, .time, .price, .volume),
+  ]
+
+  /// The names that a header may give a role, as groups from best to worst.
+  ///
+  /// Names are compared as `key` spells them. A `*` at either end stands for any text, and a `-` excludes names from
+  /// the group.
+  private static func names(of role: ColumnRole) -> [String] {
+    switch role {
+    case .time:
+      [
+        "opentime* timeopen starttime* timeperiodstart",
+        "*time* *date* *unix* -*close* -*end* -*update* -timeframe -timezone",
+        "t ts mts tsevent start begin epoch day", "*time* *date* -timeframe -timezone -*id",
+      ]
+    case .clock: ["time clock hour", "time* *time -*high* -*low* -*close* -timeframe -timezone"]
+    case .index: ["index unnamed* level0 price ticker"]
+    case .open: priceNames("open", "o openingprice first")
+    case .high: priceNames("high", "h max")
+    case .low: priceNames("low", "l min")
+    case .close: priceNames("close", "c closingprice closelast")
+    case .price: ["price", "tradeprice lastprice last execprice px p", "priceusd* pricelast"]
+    case .bid: ["bid bidprice bestbid bestbidprice"]
+    case .volume:
+      [
+        "basevol* volumebase baseassetvolume",
+        "volume* qty* quantity* amount* -*quote* -*usd* -volumeto -volumema -*weighted* -*24h*",
+        "vol size sz v q realvolume lastsize lastqty tradesize",
+        "*volume *qty *size -*quote* -*taker* -*buy* -*sell* -*bid* -*ask* -*24h* -tick*",
+        "volume* qty* quantity* amount* -*weighted*", "tickvol*",
+      ]
+    case .symbol: ["symbol ticker pair instrument instrumentname instrumentid instid productid market sym"]
+    case .interval: ["interval timeframe per granularity"]
+    case .kind: ["type kind event eventtype action", "side"]
+    case .id: ["tradeid trdmatchid"]
+    case .ask, .average, .side, .flag, .number, .any: []
+    }
+  }
+
+  private static func priceNames(_ name: String, _ others: String) -> [String] {
+    [
+      name, "\(name)price price\(name) \(name)px \(others)", "bid\(name) \(name)bid",
+      "*\(name) \(name)* *\(name)price -*time* -*date* -*int* -*24h* -prev* -*flow",
+    ]
+  }
+
+  /// The first field of a header row that names the symbol of each column, as yfinance writes it.
+  static let symbolRowNames = ["ticker", "symbol", "symbols"]
+  /// Values of a `kind` column.
+  static let tradeWords = ["trade", "trades", "t", "match"]
+  static let bookWords = ["bid", "ask", "bids", "asks", "offer", "quote", "book", "depth", "snapshot"]
+  /// Values of a `side` column and of a `flag` column.
+  static let sideWords = ["buy", "sell", "b", "s"]
+  static let flagWords = ["true", "false"]
+
+  /// A name in lower case, without spaces and punctuation: `<OPEN>`, `Vol.` and `open_time` become `open`, `vol` and
+  /// `opentime`.
+  static func key(_ name: some Sequence<UInt8>) -> String {
+    String(decoding: name.compactMap(keyByte), as: UTF8.self)
+  }
+
+  @inline(__always) static func keyByte(_ byte: UInt8) -> UInt8? {
+    if (byte | 0x20) &- UInt8(ascii: "a") < 26 { return byte | 0x20 }
+    return byte.isDigit ? byte : nil
+  }
+
+  /// The columns whose names fit a role, in groups from best to worst.
+  static func columns(for role: ColumnRole, among keys: [String]) -> [[Int]] {
+    names(of: role).map { group in
+      let patterns = group.split(separator: " ")
+      let (excluded, included) = (patterns.filter { $0.first == "-" }, patterns.filter { $0.first != "-" })
+      return keys.indices.filter { place in
+        included.contains { matches(keys[place], $0) } && !excluded.contains { matches(keys[place], $0.dropFirst()) }
+      }
+    }
+  }
+
+  static func matches(_ key: String, _ pattern: Substring) -> Bool {
+    var (text, part) = (key.utf8[...], pattern.utf8)
+    let (isOpenAtStart, isOpenAtEnd) = (part.first == UInt8(ascii: "*"), part.last == UInt8(ascii: "*"))
+    part = part.dropFirst(isOpenAtStart ? 1 : 0).dropLast(isOpenAtEnd ? 1 : 0)
+    while !(isOpenAtEnd ? text.starts(with: part) : text.elementsEqual(part)) {
+      guard isOpenAtStart, text.popFirst() != nil else { return false }
+    }
+    return true
+  }
+}
+
+extension UInt8 {
+  @inline(__always) var isDigit: Bool { self &- UInt8(ascii: "0") < 10 }
+}

@@ -1,0 +1,146 @@
+/// The first rows of a market file. Every guess about the file is made once, and checked against these rows.
+///
+/// A test passes if it holds for most values. One damaged row then cannot change a guess, and gets its own error later.
+/// A value of this type must not outlive the buffer of its rows.
+struct RecordingSample {
+  typealias Text = UnsafeBufferPointer<UInt8>
+
+  private static let rowsMax = 300
+  /// March 1973. A smaller number is more likely a price or a row number than a time.
+  private static let likelyNanosecondsMin: Int64 = 100_000_000_000_000_000
+
+  private let rows: FlowRows
+  private var cells: [[FlowRows.Field]] = []
+  /// The number of the first row's line.
+  private(set) var line: Int
+
+  init(_ rows: FlowRows) {
+    (self.rows, line) = (rows, rows.nextLine)
+    var rest = rows
+    while cells.count < Self.rowsMax, let fields = try? rest.next() {
+      if cells.isEmpty { line = rest.line }
+      if !rest.isBlankRow { cells.append(fields.map(rows.trimmed)) }
+    }
+  }
+
+  // MARK: Values
+
+  private func field(_ row: [FlowRows.Field], _ place: Int) -> FlowRows.Field? {
+    place < row.count && !rows.lacksValue(row[place]) ? row[place] : nil
+  }
+
+  private func text(_ field: FlowRows.Field) -> Text { Text(rebasing: rows.bytes[field]) }
+
+  /// The values of a column, without the missing ones.
+  func texts(_ place: Int) -> [Text] { cells.compactMap { field($0, place).map(text) } }
+
+  func keys(_ place: Int) -> [String] { texts(place).map { RecordingLayouts.key($0) } }
+
+  /// For each row, the magnitude of a column's number, in the units of a recording.
+  private func numbers(_ place: Int) -> [UInt128?] {
+    cells.map { row in
+      guard let field = field(row, place) else { return nil }
+      let (digits, zeros) = rows.bareNumber(field)
+      let habit: FlowNumber.DecimalMark = rows.separator == FlowRows.semicolon ? .comma : .point
+      let number = try? FlowNumber(text(digits), habit: text(digits).contains(habit.rawValue) ? habit : .point)
+      return number?.rounded(decimals: Recording.decimals + zeros).map { min($0, .max / 1_024) }
+    }
+  }
+
+  /// The rows in which all of these columns have a number.
+  func numbers(_ places: [Int]) -> [[UInt128]] {
+    let columns = places.map(numbers)
+    return cells.indices.map { row in columns.compactMap { $0[row] } }.filter { $0.count == places.count }
+  }
+
+  func holdsNumbers(_ place: Int) -> Bool { 2 * numbers(place).count { $0 != nil } >= texts(place).count }
+
+  /// Whether a column has a number other than 0. Vendors fill columns that do not apply with zeros, or with nothing.
+  func isUsed(_ place: Int) -> Bool { numbers(place).contains { $0 ?? 0 > 0 } }
+
+  // MARK: Times
+
+  /// The spelling that the times of a column share.
+  func timeFormat(_ place: Int, clock: Int? = nil, countsDays: Bool = false) -> RecordedTime.Format {
+    var format = RecordedTime.Format(countsDays: countsDays, isCompact: true)
+    let texts = texts(place)
+    format.isCompact =
+      !texts.isEmpty && texts.allSatisfy { $0.count > 8 && $0.allSatisfy(\.isDigit) }
+      && texts.allSatisfy { RecordedTime($0, format: format) != nil }
+    format.order = texts.compactMap { RecordedTime($0, format: format)?.order }.first { $0 != .unknown } ?? .unknown
+    if let clock { format.clockDigits = clockDigits(clock) }
+    return format
+  }
+
+  /// The readable times of a column, in nanoseconds and in the order of the rows.
+  func times(_ place: Int, clock: Int? = nil, countsDays: Bool = false) -> [Int64] {
+    let format = timeFormat(place, clock: clock, countsDays: countsDays)
+    return cells.compactMap { row in
+      let clock = clock.flatMap { field(row, $0) }.map(text)
+      return field(row, place).flatMap { RecordedTime(text($0), clock: clock, format: format)?.nanoseconds }
+    }
+  }
+
+  func holdsTimes(_ place: Int) -> Bool { isMost(times(place).count, of: place) }
+
+  /// Whether a column holds times that cannot be mistaken for other numbers.
+  func holdsLikelyTimes(_ place: Int) -> Bool {
+    isMost(times(place).count { $0 >= Self.likelyNanosecondsMin }, of: place)
+      || holdsTimes(place) && !holdsNumbers(place)
+  }
+
+  /// Whether a column holds dates without a time of day.
+  func holdsDates(_ place: Int) -> Bool {
+    let times = times(place, countsDays: true)
+    return isMost(times.count, of: place) && times.allSatisfy { $0 % RecordedTime.day == 0 }
+  }
+
+  func holdsClocks(_ place: Int) -> Bool {
+    let digits = clockDigits(place)
+    let count = texts(place).count { RecordedTime.isClock($0, digits: digits) }
+    // Many other numbers look like a time of day without colons.
+    return isMost(count, of: place) && (digits == 0 || count == texts(place).count)
+  }
+
+  /// Programs drop the leading zeros of `093000`, so only the longest value shows what the digits mean.
+  private func clockDigits(_ place: Int) -> Int {
+    let longest = texts(place).filter { $0.allSatisfy(\.isDigit) }.map(\.count).max() ?? 0
+    return [0, 2, 4, 6, 9].first { $0 >= longest } ?? 0
+  }
+
+  func isMost(_ count: Int, of place: Int) -> Bool { count > 0 && 2 * count >= texts(place).count }
+}
+
+extension FlowRows {
+  private static let currencySigns = ["$", "€", "£", "¥", "₹", "₩"].map { Array($0.utf8) }
+
+  /// Whether a field is empty, or holds a placeholder such as `null` or `-`.
+  @inline(__always) func lacksValue(_ field: Field) -> Bool {
+    if field.isEmpty { return true }
+    if bytes[field.lowerBound].isDigit || bytes[field.upperBound - 1].isDigit { return false }
+    return !bytes[field].contains(where: \.isDigit)
+      && (bytes[trimmed(field)].allSatisfy { $0 == UInt8(ascii: "-") } || isMissing(field))
+  }
+
+  /// A number without its currency sign, and without a suffix such as the `K` of `1.2K`.
+  /// - Returns: the rest of the field, and the power of ten that the suffix stands for.
+  @inline(__always) func bareNumber(_ field: Field) -> (field: Field, zeros: Int) {
+    if field.isEmpty || bytes[field.lowerBound].isDigit && bytes[field.upperBound - 1].isDigit { return (field, 0) }
+    return undecorated(trimmed(field))
+  }
+
+  @inline(never) private func undecorated(_ field: Field) -> (field: Field, zeros: Int) {
+    for sign in Self.currencySigns where field.count > sign.count {
+      if bytes[field].starts(with: sign) { return (trimmed(field.dropFirst(sign.count)), 0) }
+      if bytes[field.suffix(sign.count)].elementsEqual(sign) { return (trimmed(field.dropLast(sign.count)), 0) }
+    }
+    guard field.count > 1, bytes[field.upperBound - 2].isDigit else { return (field, 0) }
+    switch bytes[field.upperBound - 1] {
+    case UInt8(ascii: "K"), UInt8(ascii: "k"): return (field.dropLast(), 3)
+    case UInt8(ascii: "M"): return (field.dropLast(), 6)
+    case UInt8(ascii: "B"): return (field.dropLast(), 9)
+    case UInt8(ascii: "T"): return (field.dropLast(), 12)
+    default: return (field, 0)
+    }
+  }
+}
