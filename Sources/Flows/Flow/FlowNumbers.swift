@@ -98,7 +98,13 @@ struct FlowNumbers {
     _ field: FlowRows.Field, in rows: FlowRows, column: String, decimals: Int, range: ClosedRange<UInt128>,
     expected: String
   ) throws(FlowFileError) -> UInt128 {
-    try read(field, in: rows, column: column, of: .one, isAmount: true, expected: { expected }) {
+    // Once the file has shown its decimal point, a plain decimal can tell nothing new.
+    if habit == .point, decimals < Self.powersOfTen.count, let unit = Increment(mantissa: 1, scale: UInt8(decimals)),
+      let units = decimal(rows.bytes, field, of: unit), range.contains(UInt128(units))
+    {
+      return UInt128(units)
+    }
+    return try read(field, in: rows, column: column, of: .one, isAmount: true, expected: { expected }) {
       (number) throws(FlowNumber.Flaw) in
       guard let units = number.rounded(decimals: decimals), !number.isNegative, range.contains(units) else {
         throw .outOfRange

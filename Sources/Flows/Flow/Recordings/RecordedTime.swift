@@ -66,11 +66,13 @@ package struct RecordedTime {
   }
 
   /// The same time of day on the date with day and month exchanged.
-  /// - Precondition: the day is 12 at most.
+  /// A date whose day is above 12 stays as it is.
   static func swappingDayAndMonth(_ nanoseconds: Int64) -> Int64 {
     let days = UInt64(nanoseconds / day)
     let month = Months.month(ofDay: days)
-    let swapped = Months.firstDay(ofMonth: month / 12 * 12 + days - Months.firstDay(ofMonth: month)) + month % 12
+    let dayOfMonth = days - Months.firstDay(ofMonth: month)
+    guard dayOfMonth < 12 else { return nanoseconds }
+    let swapped = Months.firstDay(ofMonth: month / 12 * 12 + dayOfMonth) + month % 12
     return Int64(swapped) * day + nanoseconds % day
   }
 

@@ -38,17 +38,30 @@ struct RecordedTimes {
     guard format.order == shown || format.order == .unknown else {
       throw error(.conflict("has day and month in another order than the rows above"))
     }
-    if format.order == .unknown, shown == .dayFirst, let doubt {
-      for index in doubt.point..<earlier.count {
-        earlier[index].nanoseconds = RecordedTime.swappingDayAndMonth(earlier[index].nanoseconds)
-      }
-    }
+    if format.order == .unknown, shown == .dayFirst, let doubt { swapDayAndMonth(&earlier, from: doubt.point) }
     format.order = shown
     return time.nanoseconds
   }
 
-  func finish() throws(FlowFileError) {
-    if format.order == .unknown, let doubt { throw doubt.error }
+  /// - Parameter points: all points of the file, which are corrected if the day comes first.
+  /// - Returns: a warning, if the order of day and month is a guess.
+  func finish(_ points: inout [Recording.Point]) throws(FlowFileError) -> String? {
     if let shortened, !shortened.isExact { throw shortened.error }
+    guard format.order == .unknown, let doubt else { return nil }
+    // Rows with a time of day that cover a few days in one reading, and scattered months in the other, mean the days.
+    let written = points[doubt.point...].lazy.map(\.nanoseconds)
+    let swapped = written.map(RecordedTime.swappingDayAndMonth)
+    let spans = [(written.min(), written.max()), (swapped.min(), swapped.max())].map { ($1 ?? 0) - ($0 ?? 0) }
+    let hasClocks = written.contains { ($0 - (written.first ?? 0)) % RecordedTime.day != 0 }
+    guard hasClocks, spans[0] < spans[1] / 10 || spans[1] < spans[0] / 10 else { throw doubt.error }
+    if spans[1] < spans[0] { swapDayAndMonth(&points, from: doubt.point) }
+    return "line \(doubt.error.line): '\(doubt.error.value)' is read with the \(spans[1] < spans[0] ? "day" : "month") "
+      + "first, because the rows then lie days apart, and not months"
+  }
+
+  private func swapDayAndMonth(_ points: inout [Recording.Point], from first: Int) {
+    for index in first..<points.count {
+      points[index].nanoseconds = RecordedTime.swappingDayAndMonth(points[index].nanoseconds)
+    }
   }
 }

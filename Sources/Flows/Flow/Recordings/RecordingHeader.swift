@@ -53,7 +53,9 @@ struct RecordingHeader {
     for _ in 0..<2 {
       var probe = rows
       guard let line = RecordingHeader(reading: &probe), line.keys.count == keys.count else { break }
-      if line.namesSymbols, line.keys != keys {
+      // After `reset_index`, the row of symbols has no name.
+      let isUnnamed = line.names[0].isEmpty && line.width > 1 && !line.isNumber.contains(true)
+      if line.namesSymbols && line.keys != keys || isUnnamed {
         symbols = line
       } else if line.width == 1, !line.isNumber[0] {
         (header.names[0], header.keys[0]) = (line.names[0], line.keys[0])

@@ -111,10 +111,11 @@ struct RecordingJSON {
       try endValue()
       if let last = open.last, last.kind == .row, !last.isObject { lines.append(mark) }
     case UInt8(ascii: ":") where open.last?.isObject == true:
+      guard token.first == Self.quote, token.last == Self.quote else { throw error(Self.invalid) }
       swap(&key, &token)
       token.removeAll(keepingCapacity: true)
     case UInt8(ascii: ":"), Self.quote:
-      guard !open.isEmpty else { throw error(Self.invalid) }
+      guard !open.isEmpty, token.isEmpty || mark != Self.quote else { throw error(Self.invalid) }
       token.append(mark)
       string.isOpen = mark == Self.quote
     default:

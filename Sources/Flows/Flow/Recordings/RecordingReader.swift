@@ -74,11 +74,12 @@ package struct RecordingReader {
     var lines = FlowRows(bytes, firstLine: rows == nil ? text?.firstLine ?? 1 : unread.line)
     do throws(FlowFileError) {
       if rows == nil { rows = try RecordingRows(reading: &lines, pair: pair) }
+      try rows?.read(&lines, isLast: isLast)
     } catch var error {
+      // The header of JSON is part of its first row.
       error.line = max(error.line, 1)
       throw error
     }
-    try rows?.read(&lines, isLast: isLast)
     unread.line = lines.nextLine
     return lines.position
   }

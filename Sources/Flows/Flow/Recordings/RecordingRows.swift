@@ -39,7 +39,7 @@ struct RecordingRows {
   /// Finds the columns; then `rows` is at the first row of values.
   init(reading rows: inout FlowRows, pair: RecordedPair) throws(FlowFileError) {
     columns = try RecordingColumns.find(in: &rows, pair: pair)
-    (self.pair, separator, firstLine) = (pair, rows.separator, rows.nextLine)
+    (self.pair, separator, firstLine) = (pair, rows.separator, max(rows.nextLine, 1))
     (numbers, times) = (FlowNumbers(separator: separator), RecordedTimes(columns.timeFormat))
     // Doubling from a power of two, ten million points stay clear of a last large copy.
     points.reserveCapacity(1 << 10)
@@ -176,7 +176,7 @@ struct RecordingRows {
       warnings.append(try filter.finish(column: columns.names[filter.place], pair: pair))
     }
     try numbers.finish()
-    try times.finish()
+    warnings.append(try times.finish(&points))
     try columns.check(fit, line: widened.line)
     guard !points.isEmpty else { throw FlowFileError(line: 1, column: nil, .other("no row has prices")) }
     if columns.isOfTrades, columns.isNewestFirst { points.reverse() }
@@ -187,14 +187,22 @@ struct RecordingRows {
       withoutVolume.warning { "assumed a volume of 1 for \($0) without one" },
       widened.warning { "widened the high or low of \($0) whose open or close lies outside" },
       hasVolume ? nil : "every volume is 0",
+      recording.span.upperBound < 365 * 86_400_000 ? "all times lie in 1970; a number counts seconds since then" : nil,
     ]
-    guard 2 * recording.grid.repeated.count <= count || recording.candleMilliseconds < 86_400_000 else {
-      let reason =
-        "most rows have the same date as another row; if a column holds the time of day, name it 'time', and if one "
-        + "holds the symbol, name it 'symbol'"
-      throw FlowFileError(line: firstLine, column: columns.names[columns.time], .other(reason))
-    }
+    try checkRepeats(in: recording)
     return (recording, warnings.compactMap(\.self))
+  }
+
+  /// A log of updates repeats each candle's time, and its last row is right. But if whole days or hours repeat, the
+  /// rest of the time is in a column that was not recognised, and the last row must not pass for the whole day.
+  private func checkRepeats(in recording: Recording) throws(FlowFileError) {
+    let isCoarse =
+      recording.candleMilliseconds >= 86_400_000 || recording.candleCount == 1 || columns.timeFormat.clockDigits == 2
+    guard isCoarse, 2 * recording.grid.repeated.count > count else { return }
+    let reason =
+      "most rows have the same time as another row; put the time of day into one column named 'time', or the symbol "
+      + "into one named 'symbol'"
+    throw FlowFileError(line: firstLine, column: columns.names[columns.time], .other(reason))
   }
 
   /// Both the open and the close lie between the low and high, so only the sequence of candles tells them apart.
