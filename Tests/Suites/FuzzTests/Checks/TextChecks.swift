@@ -18,6 +18,10 @@ enum TextChecks {
     "title\nDate;Open;High;Low;Close;Volume\r\n1/2/25 2:00 PM;9;9;9;9;1\r\n13/2/25;10,5;1.200,0;9,25;11;3 000",
     "date,price,qty\n2025-01-13T01:00:00.9+01:00,1,6\n\"Jan 2, 2025\",2,1\n45669.5,3,1\n2025-01-13 02-PM,4,",
     "1,5,1,5,9,True\n2,7,2,1,9,true\n3,6,1,6,9,False\n4,6,1,6,9,true\n5,4,1,6,9,true",
+    #"{"error":[],"result":{"A":[{"t":60,"symbol":"A","p":"$1","fee":{}},{"p":2,"t":61,"symbol":"A"}]}}"#,
+    #"{"price":{"1736640000000":1,"1736640000001":2},"size":{"1736640000000":"1.2K","1736640000001":null}}"#,
+    #"{"columns":["o","h","l","c"],"index":[1736640000,1736726400],"data":[[1,2,1,2],[2,3,2,3]]}"#,
+    "20250113,0,1,2,1,2\n20250113,100,2,3,2,3\n20250113,207,3,3,1,1\n20250113,300,1,1,1,1\n20250113,400,1,1,1,1",
   ]
 
   /// The halves of a recording's path add up to the whole.
@@ -28,7 +32,8 @@ enum TextChecks {
       try reader.append(input[...])
       recording = try reader.finish()
     } catch {
-      try check(error, in: input, lineEnds: "\r\n]")
+      // A row of JSON ends with a bracket, or with a comma if the file is stored by columns.
+      try check(error, in: input, lineEnds: input.contains(UInt8(ascii: "{")) ? "\r\n]}," : "\r\n]")
       return false
     }
     let span = recording.span
