@@ -147,18 +147,18 @@ import Testing
     }
   }
 
-  @Test func theTradersVisitBothExtremesInTheirOrder() throws {
-    func visits(_ prices: [Int64], after last: Int64) -> String {
-      let piece = prices.reduce(PathPiece(prices[0])) { $0.followed(by: PathPiece($1)) }
-      return PathTraders.visits(piece, after: (last, .buy)).map { "\($0.side) \($0.price)" }.joined(separator: ", ")
+  @Test func theDemoSaysWhereTradingBegins() throws {
+    func playback(_ options: String) throws -> Playback {
+      try #require(try open([("A-B", Self.candles(100, of: Self.hour))], options).playback).begun(after: Self.now)
     }
-    #expect(visits([5, 9, 2, 4], after: 5) == "buy 9, sell 2, buy 4")
-    #expect(visits([5, 2, 9, 4], after: 5) == "sell 2, buy 9, sell 4")
-    #expect(visits([5, 7], after: 5) == "sell 5, buy 7")
-    #expect(visits([5], after: 5) == "sell 5")
+    let fast = try playback("--speed 3600")
+    #expect(fast.beginning == fast.from - 14_322 * 3_600)
+    #expect(fast.beginningText == "2025-01-07T11:40:40Z of the recording, 14.3 hours before --from")
+    let early = try playback("--speed 3600 --from 2025-01-06T02:00")
+    #expect(early.beginningText == "the first recorded price, which stands still until 2027-01-01T14:05:58Z")
   }
 
-  @Test func profitIsExactAndIncludesEveryChange() throws {
+  @Test func profitIsExactAndTransfersStandApart() throws {
     let markets = try open([], "--market BTC-USDT@100000").markets
     func funds(_ account: UInt64, _ amounts: [String: String]) throws -> AccountFunds {
       let balances = try amounts.map {
@@ -166,14 +166,25 @@ import Testing
       }
       return AccountFunds(account: AccountID(account), stamp: .zero, balances: balances)
     }
+    let allowance = DemoBank(markets, []).allowance
+    func account(_ funds: AccountFunds, _ more: [(Transfer.Kind, Amount, Asset)] = []) -> DemoResults.Account {
+      let all = allowance.map { (.deposit, $0, $1) } + more
+      return (funds, all.map { Transfer($0, $1, $2, account: funds.account, id: TransferID("t")!) })
+    }
     let accounts = [
-      try funds(1, ["BTC": "1", "USDT": "100000"]), try funds(7, ["BTC": "1.00999", "USDT": "99031.65"]),
-      try funds(8, ["EUR": "1", "USDT": "100000.000000000000000001"]),
+      account(try funds(1, ["BTC": "1", "USDT": "100000"])),
+      account(try funds(7, ["BTC": "1.00999", "USDT": "99031.65"])),
+      account(
+        try funds(8, ["EUR": "1", "USDT": "100000.000000000000000001"]),
+        [(.withdrawal, Amount(whole: 1), Asset("BTC")!), (.deposit, Amount(whole: 1), Asset("EUR")!)]),
     ]
-    let results = DemoResults(accounts, since: DemoBank(markets, []).allowance, prices: [(markets[0], 9_696_750)])
+    let results = DemoResults(accounts, since: allowance, prices: [(markets[0], 9_696_750)], skipped: [1_000..<5_000])
     #expect(
       results.json.text == #"{"results":[{"account":7,"account_text":"7","changes":{"BTC":"0.00999","USDT":"-968.35"},"#
-        + #""profit":"0.355325"},{"account":8,"account_text":"8","changes":{"BTC":"-1","EUR":"1","#
-        + #""USDT":"0.000000000000000001"},"profit":"-96967.499999999999999999"}]}"#)
+        + #""profit":"0.355325","trading_profit":"0.355325","transfers":{}},"#
+        + #"{"account":8,"account_text":"8","changes":{"BTC":"-1","EUR":"1","USDT":"0.000000000000000001"},"#
+        + #""profit":"-96967.499999999999999999","trading_profit":"0.000000000000000001","#
+        + #""transfers":{"BTC":"-1","EUR":"1"}}],"skipped":[{"from_ms":1000,"until_ms":5000}]}"#)
+    #expect(results.lines[3].hasSuffix("-1 BTC, +1 EUR") && results.lines[4].hasPrefix("An outage skipped"))
   }
 }

@@ -18,9 +18,8 @@ import Testing
     #expect(
       prices == [20, 20, 15, 10, 25, 40, 35, 30, 30, 50, 60, 70, 45, 20, 25] + repeatElement(30, count: 10) + [60, 60])
     #expect(summary(recording.piece(1_000..<3_000, lot: 1)) == [15, 25, 10, 25, 2])
-    #expect(recording.piece(0..<8_000, lot: 1)?.isLowFirst == true)
-    #expect(recording.piece(8_000..<16_000, lot: 1)?.isLowFirst == false)
-    #expect(recording.piece(0..<16_000, lot: 1)?.isLowFirst == true)
+    let corners = recording.corners(1_000..<25_000).map { "\($0.isJump ? "^" : "")\($0.price / Self.unit)" }
+    #expect(corners.joined(separator: " ") == "^15 10 40 30 ^50 70 20 30 ^60 60")
     #expect(recording.piece(16_000..<24_000, lot: 1) == nil)
     #expect(summary(recording.piece(16_000..<32_000, lot: 1)) == [60, 60, 60, 60, 8], "a rest is no open")
   }
@@ -58,7 +57,7 @@ import Testing
     let parts = zip(cuts, cuts.dropFirst()).compactMap { recording.piece($0..<$1, lot: 100_000) }
     let (sum, whole) = (parts.dropFirst().reduce(parts[0]) { $0.followed(by: $1) }, recording.piece(0..<60_000, lot: 1))
     #expect([sum.open, sum.high, sum.low, sum.close] == [whole?.open, whole?.high, whole?.low, whole?.close])
-    #expect(sum.volume == whole?.volume && sum.isLowFirst == (close >= open))
+    #expect(sum.volume == whole?.volume)
     #expect(parts.allSatisfy { $0.volume % 100_000 == 0 && $0.close % recording.tick == 0 })
   }
 

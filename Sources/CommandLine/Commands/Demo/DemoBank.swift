@@ -18,6 +18,9 @@ struct DemoBank: Sendable {
     [(Amount(whole: DemoMarket.quoteAllowance), markets[0].quote)] + markets.map { ($0.allowance, $0.base) }
   }
 
+  /// The accounts of the demo's own makers and takers.
+  var traders: Set<AccountID> { Set(stocks.map(\.account)) }
+
   init(_ markets: [DemoMarket], _ traders: [DemoTraders]) {
     self.markets = markets
     let (quote, random) = (markets[0].quote, markets.filter { $0.path == nil })
@@ -27,7 +30,7 @@ struct DemoBank: Sendable {
     }
     if random.count < markets.count {
       let assets = [quote] + markets.filter { $0.path != nil }.map(\.base)
-      stocks += [PathTraders.maker, PathTraders.taker].map { ($0, assets.map { (PathTraders.stock, $0) }) }
+      stocks += [PathDesk.maker, PathDesk.taker].map { ($0, assets.map { (PathDesk.stock, $0) }) }
     }
   }
 

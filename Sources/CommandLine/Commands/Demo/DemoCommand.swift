@@ -21,8 +21,9 @@ struct DemoCommand: AsyncParsableCommand {
       With --market the demo trades your pairs instead. The price of a pair either replays a file of candles or trades \
       (CSV or JSON, also in a zip or gzip file), or moves at random around a price that you give. Recorded data from \
       before --from appears as the market's history, in candles and tickers. Recorded markets have one maker (account \
-      \(PathTraders.maker)), one taker (account \(PathTraders.taker)), and no price band. When the last file ends, or \
-      on Ctrl-C, the demo prints the profit of accounts 1 to 9. See docs/bots.md.
+      \(PathDesk.maker)), one taker (account \(PathDesk.taker)), and no price band. Your own fills count in candles \
+      and can trigger stops, but the price then returns to the recording. When the last file ends, or on Ctrl-C, the \
+      demo prints the trading profit of accounts 1 to 9. See docs/bots.md.
 
       Other commands find the demo without --to or --dir, unless the current directory contains a rialto-cluster. If \
       several demos are running, commands use the oldest, or the demo whose directory RIALTO_CLUSTER names.

@@ -19,6 +19,7 @@ final class DemoRun: Sendable {
   private let cluster: LocalCluster
   private let traders: [DemoTraders]
   private let bank: DemoBank
+  private let pathTraders: PathTraders
   private let prices: DemoPrices
   /// Nil without recorded markets. It has not begun.
   private let playback: Playback?
@@ -31,6 +32,7 @@ final class DemoRun: Sendable {
     (self.options, self.cluster, self.playback) = (options, cluster, playback)
     traders = DemoTraders.all(in: cluster.directory, nodes: options.nodes)
     (bank, prices) = (DemoBank(markets, traders), DemoPrices(of: markets.filter { $0.path == nil }))
+    pathTraders = PathTraders(cluster.directory, bank)
   }
 
   func run() async throws {
@@ -47,8 +49,7 @@ final class DemoRun: Sendable {
         for pair in traders { group.addTask { try await pair.run(at: self.prices) } }
       }
       if let playback {
-        var traders = PathTraders(directory, nodes: cluster.names, bank.markets, playback, since: opening)
-        group.addTask { try await traders.run() }
+        group.addTask { try await self.pathTraders.run(playback, since: opening, at: self.cluster.names) }
       }
       var pasts: [Dot: any MarketPast] = [:]
       for market in bank.markets {
@@ -85,7 +86,9 @@ final class DemoRun: Sendable {
   /// - Returns: nil for the usual markets, and after a failure.
   func results() async -> Result<DemoResults, any Error>? {
     guard !options.market.isEmpty, let prices = closingPrices.withLock({ $0 }) else { return nil }
-    do { return .success(try await DemoResults(of: bank, in: directory, prices: prices)) } catch {
+    do {
+      return .success(try await DemoResults(of: bank, in: directory, prices: prices, skipped: pathTraders.skipped))
+    } catch {
       return .failure(error)
     }
   }
@@ -155,6 +158,7 @@ final class DemoRun: Sendable {
       playback: playback)
     try welcome.bot.write(toFile: welcome.botPath, atomically: false, encoding: .utf8)
     Output.progress("")
+    if options.json, let beginning = playback?.beginningText { Output.note("trading begins at \(beginning)") }
     if options.json { return Output.result(try welcome.json().text) }
     Output.verbatim(welcome.lines.map { $0.text(hasColours: Terminal.hasColours) }.joined(separator: "\n"))
   }

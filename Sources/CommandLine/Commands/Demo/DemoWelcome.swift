@@ -75,6 +75,7 @@ struct DemoWelcome {
     ]
     if let playback {
       let speed = playback.speed == 1 ? "" : ", \(playback.speed.grouped) times as fast"
+      rows.append(["Trading", "begins at \(playback.beginningText)"])
       rows.append(["Start", "\(playback.from.timeText) plays at \(playback.start.timeText)\(speed)"])
       rows.append(["End", "\(playback.end.timeText); then the demo prints your results"])
     }
@@ -112,6 +113,7 @@ struct DemoWelcome {
       "accounts": Array(DemoBank.accounts), "commands": commands,
     ])
     line.add(present: ["from_ms": playback?.from, "start_ms": playback?.start, "end_ms": playback?.end])
+    line.add(present: ["trading_from_ms": playback?.beginning])
     return line
   }
 

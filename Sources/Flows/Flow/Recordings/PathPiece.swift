@@ -4,8 +4,6 @@ package struct PathPiece: Equatable, Sendable {
   private static let valueMax: UInt128 = 1 << 120
 
   package private(set) var open, high, low, close: Int64
-  /// Whether the path reaches its low before its high.
-  package private(set) var isLowFirst = true
   package private(set) var volume: UInt128 = 0
   /// Volume × price.
   package private(set) var value: UInt128 = 0
@@ -21,8 +19,6 @@ package struct PathPiece: Equatable, Sendable {
 
   package func followed(by later: PathPiece) -> PathPiece {
     var sum = self
-    let (isHigher, isLower) = (later.high > high, later.low < low)
-    if isHigher || isLower { sum.isLowFirst = isHigher && isLower ? later.isLowFirst : isHigher }
     (sum.high, sum.low, sum.close) = (max(high, later.high), min(low, later.low), later.close)
     (sum.volume, sum.value) = (volume + later.volume, min(value + later.value, Self.valueMax))
     return sum

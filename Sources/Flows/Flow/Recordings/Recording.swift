@@ -120,6 +120,22 @@ package struct Recording: Sendable {
     return sum
   }
 
+  /// The corners of the path during the candles of a span. A candle that opens away from the last close is a jump.
+  package func corners(_ span: Range<Int64>) -> [PathWalk.Corner] {
+    var corners: [PathWalk.Corner] = []
+    var index = span.isEmpty ? points.count : firstIndex(from: span.lowerBound - candleMilliseconds + 1)
+    while index < points.count, time(at: index) < span.upperBound {
+      let (candle, next) = candle(at: index)
+      let part = (span.lowerBound - candle.time..<span.upperBound - candle.time).clamped(to: 0..<candleMilliseconds)
+      let turns = (1...2).filter { (4 * part.lowerBound..<4 * part.upperBound).contains($0 * candleMilliseconds) }
+      corners.append(PathWalk.Corner(price(of: candle, after: part.lowerBound), isJump: true))
+      corners += turns.map { PathWalk.Corner(candle.prices[Int($0)], isJump: false) }
+      corners.append(PathWalk.Corner(price(of: candle, after: part.upperBound), isJump: false))
+      index = next
+    }
+    return corners
+  }
+
   // MARK: One candle
 
   /// A candle whose four prices are in the order in which the path visits them.

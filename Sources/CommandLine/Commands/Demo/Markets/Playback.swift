@@ -13,6 +13,9 @@ struct Playback: Equatable, Sendable {
   private(set) var from: Int64 = 0
   private(set) var speed: Int64 = 1
   private(set) var start: Int64 = 0
+  /// The recorded time at which trading begins. It is before `from`, since the markets open before `start`.
+  private(set) var beginning: Int64 = 0
+  private var firstStart: Int64 = 0
   private var lastEnd: Int64 = 0
   private var longestCandle: Int64 = 0
 
@@ -41,6 +44,7 @@ struct Playback: Equatable, Sendable {
       longestCandle = part.candleMilliseconds
       self.from = whole - max(whole - part.opening(by: whole), 0) % longestCandle
     }
+    firstStart = spans.reduce(.max) { min($0, $1.lowerBound) }
     (self.speed, lastEnd) = (speed, spans.reduce(0) { max($0, $1.upperBound) })
   }
 
@@ -51,7 +55,20 @@ struct Playback: Equatable, Sendable {
     let shift = step == 7 * Self.day ? 3 * Self.day : 0
     var begun = self
     begun.start = ((now + shift) / step + 1) * step - shift
+    begun.beginning = begun.recorded(now)
     return begun
+  }
+
+  var beginningText: String {
+    guard beginning >= firstStart else {
+      return "the first recorded price, which stands still until \(shown(firstStart).timeText)"
+    }
+    let units: [(name: String, length: Int64)] = [
+      ("days", Self.day), ("hours", 60 * Self.minute), ("minutes", Self.minute),
+    ]
+    let unit = units.first { from - beginning >= 2 * $0.length } ?? ("seconds", 1_000)
+    let tenths = (from - beginning) * 10 / unit.length
+    return "\(beginning.timeText) of the recording, \(tenths / 10).\(tenths % 10) \(unit.name) before --from"
   }
 
   /// When the last file ends.

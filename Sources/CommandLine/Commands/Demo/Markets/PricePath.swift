@@ -22,6 +22,12 @@ struct PricePath: Sendable {
     return pieces.dropFirst().reduce(pieces.first ?? PathPiece(price(at: span.lowerBound))) { $0.followed(by: $1) }
   }
 
+  /// As of a `Recording`, and never empty.
+  func corners(_ span: Range<Int64>) -> [PathWalk.Corner] {
+    let corners = parts.flatMap { $0.corners(span) }
+    return corners.isEmpty ? [PathWalk.Corner(price(at: span.lowerBound), isJump: true)] : corners
+  }
+
   /// Invents 1,000 days that end at a price, in ticks and lots. The older the candles, the longer they are.
   /// - Parameter valueEachSecond: the usual volume × price.
   init(inventedUntil end: Int64, ticks: Int64, valueEachSecond: Double, seed: UInt64) {

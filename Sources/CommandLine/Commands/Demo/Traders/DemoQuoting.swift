@@ -33,13 +33,17 @@ struct DemoQuoting {
   }
 
   /// Moves a maker's quotes to both sides of the middle.
-  /// - Parameter open: all of the maker's orders.
-  func ladders(of maker: AccountID, open: [OrderDetail]) -> [EngineCommand] {
+  /// - Parameters:
+  ///   - open: all of the maker's orders.
+  ///   - first: an order to place before the quotes of its side move.
+  func ladders(of maker: AccountID, open: [OrderDetail], first: Order? = nil) -> [EngineCommand] {
     let own = open.filter { $0.symbol == listing.instrument.symbol }
     // The side that the price runs into moves first, or the maker would meet its own orders.
     let isRising = own.contains { $0.side == .sell && $0.priceTicks <= midTicks }
     return (isRising ? [Side.sell, .buy] : [.buy, .sell]).flatMap { side in
-      QuoteLadder(quoting: self, account: maker, side: side).commands(for: own.filter { $0.side == side })
+      let ladder = QuoteLadder(quoting: self, account: maker, side: side)
+      let leading = if let first, first.side == side { [EngineCommand.order(first)] } else { [EngineCommand]() }
+      return leading + ladder.commands(for: own.filter { $0.side == side })
     }
   }
 
