@@ -44,6 +44,8 @@ package struct GatewayConfiguration: Sendable {
   package var demo: (any DemoCluster)?
   /// By listing: what candles and tickers show of the time before its first trade.
   package var pasts: [Dot: any MarketPast] = [:]
+  /// Only `rialto demo --faults` sets it. No option of a node or of `rialto gateway` may.
+  package var faults: FaultInjector?
 
   package init(listen: Address, nodes: [Address], logger: Logger) {
     self.listen = listen

@@ -225,6 +225,24 @@ final class Access: @unchecked Sendable {
     if let shortageForOrders, operation.placesOrder { throw .unavailable(shortageForOrders) }
   }
 
+  // MARK: Injected faults
+
+  /// Nil unless this gateway injects faults, and the request may get them.
+  func faultClient(of request: HTTPRequest) -> FaultReport.Client? {
+    configuration.faults == nil ? nil : request.faultClient(keys)
+  }
+
+  /// As `FaultInjector.admit`. A call with a key counts for that key's account.
+  func injectFault(into call: Call, from client: FaultReport.Client?) throws(APIError) -> FaultInjector.Filter? {
+    guard let client else { return nil }
+    return try configuration.faults?.admit(
+      call, from: call.account.map { .account($0.account) } ?? client, limit: configuration.requestsPerMinute)
+  }
+
+  func injectClose(of socket: WebSocket, from client: FaultReport.Client?, on loop: any EventLoop) {
+    if let client { configuration.faults?.closeLater(socket, of: client, on: loop) }
+  }
+
   // MARK: The certificate
 
   func setTLS(_ tls: TLSContext) {

@@ -79,14 +79,15 @@ final class HTTPEndpoint: Sendable {
         access.noteRequest(of: key.account)
         connection.holder = .account(key.account)
       }
-      serve(Call(operation: operation, parameters: parameters, account: key), responder)
+      let call = Call(operation: operation, parameters: parameters, account: key)
+      serve(call, responder, try access.injectFault(into: call, from: access.faultClient(of: request)))
     } catch {
       finish(with: .failure(error), responder)
     }
   }
 
-  private func serve(_ call: Call, _ responder: Responder) {
-    let reply: AnswerHandler = { self.finish(with: $0, responder) }
+  private func serve(_ call: Call, _ responder: Responder, _ fault: FaultInjector.Filter?) {
+    let reply: AnswerHandler = { self.finish(with: fault?($0) ?? $0, responder) }
     if call.operation == .placeOrder, router.orders.placeOrderDirectly(call, reply: reply) { return }
     if call.operation == .statement {
       return statements.assumeIsolated { $0.start(call, responder) { reply(.failure($0)) } }

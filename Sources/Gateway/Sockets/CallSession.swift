@@ -15,6 +15,7 @@ final class CallSession: SocketSession, @unchecked Sendable {
   private let address: ClientAddress
   private let returnsLimits: Bool
   private let demoKeyRefusal: APIError?
+  private let faultClient: FaultReport.Client?
   private var socket: WebSocket?
   private var connectedSince: UInt64 = 0
   private var logon: (key: AccountKey, since: UInt64)?
@@ -35,8 +36,10 @@ final class CallSession: SocketSession, @unchecked Sendable {
 
   init(
     _ address: ClientAddress, returnsLimits: Bool, demoKeyRefusal: APIError?, _ router: Router,
-    _ verifier: SignatureVerifier, _ accounts: AccountSubscriptions, _ access: Access, _ catalog: MarketCatalog
+    _ verifier: SignatureVerifier, _ accounts: AccountSubscriptions, _ access: Access, _ catalog: MarketCatalog,
+    faultClient: FaultReport.Client?
   ) {
+    self.faultClient = faultClient
     (self.address, self.returnsLimits, self.demoKeyRefusal) = (address, returnsLimits, demoKeyRefusal)
     (self.router, self.verifier, self.accounts) = (router, verifier, accounts)
     (self.access, self.catalog, holder) = (access, catalog, .address(address))
@@ -162,8 +165,18 @@ final class CallSession: SocketSession, @unchecked Sendable {
       if operation.permission != .anybody { call.account = try key(signed, for: operation.permission.scopes) }
       if let key = call.account { access.noteRequest(of: key.account) }
       if operation.placesOrder { outcome.trader = call.account?.account }
-      return try await router.answer(call).json
+      return try await answer(call).json
     }
+  }
+
+  private func answer(_ call: Call, isolation: isolated (any Actor)? = #isolation) async throws(APIError) -> Answer {
+    var client = faultClient
+    // Once a socket has shown a key, its requests for market data count for that account too.
+    if client != nil, case .account(let account) = holder { client = .account(account) }
+    let fault = try access.injectFault(into: call, from: client)
+    let answer = try await router.answer(call)
+    guard let fault else { return answer }
+    return try fault(.success(answer)).get()
   }
 
   /// The key that has signed the request, or else the one that is logged on.
@@ -213,6 +226,7 @@ final class CallSession: SocketSession, @unchecked Sendable {
     guard subscriptions.count < Self.subscriptionsMax, let socket else { throw .unavailable("Too many subscriptions.") }
     let id = subscribed
     subscribed += 1
+    if id == 0 { access.injectClose(of: socket, from: faultClient, on: accounts.executor.loop) }
     let sink = AccountSink(key.account, socket, accounts) { ByteBuffer(frame: .text, Self.wrap($0.json, of: id)) }
     subscriptions[id] = (sink, belongsToLogon)
     do throws(APIError) {

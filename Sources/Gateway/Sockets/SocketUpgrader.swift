@@ -51,13 +51,15 @@ struct SocketUpgrader: Sendable {
       if let text = StreamSession.warning(of: names, marketData.catalog) { query.warn(text) }
       accounts = names.compactMap { access.listenKeys.owner(of: $0)?.account }
       session = StreamSession(
-        connection.address, names, isCombined: parts[0] == "stream", access, marketData, subscriptions)
+        connection.address, names, isCombined: parts[0] == "stream", access, marketData, subscriptions,
+        faultClient: access.faultClient(of: request))
     case "ws-api" where parts == ["ws-api", "v3"]:
       try origins.check(request, status: 403)
       session = CallSession(
         connection.address, returnsLimits: try query.flag("returnRateLimits") ?? true,
-        demoKeyRefusal: origins.demoKeyRefusal(of: request), router, verifier, subscriptions, access, marketData.catalog
-      )
+        demoKeyRefusal: origins.demoKeyRefusal(of: request), router, verifier, subscriptions, access,
+        marketData.catalog,
+        faultClient: access.faultClient(of: request))
     default: throw .unknownPath
     }
     let answer = Self.answer(to: try Self.handshakeKey(of: request))

@@ -14,6 +14,7 @@ final class StreamSession: SocketSession, EventSink, @unchecked Sendable {
   private let subscriptions: AccountSubscriptions
   private var catalog: MarketCatalog { marketData.catalog }
   private let address: ClientAddress
+  private let faultClient: FaultReport.Client?
   private var socket: WebSocket?
   private var isCombined: Bool
   /// The client's name for each stream, and the order in which it subscribed.
@@ -30,8 +31,9 @@ final class StreamSession: SocketSession, EventSink, @unchecked Sendable {
 
   init(
     _ address: ClientAddress, _ names: [String], isCombined: Bool, _ access: Access, _ marketData: MarketData,
-    _ subscriptions: AccountSubscriptions
+    _ subscriptions: AccountSubscriptions, faultClient: FaultReport.Client? = nil
   ) {
+    self.faultClient = faultClient
     (self.address, unknown, self.isCombined) = (address, Set(names), isCombined)
     (self.access, self.marketData, self.subscriptions) = (access, marketData, subscriptions)
   }
@@ -50,6 +52,7 @@ final class StreamSession: SocketSession, EventSink, @unchecked Sendable {
   func open(_ socket: WebSocket) {
     self.socket = socket
     marketData.assumeIsolated { $0.addSocket() }
+    access.injectClose(of: socket, from: faultClient, on: marketData.executor.loop)
     follow(exchange(&unknown, with: []))
   }
 

@@ -63,6 +63,8 @@ final class WebSocket: ChannelDuplexHandler, @unchecked Sendable {
     session.close()
   }
 
+  var isOpen: Bool { context != nil && !isClosing }
+
   func checkSoon() { listener.checkSoon(context?.channel) }
 
   // MARK: Sending

@@ -1,0 +1,70 @@
+import NIOCore
+
+/// Decides which requests of one client fail. It has no clock, and its seed fixes every choice.
+///
+/// Faults follow the time, not the number of requests. So a slow bot meets them soon, and a fast bot can still work.
+struct FaultSchedule {
+  enum Refusal: Equatable {
+    case unavailable
+    case rateLimit(seconds: Int)
+    /// An earlier rate limit still holds. A request ignores it if the client has had time to read that response.
+    case stillLimited(seconds: Int, isIgnored: Bool)
+  }
+
+  static let quietMilliseconds = 4_000...8_000
+  static let waitSeconds = 2...3
+  /// A request that arrives this soon after a 429 may have been in flight already.
+  static let inFlightTime = TimeAmount.milliseconds(500)
+  /// Timers fire a little early, and a WebSocket's `retryAfter` is on the cluster's clock.
+  private static let tolerance = TimeAmount.milliseconds(50)
+
+  /// Spaces out one kind of fault.
+  private struct Pace {
+    /// A busy client's fault hits one of this many requests, so that it can hit any step of the client's loop.
+    private static let spreadMax: UInt64 = 8
+
+    private var quietUntil: NIODeadline?
+    /// Counts the requests of the quiet time up, and those after it down. The fault comes at the latest at 1.
+    private var passed: UInt64 = 0
+
+    mutating func strikes(at now: NIODeadline, _ random: inout SeededGenerator) -> Bool {
+      // The quiet time begins with the first request after a fault, so even the slowest client's retry passes.
+      let end = quietUntil ?? now + .milliseconds(Int64(random.pick(quietMilliseconds)))
+      quietUntil = end
+      if now < end {
+        passed = min(passed + 1, Self.spreadMax)
+      } else if random.chance(1, of: passed) {
+        self = Pace()
+        return true
+      } else {
+        passed -= 1
+      }
+      return false
+    }
+  }
+
+  private var random: SeededGenerator
+  private var refusals = Pace()
+  private var timeouts = Pace()
+  private var wait: Range<NIODeadline>?
+  private var wasRateLimit = false
+
+  init(_ random: SeededGenerator) { self.random = random }
+
+  /// Call it for each request, before the request has any effect. The two kinds of refusal alternate.
+  mutating func refusal(at now: NIODeadline) -> Refusal? {
+    if let wait, now + Self.tolerance < wait.upperBound {
+      let seconds = Int(((wait.upperBound - now).nanoseconds + 999_999_999) / 1_000_000_000)
+      return .stillLimited(seconds: seconds, isIgnored: now > wait.lowerBound + Self.inFlightTime)
+    }
+    guard refusals.strikes(at: now, &random) else { return nil }
+    wasRateLimit.toggle()
+    guard wasRateLimit else { return .unavailable }
+    let seconds = random.pick(Self.waitSeconds)
+    wait = now..<now + .seconds(Int64(seconds))
+    return .rateLimit(seconds: seconds)
+  }
+
+  /// Call it for each order that was placed.
+  mutating func timesOut(at now: NIODeadline) -> Bool { timeouts.strikes(at: now, &random) }
+}
