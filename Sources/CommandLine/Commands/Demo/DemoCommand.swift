@@ -25,6 +25,10 @@ struct DemoCommand: AsyncParsableCommand {
       and can trigger stops, but the price then returns to the recording. When the last file ends, or on Ctrl-C, the \
       demo prints the trading profit of accounts 1 to 9. See docs/bots.md.
 
+      With --faults the API fails now and then, so that you can test a bot's error handling: it returns 429 or 503, \
+      returns -1007 for an order that it did place, and closes streams. The demo prints each fault. At its end it \
+      lists the requests that ignored Retry-After and the orders that look doubled. The page and FIX get no faults.
+
       Other commands find the demo without --to or --dir, unless the current directory contains a rialto-cluster. If \
       several demos are running, commands use the oldest, or the demo whose directory RIALTO_CLUSTER names.
 
@@ -34,6 +38,7 @@ struct DemoCommand: AsyncParsableCommand {
       Examples:
         rialto demo
         rialto demo --nodes 9
+        rialto demo --faults
         rialto demo --port 0 --json
         rialto demo --market BTC-USDT=day.zip --from 2025-01-02T14:00 --speed 60
         rialto demo --market SOL-USDT@150
@@ -61,9 +66,11 @@ struct DemoCommand: AsyncParsableCommand {
       valueName: "time"), transform: Self.time)
   var from: Int64?
   @Option(help: "Playback speed of the files, as a multiple of real time: 1 to 3600. (default: 1)") var speed: Int64?
+  @Flag(help: "Inject faults into the HTTP and WebSocket API, and report how bots handle them.") var faults = false
   @Flag(
     help: """
-      Print one line of JSON on stdout once the markets trade; with --market, a second line with the results at the end.
+      Print one line of JSON on stdout once the markets trade; with --market or --faults, a second line with the \
+      results at the end.
       """
   )
   var json = false
@@ -125,6 +132,7 @@ struct DemoCommand: AsyncParsableCommand {
         if isInterrupted || results != nil {
           Output.note("the demo has ended; its nodes are stopped and their files deleted")
         }
+        if let report = demo.faultReport { return try report.print(after: results, asJSON: json) }
         try results?.get().print(asJSON: json)
       }
     } catch let code as ExitCode where code == .notGood {

@@ -25,11 +25,13 @@ final class DemoRun: Sendable {
   private let playback: Playback?
   /// Nil unless the markets have traded and closed without an error.
   private let closingPrices = Mutex<DemoResults.Prices?>(nil)
+  private let faults: FaultInjector?
 
   private var directory: ClusterDirectory { cluster.directory }
 
   init(options: DemoCommand, cluster: LocalCluster, markets: [DemoMarket], playback: Playback?) {
     (self.options, self.cluster, self.playback) = (options, cluster, playback)
+    faults = options.faults ? FaultInjector(seed: .random(in: 0 ... .max)) { DemoNarrator.say("fault: \($0)") } : nil
     traders = DemoTraders.all(in: cluster.directory, nodes: options.nodes)
     (bank, prices) = (DemoBank(markets, traders), DemoPrices(of: markets.filter { $0.path == nil }))
     pathTraders = PathTraders(cluster.directory, bank)
@@ -93,6 +95,9 @@ final class DemoRun: Sendable {
     }
   }
 
+  /// Nil without `--faults`, and after a failure.
+  var faultReport: FaultReport? { closingPrices.withLock { $0 == nil } ? nil : faults?.report }
+
   // MARK: Starting
 
   private func startNodes() async throws {
@@ -140,6 +145,7 @@ final class DemoRun: Sendable {
         listen: Address(host: "127.0.0.1", port: port), nodes: nodes, logger: try .standardError("error"))
       configuration.demo = ClusterControls(path: directory.path)
       configuration.pasts = pasts
+      configuration.faults = faults
       configuration.fix = Address(host: "127.0.0.1", port: 0)
       do { return try await RunningGateway(configuration) } catch { failure = failure ?? error }
     }
@@ -155,7 +161,7 @@ final class DemoRun: Sendable {
     try initiator.write()
     let welcome = DemoWelcome(
       directory: directory, nodes: options.nodes, http: http, fix: fix, initiator: initiator, bank: bank,
-      playback: playback)
+      playback: playback, hasFaults: options.faults)
     try welcome.bot.write(toFile: welcome.botPath, atomically: false, encoding: .utf8)
     Output.progress("")
     if options.json, let beginning = playback?.beginningText { Output.note("trading begins at \(beginning)") }

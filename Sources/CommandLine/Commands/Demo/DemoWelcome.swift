@@ -15,6 +15,7 @@ struct DemoWelcome {
   let initiator: InitiatorSettings
   let bank: DemoBank
   let playback: Playback?
+  let hasFaults: Bool
 
   /// The suggestions trade in this market.
   private var first: DemoMarket { bank.markets[0] }
@@ -83,6 +84,9 @@ struct DemoWelcome {
       let place = playback == nil ? "" : "in a random market, "
       rows.append(["Band", "\(place)an order fills at most \(DemoMarket.bandPercent) % worse than the last trade"])
     }
+    if hasFaults {
+      rows.append(["Faults", "bots get 429, 503, -1007 and closed streams; a report follows at the end"])
+    }
     let accounts = "\(DemoBank.accounts.lowerBound) to \(DemoBank.accounts.upperBound)"
     return rows + [["Accounts", "\(accounts), each with \(allowance.joined(separator: ", "))"]]
   }
@@ -132,6 +136,7 @@ struct DemoWelcome {
       import json
       import sys
       import time
+      import uuid
       from decimal import Decimal
       from typing import Any
       from urllib.parse import urlencode
@@ -139,7 +144,8 @@ struct DemoWelcome {
       ADDRESS, KEY, SYMBOL, QUANTITY = "\#(http)", "demo-8", "\#(symbol)", "\#(quantity)"
 
 
-      def call(method: str, path: str, signed: bool = True, **parameters: object) -> Any:
+      def send(method: str, path: str, signed: bool, parameters: dict[str, object]) -> tuple[int, int, Any]:
+          """Returns the HTTP status, the seconds to wait before a retry, and the body."""
           query = urlencode(parameters)
           if signed:
               query += f"&timestamp={time.time_ns() // 1_000_000}"
@@ -149,9 +155,20 @@ struct DemoWelcome {
           response = connection.getresponse()
           answer = json.load(response)
           connection.close()
-          if response.status != 200:
-              raise RuntimeError(answer["msg"])
-          return answer
+          return response.status, int(response.getheader("Retry-After", "1")), answer
+
+
+      def call(method: str, path: str, signed: bool = True, **parameters: object) -> Any:
+          for _ in range(5):
+              status, seconds, answer = send(method, path, signed, parameters)
+              if status == 200:
+                  return answer
+              # After 429 and 503 nothing has happened. After 504 (-1007) the request may have taken effect.
+              if status not in (429, 503, 504):
+                  break
+              print(f"{answer['msg']} Resending in {seconds} s.", flush=True)
+              time.sleep(seconds)
+          raise RuntimeError(answer["msg"])
 
 
       def quote() -> None:
@@ -164,7 +181,8 @@ struct DemoWelcome {
           tick = Decimal("\#(tick.decimal(Int64(1)))")
           for side, price in ("BUY", Decimal(best["bidPrice"]) + tick), ("SELL", Decimal(best["askPrice"]) - tick):
               order = {"side": side, "type": "LIMIT_MAKER", "price": f"{price:f}", "quantity": QUANTITY}
-              call("POST", "/api/v3/order", signed=True, symbol=SYMBOL, **order)
+              # With a client order id, the order takes effect once, however often `call` resends it.
+              call("POST", "/api/v3/order", signed=True, symbol=SYMBOL, newClientOrderId=uuid.uuid4().hex, **order)
 
 
       def main() -> None:
