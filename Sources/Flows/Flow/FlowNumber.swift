@@ -168,6 +168,8 @@ extension FlowNumber {
     private static let wideMarks: [(bytes: [UInt8], mark: UInt8)] = [
       // No-break, narrow no-break and thin space, right single quotation mark.
       ([0xc2, 0xa0], 0x20), ([0xe2, 0x80, 0xaf], 0x20), ([0xe2, 0x80, 0x89], 0x20), ([0xe2, 0x80, 0x99], 0x27),
+      // The no-break space of Windows-1252.
+      ([0xa0], 0x20),
     ]
     private static let minusSign: [UInt8] = [0xe2, 0x88, 0x92]
 

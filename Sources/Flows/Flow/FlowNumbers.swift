@@ -24,7 +24,10 @@ struct FlowNumbers {
     (0..<exponent).reduce(Int64(1)) { power, _ in power * 10 }
   }
 
-  init(separator: UInt8) { self.separator = separator }
+  /// - Parameter habit: the file's decimal separator and the line that shows it, if the caller has looked ahead.
+  init(separator: UInt8, habit: (mark: FlowNumber.DecimalMark, line: Int)? = nil) {
+    (self.separator, self.habit, habitLine) = (separator, habit?.mark, habit?.line ?? 0)
+  }
 
   /// Up to 18 digits and nothing else, as most fields are; nil for any other field.
   @inline(__always) static func digits(_ bytes: UnsafeBufferPointer<UInt8>, _ field: Range<Int>) -> Int64? {

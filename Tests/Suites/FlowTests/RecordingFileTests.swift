@@ -93,7 +93,7 @@ func readRecording(_ bytes: some Sequence<UInt8>, pieceBytes: Int = .max) throws
 
   @Test(arguments: [
     ("time,open,high,low,close\n60,1,1,1,1\n\n120,1,x,1,1", "4: column 'high': 'x' is not a price"),
-    ("60,1,1,1,1\n120,1,1,0,1", "2: column '4': '0' is not a price"),
+    ("60,1,1,0,1", "1: no row has prices"),
     ("60,1,1,1,1\n120,-1,1,1,1", "2: column '2': '-1' is not a price"),
     ("60,1,1,1,0.000000004", "1: column '5': '0.000000004' is not a price"),
     ("60,1,1,1,1\n120,1,1", "2: column '4': is empty"),
@@ -106,7 +106,7 @@ func readRecording(_ bytes: some Sequence<UInt8>, pieceBytes: Int = .max) throws
     ("Row,Close,High,Low,Open\n7,1,1,1,1", "1: a column is missing (time)"),
     ("[[60,[1],1,1,1]]", "1: a row must be a flat list"), ("{\"error\":[]}", "1: the JSON has no list of candles"),
     ("[[60,1,1,1,1 2]]", "1: the order of the columns is not a known one"),
-    ("date,close\n2025-01-13,1", "1: a column is missing"),
+    ("date,high\n2025-01-13,1", "1: a column is missing"),
     ("date,price\n1/1/2025,1\n1/2/2025,1", "3: column 'date': '1/2/2025' may have the day or the month first"),
     ("date,price\n1/13/2025,1\n14/1/2025,1", "3: column 'date': '14/1/2025' has day and month in another order"),
     ("1.73578E+15,1,1,1,1\n1.73579E+15,1,1,1,1", "1: column '1': '1.73578E+15' has lost digits"),

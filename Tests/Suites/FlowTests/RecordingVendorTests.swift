@@ -71,7 +71,7 @@ import Testing
     ##"{"code":"0","data":[«[#T000,#O,#H,#L,#C,#V,2,3,1]»]}"##,
     // Bitfinex, KuCoin and Gate.
     "[«[#T000,#O,#C,#H,#L,#V]»]", "[«[11280606#N,#T000,-#Q,#P]»]", ##"{"data":[«[#T,#O,#C,#H,#L,#V,9]»]}"##,
-    ##"[«[#T,9,#C,#H,#L,#O,#V,"true"]»]"##,
+    ##"[«[#T,9,#C,#H,#L,#O,#V,"true"]»]"##, "«#T,#V,#C,#H,#L,#O»",
     // MetaTrader, HistData, Stooq and Dukascopy.
     "«2024.03.04,00:#M,#O,#H,#L,#C,#V»", "«20240304 00#M00;#O;#H;#L;#C;#V»",
     "<DATE>\t<TIME>\t<OPEN>\t<HIGH>\t<LOW>\t<CLOSE>\t<TICKVOL>\t<VOL>\n«2024.03.04\t00:#M:00\t#O\t#H\t#L\t#C\t#V\t0»",
@@ -82,7 +82,18 @@ import Testing
     "Date,Price,Open,High,Low,Vol.,Change %\n«\"Mar 04, 2024 00:#M\",#C,#O,#H,#L,#K,-0.5%»",
     "Date,Close/Last,Volume,Open,High,Low\n«#T,$#C,#V,$#O,$#H,$#L»",
     "https://example.org\nunix,date,symbol,open,high,low,close,Volume USD,Volume ABC\n«#T,x,ABC/USD,#O,#H,#L,#C,9,#V»",
+    "«#T000,2024-03-04 00:#M:00,ABC/USD,#O,#H,#L,#C,#V,9»",
+    "Data,Último,Abertura,Máxima,Mínima,Vol.,Var%\n«04.03.2024 00:#M,#C,#O,#H,#L,#K,x»",
+    "Дата,Цена,Откр.,Макс.,Мин.,Объём,Изм. %\n«04.03.2024 00:#M,#C,#O,#H,#L,#K,x»",
+    // Hyperliquid, Alpaca, Polygon and NinjaTrader.
+    ##"[«{"T":#T999,"L":7,"V":1,"c":#C,"h":#H,"l":#L,"o":#O,"s":"ABC","t":#T000,"v":#V}»]"##,
+    ##"{"trades":[«{"t":#T,"x":"V","p":#P,"s":#Q}»]}"##,
+    "ticker,volume,open,close,high,low,window_start\n«X:ABC,#V,#O,#C,#H,#L,#T000000000»",
+    "«20240304 00#M00;#O.000;#H.000;#L.000;#C.000;#V»",
     // pandas, yfinance and freqtrade.
+    "Date,X_Open,X_High,X_Low,X_Close,X_Volume,ABC_Open,ABC_High,ABC_Low,ABC_Close,ABC_Volume\n"
+      + "«#T,1,1,1,1,1,#O,#H,#L,#C,#V»",
+    "Date,Close_X,Close_ABC-USD,High_ABC-USD,Low_ABC-USD,Open_ABC-USD,Volume_X,Volume_ABC-USD\n«#T,1,#C,#H,#L,#O,1,#V»",
     ",open,high,low,close,volume\n«2024-03-03 19:#M:00-05:00,#O,#H,#L,#C,#V»",
     ",0,1,2,3,4,5\n«#N,#T000,#O,#H,#L,#C,#V»",
     ",close_time,date,timestamp,open,high,low,close,volume\n«#N,#T999,2024-03-04,#T,#O,#H,#L,#C,#V»",
@@ -108,7 +119,16 @@ import Testing
       "time: 'Date' and 'Time', open: 'Open', high: 'High', low: 'Low', close: 'Close', volume: none (1 for each row)"
     ),
     ("«#T,#L,#H,#O,#C,#V»", "no header, read as Coinbase's candles; time: column 1, open: column 4, high: column 3"),
-    ("Datum;Erster;Hoch;Tief;Schluss\n«#T;#O;#H;#L;#C»", "line 1: the header is not understood"),
+    ("«#T,#O,#H,#L,#C,0.#C,#V»", "volume: column 7"),
+    ("«20240304 00#M00660,#P,#P.1,1.5,2.25»", "the rows are quotes"),
+    ("time,price,coin\n«#T,7,XYZ\n#T,#P,ABC»", "left out 80 rows of another symbol: XYZ"),
+    ("date,close\n«#T,#P»", "the file has only closing prices"),
+    (
+      "time,open,high,low,close\n1709510340,0.0,50,0.0,50\n«#T,#O,#H,#L,#C»",
+      "left out 1 row with a price of 0 (line 2)"
+    ),
+    ("time,price\n«#T,#P»\n,Highest:74", "left out 1 row without prices (line 82)"),
+    ("Dag;Först;Högst;Lägst;Sist\n«#T;#O;#H;#L;#C»", "line 1: the header is not understood"),
     ("«20240304 00#M00660,#P,#P.1,0»", "the rows are quotes, not trades; the market follows the bid"),
     ("Time,Ask,Bid,AskVolume,BidVolume\n«#T,#P.1,#P,1,1»", "price: 'Bid', volume: none"),
     ("time,symbol,price\n«#T,XYZUSD,7\n#T,abc/usd,#P»", "left out 80 rows of another symbol: XYZUSD"),
@@ -149,6 +169,9 @@ import Testing
     ("date,hour,minute,o,h,l,c\n«2024-03-04,0,#M,#O,#H,#L,#C»", "2: column 'date': most rows have the same time"),
     (##"[«{"time":#T "price":#P}»]"##, "1: the JSON is not valid"),
     ("time,open,high,close\n«#T,#O,#H,#C»", "1: a column is missing (low)"),
+    ("Dag;Sist;Först;Högst;Lägst\n«#T;#C;#O;#H;#L»", "1: the header is not understood"),
+    ("time,side,update_type,price\n«#T,b,snap,#P»", "2: column 'update_type': the rows are an order book's levels"),
+    ("date,price\n«04/28/2021 00:#M,#P»\n04.05.2021,1", "82: column 'date': '04.05.2021' has day and month in another"),
     ("time,price\n«#T,#P.5K»", "2: column 'price': '50.5K' is not a price"),
     (##"{"bids":[«[#T,#P]»],"asks":[[1,1]]}"##, "81: the JSON has rows under both \"bids\" and \"asks\""),
   ])
@@ -157,8 +180,42 @@ import Testing
     #expect(error?.description.hasPrefix(message) == true, "\(String(describing: error))")
   }
 
-  @Test func smallNumbersAsTimesGetAWarning() throws {
-    #expect(try read("date,price\n240304,1\n240305,2").said.contains("all times lie in 1970"))
+  @Test(arguments: [
+    ("date,price\n240304,1\n240305,2", "all times lie in 1970"),
+    ("date,price\n2024-03-04,1.23e-08", "prices are rounded to eight decimals"),
+    (file("time,price,what\n«#T,7,XYZ\n#T,#P,ABC»"), "the price jumps back and forth"),
+  ])
+  func aDoubtfulResultGetsAWarning(text: String, words: String) throws {
+    #expect(try read(text).said.contains(words))
+  }
+
+  @Test func aDayMayBeRepeatedOrUpdatedManyTimes() throws {
+    let rows = (1...9).flatMap { ["2024-03-04,5,9,1,\($0)", "2024-03-05,9,9,9,9"] }
+    let recording = try read("date,open,high,low,close\n" + rows.joined(separator: "\n")).recording
+    #expect(recording.candleCount == 2 && recording.price(at: (Self.start + 86_399) * 1_000) == 900_000_000)
+  }
+
+  @Test func aLaterColumnShowsTheDecimalMark() throws {
+    let text = "Date,Price,Open,High,Low,Vol.\n04.07.2025,141.264,140.928,141.564,140.597,\"3,31B\""
+    #expect(try read(text).recording.price(at: 0) == 140_928 * 100_000_000)
+  }
+
+  /// No single date shows its order. Each file begins on 1 May 2013.
+  @Test(arguments: [
+    ("Y/M/D", 2, 28), ("Y-M-D", 1, 28), ("Y.M.D", 2, 28), ("D-M-Y", 2, 28), ("D/M/Y", 2, 28), ("M/D/Y", 1, 28),
+    ("M/D/20Y", 30, 1), ("D/M/20Y", 30, 1), ("D/M/Y", 30, 1),
+  ])
+  func theRowsTogetherShowTheOrderOfADate(form: String, months: Int, days: Int) throws {
+    func two(_ number: Int) -> String { "\(number / 10)\(number % 10)" }
+    let rows = (4..<4 + months).flatMap { month in
+      (1...days).map { day in
+        form.replacing("Y", with: two(13 + month / 12)).replacing("M", with: two(1 + month % 12))
+          .replacing("D", with: two(day)) + ",1,1,1,1"
+      }
+    }
+    let recording = try read("date,open,high,low,close\n" + rows.joined(separator: "\n")).recording
+    #expect(recording.span.lowerBound == 1_367_366_400_000 && recording.candleCount == rows.count)
+    #expect(recording.candleMilliseconds == (days == 1 ? 28 : 1) * 86_400_000)
   }
 
   @Test func thePairsRowsMayBeginLongAfterTheFirstRows() throws {

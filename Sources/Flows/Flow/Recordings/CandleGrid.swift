@@ -23,6 +23,8 @@ package struct CandleGrid: Sendable {
   private(set) var length = minute
   /// Rows that were left out because a later row has the same time.
   package private(set) var repeated = Rows()
+  /// How many of those have another open than the later row. They are neither its copies nor its earlier states.
+  private(set) var conflictCount = 0
   /// Rows that open at another time than in the file.
   package private(set) var moved = Rows()
   /// Rows that were left out because they begin within another candle.
@@ -33,6 +35,9 @@ package struct CandleGrid: Sendable {
 
   /// - Parameter points: four for each candle, in ascending time. Afterwards, no two candles overlap.
   init(aligning points: inout [Recording.Point]) {
+    conflictCount = (0..<points.count / 4).dropFirst().count {
+      points.opening(of: $0 - 1) == points.opening(of: $0) && points[4 * $0 - 4].price != points[4 * $0].price
+    }
     points.keepCandles { time, _, next in
       if time == next { repeated.add(time) }
       return time == next ? nil : time

@@ -5,6 +5,9 @@ package struct RecordedTime {
   /// The order of day and month in a date such as `1/2/2025`.
   enum DateOrder { case dayFirst, monthFirst, unknown }
 
+  /// The place of the year in a date such as `13-01-02`.
+  enum YearPlace { case first, last }
+
   /// What only a whole column of times can show about their spelling.
   struct Format {
     /// Whether a number such as 45659.5 is a spreadsheet's count of days.
@@ -12,6 +15,8 @@ package struct RecordedTime {
     /// Whether a number such as 202501021400 is a date and a time of day.
     var isCompact = false
     var order = DateOrder.unknown
+    /// Nil if the rows do not show it. The year then counts as last, except in a date with hyphens.
+    var shortYear: YearPlace?
     /// How many digits a separate time of day without colons has, with its leading zeros; 0 if it has colons.
     var clockDigits = 0
   }
@@ -43,7 +48,7 @@ package struct RecordedTime {
       guard read(number, countsDays: format.countsDays) else { return nil }
     } else {
       var rest = text[...]
-      guard readDate(&rest, usual: format.order) else { return nil }
+      guard readDate(&rest, format: format) else { return nil }
       rest.skip("Tt, D_")
       guard rest.isEmpty || readClock(rest) else { return nil }
     }
@@ -76,6 +81,11 @@ package struct RecordedTime {
     return Int64(swapped) * day + nanoseconds % day
   }
 
+  static func isFirstOfMonth(_ nanoseconds: Int64) -> Bool {
+    let days = UInt64(nanoseconds / day)
+    return days == Months.firstDay(ofMonth: Months.month(ofDay: days))
+  }
+
   /// Seconds, milliseconds, microseconds or nanoseconds, by the number's size; or a date such as 20250102.
   private mutating func read(_ number: FlowNumber, countsDays: Bool) -> Bool {
     guard !number.isNegative, let billionths = number.rounded(decimals: 9) else { return false }
@@ -104,8 +114,7 @@ package struct RecordedTime {
   }
 
   /// `2025-01-02`, `2025/01/02`, `02.01.2025`, `1/2/25`, `20250102`, `Thu, 2 Jan 2025` or `Jan 2, 2025`.
-  /// - Parameter usual: the order of day and month in the file's other dates.
-  private mutating func readDate(_ rest: inout Text, usual: DateOrder) -> Bool {
+  private mutating func readDate(_ rest: inout Text, format: Format) -> Bool {
     if rest.count >= 8, let date = FlowNumbers.digits(rest.base, rest.indices.prefix(8)) {
       rest.removeFirst(8)
       return setDate(date / 10_000, date / 100 % 100, date % 100)
@@ -126,12 +135,14 @@ package struct RecordedTime {
         (parts[place], named) = (Int64(month + 1), place)
       }
     }
+    func fullYear(_ year: Int64) -> Int64 { year >= 100 ? year : year + (year < 70 ? 2_000 : 1_900) }
+    let isShort = parts[2] < 100 && named == nil
+    if isShort, format.shortYear == .first { return setDate(fullYear(parts[0]), parts[1], parts[2]) }
     if parts[0] > 31 { return setDate(parts[0], parts[1], parts[2]) }
-    // 25-01-02 may begin with its year.
-    if parts[2] < 100, named == nil, mark == UInt8(ascii: "-") { return false }
-    let year = parts[2] >= 100 ? parts[2] : parts[2] + (parts[2] < 70 ? 2_000 : 1_900)
-    if named == nil, mark != UInt8(ascii: "."), parts[0] != parts[1] {
-      order = parts[0] > 12 ? .dayFirst : parts[1] > 12 ? .monthFirst : usual
+    if isShort, format.shortYear == nil, mark == UInt8(ascii: "-") { return false }
+    let year = fullYear(parts[2])
+    if named == nil, parts[0] != parts[1] {
+      order = parts[0] > 12 || mark == UInt8(ascii: ".") ? .dayFirst : parts[1] > 12 ? .monthFirst : format.order
     }
     let isDayFirst = order.map { $0 == .dayFirst } ?? (named != 0)
     return isDayFirst ? setDate(year, parts[1], parts[0]) : setDate(year, parts[0], parts[1])

@@ -48,15 +48,25 @@ struct RecordedTimes {
   func finish(_ points: inout [Recording.Point]) throws(FlowFileError) -> String? {
     if let shortened, !shortened.isExact { throw shortened.error }
     guard format.order == .unknown, let doubt else { return nil }
-    // Rows with a time of day that cover a few days in one reading, and scattered months in the other, mean the days.
-    let written = points[doubt.point...].lazy.map(\.nanoseconds)
+    guard let (isDayFirst, reason) = Self.likelyOrder(of: points[doubt.point...]) else { throw doubt.error }
+    if isDayFirst { swapDayAndMonth(&points, from: doubt.point) }
+    return "line \(doubt.error.line): '\(doubt.error.value)' is read with the \(isDayFirst ? "day" : "month") first, "
+      + "because the rows then \(reason)"
+  }
+
+  /// - Parameter points: read with the month first.
+  private static func likelyOrder(of points: ArraySlice<Recording.Point>) -> (isDayFirst: Bool, reason: String)? {
+    let written = points.lazy.map(\.nanoseconds)
     let swapped = written.map(RecordedTime.swappingDayAndMonth)
     let spans = [(written.min(), written.max()), (swapped.min(), swapped.max())].map { ($1 ?? 0) - ($0 ?? 0) }
     let hasClocks = written.contains { ($0 - (written.first ?? 0)) % RecordedTime.day != 0 }
-    guard hasClocks, spans[0] < spans[1] / 10 || spans[1] < spans[0] / 10 else { throw doubt.error }
-    if spans[1] < spans[0] { swapDayAndMonth(&points, from: doubt.point) }
-    return "line \(doubt.error.line): '\(doubt.error.value)' is read with the \(spans[1] < spans[0] ? "day" : "month") "
-      + "first, because the rows then lie days apart, and not months"
+    if hasClocks, spans[0] < spans[1] / 10 || spans[1] < spans[0] / 10 {
+      return (spans[1] < spans[0], "lie days apart, and not months")
+    }
+    // The other reading has only the first days of January, of several years.
+    let isMonthly = [written.allSatisfy(RecordedTime.isFirstOfMonth), swapped.allSatisfy(RecordedTime.isFirstOfMonth)]
+    guard isMonthly[0] != isMonthly[1], min(spans[0], spans[1]) > 340 * RecordedTime.day else { return nil }
+    return (isMonthly[1], "lie a month apart")
   }
 
   private func swapDayAndMonth(_ points: inout [Recording.Point], from first: Int) {

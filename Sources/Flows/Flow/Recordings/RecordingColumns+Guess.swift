@@ -18,6 +18,20 @@ extension RecordingColumns {
     if let place = place(.symbol) { filters = [RowFilter(.symbol, place: place, wanted: pair.keys, sample: sample)] }
     try complete(with: sample, countsDays: false)
   }
+
+  /// For a header whose names are unknown. Its vendor is unknown too, so only the usual order of prices is likely.
+  /// - Throws: if the rows do not fit that order.
+  init(
+    belowUnknown header: RecordingHeader, _ sample: RecordingSample, first: RecordingHeader, pair: RecordedPair
+  ) throws(FlowFileError) {
+    guard let guess = try? RecordingColumns(guessingFrom: sample, first: first, pair: pair),
+      guess.prices == guess.prices.sorted()
+    else {
+      throw FlowFileError(line: header.number, column: nil, .other("the header is not understood; " + Self.needed))
+    }
+    self = guess
+    warnings.append("line \(header.number): the header is not understood; check the columns' order")
+  }
 }
 
 private struct LayoutTrial {
@@ -58,9 +72,13 @@ private struct LayoutTrial {
     case .time:
       return likelyTimes.contains(place) || (likelyTimes.isEmpty || isMarked(layout)) && sample.holdsTimes(place)
     case .clock: return sample.holdsClocks(place) && sample.holdsDates(place - 1)
-    case .open, .high, .low, .close, .bid, .number: return sample.holdsNumbers(place)
+    case .open, .high, .close, .bid, .number: return sample.holdsNumbers(place)
+    case .low:
+      // A quote's size is no low.
+      let rows = sample.numbers([.open, .low].compactMap(layout.roles.firstIndex))
+      return sample.holdsNumbers(place) && !(rows.count >= 3 && isNearlyAlways(rows) { $0[0] > 10 * $0[1] })
     case .volume: return sample.holdsNumbers(place) && !isPrice(place, in: layout)
-    case .price: return sample.holdsNumbers(place) && (isMarked(layout) || isSteady(place))
+    case .price: return sample.holdsNumbers(place) && (isMarked(layout) || sample.isSteady(place))
     case .id: return sample.isMost(sample.texts(place).count { $0.allSatisfy(\.isDigit) }, of: place)
     case .symbol: return !sample.holdsNumbers(place) && !sample.holdsTimes(place) && !sample.holdsClocks(place)
     case .side: return holds(RecordingLayouts.sideWords)
@@ -71,7 +89,7 @@ private struct LayoutTrial {
     case .average:
       // Within the candle. Kraken writes 0 for a candle without trades.
       let rows = sample.numbers([.low, .high, .average].compactMap(layout.roles.firstIndex)).filter { $0[2] > 0 }
-      return isNearlyAlways(rows) { $0[0] <= $0[2] && $0[2] <= $0[1] }
+      return isNearlyAlways(rows) { $0[0] <= $0[2] && $0[2] <= $0[1] } || movesWithClose(place, in: layout)
     case .index, .interval, .kind, .any: return true
     }
   }
@@ -79,11 +97,12 @@ private struct LayoutTrial {
   /// Whether a layout has a column that only its vendor writes at that place, so that the others need less proof.
   private func isMarked(_ layout: Layout) -> Bool { layout.roles.contains(.flag) }
 
-  /// Prices move little from one trade to the next, unlike volumes.
-  private func isSteady(_ place: Int) -> Bool {
-    let values = sample.numbers([place]).map { $0[0] }
-    let jumps = zip(values, values.dropFirst()).count { 2 * max($0, $1) > 3 * min($0, $1) }
-    return jumps < 3 || 4 * jumps < values.count
+  /// A close that is adjusted for dividends lies below the candle, but rises and falls with it.
+  private func movesWithClose(_ place: Int, in layout: Layout) -> Bool {
+    let rows = sample.numbers([.close].compactMap(layout.roles.firstIndex) + [place])
+    let moves = zip(rows, rows.dropFirst()).map(+).filter { $0[0] != $0[2] }
+    return moves.count >= 10 && isNearlyAlways(moves) { $0[1] <= $0[0] && ($0[0] < $0[2]) == ($0[1] < $0[3]) }
+      && isNearlyAlways(moves) { $0[1] != $0[3] }
   }
 
   /// A column of volumes can pass for the high or the low. Then the candles are huge, and the column that is left for

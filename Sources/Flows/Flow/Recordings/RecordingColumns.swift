@@ -14,6 +14,7 @@ struct RecordingColumns {
   var time = 0
   var clock: Int?
   var timeFormat = RecordedTime.Format()
+  var decimalMark: (mark: FlowNumber.DecimalMark, line: Int)?
   /// Open, high, low and close; or the one price of a trade.
   var prices: [Int] = []
   var volume: Int?
@@ -56,11 +57,10 @@ struct RecordingColumns {
         if line.isOfValues {
           // Such a header says that the columns may be in another order.
           if let incomplete { throw incomplete }
-          var columns = try RecordingColumns(guessingFrom: RecordingSample(rows), first: line, pair: pair)
-          if let previous, !previous.isOfNumbers {
-            columns.warnings.append("line \(previous.number): the header is not understood; check the columns' order")
+          guard let previous, !previous.isOfNumbers else {
+            return try RecordingColumns(guessingFrom: RecordingSample(rows), first: line, pair: pair)
           }
-          return columns
+          return try RecordingColumns(belowUnknown: previous, RecordingSample(rows), first: line, pair: pair)
         }
         splits.append(line)
         guard line.namesPrices else { continue }
@@ -85,7 +85,12 @@ struct RecordingColumns {
     timeFormat = sample.timeFormat(time, clock: clock, countsDays: countsDays)
     let times = sample.times(time, clock: clock, countsDays: countsDays)
     isNewestFirst = times.first != times.last && zip(times, times.dropFirst()).allSatisfy { $0 >= $1 }
-    if !isOfTrades { try check(CandleFit(sample, prices), line: sample.line) }
+    decimalMark = sample.decimalMark(prices + (volume.map { [$0] } ?? []), hasHeader: source == nil)
+    if !isOfTrades {
+      try check(CandleFit(sample, prices), line: sample.line)
+    } else if filters.isEmpty, !sample.isSteady(prices[0]) {
+      warnings.append("the price jumps back and forth; if the file has several symbols, name their column 'symbol'")
+    }
   }
 
   /// - Throws: if so many candles are impossible that the prices must be in another order.

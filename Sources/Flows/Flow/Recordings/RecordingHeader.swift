@@ -13,8 +13,14 @@ struct RecordingHeader {
     guard let fields = try? rows.next() else { return nil }
     let rows = rows
     (number, separator) = (rows.line, rows.separator)
-    names = fields.map { rows.text(rows.trimmed($0)) }
-    keys = fields.map { RecordingLayouts.key(rows.bytes[$0].prefix(256)) }
+    let names = fields.map { rows.text(rows.trimmed($0)) }
+    let letters = Set(names.filter { $0.utf8.count == 1 })
+    self.names = names
+    keys = zip(names, fields).map { name, field in
+      let key = RecordingLayouts.columnKey(rows.bytes[rows.trimmed(field)].prefix(256))
+      // Beside `t`, `l` and `v`, an API's `T`, `L` and `V` mean something else.
+      return name != key && letters.contains(name) && letters.contains(key) ? "" : key
+    }
     isNumber = fields.map { rows.bytes[rows.bareNumber($0).field].first?.isDigit ?? false }
   }
 
@@ -92,10 +98,7 @@ extension RecordingColumns {
     let lacking = findPrices(header, sample, pair: pair)
     guard lacking.isEmpty else { throw missing(lacking) }
     guard findTime(header, sample) else { throw missing([.time]) }
-    // Of `Volume USD` and `Volume BTC`, the base asset's counts.
-    let volumes = header.columns(for: .volume).filter { $0 != time && !prices.contains($0) }
-    let ofBase = volumes.filter { ["volume" + pair.base, "vol" + pair.base].contains(header.keys[$0]) }
-    volume = (ofBase + volumes).first(where: sample.isUsed) ?? volumes.first
+    findVolume(header, sample, pair: pair)
     findFilters(header, sample, pair: pair)
     try complete(with: sample, countsDays: !RecordingLayouts.matches(header.keys[time], "*unix*"))
   }
@@ -113,16 +116,36 @@ extension RecordingColumns {
     // Some vendors call the close "price" or "last".
     if choices[3].isEmpty { choices[3] = Array(trades.prefix(1)) }
     if choices.allSatisfy({ !$0.isEmpty }) {
-      prices = choices.map { $0[0] }
-      if let places = choices.first(where: { $0.count > 1 }) {
-        let both = places.prefix(2).map { "'\(names[$0])' (column \($0 + 1))" }.joined(separator: " and ")
-        warnings.append("both \(both) could be the same price; the first one is used")
-      }
+      usePrices(choices)
     } else if let place = (trades + bids).first(where: sample.isUsed) ?? (trades + bids).first {
       prices = [place]
       if bids.contains(place) { warnings.append(Self.quotesWarning) }
+    } else if choices.firstIndex(where: { !$0.isEmpty }) == 3 {
+      usePrices([choices[3]])
+      warnings.append("the file has only closing prices; each one plays as a trade")
     }
     return prices.isEmpty ? zip(ColumnRole.candlePrices, choices).filter(\.1.isEmpty).map(\.0) : []
+  }
+
+  /// - Parameter choices: for each price, the columns that could hold it.
+  private mutating func usePrices(_ choices: [[Int]]) {
+    prices = choices.map { $0[0] }
+    guard let places = choices.first(where: { $0.count > 1 }) else { return }
+    let both = places.prefix(2).map { "'\(names[$0])' (column \($0 + 1))" }.joined(separator: " and ")
+    warnings.append("both \(both) could be the same price; the first one is used")
+  }
+
+  private mutating func findVolume(_ header: RecordingHeader, _ sample: RecordingSample, pair: RecordedPair) {
+    // `s` is a size for one vendor, and a symbol for another.
+    let volumes = header.columns(for: .volume).filter {
+      $0 != time && !prices.contains($0) && (header.keys[$0].count > 1 || sample.holdsNumbers($0))
+    }
+    // `BTC_Volume` belongs to `BTC_Close`. Of `Volume USD` and `Volume BTC`, the base asset's counts.
+    let close = header.keys[prices[prices.count - 1]]
+    var own = ["volume" + pair.base, "vol" + pair.base]
+    if close != "close", close.hasPrefix("close") { own.append("volume" + close.dropFirst(5)) }
+    if close != "close", close.hasSuffix("close") { own.append(close.dropLast(5) + "volume") }
+    volume = (volumes.filter { own.contains(header.keys[$0]) } + volumes).first(where: sample.isUsed) ?? volumes.first
   }
 
   /// - Returns: whether there is a column of times.

@@ -201,7 +201,9 @@ struct RecordingJSON {
     }
     guard container.kind == .row else { return }
     if container.isObject {
-      guard !names.isEmpty else { throw error("the row has no values; " + RecordingColumns.needed) }
+      guard !names.isEmpty else {
+        throw error("the row has no plain values; save the candles or trades as a flat list, or as CSV")
+      }
       if rowCount == 0 { lines += names.joined(separator: [FlowRows.comma]) + [UInt8(ascii: "\n")] }
       for place in row.cells.indices {
         if place > 0 { lines.append(FlowRows.comma) }

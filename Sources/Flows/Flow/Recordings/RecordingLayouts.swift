@@ -41,11 +41,14 @@ enum RecordingLayouts {
     Layout("candles", 5...Int.max, .time, .open, .high, .low, .close, .volume),
     Layout("Coinbase's candles", 5...7, .time, .low, .high, .open, .close, .volume),
     Layout("Bitfinex's or KuCoin's candles", 5...7, .time, .open, .close, .high, .low, .volume),
+    Layout("Gate's candles", 6...6, .time, .volume, .close, .high, .low, .open),
     Layout("MetaTrader's candles", 6...9, .time, .clock, .open, .high, .low, .close, .volume),
     Layout("numbered candles", 6...Int.max, .id, .time, .open, .high, .low, .close, .volume),
     Layout("candles with a symbol", 6...Int.max, .symbol, .time, .open, .high, .low, .close, .volume),
     Layout("candles with a symbol", 6...Int.max, .time, .symbol, .open, .high, .low, .close, .volume),
+    Layout("CryptoDataDownload's candles", 8...10, .time, .any, .symbol, .open, .high, .low, .close, .volume),
     Layout("HistData's ticks", 3...4, .time, .bid, .ask, .number),
+    Layout("quotes with sizes", 5...5, .time, .bid, .ask, .number, .number),
     Layout("Bitfinex's trades", 4...4, .id, .time, .volume, .price),
     // Kraken's trade history files.
     Layout("trades", 2...3, .time, .price, .volume),
@@ -61,7 +64,7 @@ enum RecordingLayouts {
       [
         "opentime* timeopen starttime* timeperiodstart",
         "*time* *date* *unix* -*close* -*end* -*update* -timeframe -timezone",
-        "t ts mts tsevent start begin epoch day", "*time* *date* -timeframe -timezone -*id",
+        "t ts mts tsevent *start begin epoch day", "*time* *date* -timeframe -timezone -*id",
       ]
     case .clock: ["time clock hour", "time* *time -*high* -*low* -*close* -timeframe -timezone"]
     case .index: ["index unnamed* level0 price ticker"]
@@ -77,11 +80,15 @@ enum RecordingLayouts {
         "volume* qty* quantity* amount* -*quote* -*usd* -volumeto -volumema -*weighted* -*24h*",
         "vol size sz v q realvolume lastsize lastqty tradesize",
         "*volume *qty *size -*quote* -*taker* -*buy* -*sell* -*bid* -*ask* -*24h* -tick*",
-        "volume* qty* quantity* amount* -*weighted*", "tickvol*",
+        "volume* qty* quantity* amount* -*weighted*", "tickvol* s",
       ]
-    case .symbol: ["symbol ticker pair instrument instrumentname instrumentid instid productid market sym"]
+    case .symbol:
+      [
+        "symbol ticker pair instrument instrumentname instrumentid instid productid market sym",
+        "symbolid currencypair product coin asset stock security tic tscode code name slug currency",
+      ]
     case .interval: ["interval timeframe per granularity"]
-    case .kind: ["type kind event eventtype action", "side"]
+    case .kind: ["type kind event eventtype updatetype action", "side"]
     case .id: ["tradeid trdmatchid"]
     case .ask, .average, .side, .flag, .number, .any: []
     }
@@ -94,11 +101,32 @@ enum RecordingLayouts {
     ]
   }
 
+  /// Investing.com and Stooq write a header in the user's language.
+  private static let translations = [
+    "close": "Zuletzt Schluss Dernier Último Ultimo Cierre Şimdi Terakhir Zamkniecie Цена 收盘 終値 종가",
+    "open": "Eröffn. Eröffnung Ouv. Apertura Abertura Açılış Pembukaan Otwarcie Откр. 开盘 始値 시가",
+    "high": "Hoch PlusHaut Máximo Máxima Massimo Yüksek Tertinggi Najwyzszy Макс. 高 最高 高値 고가",
+    "low": "Tief PlusBas Mínimo Mínima Minimo Düşük Terendah Najnizszy Мин. 低 最低 安値 저가",
+    "volume": "Hac. Wolumen Объём 交易量 成交量 出来高 거래량",
+  ]
+  private static let englishKeys = Dictionary(
+    translations.flatMap { english, names in names.split(separator: " ").map { (spelling(of: $0.utf8), english) } },
+    uniquingKeysWith: min)
+
+  /// A Latin name keeps only its ASCII letters, which are the same in every encoding.
+  private static func spelling(of name: some Collection<UInt8>) -> String {
+    let key = key(name)
+    return key.isEmpty ? String(decoding: name, as: UTF8.self) : key
+  }
+
+  /// The key of a column's name, in English.
+  static func columnKey(_ name: some Collection<UInt8>) -> String { englishKeys[spelling(of: name)] ?? key(name) }
+
   /// The first field of a header row that names the symbol of each column, as yfinance writes it.
   static let symbolRowNames = ["ticker", "symbol", "symbols"]
   /// Values of a `kind` column.
   static let tradeWords = ["trade", "trades", "t", "match"]
-  static let bookWords = ["bid", "ask", "bids", "asks", "offer", "quote", "book", "depth", "snapshot"]
+  static let bookWords = ["bid", "ask", "bids", "asks", "offer", "quote", "book", "depth", "snapshot", "snap", "set"]
   /// Values of a `side` column and of a `flag` column.
   static let sideWords = ["buy", "sell", "b", "s"]
   static let flagWords = ["true", "false"]

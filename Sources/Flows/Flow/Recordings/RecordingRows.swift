@@ -32,6 +32,7 @@ struct RecordingRows {
   private var fit = CandleFit()
   private var hasVolume = false
   private var withoutPrices = Tally()
+  private var zeroPrices = Tally()
   private var withoutVolume = Tally()
   private var headers = Tally()
   private var widened = Tally()
@@ -40,7 +41,8 @@ struct RecordingRows {
   init(reading rows: inout FlowRows, pair: RecordedPair) throws(FlowFileError) {
     columns = try RecordingColumns.find(in: &rows, pair: pair)
     (self.pair, separator, firstLine) = (pair, rows.separator, max(rows.nextLine, 1))
-    (numbers, times) = (FlowNumbers(separator: separator), RecordedTimes(columns.timeFormat))
+    numbers = FlowNumbers(separator: separator, habit: columns.decimalMark)
+    times = RecordedTimes(columns.timeFormat)
     // Doubling from a power of two, ten million points stay clear of a last large copy.
     points.reserveCapacity(1 << 10)
   }
@@ -73,13 +75,14 @@ struct RecordingRows {
   private mutating func isWanted(_ fields: FlowParser.Fields, in rows: FlowRows, _ columns: RecordingColumns) -> Bool {
     let first = rows.bareNumber(fields[columns.prices[0]]).field
     if first.isEmpty || !rows.bytes[first.lowerBound].isDigit {
-      if columns.prices.allSatisfy({ rows.lacksValue(fields[$0]) }) {
-        if !rows.isBlankRow { withoutPrices.add(rows.line) }
-        return false
-      }
       // Files that were joined with `cat` repeat their header.
       if rows.bytes[first].elementsEqual(columns.names[columns.prices[0]].utf8) {
         headers.add(rows.line)
+        return false
+      }
+      // A footer has no time.
+      if columns.prices.allSatisfy({ rows.lacksValue(fields[$0]) }) || fields[columns.time].isEmpty {
+        if !rows.isBlankRow { withoutPrices.add(rows.line) }
         return false
       }
     }
@@ -105,10 +108,17 @@ struct RecordingRows {
     for (index, place) in columns.prices.enumerated() {
       // A price such as 1.2K has lost digits, so the suffix stays and makes it unreadable.
       let (field, zeros) = rows.bareNumber(fields[place])
-      let price = try numbers.rounded(
-        zeros == 0 ? field : fields[place], in: rows, column: columns.names[place], decimals: Recording.decimals,
-        range: 1...RecordingReader.priceMax, expected: RecordingReader.prices)
-      prices[index] = Int64(price)
+      do throws(FlowFileError) {
+        let price = try numbers.rounded(
+          zeros == 0 ? field : fields[place], in: rows, column: columns.names[place], decimals: Recording.decimals,
+          range: 1...RecordingReader.priceMax, expected: RecordingReader.prices)
+        prices[index] = Int64(price)
+      } catch {
+        // Vendors write 0 for a price that they do not have, as for the open of a market's first candle.
+        let digits = UnsafeBufferPointer(rebasing: rows.bytes[rows.trimmed(field)])
+        guard (try? FlowNumber(digits, habit: .point))?.digits == 0 else { throw error }
+        return zeroPrices.add(rows.line)
+      }
     }
     let volume = try volume(fields, in: rows, columns)
     if !columns.isOfTrades, !fit.add(open: prices[0], high: prices[1], low: prices[2], close: prices[3]) {
@@ -183,22 +193,24 @@ struct RecordingRows {
     let recording = Recording(exchange(&points, with: []), isOfTrades: columns.isOfTrades)
     warnings += [
       try checkOpens(of: recording), withoutPrices.warning { "left out \($0) without prices" },
+      zeroPrices.warning { "left out \($0) with a price of 0" },
       headers.warning { "left out \($0) with the header again" },
       withoutVolume.warning { "assumed a volume of 1 for \($0) without one" },
       widened.warning { "widened the high or low of \($0) whose open or close lies outside" },
       hasVolume ? nil : "every volume is 0",
+      recording.price(at: 0) < 100 ? "prices are rounded to eight decimals, which leaves them only two digits" : nil,
       recording.span.upperBound < 365 * 86_400_000 ? "all times lie in 1970; a number counts seconds since then" : nil,
     ]
     try checkRepeats(in: recording)
     return (recording, warnings.compactMap(\.self))
   }
 
-  /// A log of updates repeats each candle's time, and its last row is right. But if whole days or hours repeat, the
-  /// rest of the time is in a column that was not recognised, and the last row must not pass for the whole day.
+  /// A log of updates repeats each candle's time, and its last row is right. But if whole days or hours repeat with
+  /// other opens, the rest of the time is in a column that was not recognised, and the last row must not pass for the whole day.
   private func checkRepeats(in recording: Recording) throws(FlowFileError) {
     let isCoarse =
       recording.candleMilliseconds >= 86_400_000 || recording.candleCount == 1 || columns.timeFormat.clockDigits == 2
-    guard isCoarse, 2 * recording.grid.repeated.count > count else { return }
+    guard isCoarse, 2 * recording.grid.conflictCount > count else { return }
     let reason =
       "most rows have the same time as another row; put the time of day into one column named 'time', or the symbol "
       + "into one named 'symbol'"

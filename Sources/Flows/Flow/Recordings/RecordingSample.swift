@@ -11,17 +11,20 @@ struct RecordingSample {
 
   private let rows: FlowRows
   private var cells: [[FlowRows.Field]] = []
-  /// The number of the first row's line.
-  private(set) var line: Int
+  private var lines: [Int] = []
 
   init(_ rows: FlowRows) {
-    (self.rows, line) = (rows, rows.nextLine)
+    self.rows = rows
     var rest = rows
     while cells.count < Self.rowsMax, let fields = try? rest.next() {
-      if cells.isEmpty { line = rest.line }
-      if !rest.isBlankRow { cells.append(fields.map(rows.trimmed)) }
+      guard !rest.isBlankRow else { continue }
+      cells.append(fields.map(rows.trimmed))
+      lines.append(rest.line)
     }
   }
+
+  /// The number of the first row's line.
+  var line: Int { lines.first ?? rows.nextLine }
 
   // MARK: Values
 
@@ -58,6 +61,26 @@ struct RecordingSample {
   /// Whether a column has a number other than 0. Vendors fill columns that do not apply with zeros, or with nothing.
   func isUsed(_ place: Int) -> Bool { numbers(place).contains { $0 ?? 0 > 0 } }
 
+  /// Prices move little from one trade to the next, unlike volumes.
+  func isSteady(_ place: Int) -> Bool {
+    let values = numbers([place]).map { $0[0] }
+    let jumps = zip(values, values.dropFirst()).count { 2 * max($0, $1) > 3 * min($0, $1) }
+    return jumps < 3 || 4 * jumps < values.count
+  }
+
+  /// The decimal mark of the first number in these columns that shows one, so that it settles earlier ones like `1.234`.
+  /// - Parameter hasHeader: a file without one comes from a program, which separates no thousands with a point.
+  func decimalMark(_ places: [Int], hasHeader: Bool) -> (mark: FlowNumber.DecimalMark, line: Int)? {
+    var point: Int?
+    for (row, line) in zip(cells, lines) {
+      for digits in places.compactMap({ field(row, $0) }).map({ text(rows.bareNumber($0).field) }) {
+        if let mark = try? FlowNumber(digits, habit: .point).mark { return (mark, line) }
+        if digits.contains(FlowNumber.DecimalMark.point.rawValue) { point = point ?? line }
+      }
+    }
+    return hasHeader ? nil : point.map { (.point, $0) }
+  }
+
   // MARK: Times
 
   /// The spelling that the times of a column share.
@@ -67,9 +90,34 @@ struct RecordingSample {
     format.isCompact =
       !texts.isEmpty && texts.allSatisfy { $0.count > 8 && $0.allSatisfy(\.isDigit) }
       && texts.allSatisfy { RecordedTime($0, format: format) != nil }
-    format.order = texts.compactMap { RecordedTime($0, format: format)?.order }.first { $0 != .unknown } ?? .unknown
+    var (yearFirst, yearLast) = (format, format)
+    (yearFirst.shortYear, yearLast.shortYear) = (.first, .last)
+    yearLast.order = texts.compactMap { RecordedTime($0, format: yearLast)?.order }.first { $0 != .unknown } ?? .unknown
+    let (first, last) = (TimeSeries(texts, yearFirst), TimeSeries(texts, yearLast))
+    format = first.isLikelier(than: last) ? yearFirst : yearLast
+    if format.shortYear == .last, !last.isLikelier(than: first) { format.shortYear = nil }
     if let clock { format.clockDigits = clockDigits(clock) }
     return format
+  }
+
+  /// The times of a column in one reading. In a wrong reading they are invalid, out of order, or scattered.
+  private struct TimeSeries {
+    private let count: Int
+    /// The steps against the rows' main direction.
+    private let reversals: Int
+    private let span: Int64
+
+    init(_ texts: [Text], _ format: RecordedTime.Format) {
+      let times = texts.compactMap { RecordedTime($0, format: format)?.nanoseconds }
+      let steps = zip(times, times.dropFirst())
+      (count, reversals) = (times.count, min(steps.count(where: <), steps.count(where: >)))
+      span = (times.max() ?? 0) - (times.min() ?? 0)
+    }
+
+    func isLikelier(than other: TimeSeries) -> Bool {
+      guard count >= other.count else { return false }
+      return 2 * reversals < other.reversals || reversals <= other.reversals && span < other.span / 10
+    }
   }
 
   /// The readable times of a column, in nanoseconds and in the order of the rows.
