@@ -235,8 +235,7 @@ final class Access: @unchecked Sendable {
   /// As `FaultInjector.admit`. A call with a key counts for that key's account.
   func injectFault(into call: Call, from client: FaultReport.Client?) throws(APIError) -> FaultInjector.Filter? {
     guard let client else { return nil }
-    return try configuration.faults?.admit(
-      call, from: call.account.map { .account($0.account) } ?? client, limit: configuration.requestsPerMinute)
+    return try configuration.faults?.admit(call, from: call.account.map { .account($0.account) } ?? client)
   }
 
   func injectClose(of socket: WebSocket, from client: FaultReport.Client?, on loop: any EventLoop) {

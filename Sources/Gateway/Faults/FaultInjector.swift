@@ -10,11 +10,13 @@ package final class FaultInjector: Sendable {
   /// Further clients get no failed requests.
   static let clientsMax = 1_000
   private static let streamMilliseconds = 10_000...20_000
+  private static let notice = "The demo has injected this fault."
 
   private struct State {
     var random: SeededGenerator
     var clients: [Client: (schedule: FaultSchedule, unknown: UnknownOrders)] = [:]
     var report = FaultReport()
+    var accountCount = 0
   }
 
   private let state: Mutex<State>
@@ -35,34 +37,43 @@ package final class FaultInjector: Sendable {
   }
 
   /// Call it before the call has any effect.
-  /// - Parameter limit: the requests per minute that a 429 names.
   /// - Returns: the filter through which the call's result must pass.
   /// - Throws: 429 or 503.
-  func admit(_ call: Call, from client: Client, limit: Int, now: NIODeadline = .now()) throws(APIError) -> Filter {
+  func admit(_ call: Call, from client: Client, now: NIODeadline = .now()) throws(APIError) -> Filter {
     let request = call.operation.request
     let error: APIError? = state.withLock { state in
       if state.clients[client] == nil {
         guard state.clients.count < Self.clientsMax else { return nil }
         state.clients[client] = (FaultSchedule(state.random.split()), UnknownOrders())
+        if client.hasKey { state.accountCount += 1 }
       }
-      switch state.clients[client]?.schedule.refusal(at: now) {
+      // The bot of any account may also send requests without its key.
+      let bots = client.hasKey ? 1 : max(state.accountCount, 1)
+      switch state.clients[client]?.schedule.refusal(at: now, bots: bots) {
       case nil: return nil
       case .unavailable:
         state.report.unavailable += 1
         log("503 to \(client) for \(request), which had no effect")
-        return .unavailable("The demo has injected this fault.")
+        return .unavailable(Self.notice)
       case .rateLimit(let seconds):
         state.report.rateLimits += 1
         log("429 to \(client) for \(request), with Retry-After: \(seconds)")
-        return .tooManyRequests(limit: limit, retryAfter: seconds)
+        return APIError(429, -1003, "Too many requests. \(Self.notice)", retryAfter: seconds)
       case .stillLimited(let seconds, let isIgnored):
         if isIgnored { state.report.earlyRequests[client, default: [:]][request, default: 0] += 1 }
-        return .tooManyRequests(limit: limit, retryAfter: seconds)
+        return APIError(429, -1003, "Too many requests. \(Self.notice)", retryAfter: seconds)
       }
     }
     if let error { throw error }
     return { result in
-      guard case .success(let answer) = result else { return result }
+      let answer: Answer
+      switch result {
+      case .success(let success): answer = success
+      case .failure(let error):
+        // A replacement whose cancel has failed may still have placed its order.
+        guard let data = error.data else { return result }
+        answer = Answer(data)
+      }
       return self.hides(answer, to: call, from: client, arrival: now) ? .failure(.timeout) : result
     }
   }
@@ -70,9 +81,7 @@ package final class FaultInjector: Sendable {
   /// Whether the client gets -1007 instead of the response to an order that was placed.
   func hides(
     _ answer: Answer, to call: Call, from client: Client, arrival: NIODeadline, now: NIODeadline = .now()
-  )
-    -> Bool
-  {
+  ) -> Bool {
     state.withLock { state in
       guard var (schedule, unknown) = state.clients[client] else { return false }
       defer { state.clients[client] = (schedule, unknown) }

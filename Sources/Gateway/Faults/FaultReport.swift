@@ -6,6 +6,8 @@ package struct FaultReport: Sendable {
     /// Sends no API key.
     case anonymous(userAgent: String)
 
+    var hasKey: Bool { if case .account = self { true } else { false } }
+
     package var description: String {
       switch self {
       case .account(let account): "account \(account)"

@@ -47,21 +47,26 @@ struct FaultSchedule {
   private var refusals = Pace()
   private var timeouts = Pace()
   private var wait: Range<NIODeadline>?
+  /// How many requests have got 429 in this wait, except for those that may have been in flight.
+  private var refused = 0
   private var wasRateLimit = false
 
   init(_ random: SeededGenerator) { self.random = random }
 
   /// Call it for each request, before the request has any effect. The two kinds of refusal alternate.
-  mutating func refusal(at now: NIODeadline) -> Refusal? {
+  /// - Parameter bots: how many programs may share this client. Each learns of a wait only from a 429 of its own.
+  mutating func refusal(at now: NIODeadline, bots: Int = 1) -> Refusal? {
     if let wait, now + Self.tolerance < wait.upperBound {
       let seconds = Int(((wait.upperBound - now).nanoseconds + 999_999_999) / 1_000_000_000)
-      return .stillLimited(seconds: seconds, isIgnored: now > wait.lowerBound + Self.inFlightTime)
+      let isLate = now > wait.lowerBound + Self.inFlightTime
+      if isLate { refused += 1 }
+      return .stillLimited(seconds: seconds, isIgnored: isLate && refused > bots)
     }
     guard refusals.strikes(at: now, &random) else { return nil }
     wasRateLimit.toggle()
     guard wasRateLimit else { return .unavailable }
     let seconds = random.pick(Self.waitSeconds)
-    wait = now..<now + .seconds(Int64(seconds))
+    (wait, refused) = (now..<now + .seconds(Int64(seconds)), 1)
     return .rateLimit(seconds: seconds)
   }
 

@@ -174,9 +174,9 @@ final class CallSession: SocketSession, @unchecked Sendable {
     // Once a socket has shown a key, its requests for market data count for that account too.
     if client != nil, case .account(let account) = holder { client = .account(account) }
     let fault = try access.injectFault(into: call, from: client)
-    let answer = try await router.answer(call)
-    guard let fault else { return answer }
-    return try fault(.success(answer)).get()
+    let result: Result<Answer, APIError>
+    do { result = .success(try await router.answer(call)) } catch { result = .failure(error) }
+    return try (fault?(result) ?? result).get()
   }
 
   /// The key that has signed the request, or else the one that is logged on.

@@ -23,7 +23,7 @@ import Testing
       #"PYTHONPATH=$1/Kit exec python3 -B "$1/Bots/careless.py" "$2""#, [Self.outside, demo.start.http])
     #expect(careless.code == 0, "\(careless)")
     // The bot reports each retry. Its second -1007 shows that it has survived the first.
-    for text in ["Too much request weight", "The demo has injected", "execution status unknown"] {
+    for text in ["Too many requests", "Internal error", "execution status unknown"] {
       try await eventually("the bot meets '\(text)'") { bot.output.ranges(of: text).count > 1 || !bot.isRunning }
     }
     #expect(bot.isRunning, "\(bot.errors)")

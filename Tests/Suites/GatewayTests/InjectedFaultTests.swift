@@ -62,7 +62,7 @@ private func at(_ milliseconds: Int) -> NIODeadline { .uptimeNanoseconds(UInt64(
     let client = FaultReport.Client.account(AccountID(7))
 
     init() throws {
-      _ = try injector.admit(Call(operation: .ping, parameters: Parameters()), from: client, limit: 1, now: at(0))
+      _ = try injector.admit(Call(operation: .ping, parameters: Parameters()), from: client, now: at(0))
       try #require(!place(9, "before", time: 0) && place(10, "a", time: 10_000))
     }
 
@@ -133,12 +133,35 @@ private func at(_ milliseconds: Int) -> NIODeadline { .uptimeNanoseconds(UInt64(
     let injector = FaultInjector(seed: 1) { _ in }
     func passes(_ number: Int, _ time: Int) -> Bool {
       let call = Call(operation: .ping, parameters: Parameters())
-      return (try? injector.admit(call, from: .anonymous(userAgent: "\(number)"), limit: 1, now: at(time))) != nil
+      return (try? injector.admit(call, from: .anonymous(userAgent: "\(number)"), now: at(time))) != nil
     }
     #expect(passes(0, 0) && !passes(0, 10_000) && passes(1, 11_000) && !passes(0, 11_000))
     #expect(injector.report.earlyRequests == [.anonymous(userAgent: "0"): ["GET /api/v3/ping": 1]])
     #expect((2...FaultInjector.clientsMax).allSatisfy { passes($0, 11_000) })
     #expect(!passes(FaultInjector.clientsMax - 1, 30_000) && passes(FaultInjector.clientsMax, 30_000))
+  }
+
+  @Test func aReplacementThatFailsInPartCanDoubleAnOrder() throws {
+    let (injector, client) = (FaultInjector(seed: 1) { _ in }, FaultReport.Client.account(AccountID(7)))
+    let call = Call(operation: .cancelReplace, parameters: Parameters([("price", "5")]))
+    func response(_ id: Int) -> JSON { JSON(Array(#"{"newOrderResponse":{"orderId":\#(id),"price":"5"}}"#.utf8)) }
+    let past = NIODeadline.now() - .seconds(10)
+    _ = try injector.admit(call, from: client, now: .now())
+    try #require(!injector.hides(Answer(response(9)), to: call, from: client, arrival: past, now: past))
+    try #require(injector.hides(Answer(response(10)), to: call, from: client, arrival: past, now: past + .seconds(9)))
+    let filter = try injector.admit(call, from: client, now: past + .seconds(10))
+    _ = filter(.failure(APIError(409, -2021, "", data: response(11))))
+    #expect(injector.report.doubled.map(\.orderIDs) == [[10, 11]])
+  }
+
+  @Test func botsThatShareAClientEachLearnOfItsWaitWithoutBlame() {
+    let (injector, shared) = (FaultInjector(seed: 1) { _ in }, FaultReport.Client.anonymous(userAgent: "library"))
+    func passes(_ client: FaultReport.Client, _ time: Int) -> Bool {
+      (try? injector.admit(Call(operation: .ping, parameters: Parameters()), from: client, now: at(time))) != nil
+    }
+    #expect([shared, .account(AccountID(1)), .account(AccountID(2))].allSatisfy { passes($0, 0) })
+    #expect(!passes(shared, 10_000) && !passes(shared, 11_000) && injector.report.earlyRequests.isEmpty)
+    #expect(!passes(shared, 11_500) && injector.report.earlyRequests == [shared: ["GET /api/v3/ping": 1]])
   }
 
   @Test func onlyThePageIsSpared() {
