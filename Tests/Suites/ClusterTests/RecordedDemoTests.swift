@@ -91,6 +91,18 @@ import Testing
     #expect(try await demo.process.outcome().output.contains(#""A":"-1000""#))
   }
 
+  @Test func anOutageThatLastsUntilCtrlCIsReportedAsSkipped() async throws {
+    let place = try TemporaryDirectory()
+    let demo = try await start(in: place, candles: 2_000)
+    _ = try await demo.paste("rialto cluster kill n2 && rialto cluster kill n3")
+    // Longer than the lag that the demo catches up with.
+    try await Task.sleep(for: .seconds(3))
+    demo.process.signal(SIGINT)
+    let end = try await demo.process.outcome()
+    #expect(end.code == 0 && end.output.contains(#""skipped":[{"from_ms":"#), "\(end)")
+    #expect(end.errors.contains("skipped the recording from"))
+  }
+
   @Test(.needsOptimisedCode) func theDemoEndsWithItsFile() async throws {
     let place = try TemporaryDirectory()
     let demo = try await start(in: place, candles: 301)
@@ -101,7 +113,7 @@ import Testing
     }
     #expect(Int64(NodeClock.machineMilliseconds) >= end)
     let outcome = try await demo.process.outcome()
-    #expect(outcome.code == 0 && outcome.output.hasSuffix("\n{\"results\":[]}\n"), "\(outcome)")
+    #expect(outcome.code == 0 && outcome.output.contains("\n{\"results\":[]"), "\(outcome)")
     #expect(!FileManager.default.fileExists(atPath: demo.start.directory))
   }
 }

@@ -19,14 +19,20 @@ final class PathTraders: Sendable {
 
   init(_ directory: ClusterDirectory, _ bank: DemoBank) { (self.directory, self.bank) = (directory, bank) }
 
-  /// The spans of recorded time in which nothing traded, because of an outage.
+  /// The spans of recorded time that the desk has not walked, because of an outage.
   var skipped: [Range<Int64>] { outages.withLock { $0 } }
 
   /// Trades from a time of the exchange until the last file has ended, or the task is cancelled.
   func run(_ playback: Playback, since opening: Int64, at nodes: [String]) async throws {
     // Trades that are final have followed the paths until this time of the exchange.
     var (visitedUntil, attempt) = (opening, 0)
-    defer { skip(playback.recorded(visitedUntil..<max(visitedUntil, Task.isCancelled ? 0 : playback.end))) }
+    defer {
+      // Ctrl-C always cuts a round short. Only a longer lag is an outage.
+      let end = min(.now, playback.end)
+      if end - visitedUntil > (Task.isCancelled ? Self.lagMillisecondsMax : 0) {
+        skip(playback.recorded(visitedUntil..<end))
+      }
+    }
     // The last round may fail for good.
     while visitedUntil < playback.end, attempt == 0 || .now < playback.end + Self.lagMillisecondsMax {
       let (node, directory, patience) = (nodes[attempt % nodes.count], directory, Self.patienceMilliseconds)
