@@ -1,9 +1,10 @@
 import Flow
 import OrderBook
+import TestSupport
 import Testing
 
 /// The prices at which the demo trades along a path. A negative price in a path is a jump to that price.
-struct PathWalkTests {
+@Suite(.takesTurns) struct PathWalkTests {
   private func visits(_ path: [Int64], _ triggers: [PathWalk.Trigger] = []) -> [Int64] {
     var walk = PathWalk(path.map { PathWalk.Corner(abs($0), isJump: $0 < 0) })
     return Array(AnyIterator { walk.next(triggers) })

@@ -206,7 +206,8 @@ struct RecordingRows {
   }
 
   /// A log of updates repeats each candle's time, and its last row is right. But if whole days or hours repeat with
-  /// other opens, the rest of the time is in a column that was not recognised, and the last row must not pass for the whole day.
+  /// other opens, the rest of the time is in a column that was not recognised, and the last row must not pass for the
+  /// whole day.
   private func checkRepeats(in recording: Recording) throws(FlowFileError) {
     let isCoarse =
       recording.candleMilliseconds >= 86_400_000 || recording.candleCount == 1 || columns.timeFormat.clockDigits == 2

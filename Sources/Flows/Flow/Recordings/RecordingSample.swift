@@ -68,7 +68,7 @@ struct RecordingSample {
     return jumps < 3 || 4 * jumps < values.count
   }
 
-  /// The decimal mark of the first number in these columns that shows one, so that it settles earlier ones like `1.234`.
+  /// The decimal mark of the first number in these columns that shows one. It settles earlier ones like `1.234`.
   /// - Parameter hasHeader: a file without one comes from a program, which separates no thousands with a point.
   func decimalMark(_ places: [Int], hasHeader: Bool) -> (mark: FlowNumber.DecimalMark, line: Int)? {
     var point: Int?
