@@ -131,7 +131,7 @@ import Testing
       try await eventually("n3 has taken the order") { await gateway.reportTentativeOrderAsSealed(of: 1) }
       try await cutThird(false, cluster)
       let first = try #require(try await answers.first)
-      // If the cut lasts two seconds, finality stops at n3, and the gateway logs out. A rejection would have come first.
+      // After two seconds of the cut, finality stops at n3 and the gateway logs out. A rejection would come first.
       if first[35] == "5", first[58]?.contains("is unknown") == true { return }
       #expect(first[39] == "0", "\(first)")
       let direct = try await cluster.connect("n1")
