@@ -12,7 +12,7 @@ struct DemoResults {
 
   private struct Row {
     let account: AccountID
-    /// Of the balances, for any reason.
+    /// The net change of each balance, from trades and transfers.
     let changes: Amounts
     /// The part of the changes that transfers made.
     let transfers: Amounts

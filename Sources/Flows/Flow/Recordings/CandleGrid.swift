@@ -17,7 +17,7 @@ package struct CandleGrid: Sendable {
   private static let minute: Int64 = 60_000
   private static let hour = 60 * minute
   private static let day = 24 * hour
-  /// Of a longer file, only this many rows are examined.
+  /// The maximum number of rows that are examined.
   private static let samplesMax = 10_000
 
   private(set) var length = minute

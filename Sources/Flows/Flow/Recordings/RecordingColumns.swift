@@ -93,7 +93,7 @@ struct RecordingColumns {
     }
   }
 
-  /// - Throws: if so many candles are impossible that the prices must be in another order.
+  /// - Throws: if the share of impossible candles shows that the prices are in another order.
   func check(_ fit: CandleFit, line: Int) throws(FlowFileError) {
     // Some vendors' closes do lie outside now and then. A header is evidence too, so it takes more to overrule it.
     guard fit.outside >= 3, fit.outside * (source == nil ? 2 : 4) > fit.moving else { return }
