@@ -146,6 +146,9 @@ import Wire
     try await expectNoSecret(in: tape)
     try await expectNoSecret(in: updates)
 
+    // The scrubber's finding names the account. If the trade's checkpoint closed after the flip, the other members
+    // would notice the damage first, and that finding names only hashes.
+    _ = try await [admin].rested()
     try await admin.repairing { _ = try await admin.flip(.deadline, seed: 1) }
     let number = try await admin.briefStatus().findingsTotal
     try await waitForEvents(with: "event: finding", #""last_finding":"finding \#(number):"#)
