@@ -111,11 +111,16 @@ func readRecording(_ bytes: some Sequence<UInt8>, pieceBytes: Int = .max) throws
     ("date,price\n1/13/2025,1\n14/1/2025,1", "3: column 'date': '14/1/2025' has day and month in another order"),
     ("1.73578E+15,1,1,1,1\n1.73579E+15,1,1,1,1", "1: column '1': '1.73578E+15' has lost digits"),
     ("time,price\n", "1: no row has prices"), ("", "1: the file has no rows"),
-    ("ARROW1\0\0", "1: the file is in the Feather format; convert it with `freqtrade convert-data"),
   ])
   func aBadRowIsNamed(text: String, message: String) {
     let error = #expect(throws: FlowFileError.self) { try readRecording(text.utf8) }
     #expect(error?.description.hasPrefix(message) == true, "\(String(describing: error))")
+  }
+
+  /// Not an argument of the test above: a NUL in a test's arguments cuts its line in the log.
+  @Test func aFeatherFileIsRefusedWithAdvice() {
+    aBadRowIsNamed(
+      text: "ARROW1\0\0", message: "1: the file is in the Feather format; convert it with `freqtrade convert-data")
   }
 
   @Test func aRowWithoutEndIsRefusedEarly() throws {
