@@ -34,6 +34,7 @@ struct Commits: Sendable {
 
   /// Without those that did not wait for a place.
   var underWayCount: Int { underWay.count { !$0.isClosing } }
+  var oldestUnderWay: CommitNumber? { underWay.first?.number }
   var hasBatches: Bool { !heads.isEmpty }
   /// The commit that makes durable whatever was asked for so far.
   var last: CommitNumber { isDue ? next : next - 1 }

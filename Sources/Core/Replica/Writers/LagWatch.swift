@@ -11,7 +11,8 @@ struct LagWatch: Sendable {
   static let factor: UInt64 = 10
   /// The usual time is the mean of the first rounds, up to this many, and a moving average from then on.
   static let smoothedRoundsMax: UInt64 = 8
-  /// A longer time between two looks means that this node itself stood still. It does not count against others.
+  /// A longer time between two looks means that this node itself stood still. It does not count against others. A
+  /// longer commit is a stall too, because the others may share this node's disk.
   static let lookMicrosecondsMax: UInt64 = 30_000
   /// Other nodes may stall as this one has. They get this many times its longest recent stall, which halves after each
   /// `stallHalfLifeMicroseconds`.
@@ -44,6 +45,8 @@ struct LagWatch: Sendable {
   private var smoothedRounds: UInt64 = 0
   private var stall: (microseconds: UInt64, at: UInt64) = (0, 0)
   private var lookedMicroseconds: UInt64?
+  /// The commit that was in progress at the last look, and when it was first seen.
+  private var commit: (number: CommitNumber, since: UInt64)?
 
   /// - Parameter backlog: entries that are not final.
   mutating func begin(sequence: UInt64, stamp: Stamp, backlog: UInt64, members: [OriginIndex]) {
@@ -80,23 +83,25 @@ struct LagWatch: Sendable {
   func overdueMicroseconds(_ member: OriginIndex) -> UInt64 { overdue.first { $0.member == member }?.microseconds ?? 0 }
 
   /// Lets time pass; at least with every tick.
-  mutating func advance(nowMicroseconds now: UInt64) {
+  /// - Parameter committing: this node's oldest commit that is not durable yet.
+  mutating func advance(nowMicroseconds now: UInt64, committing: CommitNumber?) {
     let gap = now - (lookedMicroseconds ?? now)
     lookedMicroseconds = now
     if gap <= Self.lookMicrosecondsMax {
       round?.elapsedMicroseconds += gap
       for place in overdue.indices { overdue[place].microseconds += gap }
-    } else if gap > recentStall {
-      stall = (gap, now)
     }
+    noteStall(max(gap, now - (commit?.since ?? now)))
+    if commit?.number != committing { commit = committing.map { ($0, now) } }
+  }
+
+  private mutating func noteStall(_ microseconds: UInt64) {
+    if microseconds > max(Self.lookMicrosecondsMax, recentStall) { stall = (microseconds, lookedMicroseconds ?? 0) }
   }
 
   /// Notes that this node has applied entries with this many words of events. If there are very many, each member will
   /// stall when it finalises them, some before this node does. That counts like a stall of this node.
-  mutating func expectStall(forWords words: UInt64) {
-    let stall = words * Self.finalizingNanosecondsPerWord / 1_000
-    if stall > max(Self.lookMicrosecondsMax, recentStall) { self.stall = (stall, lookedMicroseconds ?? 0) }
-  }
+  mutating func expectStall(forWords words: UInt64) { noteStall(words * Self.finalizingNanosecondsPerWord / 1_000) }
 
   /// - Parameter spare: how many members a majority can do without.
   mutating func note(awaited: [OriginIndex], spare: Int) {

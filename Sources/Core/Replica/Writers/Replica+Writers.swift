@@ -38,7 +38,7 @@ extension Replica {
   /// Notes who has answered the batch that is being timed, and times the next one.
   mutating func timeMembers() {
     guard let me, view.rules >= .writers else { return }
-    writers.lag.advance(nowMicroseconds: now.monotonicMicroseconds)
+    writers.lag.advance(nowMicroseconds: now.monotonicMicroseconds, committing: commits.oldestUnderWay)
     if !gossip.hasFewMembers { timePromises(me) }
     guard isWriter else { return writers.lag.end() }
     guard !views.isWedged else { return writers.lag.interrupt() }
