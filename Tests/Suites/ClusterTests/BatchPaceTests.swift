@@ -49,6 +49,24 @@ private struct Writer {
     #expect(writer.holdsOrders == false)
   }
 
+  /// - Returns: after how many milliseconds the orders leave, if one arrives in each of the first `arrivals`.
+  private func gathering(isHistoryBehind: Bool, arrivals: Int) -> Int? {
+    var writer = Writer()
+    writer.pace.isHistoryBehind = isHistoryBehind
+    writer.send()
+    return (1...100).first { milliseconds in
+      writer.wait(1, becomesFinal: true)
+      if milliseconds <= arrivals { writer.pace.noteArrival(at: writer.now) }
+      return !writer.holdsOrders
+    }
+  }
+
+  @Test func ordersAreGatheredOnlyWhileHistoryFallsBehindAndMoreKeepArriving() {
+    #expect(gathering(isHistoryBehind: false, arrivals: 100) == 1)
+    #expect(gathering(isHistoryBehind: true, arrivals: 100) == 25)
+    #expect(gathering(isHistoryBehind: true, arrivals: 3) == 7)
+  }
+
   @Test func neitherALoneOrderNorAFullBatchWaitsForARound() {
     var writer = Writer()
     writer.completeBatch(in: 2)

@@ -17,6 +17,9 @@ import Replica
 /// ```
 /// Rounds help only while the latency to the other writers is low, so that finality takes about as long as a node's own
 /// work for it. With distant or degraded writers, batches overlap and no commit is delayed.
+///
+/// Small batches use up whatever processor time there is, including the time that the history thread needs. So while
+/// order history falls behind, a node gathers orders for longer batches.
 struct BatchPace {
   /// Writers count as near while a batch becomes final within this many times the duration of the event-loop iteration
   /// that commits it.
@@ -25,11 +28,17 @@ struct BatchPace {
   static let farTurns: Int64 = 3
   /// The longest wait for other writers.
   static let waitMax = TimeAmount.milliseconds(10)
+  /// The time between two batches while order history falls behind.
+  static let catchUpGathering = TimeAmount.milliseconds(25)
+  /// That gathering ends early if no order arrives for this long, because the clients may be waiting for answers.
+  static let arrivalPause = TimeAmount.milliseconds(4)
 
+  var isHistoryBehind = false
   private let gathering: TimeAmount
   /// The time of a turn with a commit, smoothed.
   private var turnNanoseconds: Int64 = 0
   private var lastBatch = NIODeadline.distantPast
+  private var lastArrival = NIODeadline.distantPast
   private var gathersUntil = NIODeadline.distantPast
   /// The own batch whose finality is being timed.
   private var timed: (stamp: Stamp, since: NIODeadline)?
@@ -44,6 +53,12 @@ struct BatchPace {
 
   private func time(ofTurns count: Int64) -> TimeAmount { min(.nanoseconds(count * turnNanoseconds), Self.waitMax) }
   private var deadline: NIODeadline { lastBatch + time(ofTurns: areWritersNear ? Self.nearTurns : Self.farTurns) }
+
+  private var catchUpEnd: NIODeadline {
+    isHistoryBehind ? min(lastBatch + Self.catchUpGathering, lastArrival + Self.arrivalPause) : .distantPast
+  }
+
+  mutating func noteArrival(at now: NIODeadline) { lastArrival = now }
 
   mutating func noteCommit(inTurnOf time: TimeAmount) {
     turnNanoseconds += (min(time, Self.waitMax).nanoseconds - turnNanoseconds) / 8
@@ -62,7 +77,7 @@ struct BatchPace {
   /// Until when the orders that wait are held at most; nil if they leave now.
   mutating func holdOrders(_ round: RoundState, at now: NIODeadline) -> NIODeadline? {
     let isUnderWay = round.awaitsFinality && !(areWritersNear && round.hasOthersBatch && !round.awaitsWriters)
-    let end = max(gathersUntil, isUnderWay ? deadline : .distantPast)
+    let end = max(gathersUntil, catchUpEnd, isUnderWay ? deadline : .distantPast)
     if now < end || round.hasOthersBatch { hasWaited = true }
     return now < end ? end : nil
   }

@@ -59,9 +59,11 @@ final class OrderIntake {
       commands: run.count == submit.engineCommands.count ? submit.engineCommands : Array(submit.engineCommands[run]),
       wantsReports: session.wantsReports, wantsRejections: session.wantsRejections)
     submission.author = author
-    if overtakes(submission, from: session) { return queues.add(submission, at: NIODeadline.now().microseconds) }
+    let now = NIODeadline.now()
+    pace.noteArrival(at: now)
+    if overtakes(submission, from: session) { return queues.add(submission, at: now.microseconds) }
     submission.account = session.holder
-    queues.add(submission, at: NIODeadline.now().microseconds)
+    queues.add(submission, at: now.microseconds)
     // A gateway's connection also carries the commands of other accounts.
     if isFull(session), !session.connection.isPaused, session.confinement != nil || session.link.lanes.count == 1 {
       session.connection.isPaused = true
@@ -109,6 +111,7 @@ final class OrderIntake {
 
   func roundEnd(at now: NIODeadline) -> NIODeadline? { isBatchFull ? nil : pace.roundEnd(at: now) }
   func noteCommit(inTurnOf time: TimeAmount) { pace.noteCommit(inTurnOf: time) }
+  func note(isHistoryBehind: Bool) { pace.isHistoryBehind = isHistoryBehind }
   func note(view: UInt64) { window.note(view: view) }
 
   func note(_ round: RoundState, _ activity: AccountActivity, at now: NIODeadline) {

@@ -166,6 +166,7 @@ extension NodeServer {
     disk.poll()
     if let failure = disk.report.failure { tableThreadFailed(failure) }
     tables.noteProgress(at: now)
+    orders.note(isHistoryBehind: tables.isFallingBehind(at: now))
     guard phase.isServing else { return }
     reads.wake()
     if reads.isDiskAwaited { tables.hurry() }

@@ -32,6 +32,7 @@ final class TableKeeper {
   private var lastFinal = NIODeadline.distantPast
   /// When the latest run began, or when the history tables were last up to date.
   private var lastRun = NIODeadline.now()
+  private var strain = TableStrain()
   private var nextReplay = NIODeadline.now()
   private var nextCheck = NIODeadline.now()
 
@@ -43,6 +44,8 @@ final class TableKeeper {
   var isNodeIdle: Bool { budget.isIdle(at: .now()) }
   /// Whether the thread has work for many wakings.
   var isCatchingUp: Bool { backlog.gap != nil || disk.report.tables.isIndexing }
+
+  func isFallingBehind(at now: NIODeadline) -> Bool { strain.isFallingBehind(at: now) }
 
   // MARK: The backlog
 
@@ -116,6 +119,10 @@ final class TableKeeper {
     }
     if backlog.forget(through: disk.tables.auditPosition) { logger.info("history tables have caught up") }
     others.watch(at: now)
+    // More processor time would not help against a lock, and a replay of the log gets only spare time.
+    let (report, position) = (disk.report, disk.tables.auditPosition)
+    guard report.isAwake, report.lock == nil, !backlog.isBehind(position) else { return }
+    strain.noteBusy(entries: backlog.count(after: position), at: now)
   }
 
   /// The node's own backup keeps the write-ahead log growing: that is no reason for a warning.
@@ -159,6 +166,7 @@ final class TableKeeper {
     guard now - lastWaking >= linger || isPressing && report.lock == nil else { return }
     lastWaking = now
     isUrgent = false
+    strain.noteWaking(forEntriesSince: lastRun)
     if time > .zero { lastRun = now }
     if !backlog.isKeeping, !isSuspended {
       let keeps = lag(replica) <= backlogMax / 4
