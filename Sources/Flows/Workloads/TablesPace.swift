@@ -3,9 +3,10 @@ import RialtoClient
 /// A rate controller that finds the highest throughput at which all nodes keep their history tables up to date. It uses
 /// no socket and reads no clock.
 ///
-/// Each node allows the rate at which it writes its history tables. It allows more while its backlog is short, and less
-/// while its backlog is long. The slowest node sets the rate. A node is ignored while it does not answer, has nothing
-/// to write, or finds its tables locked. Times are microseconds of one monotonic clock.
+/// Each node allows its capacity: the entries that it writes to its history tables per second of writing. Unlike the
+/// throughput, this does not fall when the rate falls. A node allows more while its backlog is short, and less while
+/// its backlog is long. The slowest node sets the rate. A node is ignored while it does not answer, has nothing to
+/// write, or finds its tables locked. Times are microseconds of one monotonic clock.
 package struct TablesPace: Sendable {
   /// The largest lag of any node's history tables.
   package struct Lag: Codable, Hashable, Sendable {
@@ -19,10 +20,17 @@ package struct TablesPace: Sendable {
     var readAt: Int64
     /// How many entries were final at which time, from the last reading whose entries are all written.
     var marks: [(time: Int64, entries: UInt64)]
-    var writtenPerSecond: Double
-    var busySeconds = 0.0
+    /// The first reading after the latest run, a transaction on the history tables.
+    var lastRun: (seenAt: Int64, writtenEntries: UInt64)
+    /// The entries of the recent runs, and the time that these runs took.
+    var runs = (entries: 0.0, seconds: 0.0)
     var allowedPerSecond: Double?
     var waitedSeconds = 0.0
+
+    init(_ reading: NodeProgress, now: Int64) {
+      (self.reading, readAt) = (reading, now)
+      (marks, lastRun) = ([(now, reading.finalEntries)], (now, reading.writtenEntries))
+    }
 
     var brakedPerSecond: Double? {
       guard let allowed = allowedPerSecond.map({ max(perSecondMin, $0) }) else { return nil }
@@ -30,23 +38,67 @@ package struct TablesPace: Sendable {
       let share = (brakingSeconds.upperBound - waitedSeconds) / (brakingSeconds.upperBound - brakingSeconds.lowerBound)
       return max(brakedPerSecondMin, allowed * min(1, share))
     }
+
+    /// - Parameter perSecond: the flow's current rate.
+    /// - Returns: the age, in milliseconds, of the oldest entry that the previous reading did not show as written.
+    mutating func record(_ next: NodeProgress, perSecond: Double, now: Int64) -> UInt64 {
+      if marks.count == marksMax { marks.removeLast() }
+      marks.append((now, next.finalEntries))
+      let waited = longestWait(now)
+      let (before, seconds) = (exchange(&reading, with: next), Double(now - exchange(&readAt, with: now)) / 1e6)
+      waitedSeconds = Double(longestWait(now)) / 1_000
+      // A run takes all entries that wait. So the oldest one that is left has waited since that run began.
+      if next.behindEntries < before.behindEntries { noteRun(secondsMax: max(waitedSeconds, seconds)) }
+      let isWriting = !next.isLocked && next.finalEntries > before.writtenEntries
+      allowedPerSecond = isWriting ? rate(after: allowedPerSecond ?? perSecond, seconds: seconds) : nil
+      return waited
+    }
+
+    private mutating func noteRun(secondsMax: Double) {
+      let last = exchange(&lastRun, with: (readAt, reading.writtenEntries))
+      let entries = max(0, Double(reading.writtenEntries) - Double(last.writtenEntries))
+      runs.entries = runs.entries * earlierRunsWeight + entries
+      runs.seconds = runs.seconds * earlierRunsWeight + min(secondsMax, Double(readAt - last.seenAt) / 1e6)
+    }
+
+    private func rate(after before: Double, seconds: Double) -> Double {
+      let capacity = runs.seconds > 0 ? runs.entries / runs.seconds : firstPerSecond
+      let room = capacity * backlogSeconds - Double(reading.behindEntries)
+      let wanted = max(0, capacity + (runs.seconds > 0 ? room : min(room, 0)) / correctionSeconds)
+      let smoothed = before + (wanted - before) * min(1, seconds / smoothingSeconds)
+      return min(smoothed, max(before, perSecondMin) * (1 + seconds / doublingSeconds))
+    }
+
+    /// The age, in milliseconds, of the oldest entry that the reading does not show in the history tables.
+    private mutating func longestWait(_ now: Int64) -> UInt64 {
+      let written = reading.writtenEntries
+      marks.removeFirst(marks.lastIndex { $0.entries <= written } ?? 0)
+      guard marks.count > 1 else { return 0 }
+      let (before, after) = (marks[0], marks[1])
+      let share =
+        written > before.entries ? Double(written - before.entries) / Double(after.entries - before.entries) : 0
+      return UInt64((Double(now - before.time) - share * Double(after.time - before.time)) / 1_000)
+    }
   }
 
-  static let firstPerSecond = 30_000.0
+  static let firstPerSecond = 15_000.0
   /// Tables that stall for an unknown reason slow a flow down, but never stop it.
   static let perSecondMin = 1_000.0
   /// The target backlog, and the time in which to reach it. With a longer backlog, the history tables are written in
   /// longer runs, which are cheaper. This backlog stays within a second even if writing suddenly loses a third of its
   /// speed.
-  private static let backlogSeconds = 0.36
-  private static let correctionSeconds = 0.4
+  private static let backlogSeconds = 0.33
+  private static let correctionSeconds = 0.6
   /// As a wait crosses this range, the flow nearly stops: even a thousand single orders a second would take much of the
   /// processors from a slow run. A wait of `stalledSeconds` has another cause.
   private static let brakingSeconds = 0.45...0.53
   private static let stalledSeconds = 2.0
   static let brakedPerSecondMin = 100.0
-  /// A node's speed is an average over an eighth of its busy time, within these bounds: quick at first, then steady.
-  private static let averageSeconds = 0.3...1.2
+  /// The capacity is a moving average over the last few runs.
+  private static let earlierRunsWeight = 0.6
+  /// The rate grows by about its own size in this time at most, as in TCP's slow start. The capacity of a node that
+  /// has seen little load is a poor guess, because its orders take processor time from its history thread.
+  private static let doublingSeconds = 0.3
   /// The backlog drops whenever a run is written to the history tables. The rate is smoothed over more than one run.
   private static let smoothingSeconds = 0.3
   private static let silentMicroseconds: Int64 = 1_000_000
@@ -83,19 +135,12 @@ package struct TablesPace: Sendable {
   /// - Parameter reading: nil if the node is down.
   mutating func record(_ reading: NodeProgress?, from index: Int, now: Int64) {
     if let reading, var node = nodes[index], now > node.readAt, reading.finalEntries >= node.reading.finalEntries {
-      if node.marks.count == Self.marksMax { node.marks.removeLast() }
-      node.marks.append((now, reading.finalEntries))
-      let waited = Self.longestWait(at: &node, now)
+      let waited = node.record(reading, perSecond: perSecond, now: now)
       worst = Lag(
         entries: max(worst?.entries ?? 0, reading.behindEntries), milliseconds: max(worst?.milliseconds ?? 0, waited))
-      node.allowedPerSecond = Self.allowedRate(at: &node, reading, now)
-      (node.reading, node.readAt) = (reading, now)
-      node.waitedSeconds = Double(Self.longestWait(at: &node, now)) / 1_000
       nodes[index] = node
     } else {
-      nodes[index] = reading.map {
-        Node(reading: $0, readAt: now, marks: [(now, $0.finalEntries)], writtenPerSecond: perSecond)
-      }
+      nodes[index] = reading.map { Node($0, now: now) }
     }
     let before = perSecond
     let rates = nodes.values.filter { now - $0.readAt < Self.silentMicroseconds }.compactMap(\.brakedPerSecond)
@@ -103,28 +148,5 @@ package struct TablesPace: Sendable {
     perSecond = rates.min() ?? max(perSecond, Self.firstPerSecond)
     // A frame that was sent ahead at a low rate must not delay sending at a higher rate.
     if due > Double(now) { due = Double(now) + (due - Double(now)) * before / perSecond }
-  }
-
-  private static func allowedRate(at node: inout Node, _ reading: NodeProgress, _ now: Int64) -> Double? {
-    guard !reading.isLocked, reading.finalEntries > node.reading.writtenEntries else { return nil }
-    let seconds = Double(now - node.readAt) / 1e6
-    let written = max(0, Double(reading.writtenEntries) - Double(node.reading.writtenEntries))
-    let before = node.allowedPerSecond ?? node.writtenPerSecond
-    node.busySeconds += seconds
-    let span = max(seconds, averageSeconds.lowerBound, min(averageSeconds.upperBound, node.busySeconds / 8))
-    node.writtenPerSecond += (written - node.writtenPerSecond * seconds) / span
-    let room = node.writtenPerSecond * backlogSeconds - Double(reading.behindEntries)
-    let wanted = max(0, node.writtenPerSecond + room / correctionSeconds)
-    return before + (wanted - before) * min(1, seconds / smoothingSeconds)
-  }
-
-  /// The age, in milliseconds, of the oldest entry that the node's reading does not show in the history tables.
-  private static func longestWait(at node: inout Node, _ now: Int64) -> UInt64 {
-    let written = node.reading.writtenEntries
-    node.marks.removeFirst(node.marks.lastIndex { $0.entries <= written } ?? 0)
-    guard node.marks.count > 1 else { return 0 }
-    let (before, after) = (node.marks[0], node.marks[1])
-    let share = written > before.entries ? Double(written - before.entries) / Double(after.entries - before.entries) : 0
-    return UInt64((Double(now - before.time) - share * Double(after.time - before.time)) / 1_000)
   }
 }

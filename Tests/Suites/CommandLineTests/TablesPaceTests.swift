@@ -4,14 +4,15 @@ import Testing
 
 @testable import Workloads
 
-@Suite("A flow paced by the tables", .takesTurns)
+@Suite("A flow paced by order history", .takesTurns)
 struct TablesPaceTests {
-  /// A model of two nodes. Node 0 writes its history tables every tenth of a second, and the test scripts the answers
-  /// of node 1.
+  /// A model of two nodes. Node 0 begins a run with all entries that wait, at most once in 250 ms. The test scripts
+  /// the answers of node 1.
   private struct Model {
     var pace = TablesPace()
     var now: Int64 = 0
-    var (sent, written, writing) = (0, 0, 0)
+    var (sent, written, writing, done) = (0, 0, 0, 0)
+    var lastRun: Int64 = 0
 
     /// - Returns: operations a second.
     @discardableResult
@@ -24,8 +25,10 @@ struct TablesPaceTests {
         sent += count
         // Fills are entries too.
         let entries = sent * 9 / 8
-        if now % 100_000 == 0 { (written, writing) = (writing, min(entries, writing + speed / 10 * 9 / 8)) }
-        guard now % 90_000 == 0 else { continue }
+        done = min(writing, done + speed / 100 * 9 / 8)
+        if done == writing { written = done }
+        if done == writing, now - lastRun >= 250_000 { (writing, lastRun) = (entries, now) }
+        guard now % 50_000 == 0 else { continue }
         pace.record(.init(finalEntries: UInt64(entries), behindEntries: UInt64(entries - written)), from: 0, now: now)
         if let reading = other(UInt64(entries)) { pace.record(reading, from: 1, now: now) }
       }
@@ -40,8 +43,25 @@ struct TablesPaceTests {
     #expect(try #require(model.pace.worst).milliseconds < 900)
     model.run(seconds: 5, speed: speed * 2 / 3)
     model.run(seconds: 5, speed: speed)
-    #expect(model.run(seconds: 1, speed: speed) > speed * 9 / 10)
+    #expect(model.run(seconds: 1, speed: speed) > speed * 85 / 100)
     #expect(Workload.Tables(try #require(model.pace.worst)).keptUp)
+  }
+
+  @Test(arguments: [20_000, 150_000, 400_000]) func itReachesItsRateWithinTwoSeconds(speed: Int) throws {
+    var model = Model()
+    model.run(seconds: 2, speed: speed)
+    #expect(model.run(seconds: 1, speed: speed) > speed * 8 / 10)
+    #expect(try #require(model.pace.worst).milliseconds < 900)
+  }
+
+  /// Another program takes the processors for a second at a time.
+  @Test func aFlowThatWasSlowedDownRecoversAtOnce() {
+    var model = Model()
+    model.run(seconds: 5, speed: 150_000)
+    for _ in 0..<5 {
+      model.run(seconds: 1, speed: 15_000)
+      #expect(model.run(seconds: 2, speed: 150_000) > 75_000)
+    }
   }
 
   @Test func aSlowRunStopsTheFlowBeforeASecondIsOver() {
@@ -84,8 +104,8 @@ struct TablesPaceTests {
 
   @Test func aSenderThatWasHeldUpSendsNoFlood() {
     var pace = TablesPace()
-    pace.sent(750, now: 0)
+    pace.sent(375, now: 0)
     #expect(pace.allowance(now: 0) == 0 && pace.wait(now: 0) == 5_000)
-    #expect(pace.allowance(now: 9_000_000) == 601)
+    #expect(pace.allowance(now: 9_000_000) == 301)
   }
 }
