@@ -9,6 +9,8 @@ struct ComparisonPlan: Hashable, Sendable {
   static let keptSeconds = 300
   /// The parts of the table, for `--only`.
   static let groups = ["market", "job", "steady", "distance", "signed", "tables", "kept", "long"]
+  /// In each round at a fixed rate. With fewer orders, a single stall of the machine would decide the p99.
+  static let steadyOrdersMin = 4_000
   /// The default rate of the long run, in orders per second.
   static let tablesRate = 100_000
   static let longSeconds = 600
@@ -42,7 +44,8 @@ struct ComparisonPlan: Hashable, Sendable {
     }
     for rate in Self.steadyRates {
       let others = beside(["nats", "nats-synced", "etcd"])
-      add("steady", "steady-\(rate)", "\(replicate) \(steady) --rate \(rate)", beside: others)
+      let seconds = isQuick ? steady : max(steady, Self.steadyOrdersMin / rate)
+      add("steady", "steady-\(rate)", "\(replicate) \(seconds) --rate \(rate)", beside: others)
     }
     for delay in Self.delaysMilliseconds {
       let words = "\(replicate) \(steady) --rate \(Self.distanceRate) --delay-ms \(delay)"
