@@ -3,10 +3,13 @@ import RialtoClient
 /// A rate controller that finds the highest throughput at which all nodes keep their history tables up to date. It uses
 /// no socket and reads no clock.
 ///
-/// Each node allows its capacity: the entries that it writes to its history tables per second of writing. Unlike the
-/// throughput, this does not fall when the rate falls. A node allows more while its backlog is short, and less while
-/// its backlog is long. The slowest node sets the rate. A node is ignored while it does not answer, has nothing to
-/// write, or finds its tables locked. Times are microseconds of one monotonic clock.
+/// Each node allows its throughput, the rate at which it writes its history tables. It allows more while its backlog is
+/// short, and less while its backlog is long. The slowest node sets the rate. A node is ignored while it does not
+/// answer, has nothing to write, or finds its tables locked.
+///
+/// Throughput follows the rate, so on its own it rises slowly, and stays low after a disturbance. A node therefore
+/// allows at least a share of its capacity: the entries that it writes per second of writing. Times are microseconds
+/// of one monotonic clock.
 package struct TablesPace: Sendable {
   /// The largest lag of any node's history tables.
   package struct Lag: Codable, Hashable, Sendable {
@@ -24,11 +27,13 @@ package struct TablesPace: Sendable {
     var lastRun: (seenAt: Int64, writtenEntries: UInt64)
     /// The entries of the recent runs, and the time that these runs took.
     var runs = (entries: 0.0, seconds: 0.0)
+    var writtenPerSecond: Double
+    var busySeconds = 0.0
     var allowedPerSecond: Double?
     var waitedSeconds = 0.0
 
-    init(_ reading: NodeProgress, now: Int64) {
-      (self.reading, readAt) = (reading, now)
+    init(_ reading: NodeProgress, perSecond: Double, now: Int64) {
+      (self.reading, readAt, writtenPerSecond) = (reading, now, perSecond)
       (marks, lastRun) = ([(now, reading.finalEntries)], (now, reading.writtenEntries))
     }
 
@@ -39,9 +44,11 @@ package struct TablesPace: Sendable {
       return max(brakedPerSecondMin, allowed * min(1, share))
     }
 
-    /// - Parameter perSecond: the flow's current rate.
+    /// - Parameters:
+    ///   - perSecond: the flow's current rate.
+    ///   - share: the part of its capacity that the node allows at least.
     /// - Returns: the age, in milliseconds, of the oldest entry that the previous reading did not show as written.
-    mutating func record(_ next: NodeProgress, perSecond: Double, now: Int64) -> UInt64 {
+    mutating func record(_ next: NodeProgress, perSecond: Double, share: Double, now: Int64) -> UInt64 {
       if marks.count == marksMax { marks.removeLast() }
       marks.append((now, next.finalEntries))
       let waited = longestWait(now)
@@ -50,8 +57,15 @@ package struct TablesPace: Sendable {
       // A run takes all entries that wait. So the oldest one that is left has waited since that run began.
       if next.behindEntries < before.behindEntries { noteRun(secondsMax: max(waitedSeconds, seconds)) }
       let isWriting = !next.isLocked && next.finalEntries > before.writtenEntries
-      allowedPerSecond = isWriting ? rate(after: allowedPerSecond ?? perSecond, seconds: seconds) : nil
+      if isWriting { noteWritten(Double(next.writtenEntries) - Double(before.writtenEntries), in: seconds) }
+      allowedPerSecond = isWriting ? rate(after: allowedPerSecond ?? perSecond, share: share, seconds: seconds) : nil
       return waited
+    }
+
+    private mutating func noteWritten(_ entries: Double, in seconds: Double) {
+      busySeconds += seconds
+      let span = max(seconds, averageSeconds.lowerBound, min(averageSeconds.upperBound, busySeconds / 8))
+      writtenPerSecond += (max(0, entries) - writtenPerSecond * seconds) / span
     }
 
     private mutating func noteRun(secondsMax: Double) {
@@ -61,10 +75,12 @@ package struct TablesPace: Sendable {
       runs.seconds = runs.seconds * earlierRunsWeight + min(secondsMax, Double(readAt - last.seenAt) / 1e6)
     }
 
-    private func rate(after before: Double, seconds: Double) -> Double {
-      let capacity = runs.seconds > 0 ? runs.entries / runs.seconds : firstPerSecond
-      let room = capacity * backlogSeconds - Double(reading.behindEntries)
-      let wanted = max(0, capacity + (runs.seconds > 0 ? room : min(room, 0)) / correctionSeconds)
+    private func rate(after before: Double, share: Double, seconds: Double) -> Double {
+      func corrected(_ speed: Double) -> Double {
+        speed + (speed * backlogSeconds - Double(reading.behindEntries)) / correctionSeconds
+      }
+      let least = runs.seconds > 0 ? share * runs.entries / runs.seconds : firstPerSecond
+      let wanted = max(0, corrected(writtenPerSecond), min(least, corrected(least)))
       let smoothed = before + (wanted - before) * min(1, seconds / smoothingSeconds)
       return min(smoothed, max(before, perSecondMin) * (1 + seconds / doublingSeconds))
     }
@@ -81,23 +97,24 @@ package struct TablesPace: Sendable {
     }
   }
 
-  static let firstPerSecond = 15_000.0
+  static let firstPerSecond = 30_000.0
   /// Tables that stall for an unknown reason slow a flow down, but never stop it.
   static let perSecondMin = 1_000.0
   /// The target backlog, and the time in which to reach it. With a longer backlog, the history tables are written in
   /// longer runs, which are cheaper. This backlog stays within a second even if writing suddenly loses a third of its
   /// speed.
-  private static let backlogSeconds = 0.33
-  private static let correctionSeconds = 0.6
+  private static let backlogSeconds = 0.36
+  private static let correctionSeconds = 0.4
   /// As a wait crosses this range, the flow nearly stops: even a thousand single orders a second would take much of the
   /// processors from a slow run. A wait of `stalledSeconds` has another cause.
   private static let brakingSeconds = 0.45...0.53
   private static let stalledSeconds = 2.0
   static let brakedPerSecondMin = 100.0
+  /// The throughput is an average over an eighth of the busy time, within these bounds: quick at first, then steady.
+  private static let averageSeconds = 0.3...1.2
   /// The capacity is a moving average over the last few runs.
   private static let earlierRunsWeight = 0.6
-  /// The rate grows by about its own size in this time at most, as in TCP's slow start. The capacity of a node that
-  /// has seen little load is a poor guess, because its orders take processor time from its history thread.
+  /// The rate grows by at most its own size in this time, as in TCP's slow start.
   private static let doublingSeconds = 0.3
   /// The backlog drops whenever a run is written to the history tables. The rate is smoothed over more than one run.
   private static let smoothingSeconds = 0.3
@@ -113,6 +130,10 @@ package struct TablesPace: Sendable {
   private var nodes: [Int: Node] = [:]
   /// When the next operation is due.
   private var due = -Double.infinity
+
+  /// The capacity at a low rate is out of reach, because more orders leave less processor time to the history threads.
+  /// The more nodes share a machine, the less of it remains.
+  private var capacityShare: Double { 0.75 * min(1, 3 / Double(nodes.count)) }
 
   // MARK: Sending
 
@@ -135,12 +156,12 @@ package struct TablesPace: Sendable {
   /// - Parameter reading: nil if the node is down.
   mutating func record(_ reading: NodeProgress?, from index: Int, now: Int64) {
     if let reading, var node = nodes[index], now > node.readAt, reading.finalEntries >= node.reading.finalEntries {
-      let waited = node.record(reading, perSecond: perSecond, now: now)
+      let waited = node.record(reading, perSecond: perSecond, share: capacityShare, now: now)
       worst = Lag(
         entries: max(worst?.entries ?? 0, reading.behindEntries), milliseconds: max(worst?.milliseconds ?? 0, waited))
       nodes[index] = node
     } else {
-      nodes[index] = reading.map { Node($0, now: now) }
+      nodes[index] = reading.map { Node($0, perSecond: perSecond, now: now) }
     }
     let before = perSecond
     let rates = nodes.values.filter { now - $0.readAt < Self.silentMicroseconds }.compactMap(\.brakedPerSecond)

@@ -13,6 +13,8 @@ struct TablesPaceTests {
     var now: Int64 = 0
     var (sent, written, writing, done) = (0, 0, 0, 0)
     var lastRun: Int64 = 0
+    /// Each operation that is sent takes the time in which this many could be written.
+    var loadFactor = 0
 
     /// - Returns: operations a second.
     @discardableResult
@@ -25,7 +27,7 @@ struct TablesPaceTests {
         sent += count
         // Fills are entries too.
         let entries = sent * 9 / 8
-        done = min(writing, done + speed / 100 * 9 / 8)
+        done = min(writing, done + max(speed / 1_000, speed / 100 - loadFactor * count) * 9 / 8)
         if done == writing { written = done }
         if done == writing, now - lastRun >= 250_000 { (writing, lastRun) = (entries, now) }
         guard now % 50_000 == 0 else { continue }
@@ -50,17 +52,26 @@ struct TablesPaceTests {
   @Test(arguments: [20_000, 150_000, 400_000]) func itReachesItsRateWithinTwoSeconds(speed: Int) throws {
     var model = Model()
     model.run(seconds: 2, speed: speed)
-    #expect(model.run(seconds: 1, speed: speed) > speed * 8 / 10)
+    #expect(model.run(seconds: 1, speed: speed) > speed * 3 / 4)
+    #expect(try #require(model.pace.worst).milliseconds < 900)
+  }
+
+  /// Orders take processor time from the history thread, so the capacity that it shows at a low rate is out of reach.
+  @Test func itSettlesWhereTheCapacityFallsWithTheRate() throws {
+    var model = Model()
+    model.loadFactor = 2
+    model.run(seconds: 10, speed: 90_000)
+    for _ in 0..<10 { #expect(abs(model.run(seconds: 1, speed: 90_000) - 30_000) < 6_000) }
     #expect(try #require(model.pace.worst).milliseconds < 900)
   }
 
   /// Another program takes the processors for a second at a time.
-  @Test func aFlowThatWasSlowedDownRecoversAtOnce() {
+  @Test func aFlowThatWasSlowedDownRecoversQuickly() {
     var model = Model()
     model.run(seconds: 5, speed: 150_000)
     for _ in 0..<5 {
       model.run(seconds: 1, speed: 15_000)
-      #expect(model.run(seconds: 2, speed: 150_000) > 75_000)
+      #expect(model.run(seconds: 2, speed: 150_000) > 50_000)
     }
   }
 
@@ -104,8 +115,8 @@ struct TablesPaceTests {
 
   @Test func aSenderThatWasHeldUpSendsNoFlood() {
     var pace = TablesPace()
-    pace.sent(375, now: 0)
+    pace.sent(750, now: 0)
     #expect(pace.allowance(now: 0) == 0 && pace.wait(now: 0) == 5_000)
-    #expect(pace.allowance(now: 9_000_000) == 301)
+    #expect(pace.allowance(now: 9_000_000) == 601)
   }
 }
