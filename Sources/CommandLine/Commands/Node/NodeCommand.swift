@@ -91,7 +91,7 @@ struct NodeCommand: AsyncParsableCommand, ReviewsOptions {
   @Option(
     help: """
       Minimum time in milliseconds between two batches while orders keep arriving. A higher value saves CPU time, but \
-      adds latency. While order history falls behind, the node waits up to 25 ms anyway.
+      adds latency. While order history lags by over 400 ms under load, the node waits up to 25 ms anyway.
       """)
   var gatherMilliseconds: UInt64 = 0
   @Option(

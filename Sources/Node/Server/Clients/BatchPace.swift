@@ -28,7 +28,7 @@ struct BatchPace {
   static let farTurns: Int64 = 3
   /// The longest wait for other writers.
   static let waitMax = TimeAmount.milliseconds(10)
-  /// The time between two batches while order history falls behind.
+  /// The longest time between two batches while order history falls behind.
   static let catchUpGathering = TimeAmount.milliseconds(25)
   /// That gathering ends early if no order arrives for this long, because the clients may be waiting for answers.
   static let arrivalPause = TimeAmount.milliseconds(4)

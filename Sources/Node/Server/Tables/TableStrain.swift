@@ -6,7 +6,7 @@ struct TableStrain {
   private static let waitMax = TimeAmount.milliseconds(400)
   /// If fewer entries wait, the cause is not the load, but a snapshot or other upkeep.
   private static let entriesMin = 4_096
-  /// A long wait shows only near the end of a run, so the finding must last until the next run ends.
+  /// A long wait shows only near the end of a run, so the result must last until the next run ends.
   private static let memory = TimeAmount.milliseconds(600)
 
   private var oldestEntry = NIODeadline.distantFuture
@@ -15,7 +15,7 @@ struct TableStrain {
   /// - Parameter since: all entries that were final before this time are written.
   mutating func noteWaking(forEntriesSince since: NIODeadline) { oldestEntry = since }
 
-  /// Notes that the thread is still at work, while this many final entries wait.
+  /// Notes that the thread is still busy, while this many final entries wait.
   mutating func noteBusy(entries: Int, at now: NIODeadline) {
     if entries >= Self.entriesMin, oldestEntry <= now - Self.waitMax { behindUntil = now + Self.memory }
   }
