@@ -49,8 +49,20 @@ import Testing
     try await expect(steps, print: [result])
   }
 
+  /// SwiftPM's default is colour in a terminal only, and it compiles every module again when that setting changes.
+  @Test func noCallOfSwiftDependsOnWhetherItPrintsToATerminal() async throws {
+    let steps = """
+      cp "$2"/test Scripts && mkdir -p Tests/Fixtures/Golden && touch Tests/Fixtures/Golden/decode.py
+      echo "echo 'Test run with 2 tests'" >run
+      build 1; Scripts/test >/dev/null
+      cut -d' ' -f1 calls | sort -u
+      sed '/ --no-color-diagnostics /d' calls
+      """
+    try await expect(steps, print: ["build", "test"])
+  }
+
   /// The compiler prints each program of the laboratory that it builds, and those programs print their arguments.
-  /// It lists two tests, and the file `run` stands for them.
+  /// It lists two tests, and the file `run` stands for them. It appends its own arguments to the file `calls`.
   private func expect(_ steps: String, print lines: [String]) async throws {
     let folder = try TemporaryDirectory()
     let script = #"""
@@ -60,6 +72,7 @@ import Testing
       ln -s /bin/true Scripts/bootstrap && touch Package.swift
       cat >bin/swift <<'END'
       #!/bin/bash
+      echo "$*" >>calls
       case ${!#} in
         list) printf 'A/a()\nB/b()\n' ;;
         --skip-build) source ./run ;;
