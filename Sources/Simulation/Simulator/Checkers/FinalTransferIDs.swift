@@ -5,7 +5,7 @@ import Primitives
 ///
 /// It does not know exactly when the book forgets an id. The book may do so at the first command that finds the
 /// transfer older than the retention. Once the transfer is a second older still, the book must forget it, or an earlier
-/// one, with each command. Neither holds while payouts are locked.
+/// one, with each command. Neither holds while payouts are locked, nor for the commands that lock and unlock them.
 struct FinalTransferIDs {
   private static let daySeconds: UInt64 = 86_400
   private static let graceMilliseconds: UInt64 = 1_000
@@ -40,6 +40,7 @@ struct FinalTransferIDs {
   mutating func follow(_ item: FinalEntry) -> String? {
     guard let command = item.entry.command else { return nil }
     advance(to: item.entry.stamp)
+    if forgets, !command.isOfIncident { expire() }
     switch command {
     case .transfer(let transfer): return judge(transfer, item)
     case .rememberTransfers(let seconds) where item.rejection == nil: retentionSeconds = seconds
@@ -54,7 +55,9 @@ struct FinalTransferIDs {
     let before = exchange(&newestCommand, with: stamp) ?? stamp
     let skippedSeconds = max(stamp.second - before.second, Self.daySeconds) - Self.daySeconds
     clockMilliseconds += stamp.milliseconds - before.milliseconds - skippedSeconds * 1_000
-    guard forgets else { return }
+  }
+
+  private mutating func expire() {
     let retention = retentionSeconds * 1_000
     while expired < uses.count, age(of: expired) > retention { expired += 1 }
     if overdue < expired, age(of: overdue) >= retention + Self.graceMilliseconds { overdue += 1 }
