@@ -26,7 +26,8 @@ class Venue(Cluster):
     def found(self):
         self.write_genesis()
         self.keys = {ADMIN: self.write_key(str(ADMIN), ADMIN, "--scopes", "admin")}
-        self.keys |= {account: self.write_key(str(account), account) for account in (POOR, RICH, *HONEST)}
+        for account in (POOR, RICH, *HONEST):
+            self.keys[account] = self.write_key(str(account), account, "--scopes", "read,trade")
         self.nodes = [self.start_founder(name, *self.options) for name in FOUNDERS]
         self.default_key = f"{ADMIN}.key"
         self.wait_for_members()

@@ -10,7 +10,7 @@ from waiting import wait_for
 
 def who_changed_what(cluster):
     alice, bob = (cluster.add_http_key(label, 0, "--scopes", "admin") for label in ("alice", "bob"))
-    payer = cluster.add_http_key("payer", 70)
+    payer = cluster.add_http_key("payer", 70, "--scopes", "read,trade")
     first = ("--to", cluster.address("n1"))
     cluster.start("apart", "gateway", *first, "--secure", "--http=127.0.0.1:0", "--keys=keys", *TLS, key="admin.key")
 

@@ -6,7 +6,7 @@ import Provisioning
 import RialtoClient
 
 extension AccountCommand {
-  struct Add: AsyncParsableCommand, ReviewsOptions {
+  struct Add: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
       commandName: "add", abstract: "Create an API key, with a new secret or for a given public key.",
       discussion: """
@@ -22,7 +22,8 @@ extension AccountCommand {
         Examples:
           rialto account add bot --account 7 --orders-per-second 100 --data n1
           rialto account add bot --account 7 --public-key bot.pem --data n1
-          rialto account add web --account 1-1000 --scopes read,orders --data n1
+          rialto account add wallet --account 7 --scopes read,trade --data n1
+          rialto account add web --account 1-1000 --data n1
         """)
 
     @Argument(help: "A name for the key's purpose. The key is this label plus random digits.")
@@ -36,7 +37,7 @@ extension AccountCommand {
     var account: AccountRange
     @Option(
       help: "The key's permissions: any of read, orders, trade (orders and payments) and admin, separated by commas.")
-    var scopes = "read,trade"
+    var scopes = "read,orders"
     @Option(help: ArgumentHelp("A public key in PEM: Ed25519, or RSA with 2048 or 4096 bits.", valueName: "file"))
     var publicKey: String?
     @Option(help: "Rate limit, in new orders per second. (default: the account's limit, if any)")
@@ -76,10 +77,6 @@ extension AccountCommand {
       AccountLimits(ordersPerSecond: ordersPerSecond, openOrders: openOrders, sockets: sockets)
     }
 
-    func review(_ options: inout OptionReview) {
-      if !options.isGiven("scopes") { options.warn("no --scopes were given, so the key may read, trade and pay") }
-    }
-
     func run() async throws {
       guard let granted = AccountKey.Scopes(words: scopes) else {
         throw CommandError("--scopes \(scopes) may contain only read, orders, trade and admin")
@@ -93,7 +90,6 @@ extension AccountCommand {
         try writeOut(added)
       }
       Output.note("\(path): \(done(added))")
-      if !added[0].isKnownToReleased { Output.note("nodes and gateways before version 0.4.0 refuse this file now") }
       Output.result(asJSON: common.json, json(added), lines(added))
     }
 
