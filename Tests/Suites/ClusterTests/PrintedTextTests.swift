@@ -38,7 +38,9 @@ import Testing
     try await withCluster(1) { cluster in
       try await cluster.startAll()
       let instrument = try await cluster.defineInstrument()
-      let orders: [(account: UInt64, id: String)] = [(7, "-plain"), (1 << 63, "=1+1"), (.max, "a\u{1b}")]
+      let orders: [(account: UInt64, id: String)] = [
+        (7, "-plain"), (8, "a; b-c"), (9, "a; =1"), (1 << 63, "=1+1"), (.max, "a\u{1b}"),
+      ]
       for (account, id) in orders {
         let client = try await cluster.connect("n1", account: account)
         _ = try await client.accepted(
@@ -54,7 +56,10 @@ import Testing
       let shown = try database.rows("SELECT account || ' ' || client_order_id FROM orders_readable", []) {
         $0.string(0)
       }
-      #expect(shown == ["7 -plain", "9223372036854775808 X'3D312B31'", "18446744073709551615 X'611B'"])
+      let expected = [
+        "7 -plain", "8 a; b-c", "9 X'613B203D31'", "9223372036854775808 X'3D312B31'", "18446744073709551615 X'611B'",
+      ]
+      #expect(shown == expected)
       #expect(try database.integer("SELECT count(*) FROM orders_readable WHERE account = 7") == 1)
     }
   }

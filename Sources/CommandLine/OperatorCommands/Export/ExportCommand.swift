@@ -19,8 +19,8 @@ package struct ExportCommand: AsyncParsableCommand, ReviewsOptions {
 
       Prices and amounts are exact decimal text. Times are UTC. An order appears once, and its `time` says when it \
       closed. Each side of a fill pays its fee from what it receives, to account 0. A negative maker_fee is a rebate \
-      from account 0, in the asset of the taker's fee; maker_fee_asset names it. In CSV, an id that looks like a \
-      formula is prefixed with an apostrophe; JSON keeps it as it is.
+      from account 0, in the asset of the taker's fee; maker_fee_asset names it. In CSV, an id gets an apostrophe \
+      where a formula could begin: at its start, or after a semicolon. JSON keeps the id as it is.
 
       The table `admin` is an audit trail of who changed what: instruments, account settings, and transfers by admins, \
       including rejected ones. `author` is the label of the sender's key, and `via` names the gateway that forwarded \

@@ -134,10 +134,12 @@ extension StoreSchema {
     return "CASE WHEN \(column) >= 0 THEN \(column) ELSE (\(half) / 5) || (\(half) % 5 * 2 + (\(column) & 1)) END"
   }
 
-  /// A client's text. If it has control characters or looks like a formula, it is shown as `X'…'`.
+  /// A client's text. It is shown as `X'…'` if it has control characters, or a formula at its start or after a
+  /// semicolon.
   static func printable(_ column: String) -> String {
     """
     CASE WHEN typeof(\(column)) = 'text' AND (\(column) GLOB '=*' OR \(column) GLOB '[+@-]*[(|!]*'
+        OR replace(replace(\(column), ' ', ''), '"', '') GLOB '*;[=+@-]*'
         OR instr(CAST(\(column) AS BLOB), x'00')
         OR \(column) GLOB '*[' || char(1, 45, 31, 127, 45, 159, 8232, 45, 8238, 8294, 45, 8297) || ']*')
       THEN quote(CAST(\(column) AS BLOB)) ELSE \(column) END
