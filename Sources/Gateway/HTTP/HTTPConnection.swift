@@ -80,7 +80,9 @@ final class HTTPConnection: ChannelDuplexHandler, RemovableChannelHandler, @unch
   func channelRead(context: ChannelHandlerContext, data: NIOAny) {
     hasHeardPart = true
     if isLast { return }
-    switch Self.unwrapInboundIn(data) {
+    let part = Self.unwrapInboundIn(data)
+    requests.note(part)
+    switch part {
     case .head(let head): begin(HTTPRequest(head))
     case .body(let bytes):
       guard let incoming else { return }
@@ -100,7 +102,7 @@ final class HTTPConnection: ChannelDuplexHandler, RemovableChannelHandler, @unch
   private func begin(_ request: HTTPRequest) {
     incoming = request
     if state == .idle { state = .receiving }
-    if let length = request["Content-Length"].flatMap({ Int($0) }), length > Self.bodyBytesMax {
+    if request.announcesLongBody {
       refuse(.bodyTooLong)
     } else if state == .receiving, request.head.version != .http1_0, request.lists("100-continue", in: "Expect") {
       write(ByteBuffer(staticString: "HTTP/1.1 100 Continue\r\n\r\n"))
@@ -120,11 +122,10 @@ final class HTTPConnection: ChannelDuplexHandler, RemovableChannelHandler, @unch
   }
 
   func errorCaught(context: ChannelHandlerContext, error: any Error) {
+    if let refusal = APIError(decoding: error, isInBody: incoming != nil) { return refuse(refusal) }
     switch error {
-    case HTTPParserError.headerOverflow: refuse(.headersTooLong)
-    case is HTTPParserError: refuse(.unreadable)
-    // The decoder complains of all that follows what it could not read.
-    case is ByteToMessageDecoderError: break
+    // The decoder complains of all that follows what it could not read. Only a stream has no deadline that ends this.
+    case is ByteToMessageDecoderError: if state == .streaming { context.close(promise: nil) }
     case is TLSError: access.note(.withoutTLS, from: address)
     default: context.close(promise: nil)
     }

@@ -31,6 +31,12 @@ final class HTTPRequest: @unchecked Sendable {
 
   var bodyCount: Int { text.count - queryCount }
 
+  /// Whether its `Content-Length` is beyond the limit. The decoder accepts up to 2^64 - 1, and trailing spaces.
+  var announcesLongBody: Bool {
+    guard let length = self["Content-Length"] else { return false }
+    return Int(length) ?? Int(length.filter(\.isNumber)) ?? .max > HTTPConnection.bodyBytesMax
+  }
+
   func append(body bytes: ByteBuffer) { bytes.withUnsafeReadableBytes { text.append(contentsOf: $0) } }
 
   /// `HEAD` is answered as `GET` is, without the body.

@@ -75,7 +75,8 @@ package final class ProbeServer: Sendable {
 
   private func accept(_ channel: any Channel, _ tls: TLSContext?) throws {
     if let tls { try channel.pipeline.syncOperations.addHandler(TLSHandler(tls)) }
-    try channel.pipeline.syncOperations.addHandlers([ByteToMessageHandler(RequestDecoder()), ProbeConnection(self)])
+    let decoder = RequestDecoder()
+    try channel.pipeline.syncOperations.addHandlers([ByteToMessageHandler(decoder), ProbeConnection(self, decoder)])
     let oldest = state.withLock { state in
       state.connections.append(channel)
       return state.connections.count > Self.connectionsMax ? state.connections.removeFirst() : nil
@@ -124,16 +125,24 @@ private final class ProbeConnection: ChannelInboundHandler {
   typealias InboundIn = HTTPServerRequestPart
 
   private let server: ProbeServer
+  private let decoder: RequestDecoder
   private var request: HTTPRequest?
+  private var bodyBytes = 0
   private var isAnswering = false
 
-  init(_ server: ProbeServer) { self.server = server }
+  init(_ server: ProbeServer, _ decoder: RequestDecoder) { (self.server, self.decoder) = (server, decoder) }
 
   func channelRead(context: ChannelHandlerContext, data: NIOAny) {
     guard !isAnswering else { return }
-    switch Self.unwrapInboundIn(data) {
-    case .head(let head): request = HTTPRequest(head)
-    case .body: break
+    let part = Self.unwrapInboundIn(data)
+    decoder.note(part)
+    switch part {
+    case .head(let head):
+      request = HTTPRequest(head)
+      if request?.announcesLongBody == true { refuse(.bodyTooLong, context) }
+    case .body(let bytes):
+      bodyBytes += bytes.readableBytes
+      if bodyBytes > HTTPConnection.bodyBytesMax { refuse(.bodyTooLong, context) }
     case .end:
       guard let request else { return }
       isAnswering = true
@@ -141,13 +150,27 @@ private final class ProbeConnection: ChannelInboundHandler {
       server.answer(request) { response in
         var response = response
         response.add(warningsOf: request.parameters)
-        let date = HTTPDate.text(seconds: Int(NodeClock.machineMilliseconds / 1_000))
-        var buffers = ReusedBuffer()
-        let buffer = response.bytes(HTTPResponse.Framing(request.head), date: date, isLast: true, in: &buffers)
-        channel.writeAndFlush(buffer).whenComplete { _ in channel.close(promise: nil) }
+        Self.send(response, HTTPResponse.Framing(request.head), on: channel)
       }
     }
   }
 
-  func errorCaught(context: ChannelHandlerContext, error: any Error) { context.close(promise: nil) }
+  func errorCaught(context: ChannelHandlerContext, error: any Error) {
+    guard !isAnswering, let refusal = APIError(decoding: error, isInBody: request != nil) else {
+      return context.close(promise: nil)
+    }
+    refuse(refusal, context)
+  }
+
+  private func refuse(_ error: APIError, _ context: ChannelHandlerContext) {
+    isAnswering = true
+    Self.send(HTTPResponse(error), HTTPResponse.Framing(nil), on: context.channel)
+  }
+
+  private static func send(_ response: HTTPResponse, _ framing: HTTPResponse.Framing, on channel: any Channel) {
+    let date = HTTPDate.text(seconds: Int(NodeClock.machineMilliseconds / 1_000))
+    var buffers = ReusedBuffer()
+    let buffer = response.bytes(framing, date: date, isLast: true, in: &buffers)
+    channel.writeAndFlush(buffer).whenComplete { _ in channel.close(promise: nil) }
+  }
 }

@@ -23,6 +23,9 @@ final class WebSocket: ChannelDuplexHandler, @unchecked Sendable {
   static let messageBytesMax = 64 * 1024
   /// The limit on bytes queued for a slow client. Beyond it the socket closes.
   static let waitingBytesMax = 16 * 1024 * 1024
+  /// The limit on control frames and empty frames in a row. A message with text restarts the count. So does each of our
+  /// pings, unless a message is unfinished.
+  static let idleFramesMax = 4_096
   static let pingSeconds: Int64 = 20
   private static let silenceSeconds: Int64 = 60
   static let closingSeconds: Int64 = 5
@@ -40,6 +43,7 @@ final class WebSocket: ChannelDuplexHandler, @unchecked Sendable {
   private var isFlushDue = false
   private var isReadHeld = false
   private var message: ByteBuffer?
+  private var idleFrames = 0
   private var pingedAt = NIODeadline.now()
   private var heardAt = NIODeadline.now()
 
@@ -159,6 +163,10 @@ final class WebSocket: ChannelDuplexHandler, @unchecked Sendable {
     let frame = Self.unwrapInboundIn(data)
     if isClosing { return }
     guard frame.maskKey != nil, !frame.rsv1, !frame.rsv2, !frame.rsv3 else { return close(.protocolError) }
+    if frame.length == 0 || frame.opcode.isControlOpcode {
+      idleFrames += 1
+      guard idleFrames <= Self.idleFramesMax else { return close(.policyViolation, "too many empty or control frames") }
+    }
     switch frame.opcode {
     case .ping: send(ByteBuffer(frame: .pong, frame.unmaskedData))
     case .pong: heardAt = .now()
@@ -177,6 +185,7 @@ final class WebSocket: ChannelDuplexHandler, @unchecked Sendable {
     guard frame.fin else { return }
     let whole = Array(message!.readableBytesView)
     message = nil
+    if !whole.isEmpty { idleFrames = 0 }
     guard Self.isUTF8(whole) else { return close(.dataInconsistentWithMessage) }
     session.receive(whole)
   }
@@ -225,6 +234,7 @@ extension WebSocket: ListenerConnection {
     }
     if now - pingedAt >= .seconds(Self.pingSeconds) {
       pingedAt = now
+      if message == nil { idleFrames = 0 }
       send(ByteBuffer(frame: .ping, ByteBuffer()))
     }
     return min(end, pingedAt + .seconds(Self.pingSeconds), session.check())
