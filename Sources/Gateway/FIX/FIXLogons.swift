@@ -58,6 +58,9 @@ final class FIXLogons: @unchecked Sendable {
   func admit(_ logon: FIXMessage, on connection: FIXConnection) throws(APIError) -> FIXClient? {
     let option = logon.text(.cancelOrdersOnDisconnect) ?? "N"
     guard option == "Y" || option == "N" else { throw .value(of: .cancelOrdersOnDisconnect, mustBe: "Y or N") }
+    guard !logon.isSet(.testMessageIndicator) || access.keys.takesDemoKeys else {
+      throw .value(of: .testMessageIndicator, mustBe: "N or absent, because this gateway places real orders")
+    }
     guard let name = logon.text(.username), let secret = logon[.password] else {
       throw APIError(401, APIError.noKey.code, "Send the key as Username (553), and its secret as Password (554).")
     }

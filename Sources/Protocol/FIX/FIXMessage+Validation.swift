@@ -70,7 +70,7 @@ extension FIXTag {
     case .clOrdID, .origClOrdID, .testReqID: format(value.isUTF8)
     case .senderCompID, .mdReqID, .tradeRequestID, .massStatusReqID, .ordStatusReqID:
       value.count > FIXLimits.idBytesMax ? .wrongValue : format(value.isUTF8)
-    case .possDupFlag, .gapFillFlag, .resetSeqNumFlag, .aggregatedBook: oneOf("YN")
+    case .possDupFlag, .gapFillFlag, .resetSeqNumFlag, .aggregatedBook, .testMessageIndicator: oneOf("YN")
     case .side: oneOf("123456789ABCDEFG")
     case .ordType: oneOf("12346789DEGIJKLMP")
     case .timeInForce: oneOf("01234567")

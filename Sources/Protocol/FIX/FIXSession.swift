@@ -49,6 +49,10 @@ package struct FIXSession: Sendable {
   private var heartbeatSeconds = 0
   private var heardAtMilliseconds: Int64
   private var isProbing = false
+  /// Whether the first Logon declared a test session. The owner sees no later Logon.
+  private var isTest = false
+  /// The input since the last message that arrived in sequence.
+  private var bytesWithoutProgress = (garbled: 0, outOfSequence: 0)
   private var resendRequests: (minute: Int64, count: Int) = (0, 0)
 
   package init(_ now: Moment) { heardAtMilliseconds = now.uptimeMilliseconds }
@@ -150,11 +154,18 @@ package struct FIXSession: Sendable {
       request.add(.endSeqNo, 0)
       send(request, now)
     }
+    let unreadBytes = decoder.unreadBytes
     switch decoder.next() {
     case nil: return nil
-    case .garbled: return .handled
+    case .garbled:
+      bytesWithoutProgress.garbled += unreadBytes - decoder.unreadBytes
+      if bytesWithoutProgress.garbled <= FIXLimits.garbledBytesMax { return .handled }
+      return end("More than \(FIXLimits.garbledBytesMax) bytes were garbled, or were not FIX.", now)
     case .tooLong: return end("A message's body may have at most \(FIXLimits.bodyBytesMax) bytes.", now)
-    case .message(let message): return handle(message, now)
+    case .message(let message):
+      bytesWithoutProgress.outOfSequence += unreadBytes - decoder.unreadBytes
+      if bytesWithoutProgress.outOfSequence <= FIXLimits.outOfSequenceBytesMax { return handle(message, now) }
+      return end("Too many messages have arrived in place of message \(sequence.expected).", now)
     }
   }
 
@@ -178,6 +189,7 @@ package struct FIXSession: Sendable {
     guard range.contains(heartbeatSeconds) else {
       return end("HeartBtInt (108) must be \(range.lowerBound) to \(range.upperBound).", now)
     }
+    isTest = logon.isSet(.testMessageIndicator)
     return .logon(logon)
   }
 
@@ -191,6 +203,9 @@ package struct FIXSession: Sendable {
     case .logout: return .logout
     case .sequenceReset where !message.isSet(.gapFillFlag): return skip(by: message, now)
     case .logon where number == 1 && message.isSet(.resetSeqNumFlag):
+      guard isTest || !message.isSet(.testMessageIndicator) else {
+        return end("TestMessageIndicator (464) cannot turn a session into a test session.", now)
+      }
       answer(message, now)
       return .handled
     case .resendRequest:
@@ -214,6 +229,7 @@ package struct FIXSession: Sendable {
     sequence.expected += 1
     // Only progress counts as a sign of life, so a gap that is never closed ends the session.
     noteAlive(now)
+    bytesWithoutProgress = (0, 0)
     if let flaw { return reject(message, for: flaw, now) }
     switch message.type {
     case .heartbeat, .reject, .businessReject, .resendRequest: break

@@ -93,6 +93,7 @@ package enum FIXTag: Int32, Sendable {
   case cxlRejResponseTo = 434
   case partyID = 448
   case noPartyIDs = 453
+  case testMessageIndicator = 464
   case roundingDirection = 468
   case roundingModulus = 469
   case commCurrency = 479
