@@ -1,10 +1,12 @@
 #include "CTLS.h"
 
+#include <errno.h>
 #include <openssl/err.h>
 #include <openssl/rand.h>
 #include <openssl/ssl.h>
 #include <openssl/x509.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <time.h>
 
 // MARK: Contexts
@@ -64,9 +66,22 @@ static int no_passphrase(char *buffer, int size, int is_writing, void *data) {
   return -1;
 }
 
+// A chain of certificates has a few KiB, and a bundle of all public authorities about 200.
+static const off_t pem_bytes_max = 1 << 20;
+
+// OpenSSL searches a file of any length for PEM, and may search a device for ever.
+static int is_too_long(const char *path) {
+  struct stat status;
+  if (stat(path, &status) != 0) return 0;
+  if (status.st_size <= pem_bytes_max && !S_ISCHR(status.st_mode) && !S_ISBLK(status.st_mode)) return 0;
+  ERR_raise(ERR_LIB_SYS, S_ISREG(status.st_mode) ? EFBIG : EINVAL);
+  return 1;
+}
+
 SSL_CTX *rialto_tls_serving(const char *chain, const char *key) {
   SSL_CTX *context = make(TLS1_2_VERSION);
   if (context == NULL) return NULL;
+  if (is_too_long(chain) || is_too_long(key)) return dropped(context);
   SSL_CTX_set_default_passwd_cb(context, no_passphrase);
   int is_loaded = SSL_CTX_use_certificate_chain_file(context, chain) == 1 &&
       SSL_CTX_use_PrivateKey_file(context, key, SSL_FILETYPE_PEM) == 1 && SSL_CTX_check_private_key(context) == 1;

@@ -4,16 +4,18 @@ import Foundation
 enum TextFile {
   private static let byteOrderMark = CharacterSet(charactersIn: "\u{feff}")
 
-  private static let bytesMax = 1 << 20
+  static let bytesMax = 1 << 20
 
+  /// - Parameter bytesMax: a multiple of 1 MiB.
   /// - Returns: nil if the file cannot be read.
   /// - Throws: if it is too long to be such a file.
-  static func read(_ path: String) throws(StartError) -> Data? {
+  static func read(_ path: String, bytesMax: Int = TextFile.bytesMax) throws(StartError) -> Data? {
     guard let file = FileHandle(forReadingAtPath: path) else { return nil }
     let data: Data
     do { data = try file.read(upToCount: bytesMax + 1) ?? Data() } catch { return nil }
     guard data.count <= bytesMax else {
-      throw StartError("\(path) has more than 1 MiB, the limit for a key or a member list; is it the right file?")
+      throw StartError(
+        "\(path) has more than \(bytesMax >> 20) MiB, the limit for a file of this kind; is it the right file?")
     }
     return data
   }

@@ -29,7 +29,7 @@ public enum TokenFile {
   }
 
   package static func load(_ directory: String) throws(StartError) -> StoreToken? {
-    guard let data = FileManager.default.contents(atPath: path(directory)) else { return nil }
+    guard let data = try TextFile.read(path(directory)) else { return nil }
     guard let token = StoreToken(digits: TextFile.trimmed(data)) else {
       throw StartError(
         "\(path(directory)) is damaged: it must hold 16 hexadecimal digits. Remove it to join as a new member")

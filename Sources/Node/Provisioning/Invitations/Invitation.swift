@@ -139,7 +139,7 @@ package struct AcceptedInvitation: Hashable, Sendable {
   package static func load(from directory: String) throws(StartError) -> AcceptedInvitation? {
     let path = directory + "/" + fileName
     guard FileManager.default.fileExists(atPath: path) else { return nil }
-    guard let data = FileManager.default.contents(atPath: path), let bytes = [UInt8](hex: TextFile.trimmed(data)),
+    guard let data = try TextFile.read(path), let bytes = [UInt8](hex: TextFile.trimmed(data)),
       let signature = Signature(bytes: Array(bytes.prefix(Signature.byteCount))),
       let introduction = try? Introduction(bytes: Array(bytes.dropFirst(Signature.byteCount)))
     else { throw StartError("\(path) is damaged or cannot be read; start with --join and a new invitation") }
