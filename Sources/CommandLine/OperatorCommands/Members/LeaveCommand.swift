@@ -9,7 +9,8 @@ package struct LeaveCommand: AsyncParsableCommand {
     discussion: """
       A node that is only stopped stays a member, and resumes when it is started again. This command ends the \
       membership. The node's orders become final first; then the other nodes continue without it. The node refuses to \
-      start again, unless `rialto node --rejoin` lets it join as a new member.
+      start again, unless `rialto node --rejoin` lets it join as a new member. In a secure cluster its key loses all \
+      rights, so it then needs the cluster secret or a new invitation.
 
       A node that is down cannot leave by itself. It stays a member and counts towards the quorum, and `rialto status` \
       lists it as missing. If it will never return, give its name and the address of any member. A majority of the \

@@ -213,10 +213,7 @@ private struct Survey {
   private var formerMembers: [String] {
     let former = found.map(\.status).max { $0.view < $1.view }?.formerMembers ?? []
     guard !former.isEmpty else { return [] }
-    return [
-      "former members, which can rejoin unless they are expelled: "
-        + former.map { "\($0.name) (\($0.id))" }.joined(separator: ", ")
-    ]
+    return ["former members: " + former.map { "\($0.name) (\($0.id))" }.joined(separator: ", ")]
   }
 
   private var exposure: [String] {

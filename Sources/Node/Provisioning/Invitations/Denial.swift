@@ -28,7 +28,8 @@ package struct Denial: Error, Hashable {
 extension Denial {
   private static let invite = "get one with `rialto invite` at a member, and give it to --join"
   private static let key =
-    "give a credential; commands read one from the file that RIALTO_KEY_FILE or --cluster-secret names"
+    "an admin makes one with `rialto account add NAME --account N --out FILE`; set RIALTO_KEY_FILE to that file. "
+    + "Or give --cluster-secret, or on the node's host set RIALTO_DATA and leave out --to"
 
   /// Nodes of all versions recognise this refusal and `expelled` by their texts, which must not change.
   package static let plainNode = Denial(
@@ -38,6 +39,9 @@ extension Denial {
     .plain, .notAMember, "this member is secure and takes only TLS; it dials the other members until they are secure")
   package static let noInvitation = Denial(
     .noInvitation, .notAMember, "only members and invited nodes are admitted: \(invite)")
+  package static let departed = Denial(
+    .noInvitation, .notAMember,
+    "the node with this key has left or was replaced, and needs the cluster secret or a new invitation: \(invite)")
   package static let falseInvitation = Denial(
     .falseInvitation, .notAMember, "the invitation is not from a member of this cluster, or not for this node's key")
   package static let expiredInvitation = Denial(
@@ -50,12 +54,14 @@ extension Denial {
 
   /// Whether a node that gets or gives this refusal may fare better with a new invitation.
   package static func isCuredByInvitation(_ refusal: Refusal) -> Bool {
-    [noInvitation, falseInvitation, expiredInvitation, usedInvitation].contains { $0.refusal == refusal }
+    [noInvitation, departed, falseInvitation, expiredInvitation, usedInvitation].contains { $0.refusal == refusal }
   }
 
   package static let plainClient = Denial(.plain, .version, "this node is secure, and needs TLS and a key: \(key)")
   package static let noKey = Denial(.noKey, .badProof, "this node needs a key: \(key)")
   package static let wrongKey = Denial(.wrongKey, .badProof, "this node does not know the key, or the secret is wrong")
+  package static let formerMemberKey = Denial(
+    .wrongKey, .badProof, "a former member's key has no rights; use an account key: \(key)")
   package static let publicKey = Denial(
     .wrongKey, .badProof,
     "this is a public key, which works only over HTTP and WebSocket; the native protocol needs a key with a secret")

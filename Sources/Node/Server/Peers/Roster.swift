@@ -6,7 +6,8 @@ import RialtoClient
 /// missing.
 ///
 /// The marker is encoded as a public key that nobody holds, and is stored and replicated in the list of expelled keys.
-/// So earlier versions replicate it too. It bans no node, because a node that joins again has a new origin.
+/// So earlier versions replicate it too. In a secure cluster, the node then needs an invitation to join again. The
+/// marker does not ban it, because a node that joins again has a new origin.
 enum Departure {
   private static let prefix = Array("rialto: this origin has left: ".utf8)
 
@@ -43,7 +44,7 @@ struct Roster {
   /// The last origin of each node, oldest first.
   private var nodes: [Node] { view.register.newest.filter { $0 >= firstOrigin }.map { ($0, view.origins[$0.int]) } }
 
-  /// One for each key that may return, oldest first.
+  /// One for each key that is neither a member nor expelled, oldest first.
   var formerMembers: [RegisteredOrigin] {
     let others = Set(members.map(\.node.publicKey) + expelled)
     return nodes.map(\.node).filter { !others.contains($0.publicKey) }
@@ -63,6 +64,13 @@ struct Roster {
       else { return nil }
       return (origin, node)
     }
+  }
+
+  /// Whether a node has left or was replaced, as opposed to being a member or removed for its silence.
+  /// - Parameter origin: the node's last one.
+  func hasDeparted(_ origin: OriginIndex) -> Bool {
+    if Departure.mark(of: origin).map(expelled.contains) == true { return true }
+    return !view.contains(origin) && !dropped.contains { $0.origin == origin }
   }
 
   /// The mark by which the node with this key records its own departure.

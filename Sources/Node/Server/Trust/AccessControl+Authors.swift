@@ -23,7 +23,7 @@ extension AccessControl {
     switch session.connection.authenticator?.principal {
     case .account(let key): return key.name
     case .clusterSecret: return KeyName(label: "(cluster secret)")
-    case .node(let node), .openNode(let node), .invitee(let node, _):
+    case .node(let node), .memberKey(let node), .openNode(let node), .invitee(let node, _):
       let register = replica.viewValue.register
       return KeyName(label: "(node \(register.index(of: node).flatMap { register[$0]?.name } ?? "unknown"))")
     case .anonymous, nil: return nil

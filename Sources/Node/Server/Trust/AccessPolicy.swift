@@ -5,8 +5,10 @@ import RialtoClient
 enum Principal: Hashable {
   /// Has shown no credential, at a node that requires none. May do everything.
   case anonymous
-  /// A node that a view has admitted, or a client with the key of one. May do everything.
+  /// A member, or a node that was removed for its silence and may join again. May do everything.
   case node(PublicKey)
+  /// A client with the key of a member. May do everything.
+  case memberKey(PublicKey)
   /// A node that a view has admitted and that is not secure yet. May stay until the transition ends.
   case openNode(PublicKey)
   /// A node that has not joined yet.
@@ -82,16 +84,33 @@ struct AccessPolicy {
 
   // MARK: Nodes
 
-  /// Whether a view has admitted this key, and it was not expelled since.
-  func knows(_ node: PublicKey, _ view: ViewValue) -> Bool {
-    if node == own.publicKey { return true }
-    if expelled.contains(node) { return false }
-    // A new node knows only the founders at first, and has not heard which of them were expelled.
-    if let introduction, view.number < introduction.grant.view {
-      return introduction.members.contains { $0.key == node }
-    }
-    return view.register.index(of: node).map { $0 >= firstOrigin } ?? false
+  /// What a node's key is to the cluster.
+  private enum Standing: Equatable {
+    case member
+    /// The members have removed it for its silence. It may join again, but its key is no client's credential.
+    case removed
+    /// It has left or was replaced, and needs an invitation from this view or a later one.
+    case departed(admittedIn: UInt64)
+    /// It was never admitted, or was expelled.
+    case stranger
   }
+
+  private func standing(of node: PublicKey, _ view: ViewValue) -> Standing {
+    if node == own.publicKey { return .member }
+    if expelled.contains(node) { return .stranger }
+    // A new node knows only the founders at first, and has not heard which of them are gone.
+    if let introduction, view.number < introduction.grant.view {
+      return introduction.members.contains { $0.key == node } ? .member : .stranger
+    }
+    guard let origin = view.register.index(of: node), origin >= firstOrigin else { return .stranger }
+    if Roster(view: view, expelled: expelled, firstOrigin: firstOrigin).hasDeparted(origin) {
+      return .departed(admittedIn: UInt64(view.origins[origin.int].origin.incarnation))
+    }
+    return view.contains(origin) ? .member : .removed
+  }
+
+  /// Whether a node with this key needs no invitation.
+  func knows(_ node: PublicKey, _ view: ViewValue) -> Bool { [.member, .removed].contains(standing(of: node, view)) }
 
   /// - Parameters:
   ///   - node: it has proved this key.
@@ -104,7 +123,7 @@ struct AccessPolicy {
     guard overTLS else { throw isInTransition ? .plainNodeInTransition : .plainNode }
     let isOpen = evidence == Self.openEvidence
     if knows(node, view) { return try review(isOpen ? .openNode(node) : .node(node), view, now: now) }
-    guard !evidence.isEmpty, !isOpen else { throw .noInvitation }
+    guard !evidence.isEmpty, !isOpen else { throw standing(of: node, view) == .stranger ? .noInvitation : .departed }
     guard let proof = try? JoinProof(bytes: evidence), proof.grant.isSigned(cluster: cluster, own),
       proof.isFor(node, cluster: cluster, own)
     else { throw .falseInvitation }
@@ -115,15 +134,21 @@ struct AccessPolicy {
   func review(_ principal: Principal, _ view: ViewValue, now: UInt64) throws(Denial) -> Principal {
     switch principal {
     case .anonymous: break
-    case .node(let node): if expelled.contains(node) { throw .expelled }
-    case .openNode(let node):
+    case .node(let node), .openNode(let node):
       guard !expelled.contains(node) else { throw .expelled }
-      guard isInTransition else { throw .plainNode }
+      if case .departed = standing(of: node, view) { throw .departed }
+      guard principal == .node(node) || isInTransition else { throw .plainNode }
+    case .memberKey(let node): if let denial = denial(ofClientWith: node, view) { throw denial }
     case .account(let key): guard self.key(key.key)?.grantsSame(as: key) == true else { throw .wrongKey }
     case .clusterSecret(let secret): guard clusterSecret?.accepts(secret) == true else { throw .wrongSecret }
     case .invitee(let node, let grant):
       guard !expelled.contains(node) else { throw .expelled }
-      if knows(node, view) { return .node(node) }
+      switch standing(of: node, view) {
+      case .member, .removed: return .node(node)
+      // An older invitation is the one with which it has joined before.
+      case .departed(let admittedIn): guard grant.view >= admittedIn else { throw .departed }
+      case .stranger: break
+      }
       guard !expelled.contains(grant.ticket) else { throw .usedInvitation }
       guard knows(grant.inviter, view) else { throw .falseInvitation }
       let isUsed = view.origins.contains {
@@ -176,10 +201,18 @@ struct AccessPolicy {
       return (.account(key), ClientEvidence.code(of: .member, secret, binding).bytes)
     case .node(let node, let signature):
       guard own.isValid(signature, of: ClientEvidence.message(of: .client, binding), by: node) else { throw .wrongKey }
-      if knows(node, view) { return (.node(node), []) }
-      guard allowsAnonymous else { throw expelled.contains(node) ? .expelled : .wrongKey }
+      guard let denial = denial(ofClientWith: node, view) else { return (.memberKey(node), []) }
+      guard allowsAnonymous else { throw denial }
       return (.anonymous, [])
     case nil: throw .wrongKey
+    }
+  }
+
+  private func denial(ofClientWith node: PublicKey, _ view: ViewValue) -> Denial? {
+    switch standing(of: node, view) {
+    case .member: nil
+    case .removed, .departed: .formerMemberKey
+    case .stranger: expelled.contains(node) ? .expelled : .wrongKey
     }
   }
 }

@@ -1,0 +1,94 @@
+import Primitives
+import RialtoClient
+import TestSupport
+import Testing
+import Wire
+
+@testable import Provisioning
+@testable import Server
+
+/// The rights that a node keeps after its membership of a secure cluster has ended.
+@Suite(.takesTurns, .endsIfItHangs) struct FormerMemberTests {
+  private func expectNoClientRights(of name: String, _ cluster: TestCluster) async {
+    await #expect(throws: ClientError.refused(Denial.formerMemberKey.refusal)) {
+      _ = try await cluster.connect("n1", with: Credential(node: cluster.key(name)))
+    }
+  }
+
+  /// Starts two members, of which n1 removes a silent member after a moment, and a third that it has invited.
+  private func withImpatientCluster(_ body: (TestCluster) async throws -> Void) async throws {
+    try await withCluster(2) { cluster in
+      try await cluster.start(
+        "n1",
+        configure: { ($0.isSecure, $0.writers.removeAfterMicroseconds, $0.writers.membersMin) = (true, 1_000_000, 2) })
+      try await cluster.startSecure("n2")
+      try await cluster.waitForMembers(["n1", "n2"])
+      try await cluster.startSecure("n3", invitation: cluster.invite("n3"))
+      try await cluster.waitForMembers(["n1", "n2", "n3"])
+      try await cluster.stop("n3")
+      try await cluster.waitForMembers(["n1", "n2"])
+      try await body(cluster)
+    }
+  }
+
+  @Test func aMemberThatHasLeftReturnsOnlyWithANewInvitation() async throws {
+    try await withSecureCluster(1) { cluster in
+      let first = try await cluster.invite("n2")
+      try await cluster.startSecure("n2", invitation: first)
+      try await cluster.waitForMembers(["n1", "n2"])
+      let session = try await cluster.connect("n1", with: Credential(node: cluster.key("n2")))
+      let parting = try await cluster.invite("friend", by: "n2")
+      try await cluster.administrator("n2").leaveCluster()
+      _ = try await cluster.waitUntilStopped("n2")
+      try await eventually("its key's connection is closed") { !session.isConnected }
+      try await eventually("its departure is known") { try await cluster.knock(as: "n2") == Denial.departed.refusal }
+
+      await expectNoClientRights(of: "n2", cluster)
+      #expect(try await cluster.knock(as: "n2", with: first) == Denial.departed.refusal)
+      #expect(try await cluster.knock(as: "friend", with: parting) == Denial.falseInvitation.refusal)
+      try await cluster.startSecure("n2", invitation: first)
+      #expect(try await cluster.waitUntilStopped("n2")?.contains("new invitation") == true)
+
+      try await cluster.startSecure("n2", invitation: cluster.invite("n2"))
+      try await cluster.waitForMembers(["n1", "n2"])
+      #expect(try await cluster.connect("n1", with: Credential(node: cluster.key("n2"))).status().ready)
+    }
+  }
+
+  @Test func aMemberThatWasRemovedWhileDownStaysOut() async throws {
+    try await withSecureCluster(3) { cluster in
+      try await cluster.stop("n3")
+      try await cluster.waitForWriters(["n1", "n2"])
+      try await cluster.administrator().administer(.leave(name: "n3"))
+      try await cluster.waitForMembers(["n1", "n2"])
+      // The refusal outlasts a restart.
+      try await cluster.stop("n1")
+      try await cluster.startSecure("n1", peers: ["n2"])
+      await expectNoClientRights(of: "n3", cluster)
+      try await cluster.startSecure("n3")
+      #expect(try await cluster.waitUntilStopped("n3")?.contains("has left or was replaced") == true)
+    }
+  }
+
+  @Test func aMemberThatWasRemovedForItsSilenceReturnsByItself() async throws {
+    try await withImpatientCluster { cluster in
+      await expectNoClientRights(of: "n3", cluster)
+      try await cluster.startSecure("n3")
+      try await cluster.waitForMembers(["n1", "n2", "n3"])
+    }
+  }
+
+  @Test func aSilentMemberIsShutOutOnceItIsReplaced() async throws {
+    try await withImpatientCluster { cluster in
+      let invitation = try await cluster.invite("n3")
+      try await cluster.start(
+        "successor", peers: ["n1"],
+        configure: {
+          ($0.name, $0.isSecure, $0.invitation) = ("n3", true, invitation.accepted(by: $0.key.publicKey))
+        })
+      try await cluster.waitForMembers(["n1", "n2", "n3"])
+      #expect(try await cluster.knock(as: "n3") == Denial.departed.refusal)
+      await expectNoClientRights(of: "n3", cluster)
+    }
+  }
+}
