@@ -34,7 +34,7 @@ def normalised(entry: tarfile.TarInfo) -> tarfile.TarInfo:
     entry.uid = entry.gid = USER if entry.name == HOME else 0
     entry.uname = entry.gname = ""
     entry.mtime = EPOCH
-    entry.mode = {HOME: 0o750, "tmp": 0o1777}.get(entry.name, 0o755 if entry.mode & 0o100 else 0o644)
+    entry.mode = {HOME: 0o700, "tmp": 0o1777}.get(entry.name, 0o755 if entry.mode & 0o100 else 0o644)
     return entry
 
 

@@ -26,7 +26,7 @@ package enum Backup {
   package static func unpack(
     _ source: String, into directory: String, genesis: Genesis? = nil, progress: (BackupProgress) -> Void = { _ in }
   ) throws -> BackupSummary {
-    guard mkdir(directory, 0o700) == 0 || SecretFile.makeDirectory(directory) else {
+    guard SecretFile.makeDirectory(directory) else {
       throw failure("cannot create \(directory)")
     }
     return try Store.withTemporaryFiles(in: directory) {

@@ -9,7 +9,7 @@ final class RawFile {
 
   /// - Returns: nil if the file cannot be opened; `errno` says why.
   static func open(_ path: String, _ flags: Int32) -> RawFile? {
-    let descriptor = Foundation.open(path, flags | O_CLOEXEC, 0o644)
+    let descriptor = Foundation.open(path, flags | O_CLOEXEC, 0o600)
     return descriptor < 0 ? nil : RawFile(path, descriptor)
   }
 

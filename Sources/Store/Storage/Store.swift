@@ -90,7 +90,8 @@ public final class Store {
   ) throws(StoreError) -> Store {
     let path = directory + "/" + fileName
     do {
-      try FileManager.default.createDirectory(atPath: directory, withIntermediateDirectories: true)
+      try FileManager.default.createDirectory(
+        atPath: directory, withIntermediateDirectories: true, attributes: [.posixPermissions: 0o700])
     } catch {
       let number = ((error as NSError).userInfo[NSUnderlyingErrorKey] as? NSError)?.code ?? 0
       if SQLiteFailure.isFull(systemError: Int32(clamping: number)) { throw .full(path: directory) }

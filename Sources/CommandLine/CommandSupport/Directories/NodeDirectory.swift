@@ -55,10 +55,29 @@ package struct NodeDirectory {
 
   /// Keeps other nodes out of the directory, as an open store does. Makes the directory if there is none.
   package func lock() throws -> FileLock {
+    try create()
+    return try FileLock(lockPath, secondsMax: 1)
+  }
+
+  /// Makes the directory if there is none, and takes other users' access off it.
+  ///
+  /// A directory that belongs to somebody else, or is shared like `/tmp`, keeps its mode. So the files that hold the
+  /// ledger are restricted too.
+  package func create() throws {
     guard SecretFile.makeDirectory(path) else {
       throw Files.failure("cannot create the data directory \(path)", advice: "Choose another --data.")
     }
-    return try FileLock(lockPath, secondsMax: 1)
+    let ledger = [Store.fileName + "-wal", Store.fileName, Salvager.damagedFileName, JournalFiles.directoryName]
+    for place in [path] + ledger.map({ path + "/" + $0 }) {
+      var status = stat()
+      guard stat(place, &status) == 0, status.st_uid == geteuid(), status.st_mode & S_ISVTX == 0,
+        status.st_mode & 0o077 != 0
+      else { continue }
+      // Some file systems have no modes.
+      if chmod(place, status.st_mode & 0o7700) != 0 {
+        Output.warning("other users may be able to read \(place): \(String(cString: strerror(errno)))")
+      }
+    }
   }
 
   /// The key of the node that runs here, or else the directory's.

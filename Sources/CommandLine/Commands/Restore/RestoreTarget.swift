@@ -26,9 +26,7 @@ struct RestoreTarget {
   func begin() throws -> FileLock {
     let manager = FileManager.default
     try check()
-    do { try manager.createDirectory(atPath: path, withIntermediateDirectories: true) } catch {
-      throw CommandError("cannot create \(path): \(error.localizedDescription)", advice: "Choose another --data.")
-    }
+    try NodeDirectory(path: path).create()
     let lock = try FileLock(path + "/" + Store.lockFileName, secondsMax: 2)
     try check()
     if mkdir(work, 0o700) != 0 {

@@ -5,6 +5,8 @@ import Storage
 public enum SecretFile {
   /// The file of a data directory that holds the shared account keys.
   package static let accountsName = "accounts"
+  /// The limit on that file. It has room for ten million removed keys.
+  private static let accountsBytesMax: UInt64 = 1 << 30
 
   /// Writes a file that nobody else can read at any moment; makes its directory if there is none.
   ///
@@ -68,25 +70,30 @@ public enum SecretFile {
     return true
   }
 
-  /// Reads a file between two calls of `append`.
+  /// Reads a file between two calls of `append`. A device such as `/dev/zero` counts as empty.
   package static func read(_ path: String) throws -> Data {
     let file = try FileHandle(forReadingFrom: URL(fileURLWithPath: path))
     flock(file.fileDescriptor, LOCK_SH)
     defer { flock(file.fileDescriptor, LOCK_UN) }
-    return try file.readToEnd() ?? Data()
+    let size = try file.seekToEnd()
+    guard size <= accountsBytesMax else {
+      throw StartError("\(path) has more than \(accountsBytesMax >> 20) MiB, the limit for a file of this kind")
+    }
+    try file.seek(toOffset: 0)
+    return try file.read(upToCount: Int(size)) ?? Data()
   }
 
-  /// Makes a directory and those above it.
+  /// Makes a directory and those above it, for their owner alone.
   /// - Returns: false if it cannot be; `errno` says why.
   public static func makeDirectory(_ path: String) -> Bool {
-    if mkdir(path, 0o777) == 0 { return true }
+    if mkdir(path, 0o700) == 0 { return true }
     var status = stat()
     if errno == EEXIST, stat(path, &status) == 0 {
       errno = ENOTDIR
       return status.st_mode & S_IFMT == S_IFDIR
     }
     guard errno == ENOENT, let end = path.dropLast().lastIndex(of: "/"), end != path.startIndex else { return false }
-    return makeDirectory(String(path[..<end])) && (mkdir(path, 0o777) == 0 || errno == EEXIST)
+    return makeDirectory(String(path[..<end])) && (mkdir(path, 0o700) == 0 || errno == EEXIST)
   }
 
   package static func write(_ bytes: [UInt8], to descriptor: Int32) -> Bool {

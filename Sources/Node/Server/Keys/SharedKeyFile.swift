@@ -120,7 +120,8 @@ final class SharedKeyFile {
 extension Backup {
   /// A secure member has the file even if its cluster has never had a key.
   package static func hasAccountKeys(in directory: String) -> Bool {
-    let data = FileManager.default.contents(atPath: directory + "/" + SharedKeyFile.name)
-    return data.map { SharedKeyFile.decode(Array($0)) != [] } ?? false
+    let path = directory + "/" + SharedKeyFile.name
+    guard let data = try? SecretFile.read(path) else { return FileManager.default.fileExists(atPath: path) }
+    return SharedKeyFile.decode(Array(data)) != []
   }
 }

@@ -37,7 +37,7 @@ package final class JournalFiles: @unchecked Sendable {
   /// - Parameter reserves: fills the segments with zeros, if there is room. Blocks that are allocated but unwritten
   ///   sync as slowly as new ones.
   func prepare(reserves: Bool) throws(StoreError) {
-    if mkdir(path, 0o777) == 0 {
+    if mkdir(path, 0o700) == 0 {
       try Store.syncDirectory(path + "/..")
     } else if errno != EEXIST {
       throw .system(path)

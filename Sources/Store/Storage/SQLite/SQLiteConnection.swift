@@ -25,6 +25,8 @@ final class SQLiteConnection {
     (self.path, usesURIs) = (path, options != nil)
     let all = flags | SQLITE_OPEN_NOMUTEX | (usesURIs ? SQLITE_OPEN_URI : 0)
     let name = options.map { Self.uri(path, $0) } ?? path
+    // SQLite would create a file that all users can read. Its write-ahead log gets the mode of this one.
+    if flags & SQLITE_OPEN_CREATE != 0 { _ = RawFile.open(path, O_WRONLY | O_CREAT | O_EXCL) }
     guard sqlite3_open_v2(name, &handle, all, nil) == SQLITE_OK else { throw failure() }
     wait(milliseconds: Self.busyMilliseconds)
   }

@@ -16,7 +16,8 @@ final class ScratchDirectory: Sendable {
   /// Removes this user's leftovers in `parent`, and creates a directory there.
   /// - Returns: nil if `parent` cannot be written, or has no locks.
   static func create(in parent: String) -> ScratchDirectory? {
-    try? FileManager.default.createDirectory(atPath: parent, withIntermediateDirectories: true)
+    try? FileManager.default.createDirectory(
+      atPath: parent, withIntermediateDirectories: true, attributes: [.posixPermissions: 0o700])
     for name in names(in: parent) where name.hasPrefix(prefix) {
       ScratchDirectory(locking: "\(parent)/\(name)")?.remove()
     }
