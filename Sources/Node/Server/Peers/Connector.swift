@@ -137,9 +137,19 @@ final class Connector: NodePart, ConnectionOwner, @unchecked Sendable {
     } else if connection.refusal?.code == .yourself {
       // All nodes may be given the same list of peers, which then includes each of them.
       dials.meet(configuration.key.publicKey, at: connection.remote)
+    } else if connection.ownRefusal == Denial.plainNode.refusal {
+      metOpenNode(at: dialed)
     } else if !renewal.isRenewing || connection.refusal.map(Denial.isCuredByInvitation) != true {
       dials.warn("no handshake", reason, about: dialed)
     }
+  }
+
+  /// Stops a new secure node that finds only open peers.
+  private func metOpenNode(at address: String) {
+    dials.warn("no handshake", "that node runs with --insecure, and this one is secure", about: address)
+    guard health.isNew, replica.member == nil, configuration.invitation == nil, links.noteRefusal() else { return }
+    let file = SecureFile(in: configuration.dataDirectory).path
+    life.stopForGood("the cluster at \(address) is not secure: to join it anyway, delete \(file), and give --insecure")
   }
 
   /// Stops this node if all peers refuse it for good: another process has its key, or it has no right to join.
@@ -147,11 +157,11 @@ final class Connector: NodePart, ConnectionOwner, @unchecked Sendable {
     if configuration.clusterSecret != nil, Denial.isCuredByInvitation(refusal) { return }
     // A refused member keeps trying, because the peer may not have heard of it yet.
     let isUninvited = refusal.code == .notAMember && wasDialled && health.isNew && replica.member == nil
-    let isExpelled = refusal == Denial.expelled.refusal && wasDialled
+    let isGone = [Denial.expelled.refusal, Denial.departed.refusal].contains(refusal) && wasDialled
     let lacksSecure = refusal == Denial.plainNode.refusal && !configuration.isSecure
-    guard refusal.code == .duplicate || isUninvited || isExpelled || lacksSecure else { return }
-    // A joiner without `--secure` stops at once: members of earlier versions cannot detect that it runs without it, and
-    // would send it the log.
+    guard refusal.code == .duplicate || isUninvited || isGone || lacksSecure else { return }
+    // An open joiner stops at once: members of earlier versions cannot detect that it is open, and would send it the
+    // log.
     guard links.noteRefusal() || lacksSecure && isUninvited, !replica.isOnlyMember else { return }
     life.stopForGood("no peer admits this node: \(refusal.text)")
   }
@@ -161,8 +171,20 @@ final class Connector: NodePart, ConnectionOwner, @unchecked Sendable {
   func connectionEstablished(_ connection: Connection, _ established: Handshake.Established) {
     switch established.peer {
     case .client(let account, let name): sessions.open(connection, account: AccountID(account), name: name)
-    case .member(let key, let boot, _): if phase != .stopped { linkHandler.add(connection, to: key, boot: boot) }
+    case .member(let key, let boot, _):
+      if phase != .stopped, !stopsAsUndialable(connection) { linkHandler.add(connection, to: key, boot: boot) }
     }
+  }
+
+  /// Stops this node before it joins machines that cannot dial it. It would count towards their quorum, and yet no
+  /// later joiner could reach it.
+  private func stopsAsUndialable(_ connection: Connection) -> Bool {
+    let isJoining = configuration.wantsMembership && (replica.member == nil || replica.viewValue.number == 0)
+    guard isJoining, let peer = connection.dialedAddress, let fault = addresses.fault(seenOver: connection) else {
+      return false
+    }
+    life.stopForGood("\(peer) is on another machine and cannot dial this node, because \(fault)")
+    return true
   }
 
   func connection(_ connection: Connection, received frame: Frame) {

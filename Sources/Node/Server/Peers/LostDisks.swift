@@ -9,7 +9,7 @@ import Wire
 /// are down, but never if their disks are lost.
 ///
 /// A node that cannot join announces that on its links. It counts as a lost disk if a member has the same key or the
-/// same name.
+/// same name. Only members judge by names: a joiner may merely be unable to reach its namesake.
 final class LostDisks: NodePart {
   /// `name prefixed`. The sender is no member, wants to be one, and hears no majority.
   static let frameType: UInt8 = 0x3d
@@ -93,9 +93,10 @@ final class LostDisks: NodePart {
   /// - Returns: whether the loss of the majority is news.
   private func review(_ view: ViewValue, linked: [PublicKey], setBack: [PublicKey], at now: NIODeadline) -> Bool {
     claims = claims.filter { now - $0.value.at < .seconds(Self.claimSeconds) }
+    let isMember = replica.member != nil
     let lost = view.members.map { view.origins[$0.origin.int] }.filter { member in
       claims[member.publicKey] != nil || setBack.contains(member.publicKey)
-        || !linked.contains(member.publicKey) && claims.values.contains { $0.name == member.name }
+        || isMember && !linked.contains(member.publicKey) && claims.values.contains { $0.name == member.name }
     }
     lostSince = view.members.count - lost.count < view.view.majority ? lostSince ?? now : nil
     let wasKnown = !names.isEmpty

@@ -40,7 +40,7 @@ struct NodeAddresses {
 
   var exposure: String? {
     guard !configuration.isSecure, listeners.isWildcard || !listeners.hosts.allSatisfy(\.isLoopback) else { return nil }
-    return "other hosts reach this node, and it runs without --secure: anybody there may join the cluster, read all "
+    return "other hosts reach this node, and it runs with --insecure: anybody there may join the cluster, read all "
       + "orders and trade in any account's name"
   }
 
@@ -60,6 +60,16 @@ struct NodeAddresses {
     if let advertised { return isReachable(advertised, over: connection) ? advertised : nil }
     guard let seen = listeners.address(seenAs: connection.local) ?? listeners.only else { return nil }
     return isReachable(seen, over: connection) ? seen : nil
+  }
+
+  /// Why no other machine can dial this node, and what to do; nil if one can, or if the other side is on this host.
+  func fault(seenOver connection: Connection) -> String? {
+    guard !connection.isOnSameHost, advertised(over: connection) == nil,
+      initial.map({ HostReach(host: $0.host) }) != .network
+    else { return nil }
+    if let advertised { return "it advertises \(advertised): correct --advertise, or give only --listen" }
+    let wildcard = connection.local?.isVersion4 == false ? "[::]" : "0.0.0.0"
+    return "it listens on \(listening): start it with --listen \(wildcard):PORT"
   }
 
   private func isReachable(_ address: Address, over connection: Connection) -> Bool {
