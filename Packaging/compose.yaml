@@ -25,7 +25,7 @@ x-folders:
   - &tls {type: bind, source: ./tls, target: /run/tls, read_only: true, bind: {create_host_path: false}}
 
 x-container: &container
-  image: ${RIALTO_IMAGE:-localhost/rialto:0.6.0}
+  image: ${RIALTO_IMAGE:-localhost/rialto:0.7.0}
   restart: unless-stopped
   read_only: true
   tmpfs: [/tmp]
@@ -65,7 +65,7 @@ services:
   gateway: &gateway
     <<: *container
     profiles: [https]
-    command: [gateway, --secure, --http, "0.0.0.0:8443"]
+    command: [gateway, --http, "0.0.0.0:8443"]
     environment:
       RIALTO_TO: n1:7001,n2:7001,n3:7001
       RIALTO_CLUSTER_SECRET: /run/secrets/cluster-secret
@@ -76,7 +76,7 @@ services:
   fix:
     <<: *gateway
     profiles: [fix]
-    command: [gateway, --secure, --fix, "0.0.0.0:9878"]
+    command: [gateway, --fix, "0.0.0.0:9878"]
     ports: ["127.0.0.1:9878:9878"]
 
 volumes:

@@ -50,6 +50,8 @@ package struct Experiment: Sendable {
       if hasGateways { try cluster.directory.set(http: true) }
       // This process and its children then connect with the key of the first node.
       if isSecure { setenv(ClientKey.variable, cluster.directory.node("n1").keyPath, 1) }
+      // The program may be of a release that lacks the flag.
+      if program != nil, !isSecure { setenv("RIALTO_INSECURE", "true", 1) }
       try await cluster.startAll(nodes) { further($0) + (isSecure ? ["--secure"] : []) }
       let running = BenchCluster(cluster)
       let value = try await work(running)

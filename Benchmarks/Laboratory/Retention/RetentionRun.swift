@@ -126,7 +126,7 @@ struct RetentionRun: Sendable {
   private func restore() async throws -> Copy {
     let (start, data) = (Timing.microseconds(), directory + "/restored")
     _ = try await command("restore", directory + "/backup", "--data", data)
-    let arguments = ["node", "--data", data, "--listen", "127.0.0.1:0", "--json", "--stop-with-stdin"]
+    let arguments = ["node", "--data", data, "--listen", "127.0.0.1:0", "--insecure", "--json", "--stop-with-stdin"]
     let node = try BenchChild("the restored node", executable: Program.rialto.path(), arguments)
     defer { withExtendedLifetime(node) {} }
     let line = try await node.waiting { try $0.nextLine() }

@@ -68,8 +68,8 @@ extension APIError {
 
   static let noSharedKeys = APIError(
     400, unknownPath.code,
-    "Keys can be managed only at a gateway that follows the members of a secure cluster. Start the nodes with "
-      + "--cluster-secret or --secure, or keep the keys in a file: rialto account add --keys FILE.")
+    "Keys can be managed only at a gateway that follows the members of a secure cluster. Make the cluster "
+      + "secure, or keep the keys in a file: rialto account add --keys FILE.")
 
   /// - Parameter before: the newest checkpoint before the one that was asked for.
   static func noCheckpoint(before: UInt64?) -> APIError {

@@ -73,6 +73,8 @@ extension APIError {
   static let signature = APIError(400, -1022, "Signature for this request is not valid.")
   static let noKey = APIError(401, -2014, "API-key format invalid.")
   static let permission = APIError(401, -2015, "Invalid API-key, IP, or permissions for action.")
+  static let demoKey = APIError(
+    401, -2015, permission.message + " Demo keys do not work here; an admin makes a key with `rialto account add`.")
   static let unknownPath = APIError(404, -1020, "This operation is not supported.")
   static let otherMethod = APIError(405, -1020, "This operation is not supported.")
   static let listenKey = APIError(400, -1125, "This listenKey does not exist.")

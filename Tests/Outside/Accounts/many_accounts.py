@@ -221,7 +221,7 @@ def main():
     with Cluster(RIALTO) as cluster:
         nodes = cluster.up()["nodes"]
         to = ",".join(node["address"] for node in nodes)
-        address = cluster.start("gateway", "gateway", "--http", "127.0.0.1:0", "--to", to)["http"]
+        address = cluster.start("gateway", "gateway", "--insecure", "--http", "127.0.0.1:0", "--to", to)["http"]
         cluster.rialto("instrument", "define", "BTC-USD", "--funded", "--to", to)
         asyncio.run(run(cluster, nodes, cluster.processes["gateway"].pid, address))
         assert cluster.stop("gateway") == 0

@@ -72,7 +72,7 @@ async def public_keys(_):
     """binance-sdk-spot: orders with Ed25519 and RSA keys, over HTTP, by socket and after session.logon"""
     keys = [await add_key(algorithm) for algorithm in ("ed25519", "rsa")]
     node = json.loads(await rialto("cluster", "status", "--json"))["nodes"][0]["address"]
-    command = ["rialto", "gateway", "--http=127.0.0.1:0", f"--to={node}", "--keys=public-keys", "--json"]
+    command = ["rialto", "gateway", "--insecure", "--http=127.0.0.1:0", f"--to={node}", "--keys=public-keys", "--json"]
     process = await asyncio.create_subprocess_exec(*command, stdout=subprocess.PIPE)
     try:
         gateway = json.loads(await process.stdout.readline())["http"]

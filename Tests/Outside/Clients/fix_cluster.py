@@ -90,7 +90,8 @@ class FIXCluster(Cluster):
         return Node(said["http"], said["fix"], said.get("address"), self.tls)
 
     def gateway(self, name, *options):
-        gateway = self.serve(name, "gateway", "--to", self.nodes[-1].address, *options)
+        mode = () if self.tls else ("--insecure",)
+        gateway = self.serve(name, "gateway", *mode, "--to", self.nodes[-1].address, *options)
         gateway.wait_until_it_serves("/rialto/v1/ready")
         return gateway
 

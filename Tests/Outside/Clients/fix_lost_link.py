@@ -49,7 +49,7 @@ def trader(cluster, scopes="read,orders"):
     demo = market.customer()
     terms = (f"--account={demo.account}", f"--scopes={scopes}", f"--keys={name}")
     added = json.loads(cluster.rialto("account", "add", name, *terms, "--json"))
-    gateway = cluster.serve(name, "gateway", "--to", link.address, f"--keys={name}")
+    gateway = cluster.serve(name, "gateway", "--insecure", "--to", link.address, f"--keys={name}")
     gateway.wait_until_it_serves("depth", symbol=market.symbol)
     client = Socket(gateway, market.symbol).log_on(Key(demo.account, added["key"], added["secret"]))
     client.place("11=a 38=1 44=1")

@@ -42,7 +42,7 @@ class Measurement:
         """Starts three founders, each with a gateway. `cluster up` takes neither node options nor Valgrind."""
         self.cluster.write_genesis()
         for name in FOUNDERS:
-            self.cluster.start_founder(name, "--http=127.0.0.1:0", *self.counter.node_options)
+            self.cluster.start_founder(name, "--insecure", "--http=127.0.0.1:0", *self.counter.node_options)
         self.cluster.wait_for_members()
         self.pids = [self.cluster.processes[name].pid for name in FOUNDERS]
 

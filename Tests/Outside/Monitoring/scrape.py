@@ -120,7 +120,7 @@ def check_backup(prometheus: Prometheus, nodes: list[dict[str, str]]) -> None:
 
 def check_names(prometheus, nodes):
     """A name comes out of the metrics as it went in."""
-    joining = ["node", "--data", "odd", "--genesis", "rialto-cluster/genesis.json", "--peer", nodes[0]["address"]]
+    joining = ["node", "--insecure", "--data", "odd", "--genesis", "rialto-cluster/genesis.json", "--peer", nodes[0]["address"]]
     with running(RIALTO, *joining, "--name", ODD_NAME, "--json", stdout=subprocess.PIPE) as node:
         eventually(
             "a name with quotes is a label's value",

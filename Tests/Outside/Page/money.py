@@ -143,7 +143,7 @@ def rights(screen: Screen) -> None:
         json.loads(rialto(*f"account add key --account {account} --scopes {scopes} --keys keys --json".split()))
         for account, scopes in [("8", "read,trade"), (LARGE_ACCOUNT, "read,trade,admin")]
     ]
-    start = [RIALTO, "gateway", "--http", "127.0.0.1:0", "--to", node("n3")["address"], "--keys", "keys", "--json"]
+    start = [RIALTO, "gateway", "--insecure", "--http=127.0.0.1:0", "--to", node("n3")["address"], "--keys=keys", "--json"]
     with running(*start, stdout=subprocess.PIPE) as gateway:
         other = Screen(screen.page.context.browser, http=json.loads(gateway.stdout.readline())["http"])
         expect(other("#balance-note")).to_contain_text("does not accept this API key")

@@ -277,7 +277,7 @@ def add(screen):
 def hostile_name_and_widths(screen):
     """Markup in a node's name shows as text. No width from 380 px up needs horizontal scrolling."""
     place = ["--data", "stranger", "--genesis", "rialto-cluster/genesis.json", "--listen", "127.0.0.1:0"]
-    with running("node", *place, "--peer", node("n1")["address"], "--name", HOSTILE_NAME):
+    with running("node", "--insecure", *place, "--peer", node("n1")["address"], "--name", HOSTILE_NAME):
         expect(screen.member(HOSTILE_NAME)).to_be_visible()
         expect(screen("#events")).to_contain_text(f"{HOSTILE_NAME} joined")
         expect(screen("#mutex")).to_contain_text(HOSTILE_NAME)

@@ -26,7 +26,7 @@ class Founders(Cluster):
         self.write_genesis()
         make_certificate("first")
         self.add_key("admin", 0, "--scopes", "admin")
-        common = ("--secure", "--genesis", "genesis.json", "--keys", "keys")
+        common = ("--genesis", "genesis.json", "--keys", "keys")
         self.start("n1", "node", "--data", "n1", *common, "--http", "127.0.0.1:0", *TLS)
         for name in FOUNDERS[1:]:
             self.start(name, "node", "--data", name, *common, "--peer", self.address("n1"))

@@ -80,7 +80,7 @@ def commands_with_and_without_keys(cluster):
     cluster.add_key("reader", 7, "--scopes", "read")
     place = ("order", "place", "buy", "1", "BTC-USD", "--price", "2", "--to", cluster.address("n2"))
     assert "RIALTO_KEY_FILE" in cluster.rialto(*place, code=2)
-    assert "scope trade" in cluster.rialto(*place, key="reader.key", code=1)
+    assert "scope orders" in cluster.rialto(*place, key="reader.key", code=1)
     assert "account 7" in cluster.rialto(*place, "--account", "8", key="trader.key", code=1)
     placed = json.loads(cluster.rialto(*place, "--json", key="trader.key"))["id"]
     shown = cluster.rialto("order", "show", placed, "--to", cluster.address("n2"), "--json", key="reader.key")
@@ -101,7 +101,7 @@ def commands_with_and_without_keys(cluster):
 
 def signed_requests(cluster):
     key, reader = cluster.add_http_key("bot", 20), cluster.add_http_key("viewer", 20, "--scopes", "read")
-    cluster.start("front", "gateway", "--secure", "--keys=keys", "--http=127.0.0.1:0", *TLS, "--to", cluster.address("n2"), key="admin.key")
+    cluster.start("front", "gateway", "--keys=keys", "--http=127.0.0.1:0", *TLS, "--to", cluster.address("n2"), key="admin.key")
     for bad, code in (((key[0], "guess"), -1022), (reader, -2015), (("demo-20", "demo-20"), -2015)):
         assert cluster.ask("POST", "order", bad, cluster.sign(bad, **ORDER))[1]["code"] == code, bad
     assert cluster.refusals("rialto_http_refusals_total", "signature") == 1

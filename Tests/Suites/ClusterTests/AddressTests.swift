@@ -116,7 +116,7 @@ import Wire
     (["--advertise", "0.0.0.0:7001"], "is a wildcard address"),
     (["--advertise", "[::]:7001"], "is a wildcard address"),
     (["--listen", "::1:7001"], "in brackets"), (["--peer", "127.0.0.1:0"], "has no port"),
-    (["--peer", "n1:x"], "not of the form host:port"),
+    (["--peer", "n1:x"], "not of the form host:port"), (["--advertise", "n1.example:7001"], "Give --listen too"),
   ])
   func addressesThatCannotBeMeantAreRefused(_ arguments: [String], _ reason: String) async throws {
     try await withCluster(1) { cluster in

@@ -18,7 +18,7 @@ import Testing
       let old = try cluster.launch("n1")
       let address = try await old.address().description
       let gateway = try RialtoProcess([
-        "gateway", "--http", "127.0.0.1:0", "--metrics", "127.0.0.1:0", "--to", address, "--json",
+        "gateway", "--insecure", "--http", "127.0.0.1:0", "--metrics", "127.0.0.1:0", "--to", address, "--json",
       ])
       try await eventually("it is ready") { try await get("/rialto/v1/ready", at: gateway).hasPrefix("200") }
       let (file, data) = (cluster.path + "/backup", cluster.path + "/new")
@@ -28,7 +28,7 @@ import Testing
       _ = try await old.outcome()
       #expect(try await get("/rialto/v1/live", at: gateway).hasPrefix("200"))
 
-      let new = try RialtoProcess(["node", "--data", data, "--listen", address])
+      let new = try RialtoProcess(node: ["--data", data, "--listen", address])
       try await eventually("the log says it") { gateway.errors.contains("restart this gateway") }
       for (path, port) in [("live", "http"), ("live", "metrics"), ("ready", "http")] {
         let answer = try await get("/rialto/v1/" + path, at: gateway, port: port)

@@ -31,6 +31,45 @@ struct HostsTests {
     }
   }
 
+  @Test func aNodeThatOthersCannotDialDoesNotJoin() async throws {
+    try await TwoHosts.with { hosts in
+      try await withCluster(1) { cluster in
+        let (here, there) = (hosts.entering(hosts.names[0]), hosts.entering(hosts.names[1]))
+        let first = try cluster.launch("n1", more: ["--listen", "0.0.0.0:7001"], after: here)
+        _ = try await first.address()
+        let words = ["--data", cluster.path + "/joiner", "--peer", hosts.addresses[0]]
+        for (more, advice) in [
+          ([], "--listen"), (["--listen", "0.0.0.0:0", "--advertise", "127.0.0.1:0"], "--advertise"),
+        ] {
+          let refused = try await RialtoProcess(node: words + more, after: there).outcome()
+          #expect(refused.code == 2 && refused.errors.contains(advice), "\(refused)")
+        }
+        func members() async throws -> String {
+          try await shell(here, ["status", "--cluster", "--to", "127.0.0.1"]).output
+        }
+        #expect(!(try await members().contains("joiner")))
+        let joiner = try RialtoProcess(node: words + ["--listen", "0.0.0.0:0"], after: there)
+        try await eventually("it joins") { try await members().contains("joiner") }
+        #expect(first.isRunning && joiner.isRunning)
+      }
+    }
+  }
+
+  @Test func aSecureFounderListensWhereItsPeersCanDialIt() async throws {
+    try await TwoHosts.with { hosts in
+      try await withCluster(2) { cluster in
+        let (here, there) = (hosts.entering(hosts.names[0]), hosts.entering(hosts.names[1]))
+        let first = try cluster.launch("n1", more: ["--secure", "--listen", "0.0.0.0:7001"], after: here)
+        let second = try cluster.launch("n2", more: ["--secure", "--peer", hosts.addresses[0]], after: there)
+        let owner = "export RIALTO_DATA='\(cluster.directory("n1"))'; " + here
+        try await eventually("n1's host reaches both") {
+          try await shell(owner, ["status", "--cluster"]).output.contains("\(hosts.addresses[1]):")
+        }
+        #expect(first.isRunning && second.isRunning && !second.errors.contains("cannot dial"))
+      }
+    }
+  }
+
   /// n1 and n2 share a host and know each other by loopback, which would lead n3 to itself.
   @Test func everybodyIsToldWhatLeadsThere() async throws {
     try await TwoHosts.with { hosts in

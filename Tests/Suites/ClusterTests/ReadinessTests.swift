@@ -17,7 +17,7 @@ import Testing
 
     init(_ nodes: [Address]) async throws {
       let to = nodes.map(\.description).joined(separator: ",")
-      let process = try RialtoProcess(["gateway", "--http", "127.0.0.1:0", "--to", to, "--json"])
+      let process = try RialtoProcess(["gateway", "--insecure", "--http", "127.0.0.1:0", "--to", to, "--json"])
       try await eventually("it listens") { process.output.hasSuffix("\n") }
       self.process = process
       place = try #require(try process.output.jsonLines().first?["http"] as? String)

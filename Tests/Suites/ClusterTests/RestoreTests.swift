@@ -107,7 +107,7 @@ import Testing
       try await run("status", to: returned.address).output.contains("was replaced by a restore")
     }
     #expect(returned.process.errors.contains("was replaced by a restore"))
-    let disguised = try await run("node --data @n2 --genesis @new/genesis.json --peer \(new.address)")
+    let disguised = try await run("node --insecure --data @n2 --genesis @new/genesis.json --peer \(new.address)")
     #expect(disguised.code == 2 && disguised.errors.contains("different clusters"), "\(disguised)")
     #expect(try await status(new.address)["members"] as? [String] == ["n1", "n2"])
     let compared = try await run("diff @new @n2")
@@ -173,7 +173,7 @@ import Testing
     let new = try await start("new")
     try await waitUntilReady(new.address)
     #expect(try await state(new.address) == before)
-    let stale = try await run("node --data @eye --observe --genesis @new/genesis.json --peer \(new.address)")
+    let stale = try await run("node --insecure --data @eye --observe --genesis @new/genesis.json --peer \(new.address)")
     #expect(stale.code == 2 && stale.errors.contains("different clusters"), "\(stale)")
     try Data().write(to: URL(fileURLWithPath: path("eye/secure")))
     let keyless = try await succeed("restore @eye --data @keyless --genesis @genesis.json")

@@ -45,7 +45,7 @@ import Testing
     try await BackgroundCluster.with(nodes: 3) { background in
       let addresses = try ["n1", "n2", "n3"].map { try background.address($0).description }
       let gateway = try RialtoProcess([
-        "gateway", "--http", "127.0.0.1:0", "--to", addresses.joined(separator: ","), "--json",
+        "gateway", "--insecure", "--http", "127.0.0.1:0", "--to", addresses.joined(separator: ","), "--json",
       ])
       try await eventually("it listens") { gateway.output.hasSuffix("\n") }
       struct Said: Decodable { var http: String }
@@ -62,7 +62,9 @@ import Testing
 
   @Test func aGatewayServesFIXAlone() async throws {
     let node = try ReservedPort()
-    let gateway = try RialtoProcess(["gateway", "--fix", "127.0.0.1:0", "--to", "\(node.address)", "--json"])
+    let gateway = try RialtoProcess([
+      "gateway", "--insecure", "--fix", "127.0.0.1:0", "--to", "\(node.address)", "--json",
+    ])
     try await eventually("it listens") { gateway.output.hasSuffix("\n") }
     let said = try gateway.output.jsonLines()[0]
     let place = try #require(said["fix"] as? String)
@@ -83,7 +85,9 @@ import Testing
     (["gateway", "--fix", "9878", "--to", "127.0.0.1:1"], "--fix 9878 is not of the form host:port"),
     (["node", "--data", "none", "--keep", "90s"], "--keep must be at least twice --snapshot (60s)"),
     (["gateway", "--http", "8080", "--to", "127.0.0.1:1"], "--http 8080 is not of the form host:port"),
-    (["gateway", "--http", "127.0.0.1:0", "--to", "127.0.0.1:1", "--keys", "/none"], "cannot read /none"),
+    (
+      ["gateway", "--insecure", "--http", "127.0.0.1:0", "--to", "127.0.0.1:1", "--keys", "/none"], "cannot read /none"
+    ),
     (["gateway", "--http", "127.0.0.1:0", "--to", "127.0.0.1:1", "--http-origin", "example.org"], "https://host"),
     (["gateway", "--http", "127.0.0.1:0", "--to", "127.0.0.1:1", "--requests-per-minute", "0"], "at least 1"),
   ])

@@ -2,7 +2,7 @@ import Foundation
 import TestSupport
 import Testing
 
-/// `rialto node` without a secret: joining by address, and starting without warnings.
+/// `rialto node` in terminals: joining by address, and starting without warnings.
 @Suite(.takesTurns, .endsIfItHangs) struct NodesByHandTests {
   private let terminals: Terminals
 
@@ -13,7 +13,9 @@ import Testing
     try terminals.start("env RIALTO_DROP_AFTER=1m rialto node " + options)
   }
 
-  private func found(_ name: String, _ options: String = "") async throws -> (node: RialtoProcess, address: String) {
+  private func found(
+    _ name: String, _ options: String = "--insecure"
+  ) async throws -> (node: RialtoProcess, address: String) {
     try await terminals.run("rialto genesis --member \(name)=$(rialto key \(name)) --out \(name)/genesis.json")
     let node = try node("--data \(name) \(options)")
     return (node, try await node.listening())
@@ -26,7 +28,7 @@ import Testing
     var (nodes, address) = ([RialtoProcess](), "127.0.0.1:0")
     for line in lines {
       guard line.hasPrefix("rialto node ") else {
-        try await terminals.run(line)
+        try await terminals.run("sh -c '\(line)'")
         continue
       }
       nodes.append(try node(String(line.replacing("127.0.0.1:27001", with: address).dropFirst("rialto node ".count))))
@@ -35,10 +37,10 @@ import Testing
     try #require(nodes.count == 3)
     try await nodes[2].trades()
     try await eventually("all three write") {
-      try await terminals.start("rialto status --cluster --to \(address)").outcome().printed
+      try await terminals.start("env RIALTO_DATA=n1 rialto status --cluster").outcome().printed
         .contains("members: n1, n2, n3; all write")
     }
-    try await terminals.run("rialto leave --to \(try await nodes[2].listening())")
+    try await terminals.run("env RIALTO_DATA=n3 rialto leave")
     #expect(try await nodes[2].exitCode() == 0)
     for node in nodes {
       #expect(!node.printed.contains("warning") && !node.printed.contains("error"), "\(node.printed)")
@@ -65,8 +67,8 @@ import Testing
 
   @Test func anObserversAddressIsEnoughAndTheListIsKept() async throws {
     let (first, address) = try await found("n1")
-    let observer = try node("--data watcher --observe --peer \(address)")
-    let joiner = try node("--data n2 --flow random --every 100ms --peer \(try await observer.listening())")
+    let observer = try node("--insecure --data watcher --observe --peer \(address)")
+    let joiner = try node("--insecure --data n2 --flow random --every 100ms --peer \(try await observer.listening())")
     try await joiner.trades()
     try await terminals.run("cmp n1/genesis.json n2/genesis.json")
     #expect(first.isRunning && observer.isRunning)
@@ -75,28 +77,30 @@ import Testing
   @Test func anEmptyNodeWaitsForItsPeerAndNeverFounds() async throws {
     let (first, address) = try await found("n1")
     try await first.interrupt()
-    let waiting = try node("--data n2 --peer \(address)")
+    let waiting = try node("--insecure --data n2 --peer \(address)")
     try await waiting.prints("waiting for a cluster: cannot connect to \(address)")
     #expect(!(try await waiting.interrupt().contains("warning")))
     #expect(!terminals.has("n2/genesis.json") && !terminals.has("n2/node.sqlite"))
   }
 
   @Test func aSecureClusterAdmitsNobodyByAddress() async throws {
-    let (secure, address) = try await found("n1", "--secure")
+    let (secure, address) = try await found("n1", "")
     // Not even with a member's key in the environment.
-    let refused = try await terminals.run("env RIALTO_KEY_FILE=n1/key rialto node --data n2 --peer \(address)", code: 2)
+    let refused = try await terminals.run(
+      "env RIALTO_KEY_FILE=n1/key rialto node --insecure --data n2 --peer \(address)", code: 2)
     #expect(refused.errors.contains("its address is not enough to join") && !terminals.has("n2/genesis.json"))
     #expect(secure.isRunning)
   }
 
   @Test func noListIsFetchedForASecureNodeAUsedDirectoryOrTwoClusters() async throws {
     let (one, other) = (try await found("a"), try await found("b"))
-    try await terminals.run("rialto node --data n --secure --peer \(one.address)", code: 2)
-    let both = try await terminals.run("rialto node --data m --peer \(one.address) --peer \(other.address)", code: 2)
+    try await terminals.run("rialto node --data n --peer \(one.address)", code: 2)
+    let both = try await terminals.run(
+      "rialto node --insecure --data m --peer \(one.address) --peer \(other.address)", code: 2)
     #expect(both.errors.contains("belong to different clusters"), "\(both)")
     try await other.node.interrupt()
     try await terminals.run("rm b/genesis.json")
-    let used = try await terminals.run("rialto node --data b --peer \(one.address)", code: 2)
+    let used = try await terminals.run("rialto node --insecure --data b --peer \(one.address)", code: 2)
     #expect(used.errors.contains("belongs to a cluster already"), "\(used)")
     #expect(!["n", "m", "b"].contains { terminals.has($0 + "/genesis.json") } && one.node.isRunning)
   }

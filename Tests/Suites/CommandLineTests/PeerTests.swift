@@ -163,7 +163,7 @@ import Testing
   @Test func theLastPeerStaysBesideANodeThatWasStartedByHand() async throws {
     let terminals = try Terminals()
     let peer = try terminals.start("rialto peer")
-    let node = try terminals.start("rialto node --data other --peer \(try await peer.listening())")
+    let node = try terminals.start("rialto node --insecure --data other --peer \(try await peer.listening())")
     try await peer.prints("other joined")
     #expect(try await peer.interrupt().contains("n1 cannot leave") && node.isRunning)
   }

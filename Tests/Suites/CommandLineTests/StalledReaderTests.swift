@@ -29,7 +29,7 @@ import Testing
     let script = """
       mkfifo "$1/pipe"; exec 3<>"$1/pipe"
       dd if=/dev/zero of="$1/pipe" bs=1 oflag=nonblock 2>/dev/null
-      exec "$0" gateway --http 127.0.0.1:0 --to "$2" --json --log-level debug 2>&3
+      exec "$0" gateway --insecure --http 127.0.0.1:0 --to "$2" --json --log-level debug 2>&3
       """
     let gateway = try RialtoProcess([folder.path, port.address.description], shell: script)
     try await eventually("it listens") { gateway.output.hasSuffix("\n") }

@@ -30,11 +30,13 @@ public final class RialtoProcess: @unchecked Sendable {
     for output in outputs { try output.close() }
   }
 
-  /// Starts a node, which ends with the tests, however they end.
+  /// Starts a node, which ends with the tests, however they end. It is open, unless the arguments ask for a secure one.
   /// - Parameter shell: commands to run before it, such as `ulimit -n 64`.
   public convenience init(node arguments: [String], after shell: String? = nil) throws {
+    let mode = arguments.contains("--secure") || arguments.contains("--cluster-secret") ? [] : ["--insecure"]
     try self.init(
-      ["node"] + arguments + ["--stop-with-stdin"], shell: shell.map { $0 + "; exec \"$0\" \"$@\"" }, input: Pipe())
+      ["node"] + arguments + mode + ["--stop-with-stdin"], shell: shell.map { $0 + "; exec \"$0\" \"$@\"" },
+      input: Pipe())
   }
 
   deinit { signal(SIGKILL) }

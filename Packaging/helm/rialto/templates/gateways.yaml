@@ -46,7 +46,6 @@ spec:
           {{- include "rialto.container" (list . $values) | nindent 10 }}
           args:
             - gateway
-            - --secure
             - --shuffle
             - --http=0.0.0.0:8443
             {{- if $fixPort }}

@@ -87,6 +87,10 @@ extension ClusterDirectory {
       "--data", files.path, "--genesis", genesisPath, "--listen", Self.anyPort, "--fanout",
       "\(settings.fanout)", "--log-level", settings.logLevel, "--name", name, "--demo",
     ]
+    // A local cluster is open unless somebody has secured it. Another program gets its mode from its caller.
+    if program == nil, !further.contains("--secure"), !SecureFile(in: files.path).isRemembered {
+      arguments.append("--insecure")
+    }
     for peer in peers where !further.contains("--peer") { arguments += ["--peer", peer] }
     for (option, value) in settings.nodeOptions ?? [:] { arguments += [option, value] }
     return arguments + further
@@ -170,7 +174,7 @@ package final class StartedNode: @unchecked Sendable {
 
   /// - Parameter attached: the child ends when this process does, however that ends.
   package init(_ program: String? = nil, arguments: [String], logPath: String, attached: Bool) throws {
-    let descriptor = open(logPath, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0o644)
+    let descriptor = open(logPath, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0o600)
     guard descriptor >= 0 else { throw Files.failure("\(logPath) cannot be written") }
     let log = FileHandle(fileDescriptor: descriptor, closeOnDealloc: true)
     // Children have a process group of their own, so Ctrl-C here does not reach them.

@@ -50,7 +50,7 @@ struct ClusterKeys {
         throw CommandError(
           client.features.contains(.sharedKeys)
             ? refusal.text : "\(name) runs an earlier version, which keeps no account keys",
-          advice: "Ask a member that runs with --secure or --cluster-secret, or keep the keys in a file: --keys FILE.")
+          advice: "Ask a member of a secure cluster, or keep the keys in a file: --keys FILE.")
       }
       guard refusal.code == .notReady else { throw ClientError.requestRefused(refusal) }
       guard ContinuousClock.now < deadline else {

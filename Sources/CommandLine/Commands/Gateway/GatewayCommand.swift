@@ -15,19 +15,19 @@ struct GatewayCommand: AsyncParsableCommand {
       becoming final at that node. It only uses nodes of the same cluster as the first node that answers. To run a \
       gateway inside a node instead, use `rialto node` with --http or --fix.
 
-      If the nodes require a key, name a file with an admin key in RIALTO_KEY_FILE, or give --cluster-secret. The \
-      gateway then keeps its account keys in sync with those of a secure cluster, and needs no --keys. For that, the \
-      gateway must use TLS, unless it listens on loopback. After the cluster is restored from a backup, the gateway \
-      needs a restart, and /rialto/v1/live answers 503.
+      Give --cluster-secret, or name a file with an admin key in RIALTO_KEY_FILE. The gateway then accepts the \
+      cluster's account keys. It needs --tls-cert, unless it listens on loopback. In front of nodes that run with \
+      --insecure, give --insecure instead. After the cluster is restored from a backup, the gateway needs a restart, \
+      and /rialto/v1/live answers 503.
 
       SIGTERM, SIGINT (Ctrl-C) and SIGHUP stop the gateway once the requests in flight are answered. Under `nohup` it \
       ignores SIGHUP.
 
       Examples:
-        rialto gateway --http 127.0.0.1:8080 --to 127.0.0.1:7001
-        rialto gateway --http 0.0.0.0:8080 --keys keys --to n1:7001,n2:7001
-        rialto gateway --fix 0.0.0.0:9878 --keys keys --to n1:7001,n2:7001 \\
+        rialto gateway --http 127.0.0.1:8080 --to n1,n2 --cluster-secret secret
+        rialto gateway --fix 0.0.0.0:9878 --to n1,n2 --cluster-secret secret \\
           --tls-cert cert.pem --tls-key cert.key
+        rialto gateway --http 127.0.0.1:8080 --to 127.0.0.1:7001 --insecure
       """)
 
   @Option(help: ArgumentHelp("Serve HTTP and WebSocket here; port 0 means any free port.", valueName: "host:port"))
@@ -53,18 +53,20 @@ struct GatewayCommand: AsyncParsableCommand {
     Output.stopWaitingForReaders()
     let ports = try options.ports(http: http, fix: fix)
     let key = try ClientKey.given()
-    var access = access
-    if key?.isClusterSecret == true { access.secure = true }
+    guard !access.insecure || key?.isClusterSecret != true else {
+      throw CommandError("--insecure contradicts --cluster-secret", advice: AccessOptions.leaveOutInsecure)
+    }
+    guard key?.isAdmin ?? access.insecure else {
+      throw CommandError(
+        "this gateway needs the cluster secret, or a key with the scope admin, for its nodes",
+        advice: "Give --cluster-secret, or create a key with `rialto account add --scopes admin --out FILE` and name "
+          + "the file in RIALTO_KEY_FILE." + (key == nil ? " If the nodes are not secure, give --insecure." : ""))
+    }
     var configuration = try options.configuration(
       ports, access, nodes: shuffle ? to.addresses.shuffled() : to.addresses, logger: .standardError(logLevel))
     configuration.credential = key?.credential
     // Demo keys would trade for everybody at nodes that ask for keys.
     if key != nil { configuration.keys = configuration.keys ?? [] }
-    guard key?.isAdmin ?? !access.secure else {
-      throw CommandError(
-        "this gateway needs a key with the scope admin for its nodes",
-        advice: "Create one with `rialto account add --scopes admin --out FILE`, and name the file in RIALTO_KEY_FILE.")
-    }
     // A false node must not be able to give this gateway keys.
     configuration.awaitsKeys = key?.checksNodes == true && !configuration.isExposed
     if key?.checksNodes == false {

@@ -9,21 +9,35 @@ import Server
 
 /// Access control options, shared by nodes and gateways.
 struct AccessOptions: ParsableArguments {
+  static let leaveOutInsecure = "Leave out --insecure, and unset RIALTO_INSECURE."
+
   @Flag(
     help: """
-      Require TLS everywhere, keys from clients and invitations from new nodes. A node keeps this setting across \
-      restarts.
+      Require TLS everywhere, keys from clients and invitations from new nodes. This is the default; only a node that \
+      has run with --insecure needs the flag, once.
       """
   )
   var secure = false
+  @Flag(
+    help: """
+      Run open: anybody who reaches a node may join its cluster, and trade and move money for any account. HTTP and \
+      FIX accept the published demo keys, if they listen on loopback and --keys is not given.
+      """
+  )
+  var insecure = false
   @Option(
     help: ArgumentHelp(
       """
       A file of account keys from `rialto account add --keys`, accepted in addition to the keys of a secure cluster; \
-      reloaded when the file changes. (default if not secure: HTTP and FIX accept demo keys, if only this host can \
-      connect)
+      reloaded when the file changes.
       """, valueName: "file"))
   var keys: String?
+
+  func validate() throws {
+    guard !secure || !insecure else {
+      throw ValidationError("--insecure contradicts --secure. " + Self.leaveOutInsecure)
+    }
+  }
 
   func watchKeys(logger: Logger, _ take: @escaping @Sendable ([AccountKey]) async -> Void) -> Task<Void, Never>? {
     keys.map { path in FileWatch.start([path], logger: logger) { await take(try AccountKeyFile.load(path)) } }
@@ -112,10 +126,10 @@ struct GatewayOptions: ParsableArguments, Sendable {
     var configuration = GatewayConfiguration(listen: listen, nodes: nodes, logger: logger)
     (configuration.servesHTTP, configuration.fix) = (ports.http != nil, ports.fix)
     // Any client that can connect could trade with demo keys.
-    configuration.keys = try access.keys.map(AccountKeyFile.load) ?? (ports.isLocal && !access.secure ? nil : [])
+    configuration.keys = try access.keys.map(AccountKeyFile.load) ?? (ports.isLocal && access.insecure ? nil : [])
     configuration.tls = try tls()
     if let tlsKey { SecretFile.warnIfExposed(tlsKey) }
-    guard !access.secure || !configuration.isExposed else {
+    guard access.insecure || !configuration.isExposed else {
       throw CommandError(
         "--http \(listen) would serve other hosts without TLS, which a secure cluster forbids",
         advice: "Give --tls-cert and --tls-key, or listen on 127.0.0.1 behind a proxy.")

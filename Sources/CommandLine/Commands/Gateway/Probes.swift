@@ -47,6 +47,15 @@ actor Probes {
     own = server
   }
 
+  /// - Throws: if a gateway could not listen on these ports now.
+  static func expectFree(_ ports: GatewayPorts) async throws {
+    for case (let address?, let option) in [(ports.http, "--http"), (ports.fix, "--fix")] {
+      let server = ProbeServer(reason: "this process is starting")
+      _ = try await server.listen(on: address, option: option)
+      await server.close()
+    }
+  }
+
   /// Says why a node cannot start yet.
   func waiting(_ reason: String) async {
     if let (address, tls) = http.take() {

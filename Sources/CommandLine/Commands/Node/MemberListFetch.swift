@@ -71,7 +71,7 @@ struct MemberListFetch {
   private static func secureError(_ peer: Address) -> CommandError {
     CommandError(
       "\(peer) asks for a key, so its address is not enough to join",
-      advice: "For a secure cluster, give --cluster-secret, or --join with the line of `rialto invite`. Otherwise "
-        + "give its member list with --genesis.")
+      advice: "For a secure cluster, replace --insecure with --cluster-secret, or with --join and the line of "
+        + "`rialto invite`. Otherwise give its member list with --genesis.")
   }
 }

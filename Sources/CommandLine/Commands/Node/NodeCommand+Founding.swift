@@ -46,7 +46,7 @@ struct FoundingOptions: ParsableArguments {
 }
 
 extension NodeCommand {
-  /// Gives an empty directory its member list, if the node has no invitation. That may take long.
+  /// Gives an empty directory its member list, for a node that has no invitation. That may take long.
   /// - Parameter onWait: gets the reason for waiting.
   /// - Returns: nil if there was nothing to do.
   func findCluster(onWait: (String) async -> Void) async throws -> EarlyStop? {
@@ -55,7 +55,6 @@ extension NodeCommand {
       return nil
     }
     guard let secretPath = founding.clusterSecret else { return try await findOpenCluster(files, onWait: onWait) }
-    guard join.map(InvitationSetup.isAbsent) ?? true else { return nil }
     let (own, peers) = (givenName ?? NodeName.ofHost, try peers.map(Address.peer))
     try check(name: own, peers: peers)
     _ = try (ClusterSecret(file: secretPath), access.keys.map(AccountKeyFile.load))
@@ -91,9 +90,9 @@ extension NodeCommand {
     return stop
   }
 
-  /// Fetches the member list from a peer, unless this node is to be secure.
+  /// Fetches the member list from a peer, if this node runs open.
   private func findOpenCluster(_ files: NodeDirectory, onWait: (String) async -> Void) async throws -> EarlyStop? {
-    guard !peers.isEmpty, join == nil, !access.secure, !SecureFile(in: data).isRemembered else { return nil }
+    guard !peers.isEmpty, join == nil, access.insecure else { return nil }
     let fetch = MemberListFetch(peers: try peers.map(Address.peer))
     _ = try (listen.map { try Address.listening($0, option: "--listen") }, Logger.standardError(logLevel))
     let lock = try files.lock()
@@ -112,8 +111,9 @@ extension NodeCommand {
     let advice =
       if FileManager.default.fileExists(atPath: files.storePath) {
         "This directory belongs to a cluster already, so the node fetches no list from --peer."
-      } else if access.secure || SecureFile(in: data).isRemembered {
-        "A secure node joins with --cluster-secret or --join; --peer alone is not enough."
+      } else if !access.insecure {
+        "A secure node joins with --cluster-secret or --join; --peer alone is enough only with --insecure. To try "
+          + "Rialto, run `rialto peer`."
       } else {
         "To join a running cluster, give --peer ADDRESS instead. To try Rialto, run `rialto peer`."
       }

@@ -16,14 +16,16 @@ struct NodeCommand: AsyncParsableCommand, ReviewsOptions {
     commandName: "node",
     abstract: "Run one node: listen, join its cluster and accept orders.",
     discussion: """
+      A node is secure unless it is given --insecure: its port requires TLS and a key, also on loopback. Commands on \
+      its host use the node's own key if RIALTO_DATA names its directory.
+
       With --cluster-secret, the same command works on every machine and at every start. An empty node joins the \
       cluster that its peers run. If they run no cluster, the node bootstraps one as --expect says, or waits and logs \
       the reason. To generate a secret: (umask 077; head -c 32 /dev/urandom | base64 > secret)
 
-      Without a secret, the cluster is bootstrapped from a member list (`rialto genesis`). An empty node needs only \
-      --peer with the address of one running node: it fetches the list, and discovers the other members. A node that \
-      is not in the list joins as a new member, named by --name. A secure cluster admits new nodes only with the \
-      cluster secret, or with --join and an invitation from `rialto invite`.
+      Without a secret, the cluster is bootstrapped from a member list (`rialto genesis`), and each further node needs \
+      --join with an invitation from `rialto invite`. To join a cluster that is not secure, a node needs only \
+      --insecure and --peer with the address of one running node.
 
       On SIGTERM, SIGINT (Ctrl-C) or SIGHUP the node shuts down gracefully: its accepted orders become final, and the \
       other nodes continue without waiting for it. That takes at most one second; another Ctrl-C ends the process at \
@@ -38,11 +40,10 @@ struct NodeCommand: AsyncParsableCommand, ReviewsOptions {
         rialto node --data data --peer a --peer b --peer c --expect 3 \\
           --cluster-secret secret
         rialto node --data n1 --genesis genesis.json --listen 127.0.0.1:7001
-        rialto node --data n2 --peer 127.0.0.1:7001
-        rialto node --data n3 --peer 127.0.0.1:7001 --flow random --every 5s
-        rialto node --data n4 --join rialto1:…
+        rialto node --data n2 --join rialto1:… --flow random --every 5s
         rialto node --data n1 --genesis genesis.json --listen 127.0.0.1:7001 \\
           --http 127.0.0.1:8080 --fix 127.0.0.1:9878
+        rialto node --data n3 --insecure --peer 127.0.0.1:7001
       """)
 
   @Option(help: "Data directory: holds the node's database, key and log.") var data: String
@@ -58,16 +59,17 @@ struct NodeCommand: AsyncParsableCommand, ReviewsOptions {
   var observe = false
   @Option(
     help: """
-      Address to listen on. A host name means all its addresses, and port 0 any free port. (default: 127.0.0.1, or \
-      0.0.0.0 if invited from another host, with the port of the last start, else any free port. With a cluster \
-      secret: 0.0.0.0:7001)
+      Address to listen on. A host name means all its addresses, and port 0 any free port. (default: with a cluster \
+      secret 0.0.0.0:7001. Otherwise 127.0.0.1, or 0.0.0.0 if invited from another host or if a secure node has a \
+      --peer there, with the port of the last start, else any free port)
       """)
   var listen: String?
   @Option(
     help: ArgumentHelp(
       "An invitation from `rialto invite`, a file with one, or - for stdin. Needed only once.", valueName: "line"))
   var join: String?
-  @Flag(help: "Join as a new member if this node has left the cluster with `rialto leave`.") var rejoin = false
+  @Flag(help: "Join again after `rialto leave`. A secure node also needs the cluster secret or a new invitation.")
+  var rejoin = false
   @Flag(
     help:
       "After leaving the cluster, wait for a signal instead of exiting: for supervisors that restart after every exit.")
@@ -174,22 +176,24 @@ struct NodeCommand: AsyncParsableCommand, ReviewsOptions {
     rialto_memory_keep()
     Output.stopWaitingForReaders()
     try RestoreTarget(path: data).expectNoRestore()
-    try NodeStart.expectNotLeft(data, rejoins: rejoin)
     try await NodeProcess(starting: self).run()
   }
 
   func gatewayConfiguration(_ ports: GatewayPorts, beside node: NodeConfiguration) throws -> GatewayConfiguration? {
     guard !ports.isEmpty else { return nil }
-    var access = access
-    access.secure = node.isSecure
     var offer = try gateway.configuration(ports, access, logger: node.logger)
     offer.memoryUse = node.memoryUse
     if demo, let clusterDir { offer.demo = ClusterControls(path: clusterDir) }
     return offer
   }
 
-  func makeConfiguration() throws -> NodeConfiguration {
-    let invitation = try join.flatMap { try InvitationSetup.read($0, for: NodeDirectory(path: data)) }
+  /// The invitation of `--join`; nil if the node needs none.
+  func readInvitation() throws -> Invitation? {
+    guard let join, founding.clusterSecret == nil || !InvitationSetup.isAbsent(join) else { return nil }
+    return try InvitationSetup.read(join, for: NodeDirectory(path: data))
+  }
+
+  func makeConfiguration(_ invitation: Invitation?, isSecure: Bool) throws -> NodeConfiguration {
     let clusterSecret = try founding.clusterSecret.map(ClusterSecret.init(file:))
     let listen =
       try listen.map { try Address.listening($0, option: "--listen") }
@@ -197,13 +201,14 @@ struct NodeCommand: AsyncParsableCommand, ReviewsOptions {
     let keys = try access.keys.map(AccountKeyFile.load)
     let peers = try peers.map(Address.peer)
     var logger = try Logger.standardError(logLevel)
-    do {
-      try FileManager.default.createDirectory(atPath: data, withIntermediateDirectories: true)
-    } catch {
+    let advertise = try advertise.map { try Address.listening($0, option: "--advertise") }
+    if let advertise, HostReach(host: advertise.host) == .nowhere {
       throw CommandError(
-        "cannot create the data directory \(data): \(error.localizedDescription)", advice: "Choose another --data.")
+        "--advertise \(self.advertise ?? "") is a wildcard address, which peers cannot dial",
+        advice: "Give the address at which other hosts reach this one.")
     }
     let files = NodeDirectory(path: data)
+    try files.create()
     if invitation == nil, genesis == nil, !FileManager.default.fileExists(atPath: files.genesisPath) {
       throw missingMemberList(files)
     }
@@ -215,7 +220,15 @@ struct NodeCommand: AsyncParsableCommand, ReviewsOptions {
     if let invitation { try InvitationSetup.keep(invitation, key: secret.publicKey, in: files) }
     let accepted = try AcceptedInvitation.load(from: data)
     let addresses = accepted?.introduction.addresses ?? []
-    let isFar = addresses.contains { HostReach(host: $0.host) == .network }
+    // An open node never exposes its port merely because of a peer's address.
+    let isFar = (addresses + (isSecure ? peers : [])).contains { HostReach(host: $0.host) == .network }
+    if let advertise, HostReach(host: advertise.host) == .network, listen == nil, !isFar,
+      !FileManager.default.fileExists(atPath: files.storePath)
+    {
+      throw CommandError(
+        "this node would advertise \(advertise), but listen only on 127.0.0.1",
+        advice: "Give --listen too, such as --listen 0.0.0.0:\(Address.nodePort).")
+    }
     let listed = members.founderName(of: secret.publicKey) ?? accepted?.introduction.grant.name
     if let listed, let name = givenName, name != listed {
       let source = members.founderName(of: secret.publicKey) == nil ? "invitation" : "member list"
@@ -241,12 +254,8 @@ struct NodeCommand: AsyncParsableCommand, ReviewsOptions {
     }
     configuration.wantsMembership = !observe
     configuration.isDemo = demo
-    let secureFile = SecureFile(in: data)
     configuration.clusterSecret = clusterSecret
-    configuration.isSecure =
-      access.secure || clusterSecret != nil || invitation?.introduction.isSecure == true || secureFile.isRemembered
-    // Also if this start fails: the next one may come without --join.
-    if configuration.isSecure { try secureFile.create() }
+    configuration.isSecure = isSecure
     configuration.keys = keys
     configuration.invitation = accepted
     configuration.snapshotSeconds = snapshotEvery.milliseconds / 1_000
@@ -261,15 +270,7 @@ struct NodeCommand: AsyncParsableCommand, ReviewsOptions {
     configuration.gossip = gossip.configuration
     configuration.gatherMicroseconds = gatherMilliseconds * 1_000
     configuration.writers = writers.configuration
-    if let advertise {
-      let address = try Address.listening(advertise, option: "--advertise")
-      guard HostReach(host: address.host) != .nowhere else {
-        throw CommandError(
-          "--advertise \(advertise) is a wildcard address, which peers cannot dial",
-          advice: "Give the address at which other hosts reach this one.")
-      }
-      configuration.advertise = address
-    }
+    configuration.advertise = advertise
     return configuration
   }
 }

@@ -33,10 +33,15 @@ final class NodeProcess: Sendable {
   init(starting options: NodeCommand, adjust: (inout NodeConfiguration) -> Void = { _ in }) async throws {
     let ports = try options.gateway.ports(http: options.http, fix: options.fix)
     let tls = try options.gateway.tls()
+    let invitation = try options.readInvitation()
+    let isSecure = try options.isSecure(invitedBy: invitation?.introduction)
+    // The gateway opens after the node, and an open directory must not turn secure in a start that then fails.
+    if isSecure, SecureFile(in: options.data).isOfOpenNode { try await Probes.expectFree(ports) }
+    try NodeStart.expectNotLeft(options.data, rejoins: options.rejoin)
     let probes = try await Probes(
       options.probing, http: ports.http.map { ($0, tls) }, fix: ports.fix)
-    earlyStop = try await options.findCluster { await probes.waiting($0) }
-    var configuration = try options.makeConfiguration()
+    earlyStop = invitation != nil ? nil : try await options.findCluster { await probes.waiting($0) }
+    var configuration = try options.makeConfiguration(invitation, isSecure: isSecure)
     configuration.onWaitAtStart = { Output.note($0) }
     if options.trading.flow != nil { configuration.onOutline = { [outline] in outline.value = $0 } }
     adjust(&configuration)

@@ -94,7 +94,8 @@ struct OptionVariables {
     func isOf(_ options: [String]) -> Bool { options.contains { Self.variable([$0]) == name } }
     if path == ["node"] { return isOf(["cluster"]) }
     if path == ["gateway"] { return isOf(["cluster", "key-file"]) }
-    if isOf(Self.ofClients + Self.common) { return true }
+    // Local clusters are open anyway.
+    if isOf(Self.ofClients + Self.common + ["insecure"]) { return true }
     // The nodes that these start do not get the variables.
     if isOf(Self.ofNodes) { return ![["demo"], ["cluster", "up"], ["cluster", "run"]].contains(path) }
     // These change the terms of all accounts.

@@ -14,8 +14,8 @@ struct RestoreCommand: ParsableCommand, ReviewsOptions {
     commandName: "restore", abstract: "Create a new cluster from a backup, or from a surviving node's directory.",
     discussion: """
       Use this command when a majority of the members have lost their disks. The new cluster has the same book, \
-      balances, history and account keys, and one member: start it with `rialto node --data NEW`. Other nodes join it \
-      with empty directories.
+      balances, history and account keys, and one member: start it with `rialto node --data NEW`. If the old cluster \
+      was not secure, add --secure or --insecure. Other nodes join it with empty directories.
 
       The new cluster has a new id, so it refuses nodes of the old cluster, and their node keys have no rights. Stop \
       the old nodes first: a majority of them would continue to trade. Withdrawals are blocked until you run `rialto \
@@ -133,6 +133,7 @@ struct RestoreCommand: ParsableCommand, ReviewsOptions {
   private func lines(_ summary: BackupSummary, _ founding: Refounding, hasKeys: Bool) -> [String] {
     let restore = founding.restore
     let later = "\(founding.laterEntries.counted("entry")) up to \(EntryText.time(founding.newestStamp))"
+    let start = "`rialto node --data \(data.quotedForShell)" + (summary.isSecure ? "`" : " --secure` (or --insecure)")
     return summary.lines
       + [
         founding.laterEntries == 0
@@ -144,8 +145,7 @@ struct RestoreCommand: ParsableCommand, ReviewsOptions {
           ? "warning: account keys that were removed since the copy are valid again; check `rialto account list` "
             + "before clients can connect" : nil,
         "if the old cluster was restored before, from any copy, those ids may be taken: see --first-origin",
-        "next: start it with `rialto node --data \(data.quotedForShell)`, let empty nodes join, and run `rialto funds "
-          + "reconcile`",
+        "next: start it with \(start), let empty nodes join, and run `rialto funds reconcile`",
       ].compactMap(\.self)
   }
 

@@ -77,7 +77,7 @@ package struct InviteCommand: AsyncParsableCommand {
     let introduction = invitation.introduction
     Output.note(
       "valid for \(time.words) and one node; on its machine, run: "
-        + "rialto node --data \(name.quotedForShell) --join LINE")
+        + "rialto node --data \(name.quotedForShell) --join LINE" + (introduction.isSecure ? "" : " --insecure"))
     if introduction.addresses.allSatisfy({ HostReach(host: $0.host) == .sameHost }) {
       Output.note("the members listen on loopback: only a node on this host can reach them")
     }

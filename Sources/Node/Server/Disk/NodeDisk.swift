@@ -252,6 +252,11 @@ final class NodeDisk {
   }
 
   /// Whether the database has every journal commit, and no other program holds the write lock.
+  /// Records in the file that its node is secure. If the file is locked, the next start does.
+  func markSecure() {
+    _ = ifUnlocked("cannot write the log") { (store) throws(StoreError) in try store.file.mark(isSecure: true) }
+  }
+
   func isUnlocked() -> Bool {
     finishCommit(waiting: 0) == .durable && isFiled && report.lock == nil
       && ifUnlocked("cannot write the log") { (store) throws(StoreError) in try store.file.checkUnlocked() } != nil

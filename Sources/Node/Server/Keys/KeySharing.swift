@@ -215,7 +215,7 @@ extension KeyOutcome.Progress {
     switch self {
     case .stored: "has it on disk"
     case .notConnected: "is not connected"
-    case .notSharing: "runs an earlier version or without --secure"
+    case .notSharing: "runs an earlier version or with --insecure"
     case .unconfirmed: "has not confirmed that it is on its disk"
     case .notIntact: "has no intact file `\(SharedKeyFile.name)`, and waits for the keys of more members"
     case .cannotStore: "cannot write the file `\(SharedKeyFile.name)` in its directory"

@@ -42,7 +42,7 @@ final class MemberChanges: NodePart {
     case .leave(let name): keys = try access.roster.departureMarks(named: name, connected: links.connectedKeys)
     case .expel(let name):
       guard configuration.isSecure else {
-        throw RequestRefusal(.unsupported, "without --secure, anybody may come back under a new key")
+        throw RequestRefusal(.unsupported, "in a cluster that is not secure, anybody may come back under a new key")
       }
       let peers = links.all.map { ($0.link.established?.publicKey, $0.link.authenticator?.principal) }
       keys = try access.roster.keysToExpel(named: name, own: configuration.key.publicKey, links: peers)

@@ -29,7 +29,7 @@ struct DiskLoader {
   func open(on loop: any EventLoop) throws -> (NodeDisk, ReplicaConfiguration) {
     var opened: Store?
     func begin(_ store: Store) throws -> (NodeDisk, ReplicaConfiguration) {
-      try store.file.mark(isSecure: configuration.isSecure)
+      try store.file.mark(isSecure: configuration.isSecure && SecureFile(in: configuration.dataDirectory).isRemembered)
       let disk = try NodeDisk(store, configuration, loop: loop)
       do {
         return (disk, try settings(from: disk))

@@ -41,13 +41,20 @@ extension NodeServer {
   ) throws -> NodeServer {
     let expelled = try ExpelledFile.load(configuration.dataDirectory)
     let incidents = try KnownIncidents(configuration)
-    if configuration.isSecure { try SecureFile(in: configuration.dataDirectory).create() }
+    let secureFile = SecureFile(in: configuration.dataDirectory)
+    // A new store must never look like an open node's. But an open directory turns secure only if this start succeeds.
+    let turnsSecure = configuration.isSecure && secureFile.isInTransition && !secureFile.isRemembered
+    if configuration.isSecure, !turnsSecure { try secureFile.create() }
     let (disk, settings) = try DiskLoader(configuration, addresses).open(on: group.next())
     let server = NodeServer(
       configuration: configuration, group: group, meter: meter, disk: disk, settings: settings, addresses: addresses,
       expelled: expelled, incidents: incidents)
     do {
       try server.recoverAtStart(settings)
+      if turnsSecure {
+        try secureFile.create()
+        disk.markSecure()
+      }
     } catch {
       server.abandonStart(after: error)
       throw error
@@ -56,7 +63,7 @@ extension NodeServer {
     addresses.warnIfOnlyLoopback()
     server.access.endTransitionIfDone()
     if server.access.policy.isInTransition {
-      server.logger.warning("this node admits members without --secure until it has seen all members secure")
+      server.logger.warning("this node admits open members until it has seen that all members are secure")
     }
     server.members.rememberAddresses()
     server.keys.start()

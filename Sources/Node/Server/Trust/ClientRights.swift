@@ -75,8 +75,7 @@ extension AccountKey {
   func lack(of needed: Scopes, for acting: AccountID) -> String? {
     if needed.isEmpty || scopes.isSuperset(of: .admin) { return nil }
     guard scopes.allows(needed) else {
-      let words = needed == .orders ? ["trade", "orders"] : needed.canonical.words
-      return "this needs a key with the scope \(words.joined(separator: " or "))"
+      return "this needs a key with the scope \(needed.canonical.words.joined(separator: " or "))"
     }
     return account == acting ? nil : "the key is of account \(account), and this connection acts for account \(acting)"
   }
