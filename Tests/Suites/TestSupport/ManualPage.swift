@@ -11,7 +11,7 @@ public struct ManualPage {
   }
 
   public static func all() throws -> [ManualPage] {
-    var paths = ["README.md"]
+    var paths = ["README.md", "CHANGELOG.md"]
     for folder in ["docs", "Benchmarks", "Packaging", "Scripts", "Tests"] {
       let names = try FileManager.default.subpathsOfDirectory(atPath: Repository.url(folder).path)
       paths += names.filter { $0.hasSuffix(".md") && !$0.contains(".build/") }.map { "\(folder)/\($0)" }

@@ -127,7 +127,7 @@ struct SourceTree: Sendable {
       try FileManager.default.subpathsOfDirectory(atPath: "\(root)/\(folder)")
         .filter { $0.hasSuffix(".md") && !$0.contains(".build/") }.map { "\(folder)/\($0)" }
     }
-    let documents = try (["README.md"] + pages.sorted()).map {
+    let documents = try (["README.md", "CHANGELOG.md"] + pages.sorted()).map {
       (path: $0, text: try String(contentsOfFile: "\(root)/\($0)", encoding: .utf8))
     }
     return SourceTree(root: root, files: files, manifest: manifest, documents: documents)
