@@ -33,7 +33,7 @@ import Wire
 
     let verified = try await rialto("verify", directory, "--json")
     try #require(verified.code == 0, "\(verified)")
-    let changes = try Self.changes(in: verified, since: Self.lines("\(recorded)/verify.json")[0])
+    let changes = try verified.changes(since: Self.lines("\(recorded)/verify.json")[0])
     #expect(changes == [])
 
     if isKilled { try await killStarts(directory) }
@@ -44,7 +44,7 @@ import Wire
       for question in try Self.lines("\(recorded)/answers.json") {
         let arguments = try #require(question["arguments"] as? [String])
         let answer = try await rialto(arguments + ["--json", "--to", server.address.description])
-        let changes = try Self.changes(in: answer, since: #require(question["answer"]))
+        let changes = try answer.changes(since: #require(question["answer"]))
         #expect(changes == [], "\(arguments)")
       }
       try await trade(with: server)
@@ -233,24 +233,5 @@ import Wire
 
   private static func lines(_ path: String) throws -> [[String: Any]] {
     try String(contentsOfFile: path, encoding: .utf8).jsonLines()
-  }
-
-  /// What an answer does not say as it did: fields may come, but none may go or change.
-  private static func changes(in outcome: CommandOutcome, since then: Any) throws -> [String] {
-    let now = try #require(try outcome.output.jsonLines().last, "\(outcome)")
-    return changes(now, then, "")
-  }
-
-  private static func changes(_ now: Any, _ then: Any, _ path: String) -> [String] {
-    if let now = now as? [String: Any], let then = then as? [String: Any] {
-      // These are of the moment.
-      let passing = ["applied", "seconds"] + (then["balances"] == nil ? [] : ["stamp"])
-      let fields = then.keys.filter { !passing.contains($0) }.sorted()
-      return fields.flatMap { changes(now[$0] ?? "missing", then[$0] ?? "", "\(path)/\($0)") }
-    }
-    if let now = now as? [Any], let then = then as? [Any], now.count == then.count {
-      return now.indices.flatMap { changes(now[$0], then[$0], "\(path)/\($0)") }
-    }
-    return "\(now)" == "\(then)" ? [] : ["\(path) was \(then), is \(now)"]
   }
 }

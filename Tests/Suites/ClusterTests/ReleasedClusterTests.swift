@@ -1,0 +1,234 @@
+import CommandSupport
+import Foundation
+import Logging
+import Membership
+import Primitives
+import Provisioning
+import RialtoClient
+import TestSupport
+import Testing
+import Wire
+
+@testable import Server
+
+/// Every later release continues the cluster that an earlier release has stopped, and restores its backup.
+///
+/// `Tests/Fixtures/Released/README.md` describes the recordings.
+@Suite(.takesTurns, .endsIfItHangs) struct ReleasedClusterTests {
+  private static let withoutBackups = ["46244c0-two", "46244c0-three", "0d73651-two-of-three", "0d73651-three"]
+  private static let withBackups = [
+    "8891448b-three", "7fd8f151-three", "19ec85d8-three", "ff8001dc-three", "ff8001dc-protocol-2",
+  ]
+  /// A protocol upgrade waits over three seconds for observers, so only one cluster of each early version awaits it.
+  private static let awaitingUpgrade = ["46244c0-three", "ff8001dc-protocol-2"]
+
+  @Test(arguments: withoutBackups + withBackups)
+  func aStoppedClusterContinues(name: String) async throws {
+    let cluster = try await RecordedCluster(name)
+    let members = cluster.facts.members
+    for recorded in try cluster.recorded("files.json") {
+      try cluster.expect(recorded, in: await cluster.succeed(recorded.arguments + ["--json"]))
+    }
+
+    try await cluster.running(members, genesis: "genesis.json") { servers in
+      let tentative = Set(members.map { "tentative-\($0)" })
+      for server in servers {
+        try await eventually("the tentative orders are final at \(server.name)") {
+          try await cluster.finalOrders(at: server) == tentative
+        }
+      }
+      try await cluster.expectRecordedAnswers(at: servers[0])
+      try await cluster.expectRecordedKeys(at: servers[1])
+      // `status` reports the removed founder as missing until it has left, as docs/upgrade.md says.
+      if name.hasSuffix("two-of-three") { _ = try await cluster.ask("leave n3", at: [servers[0]]) }
+      if Self.awaitingUpgrade.contains(name) {
+        for server in servers {
+          try await eventually("\(server.name) has adopted the newest protocol version") {
+            try await server.loop.submit { server.replica.adoptedRules == .newest }.get()
+          }
+        }
+      }
+      try await cluster.trade(at: servers[1])
+      try await cluster.waitForAgreement(of: servers)
+    }
+  }
+
+  @Test(arguments: withBackups)
+  func aBackupIsRestored(name: String) async throws {
+    let cluster = try await RecordedCluster(name)
+    _ = try await cluster.succeed(["restore", "backup", "--data", "restored", "--name", "restored"])
+    try await cluster.running(["restored"], genesis: "restored/genesis.json") { servers in
+      try await cluster.expectRecordedAnswers(at: servers[0])
+      try await cluster.expectRecordedKeys(at: servers[0])
+      try await cluster.trade(at: servers[0])
+    }
+  }
+}
+
+/// An unpacked copy of a recording. Its nodes run in this process, and commands run in its directory.
+private struct RecordedCluster {
+  /// The content of `cluster.json`.
+  struct Facts: Decodable {
+    let members: [String]
+    let secure: Bool
+    /// The account of each file with a valid key.
+    let keys: [String: UInt64]
+    /// The files with a removed key.
+    let removed: [String]
+    /// The cursor of the first fill; nil if the release has no exports.
+    let cursor: String?
+  }
+
+  /// A command, and the JSON that the release printed for it.
+  struct Recorded {
+    let arguments: [String]
+    var answer: [String: Any]
+  }
+
+  private static let adminKey = "admin.key"
+
+  let facts: Facts
+  private let folder: URL
+  private let scratch: TemporaryDirectory
+
+  init(_ name: String) async throws {
+    let (folder, scratch) = (Repository.fixture("Released/" + name), try TemporaryDirectory())
+    let unpacked = try await shell(#"tar -xpJf "$1/cluster.tar.xz" -C "$2""#, [folder.path, scratch.path])
+    try #require(unpacked.code == 0, "\(unpacked)")
+    facts = try JSONDecoder().decode(Facts.self, from: Data(contentsOf: folder.appendingPathComponent("cluster.json")))
+    self.folder = folder
+    self.scratch = scratch
+  }
+
+  // MARK: Nodes
+
+  /// Runs `body` while these nodes run, and verifies the first one's directory afterwards.
+  func running(_ names: [String], genesis: String, _ body: ([NodeServer]) async throws -> Void) async throws {
+    var servers: [NodeServer] = []
+    try await attempt {
+      for name in names { servers.append(try await start(name, genesis: genesis, peers: servers.map(\.address))) }
+      try await body(servers)
+    } finally: {
+      for server in servers { server.stop() }
+      for server in servers {
+        let failure = try await server.waitUntilStopped()
+        #expect(failure == nil)
+      }
+    }
+    _ = try await succeed(["verify", names[0]])
+  }
+
+  private func start(_ name: String, genesis: String, peers: [Address]) async throws -> NodeServer {
+    let directory = scratch.path + "/" + name
+    var configuration = NodeConfiguration(
+      genesis: try GenesisFile.load(scratch.path + "/" + genesis), name: name,
+      key: try KeyFile.load(directory + "/key"), dataDirectory: directory, listen: Address(host: "127.0.0.1", port: 0),
+      peers: peers, seed: UInt64(peers.count + 1),
+      logger: Logger(label: name, factory: { _ in SwiftLogNoOpLogHandler() }))
+    configuration.isSecure = facts.secure
+    if !facts.keys.isEmpty { configuration.keys = try AccountKeyFile.load(scratch.path + "/keys") }
+    configuration.reservesJournal = false
+    // A busy machine must not drop a writer.
+    configuration.writers.dropAfterMicroseconds = 60_000_000
+    return try await NodeServer.start(configuration)
+  }
+
+  // MARK: Commands
+
+  private func run(_ arguments: [String], key: String? = nil) async throws -> CommandOutcome {
+    let credential = key.map { "RIALTO_KEY_FILE=\($0) " } ?? ""
+    return try await shell(#"cd "$1" && shift && "# + credential + #"exec "$0" "$@""#, [scratch.path] + arguments)
+  }
+
+  func succeed(_ arguments: [String]) async throws -> CommandOutcome {
+    let outcome = try await run(arguments)
+    try #require(outcome.code == 0, "\(arguments): \(outcome)")
+    return outcome
+  }
+
+  /// Repeats a command until it succeeds, because a node refuses it while it starts, rejoins or synchronises its keys.
+  func ask(_ line: String, at servers: [NodeServer], key: String? = nil) async throws -> CommandOutcome {
+    let addresses = servers.map { $0.address.description }.joined(separator: ",")
+    let arguments = line.split(separator: " ").map(String.init) + ["--to", addresses]
+    let key = key ?? (facts.secure ? Self.adminKey : nil)
+    var errors = ""
+    do {
+      return try await eventually("'\(line)' succeeds") { () -> CommandOutcome? in
+        let outcome = try await run(arguments, key: key)
+        errors = outcome.errors
+        return outcome.code == 0 ? outcome : nil
+      }
+    } catch let error as TimedOut {
+      throw TimedOut(description: "\(error.description): \(errors)")
+    }
+  }
+
+  /// The client order ids of the account whose orders were tentative.
+  func finalOrders(at server: NodeServer) async throws -> Set<String> {
+    let answer = try await ask("order show --final --account 4 --json", at: [server]).json()
+    let orders = answer["orders"] as? [[String: Any]] ?? []
+    return Set(orders.compactMap { $0["client_id"] as? String })
+  }
+
+  /// Places two orders that trade with each other. Their client order ids make a retry safe.
+  func trade(at server: NodeServer) async throws {
+    for (account, side) in [(5, "sell"), (6, "buy")] {
+      let terms = "--price 200 --account \(account) --client-id new --wait-final 60s"
+      _ = try await ask("order place \(side) 1 ETH-EUR \(terms)", at: [server])
+    }
+    let order = try await ask("order show --client-id new --account 5 --final --json", at: [server]).json()
+    #expect(order["status"] as? String == "filled", "\(order)")
+  }
+
+  func waitForAgreement(of servers: [NodeServer]) async throws {
+    try await eventually("all nodes have the same final book") { () -> Bool in
+      let status = try await ask("status --json", at: servers).json()
+      let nodes = status["nodes"] as? [[String: Any]] ?? []
+      let hashes = Set(nodes.compactMap { $0["book_hash"] as? String })
+      return nodes.count == servers.count && hashes.count == 1 && nodes.allSatisfy { $0["tentative"] as? Int == 0 }
+    }
+  }
+
+  // MARK: Evidence
+
+  private func text(_ file: String) throws -> String {
+    try String(contentsOf: folder.appendingPathComponent(file), encoding: .utf8)
+  }
+
+  func recorded(_ file: String) throws -> [Recorded] {
+    try text(file).jsonLines().map { line in
+      let arguments = try #require(line["arguments"] as? [String])
+      let answer = try #require(line["answer"] as? [String: Any])
+      return Recorded(arguments: arguments, answer: answer)
+    }
+  }
+
+  func expect(_ recorded: Recorded, in outcome: CommandOutcome) throws {
+    let changes = try outcome.changes(since: recorded.answer)
+    #expect(changes == [], "\(recorded.arguments)")
+  }
+
+  func expectRecordedAnswers(at server: NodeServer) async throws {
+    for var query in try recorded("answers.json") {
+      // Later entries change the book hash, which `files.json` checks instead. A restore pauses the retention.
+      for field in ["book_hash", "paused"] { query.answer[field] = nil }
+      let outcome = try await ask(query.arguments.joined(separator: " ") + " --json", at: [server])
+      try expect(query, in: outcome)
+    }
+    guard let cursor = facts.cursor else { return }
+    for file in try FileManager.default.contentsOfDirectory(atPath: folder.path) where file.hasSuffix(".csv") {
+      let table = file == "resumed.csv" ? "fills --after \(cursor)" : String(file.dropLast(".csv".count))
+      let (exported, rows) = (try await ask("export \(table) --format csv", at: [server]).output, try text(file))
+      #expect(exported.hasPrefix(rows), "\(file)")
+    }
+  }
+
+  func expectRecordedKeys(at server: NodeServer) async throws {
+    for (file, account) in facts.keys { _ = try await ask("order show --account \(account)", at: [server], key: file) }
+    // The valid keys work, so the node has synchronised its keys.
+    for file in facts.removed {
+      let outcome = try await run(["status", "--to", server.address.description], key: file)
+      #expect(outcome.code != 0, "\(outcome)")
+    }
+  }
+}
