@@ -71,8 +71,7 @@ struct KeyRing {
   /// - Throws: -2014 without a key; -2015 if it is unknown, or not good for this.
   func key(_ name: String?, for scopes: AccountKey.Scopes) throws(APIError) -> AccountKey {
     guard let name, !name.isEmpty else { throw .noKey }
-    guard let key = self[name] else { throw name.hasPrefix("demo-") && !takesDemoKeys ? .demoKey : .permission }
-    guard key.scopes.allows(scopes) else { throw .permission }
+    guard let key = self[name], key.scopes.allows(scopes) else { throw .permission }
     return key
   }
 

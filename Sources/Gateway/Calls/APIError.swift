@@ -18,10 +18,17 @@ struct APIError: Error, Hashable, Sendable {
     self.retryAfter = retryAfter
   }
 
-  /// `"code":…,"msg":…` and, if there is any, `"data":…`.
+  /// What to do about an error whose message must be Binance's, and so cannot say it.
+  var hint: String? {
+    guard self == .noKey || self == .permission else { return nil }
+    return "An admin makes a key with `rialto account add NAME --account N`; --scopes sets its permissions."
+  }
+
+  /// `"code":…,"msg":…` and, if there are any, `"hint":…` and `"data":…`.
   func write(to json: inout JSON) {
     json["code"] = code
     json["msg"] = message
+    if let hint { json["hint"] = hint }
     if let data { json.member("data", data) }
   }
 
@@ -73,8 +80,6 @@ extension APIError {
   static let signature = APIError(400, -1022, "Signature for this request is not valid.")
   static let noKey = APIError(401, -2014, "API-key format invalid.")
   static let permission = APIError(401, -2015, "Invalid API-key, IP, or permissions for action.")
-  static let demoKey = APIError(
-    401, -2015, permission.message + " Demo keys do not work here; an admin makes a key with `rialto account add`.")
   static let unknownPath = APIError(404, -1020, "This operation is not supported.")
   static let otherMethod = APIError(405, -1020, "This operation is not supported.")
   static let listenKey = APIError(400, -1125, "This listenKey does not exist.")

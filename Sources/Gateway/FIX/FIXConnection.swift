@@ -158,7 +158,7 @@ final class FIXConnection: ChannelDuplexHandler, @unchecked Sendable {
       if client == nil { session.close(refusing: "Its key is already logged on with this SenderCompID (49).") }
     } catch {
       access.note(error, from: address)
-      logOut(error.message)
+      logOut(error.message + (error.hint.map { " " + $0 } ?? ""))
     }
   }
 

@@ -40,6 +40,7 @@ struct HostsTests {
         let words = ["--data", cluster.path + "/joiner", "--peer", hosts.addresses[0]]
         for (more, advice) in [
           ([], "--listen"), (["--listen", "0.0.0.0:0", "--advertise", "127.0.0.1:0"], "--advertise"),
+          (["--listen", "0.0.0.0:7001", "--advertise", "\(hosts.addresses[1]):7999"], "a member cannot dial"),
         ] {
           let refused = try await RialtoProcess(node: words + more, after: there).outcome()
           #expect(refused.code == 2 && refused.errors.contains(advice), "\(refused)")

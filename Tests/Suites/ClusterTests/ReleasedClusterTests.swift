@@ -155,7 +155,7 @@ private struct RecordedCluster {
     do {
       return try await eventually("'\(line)' succeeds") { () -> CommandOutcome? in
         let outcome = try await run(arguments, key: key)
-        errors = outcome.errors
+        errors = outcome.errors + outcome.output
         return outcome.code == 0 ? outcome : nil
       }
     } catch let error as TimedOut {

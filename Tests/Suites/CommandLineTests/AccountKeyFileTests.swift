@@ -113,9 +113,9 @@ import Testing
   @Test func demoKeysAreForThisHostOnly() throws {
     func keys(_ listen: String?, _ arguments: String..., fix: String? = nil) throws -> [String]? {
       let ports = try GatewayPorts(http: listen, fix: fix, hasTLS: true)
-      return try GatewayOptions.parse([]).configuration(ports, .parse(arguments), logger: .standardError("warning"))
-        .keys?
-        .map(\.key)
+      let access = try AccessOptions.parse(["--insecure"] + arguments)
+      return try GatewayOptions.parse([]).configuration(ports, access, logger: .standardError("warning")).keys?.map(
+        \.key)
     }
     for listen in ["127.0.0.1:0", "[::1]:8080", "localhost:8080"] { #expect(try keys(listen) == nil) }
     for listen in ["0.0.0.0:8080", "[::]:0", "10.0.0.1:8080", "example.org:80"] { #expect(try keys(listen) == []) }

@@ -77,6 +77,7 @@ import Testing
       #expect(!terminals.has("n1/secure"), "\(options)")
     }
     try await squatter.interrupt()
+    try await terminals.run("rialto node --data n1 --secure --listen \(taken) --fix \(taken)", code: 2)
     try await start("--insecure").node.interrupt()
   }
 
@@ -107,10 +108,16 @@ import Testing
     #expect(first.isRunning)
   }
 
-  @Test func aSecureNodeThatFindsAnOpenClusterSaysSo() async throws {
-    let (first, address) = try await start("--insecure")
-    let text = try await refusal(of: "rialto node --data n2 --genesis n1/genesis.json --peer \(address)")
-    #expect(text.contains("is not secure") && text.contains("--insecure") && first.isRunning, "\(text)")
+  /// The member has no other link, so it would stop if it believed the newcomer.
+  @Test func aSecureNewcomerToAnOpenClusterStopsAlone() async throws {
+    try await terminals.run("rialto genesis --member a=$(rialto key a) --member b=$(rialto key b)")
+    try await terminals.run("rm b/token")
+    let member = try terminals.start("rialto node --insecure --data a --genesis genesis.json")
+    let line = "rialto node --data b --genesis genesis.json --peer \(try await member.listening())"
+    let text = try await refusal(of: line)
+    #expect(text.contains("is not secure") && text.contains("--insecure"), "\(text)")
+    #expect(member.isRunning && !member.printed.contains("stopping"), "\(member.printed)")
+    _ = try await terminals.start(line + " --insecure").listening()
   }
 
   @Test func otherUsersGetNothingOfTheLedger() async throws {

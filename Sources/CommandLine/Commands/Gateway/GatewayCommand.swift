@@ -57,10 +57,11 @@ struct GatewayCommand: AsyncParsableCommand {
       throw CommandError("--insecure contradicts --cluster-secret", advice: AccessOptions.leaveOutInsecure)
     }
     guard key?.isAdmin ?? access.insecure else {
+      let open = key == nil && !access.secure ? " If the nodes are not secure, give --insecure." : ""
       throw CommandError(
         "this gateway needs the cluster secret, or a key with the scope admin, for its nodes",
-        advice: "Give --cluster-secret, or create a key with `rialto account add --scopes admin --out FILE` and name "
-          + "the file in RIALTO_KEY_FILE." + (key == nil ? " If the nodes are not secure, give --insecure." : ""))
+        advice: "Give --cluster-secret. Or run `rialto account add gateway --account 0 --scopes admin --out FILE` at a "
+          + "node, and name the file in RIALTO_KEY_FILE." + open)
     }
     var configuration = try options.configuration(
       ports, access, nodes: shuffle ? to.addresses.shuffled() : to.addresses, logger: .standardError(logLevel))

@@ -25,7 +25,7 @@ actor Probes {
   private let own: ProbeServer?
   /// The address and certificate of `--http`, until the stand-in has tried to listen there.
   private var http: (address: Address, tls: TLSContext?)?
-  private var standIn: ProbeServer?
+  private var standIns: [ProbeServer] = []
   /// Asks a node that has no gateway.
   private var reporter: Gateway?
 
@@ -47,12 +47,13 @@ actor Probes {
     own = server
   }
 
-  /// - Throws: if a gateway could not listen on these ports now.
-  static func expectFree(_ ports: GatewayPorts) async throws {
+  /// Holds the gateway's ports until `makeWay`, so that nothing else can take them.
+  /// - Throws: if one is taken.
+  func reserve(_ ports: GatewayPorts, tls: TLSContext?) async throws {
     for case (let address?, let option) in [(ports.http, "--http"), (ports.fix, "--fix")] {
-      let server = ProbeServer(reason: "this process is starting")
-      _ = try await server.listen(on: address, option: option)
-      await server.close()
+      let server = ProbeServer(reason: "this process is starting", standsIn: true)
+      _ = try await server.listen(on: address, tls: tls, option: option)
+      standIns.append(server)
     }
   }
 
@@ -61,20 +62,20 @@ actor Probes {
     if let (address, tls) = http.take() {
       let server = ProbeServer(reason: reason, standsIn: true)
       // If the address is taken, the gateway says so when it starts.
-      if (try? await server.listen(on: address, tls: tls, option: "--http")) != nil { standIn = server }
+      if (try? await server.listen(on: address, tls: tls, option: "--http")) != nil { standIns.append(server) }
     }
     await starting(reason)
   }
 
   /// Says what a node does before it listens.
   func starting(_ reason: String) async {
-    for server in [own, standIn] { await server?.pause(reason) }
+    for server in [own] + standIns { await server?.pause(reason) }
   }
 
-  /// Frees `--http` for the gateway.
+  /// Frees the ports for the gateway.
   func makeWay() async {
     http = nil
-    await standIn.take()?.close()
+    for server in exchange(&standIns, with: []) { await server.close() }
   }
 
   func serve(_ gateway: Gateway) { own?.serve(gateway) }

@@ -35,11 +35,11 @@ final class NodeProcess: Sendable {
     let tls = try options.gateway.tls()
     let invitation = try options.readInvitation()
     let isSecure = try options.isSecure(invitedBy: invitation?.introduction)
-    // The gateway opens after the node, and an open directory must not turn secure in a start that then fails.
-    if isSecure, SecureFile(in: options.data).isOfOpenNode { try await Probes.expectFree(ports) }
     try NodeStart.expectNotLeft(options.data, rejoins: options.rejoin)
     let probes = try await Probes(
       options.probing, http: ports.http.map { ($0, tls) }, fix: ports.fix)
+    // The gateway opens after the node, and an open directory must not turn secure in a start that then fails.
+    if isSecure, SecureFile(in: options.data).isOfOpenNode { try await probes.reserve(ports, tls: tls) }
     earlyStop = invitation != nil ? nil : try await options.findCluster { await probes.waiting($0) }
     var configuration = try options.makeConfiguration(invitation, isSecure: isSecure)
     configuration.onWaitAtStart = { Output.note($0) }

@@ -17,7 +17,8 @@ struct NodeStart {
     guard LeftFile(in: data).exists else { return }
     throw CommandError(
       "the node in \(data) has left its cluster",
-      advice: "To let it join again, start it once with --rejoin, or remove the file \(data)/\(LeftFile.name).")
+      advice: "To let it join again, start it once with --rejoin. A secure node also needs --cluster-secret, or "
+        + "--join with a new invitation.")
   }
 
   func run(_ given: NodeConfiguration) async throws -> NodeServer {

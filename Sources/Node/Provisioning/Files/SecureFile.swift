@@ -35,6 +35,8 @@ package struct SecureFile: Sendable {
     if !exists(path) { _ = try SecretFile.create(path, isInTransition ? Self.transition : "") }
   }
 
+  package func remove() { unlink(path) }
+
   package func endTransition() throws(StartError) { try SecretFile.replace(path, "") }
 
   private func exists(_ path: String) -> Bool { FileManager.default.fileExists(atPath: path) }

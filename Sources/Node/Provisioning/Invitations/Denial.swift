@@ -37,6 +37,9 @@ extension Denial {
     "this cluster is secure: start a member with --secure; a new node needs an invitation: \(invite)")
   package static let plainNodeInTransition = Denial(
     .plain, .notAMember, "this member is secure and takes only TLS; it dials the other members until they are secure")
+  /// An open node stops at `plainNode`. A node that is no member must not cause that, since it may be the wrong one.
+  package static let plainNodeAtNewcomer = Denial(
+    .plain, .notReady, "that node is secure, and this one is not; to join an open cluster, it needs --insecure")
   package static let noInvitation = Denial(
     .noInvitation, .notAMember, "only members and invited nodes are admitted: \(invite)")
   package static let departed = Denial(

@@ -5,6 +5,7 @@ import RialtoClient
 
 /// Monitors a node's book, finality and clock, logs their changes, and explains why the node does not accept orders.
 final class HealthMonitor {
+  private static let joinerRemedy = "start what is down, or give those nodes a --listen that this machine can reach"
   /// Finality counts as stopped after this long without progress and without a majority.
   private static let stoppedMilliseconds: UInt64 = 2_000
   /// A view change pauses finality for less than this, even if a silent member must time out first.
@@ -110,7 +111,7 @@ final class HealthMonitor {
   private func reportStoppedFinality(_ replica: borrowing Replica, now: LogicalTime, refusesOrders: Bool) {
     let awaited = replica.awaitedNodes(now)
     if startPeriod.awaitsQuorum, let awaited {
-      let line = "no quorum yet: waiting for \(awaited)"
+      let line = "no quorum yet: waiting for \(awaited)" + (replica.member == nil ? "; " + Self.joinerRemedy : "")
       return onWaitAtStart?(line) ?? logger.notice("\(line)")
     }
     let orders =
@@ -158,8 +159,8 @@ final class HealthMonitor {
     if leave.isHandingOver { return refusal("this node is stopping; send orders to another member") }
     if leave.isUnderWay { return refusal("this node is leaving the cluster; send orders to another member") }
     if let awaited = replica.awaitedNodes(now) {
-      return refusal(
-        "this node takes no orders before it hears from \(awaited); start what is down, or repair the network")
+      let remedy = replica.member == nil ? Self.joinerRemedy : "start what is down, or repair the network"
+      return refusal("this node takes no orders before it hears from \(awaited); \(remedy)")
     }
     if replica.isClusterFull { return refusal("\(Notice.clusterFull); send orders to a member") }
     if replica.member == nil {

@@ -118,7 +118,8 @@ public final class NodeServer: NodePart, @unchecked Sendable {
       driver, sessions, access, orders, followers, reads, hashReads, commands, queries, subscriptions)
 
     let linkHandler = LinkHandler(
-      driver, addresses, links, dials, access, payouts, lostDisks, extents, members, keys, health)
+      driver, addresses, links, dials, access, payouts, lostDisks, extents, members, keys, health,
+      JoinerCheck(driver, group, addresses))
     let renewal = InvitationRenewal(driver, life, group, disk, dials, access)
     connector = Connector(
       driver, life, group, health, addresses, sessions, connections, links, dials, access, lostDisks, renewal,

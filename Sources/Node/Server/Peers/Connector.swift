@@ -137,7 +137,7 @@ final class Connector: NodePart, ConnectionOwner, @unchecked Sendable {
     } else if connection.refusal?.code == .yourself {
       // All nodes may be given the same list of peers, which then includes each of them.
       dials.meet(configuration.key.publicKey, at: connection.remote)
-    } else if connection.ownRefusal == Denial.plainNode.refusal {
+    } else if [Denial.plainNode.refusal, Denial.plainNodeAtNewcomer.refusal].contains(connection.ownRefusal) {
       metOpenNode(at: dialed)
     } else if !renewal.isRenewing || connection.refusal.map(Denial.isCuredByInvitation) != true {
       dials.warn("no handshake", reason, about: dialed)
@@ -147,13 +147,20 @@ final class Connector: NodePart, ConnectionOwner, @unchecked Sendable {
   /// Stops a new secure node that finds only open peers.
   private func metOpenNode(at address: String) {
     dials.warn("no handshake", "that node runs with --insecure, and this one is secure", about: address)
-    guard health.isNew, replica.member == nil, configuration.invitation == nil, links.noteRefusal() else { return }
-    let file = SecureFile(in: configuration.dataDirectory).path
-    life.stopForGood("the cluster at \(address) is not secure: to join it anyway, delete \(file), and give --insecure")
+    guard health.isNew, replica.viewValue.number == 0, replica.member == nil, configuration.invitation == nil,
+      links.noteRefusal()
+    else { return }
+    // The directory has no data to protect, and the next start should be free to be open.
+    SecureFile(in: configuration.dataDirectory).remove()
+    life.stopForGood("the cluster at \(address) is not secure: to join it anyway, give --insecure")
   }
 
   /// Stops this node if all peers refuse it for good: another process has its key, or it has no right to join.
   private func stopIfShutOut(by refusal: Refusal, wasDialled: Bool) {
+    // A restart may help, since the network can change.
+    if refusal.text.hasPrefix(JoinerCheck.refusalWords), wasDialled, replica.member == nil {
+      return life.stopNow(refusal.text)
+    }
     if configuration.clusterSecret != nil, Denial.isCuredByInvitation(refusal) { return }
     // A refused member keeps trying, because the peer may not have heard of it yet.
     let isUninvited = refusal.code == .notAMember && wasDialled && health.isNew && replica.member == nil

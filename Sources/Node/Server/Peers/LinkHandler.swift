@@ -21,20 +21,22 @@ final class LinkHandler: NodePart {
   private let members: MemberChanges
   private let keys: KeySharing
   private let health: HealthMonitor
+  private let joiners: JoinerCheck
 
   init(
     _ driver: ReplicaDriver, _ addresses: NodeAddresses, _ links: PeerLinks, _ dials: DialHistory,
     _ access: AccessControl, _ payouts: PayoutLock, _ lostDisks: LostDisks, _ extents: ExtentExchange,
-    _ members: MemberChanges, _ keys: KeySharing, _ health: HealthMonitor
+    _ members: MemberChanges, _ keys: KeySharing, _ health: HealthMonitor, _ joiners: JoinerCheck
   ) {
     (self.driver, self.addresses, self.links, self.dials, self.access) = (driver, addresses, links, dials, access)
     (self.payouts, self.lostDisks, self.extents, self.members, self.keys) = (payouts, lostDisks, extents, members, keys)
-    self.health = health
+    (self.health, self.joiners) = (health, joiners)
   }
 
   /// Why a node is refused during its handshake; nil if it is not.
   func refusal(of key: PublicKey, boot: UInt64) -> Refusal? {
     if isOutdated(key, boot: boot) { return PeerLinks.outdatedRefusal }
+    if let refusal = joiners.refusal(ofBoot: boot) { return refusal }
     return phase.outage.map { Refusal(.notReady, $0.text) } ?? links.refusal(of: key, boot: boot)
   }
 
@@ -119,6 +121,7 @@ final class LinkHandler: NodePart {
     {
       return access.deny(link, denial)
     }
+    if case .view(let signed) = message, case .lease = signed.message, !joiners.admits(link) { return }
     links.log(message, peer, isSent: false)
     driver.input(.message(from: peer, message))
     guard case .version = message else { return }

@@ -163,7 +163,8 @@ final class AccessControl: NodePart {
   }
 
   func deny(_ connection: Connection, _ denial: Denial) {
-    count(denial.reason, from: connection)
+    // The link of a member that leaves ends like this, which is no cause for a warning.
+    if denial != .departed { count(denial.reason, from: connection) }
     guard connection.established?.role == .client else { return connection.abort(reason: denial.refusal.text) }
     sessions[connection]?.drop(denial.refusal.text)
   }

@@ -31,7 +31,7 @@ final class Authenticator: HandshakeGate, @unchecked Sendable {
     } catch {
       isDenied = true
       access.count(error.reason, from: connection)
-      throw error.refusal
+      throw (error == .plainNode && access.replica.member == nil ? .plainNodeAtNewcomer : error).refusal
     }
     return reply
   }

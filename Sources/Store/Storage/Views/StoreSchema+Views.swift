@@ -16,9 +16,9 @@ extension StoreSchema {
     if !changes.isEmpty { try database.transaction { try database.execute(changes.joined(separator: ";")) } }
   }
 
-  /// Without indentation, and without spaces around operators. No quoted text of a view has either.
+  /// Without indentation, and without spaces around operators and commas. No quoted text of a view has either.
   private static func compact(_ sql: String) -> String {
-    let (space, tight) = (UInt8(ascii: " "), Array("\n|*/%=".utf8))
+    let (space, tight) = (UInt8(ascii: " "), Array("\n|*/%=,".utf8))
     var bytes: [UInt8] = []
     for byte in sql.utf8 {
       if byte == space, let last = bytes.last, tight.contains(last) { continue }
