@@ -51,9 +51,10 @@ extension BenchCommand {
       try require("--rate", rate, in: 1...10_000)
       try require("--seconds", seconds, in: 1...600)
       try require("--delay-us", delayUs, in: 0...200_000)
-      guard [Rules.writers, .shares, .budgets, .version6].contains(Rules(rawValue: rules)) else {
+      guard [Rules.writers, .shares, .budgets, .version6, .version7].contains(Rules(rawValue: rules)) else {
         throw ValidationError(
-          "--rules must be \(Rules.writers), \(Rules.shares), \(Rules.budgets) or \(Rules.version6).")
+          "--rules must be \(Rules.writers), \(Rules.shares), \(Rules.budgets), \(Rules.version6) or \(Rules.version7)."
+        )
       }
       guard try plans().allSatisfy({ $0.members * rate * seconds <= Self.storedOrdersMax }) else {
         throw ValidationError(

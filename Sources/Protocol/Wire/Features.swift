@@ -39,13 +39,15 @@ package struct Features: OptionSet, Hashable, Sendable, ByteMessage {
   package static let previews = Features(rawValue: 1 << 15)
   /// The sender supports the entries and reasons of protocol version 6.
   package static let version6 = Features(rawValue: 1 << 16)
+  /// The sender supports the entry of protocol version 7.
+  package static let version7 = Features(rawValue: 1 << 17)
 
   /// Every client of this program names these.
-  package static let client: Features = [.namesFeatures, .money, .shares, .lists, .budgets, .version6]
+  package static let client: Features = [.namesFeatures, .money, .shares, .lists, .budgets, .version6, .version7]
   /// Every node of this program names these.
   static let node: Features = [
     .namesFeatures, .money, .rejections, .accounts, .briefStatus, .ordersByTime, .candles, .sharedKeys, .lanes, .shares,
-    .freshness, .progress, .lists, .budgets, .previews, .version6,
+    .freshness, .progress, .lists, .budgets, .previews, .version6, .version7,
   ]
 
   package let rawValue: UInt64

@@ -17,6 +17,8 @@ package enum FileMark: UInt8, Comparable, CaseIterable, Sendable {
   case budgets
   /// A view, an entry or a snapshot of protocol version 6.
   case version6
+  /// A view, an entry or a snapshot of protocol version 7.
+  case version7
 
   package static func < (left: Self, right: Self) -> Bool { left.rawValue < right.rawValue }
 
@@ -29,6 +31,7 @@ package enum FileMark: UInt8, Comparable, CaseIterable, Sendable {
     case .shares: Store.sharesFormat
     case .budgets: Store.budgetsFormat
     case .version6: Store.version6Format
+    case .version7: Store.version7Format
     }
   }
 
@@ -43,7 +46,8 @@ package enum FileMark: UInt8, Comparable, CaseIterable, Sendable {
           guard packed[place].otherPlace != nil, case .command(let command) = entries[place].payload else {
             return mark
           }
-          if command.needsVersion6 { return .version6 }
+          if command.needsVersion7 { return .version7 }
+          if command.needsVersion6 { return max(mark, .version6) }
           if command.needsBudgets { return max(mark, .budgets) }
           if command.needsShares { return max(mark, .shares) }
           return command.setsIDLimit ? max(mark, .idLimit) : mark
@@ -56,7 +60,7 @@ package enum FileMark: UInt8, Comparable, CaseIterable, Sendable {
   /// The mark that a file needs before it takes a snapshot of this book.
   package init(_ engine: borrowing MatchingEngine) {
     if engine.hasBudgets {
-      self = engine.hasVersion6 ? .version6 : .budgets
+      self = engine.hasVersion7 ? .version7 : engine.hasVersion6 ? .version6 : .budgets
     } else {
       self = engine.hasShares ? .shares : engine.hasSetIDLimit ? .idLimit : .plain
     }

@@ -39,6 +39,8 @@ public final class Store {
   static let budgetsFormat = 13
   /// The same for protocol version 6.
   static let version6Format = 14
+  /// The same for protocol version 7.
+  static let version7Format = 15
   /// The oldest format of a file that can be opened.
   static let oldestFormat = 8
   /// "Rial", kept in `application_id`.

@@ -66,6 +66,7 @@ package struct LotTracker: Sendable {
   private var entries = 0
   private(set) var budget = StepBudget.unlimited
   private(set) var hasVersion6 = false
+  private var hasVersion7 = false
   /// The instruments whose status is not `trading`. Looked up only.
   private(set) var halted: Set<Dot> = []
   /// The instruments whose queue may hold an order. Looked up only.
@@ -95,7 +96,8 @@ package struct LotTracker: Sendable {
     entries += 1
     progress = Progress(unseenStepsMax: stalled.count)
     if case .adoptRules(let rules) = command, budget == .unlimited { budget = rules.budget ?? budget }
-    if case .adoptRules(.version6) = command { hasVersion6 = true }
+    if case .adoptRules(let rules) = command, rules.includesVersion6 { hasVersion6 = true }
+    if case .adoptRules(.version7) = command { hasVersion7 = true }
     if case .order(let order) = command {
       try expect(indices[dot] == nil, "\(entry) comes again")
       indices[dot] = accounts.count
@@ -112,6 +114,11 @@ package struct LotTracker: Sendable {
       markStalled()
     }
     try checkReplacements(events, entry)
+    if hasVersion7, case .order(let order) = command, order.type == .market {
+      for case .cancelled(dot, let cause, _) in events {
+        try expect(cause != .insufficientFunds, "\(entry) was accepted, and then ran out of funds")
+      }
+    }
     markQueued()
     noteBacklog(after: entry)
     if hasVersion6 { try checkUnblocked(after: entry) } else { try checkWoken() }

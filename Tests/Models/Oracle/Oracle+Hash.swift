@@ -27,6 +27,10 @@ extension Oracle {
       root.writer.write(UInt8(28))
       root.writer.writeVarint(version6.value)
     }
+    if let version7, version7 != .zero {
+      root.writer.write(UInt8(30))
+      root.writer.writeVarint(version7.value)
+    }
     if let retentionBytes { root.writer.write([29] + retentionBytes) }
     return root.hash
   }

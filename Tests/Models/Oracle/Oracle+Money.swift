@@ -152,8 +152,9 @@ extension Oracle {
   /// Whether the minimum forbids reducing an order to this. Its filled lots count.
   func isReducedTooFar(_ order: RestingOrder, _ book: Int) -> Bool {
     let instrument = books[book].instrument
-    guard hasShares, let funding = instrument.funding, let price = price(of: order, book) else { return false }
-    return instrument.worth(price, order.openLots + order.filledLots) < Wide(funding.minNotional)
+    guard hasShares, let minimum = instrument.funding?.minNotional ?? minimumOfTrial, let price = price(of: order, book)
+    else { return false }
+    return instrument.worth(price, order.openLots + order.filledLots) < Wide(minimum)
   }
 
   /// The quantity of a market order that names a value in ticks × lots.

@@ -33,6 +33,7 @@ extension Oracle {
       open.openLots = lots
     }
     if let reason = refusal(of: open, quoteValue: order.quoteValue, book) { return reject(dot, reason) }
+    if isUncoveredMarketBuy(open, book) { return reject(dot, .insufficientFunds) }
     if exceedsUnbackedShare([open], held: 0, book) {
       count(.noRoomToStall, if: triggersAtOnce(open, book) && mayEnter(book))
       return reject(dot, .tooManyOrders)

@@ -5,6 +5,7 @@ import Primitives
 extension Oracle {
   var hasShares: Bool { adoption != nil }
   var hasVersion6: Bool { version6 != nil }
+  var hasVersion7: Bool { version7 != nil }
 
   mutating func adoptRules(_ stamp: Stamp) {
     if !hasShares { beginOwnLists() }

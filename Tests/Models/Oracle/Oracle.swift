@@ -115,8 +115,12 @@ package struct Oracle: Sendable {
   var budgets: (stamp: Stamp, budget: StepBudget)?
   /// When protocol version 6 was adopted.
   var version6: Stamp?
+  /// When protocol version 7 was adopted.
+  var version7: Stamp?
   var incidents: [IncidentRecord] = []
   var current = CurrentEntry()
+  /// Set in a copy whose instrument has lost its funding for a trial: the minimum order value still applies there.
+  var minimumOfTrial: Amount?
   var ownTerms: [(account: AccountID, terms: AccountTerms)] = []
   var applied: [OriginIndex: UInt64] = [:]
   var second: UInt64 = 0
@@ -178,7 +182,8 @@ package struct Oracle: Sendable {
         budgets = (stamp, budget)
         numberLists()
       }
-      if case .version6 = rules, version6 == nil { adoptVersion6(stamp) }
+      if rules.includesVersion6, version6 == nil { adoptVersion6(stamp) }
+      if case .version7 = rules, version7 == nil { version7 = stamp }
       events.append(.done(entry: dot))
     case .account(let change): apply(change, dot, stamp)
     case .cancelAfter(let after): apply(after, dot, stamp)
@@ -332,6 +337,7 @@ extension Oracle {
     var unsliced = 0
     var branches: [StopBranch: Int] = [:]
     var version6Branches: [Version6Branch: Int] = [:]
+    var marketBuys: [MarketBuyBranch: Int] = [:]
 
     init() {}
   }

@@ -139,6 +139,8 @@ struct LogPrinter {
       return ["rules": 5, "sliced_steps": budget.slicedSteps, "steps_max": budget.stepsMax]
     case .command(.adoptRules(.version6(let budget))):
       return ["rules": 6, "sliced_steps": budget.slicedSteps, "steps_max": budget.stepsMax]
+    case .command(.adoptRules(.version7(let budget))):
+      return ["rules": 7, "sliced_steps": budget.slicedSteps, "steps_max": budget.stepsMax]
     case .command(.account(let change)):
       return [
         "account": change.account, "frozen": change.isFrozen, "unbacked_orders_max": change.unbackedOrdersMax,

@@ -119,8 +119,8 @@ package struct ReplayCommand: ParsableCommand, ReviewsOptions {
   var genesis: String?
   @Option(
     help: """
-      For a flow: the protocol version, 6, 5 or 4. Version 5 is that of Rialto 0.5.0. Version 4 is that of Rialto \
-      0.4.0, and has no limit on the matching steps of one order. (default: 6)
+      For a flow: the protocol version, 4 to 7. Versions 4, 5 and 6 are those of Rialto 0.4.0, 0.5.0 and 0.6.0. \
+      Version 4 has no limit on the matching steps of one order. (default: 7)
       """
   )
   var rules: UInt8?
@@ -135,7 +135,7 @@ package struct ReplayCommand: ParsableCommand, ReviewsOptions {
     guard let rules else { return }
     guard !oldRules else { throw ValidationError("Give --rules or --old-rules, not both.") }
     guard (Rules.shares...Rules.newest).contains(Rules(rawValue: rules)) else {
-      throw ValidationError("--rules must be 4, 5 or 6. To match as version 0.3.0 does, give --old-rules.")
+      throw ValidationError("--rules must be 4, 5, 6 or 7. To match as version 0.3.0 does, give --old-rules.")
     }
   }
 
@@ -177,12 +177,13 @@ package struct ReplayCommand: ParsableCommand, ReviewsOptions {
     let files = try outputs.opened()
     var replay = Replay(reusesIDs: flowFile.reuseIds, units: content.units)
     let hasVersion6 = hasBudgets && rules != Rules.budgets.rawValue
-    (replay.hasBudgets, replay.hasVersion6) = (hasBudgets, hasVersion6)
+    let hasVersion7 = hasVersion6 && rules != Rules.version6.rawValue
+    (replay.hasBudgets, replay.hasVersion6, replay.hasVersion7) = (hasBudgets, hasVersion6, hasVersion7)
     replay.adoptsRules =
       try !oldRules
       && Replay.dependsOnRules(
         operations, reusesIDs: flowFile.reuseIds, units: content.units, hasBudgets: hasBudgets,
-        hasVersion6: hasVersion6, checkMemory: memory.check)
+        hasVersion6: hasVersion6, hasVersion7: hasVersion7, checkMemory: memory.check)
     let start = ContinuousClock.now
     try replay.run(
       operations, checkMemory: memory.check, trades: files.trades.map { file in { try file.write($0) } },

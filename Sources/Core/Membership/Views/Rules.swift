@@ -21,7 +21,9 @@ public struct Rules: RawRepresentable, Hashable, Comparable, Sendable, CustomStr
   public static let budgets = Rules(rawValue: 5)
   /// As `budgets`. Logs may also hold the adoption of `BookRules.version6`, and then replacements.
   public static let version6 = Rules(rawValue: 6)
-  public static let newest = version6
+  /// As `version6`. Logs may also hold the adoption of `BookRules.version7`.
+  public static let version7 = Rules(rawValue: 7)
+  public static let newest = version7
   /// The protocol version of a view on which no members have voted: view 0, and the view of a restore.
   public static let assumed = writers
 

@@ -54,10 +54,13 @@ import Primitives
 
   package var isReplacement: Bool { if case .replace = self { true } else { false } }
 
-  /// Whether only a cluster on protocol version 6 may log the command: release 0.5.0 cannot read it.
+  /// Whether only a cluster on protocol version 7 may log the command: release 0.6.0 cannot read it.
+  package var needsVersion7: Bool { if case .adoptRules(.version7) = self { true } else { false } }
+
+  /// Whether only a cluster on protocol version 6 or later may log the command: release 0.5.0 cannot read it.
   package var needsVersion6: Bool {
     switch self {
-    case .adoptRules(.version6), .replace, .rememberTransfers: true
+    case .adoptRules(.version6), .adoptRules(.version7), .replace, .rememberTransfers: true
     default: false
     }
   }

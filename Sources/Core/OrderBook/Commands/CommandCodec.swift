@@ -145,6 +145,9 @@ extension ByteWriter {
     case .adoptRules(.version6(let budget)):
       write(EntryKind.adoptRules.rawValue << 4 | 2)
       budget.write(to: &self)
+    case .adoptRules(.version7(let budget)):
+      write(EntryKind.adoptRules.rawValue << 4 | 3)
+      budget.write(to: &self)
     case .order(let order): write(order, &context)
     case .cancel(let cancel): write(PackedEntry(cancel, .none, .zero), &context)
     case .amend(let amend):
@@ -204,6 +207,7 @@ extension ByteReader {
     if try readPacked(head: head, into: &packed, &context, at: .none, stamp: .zero) { return packed.unpacked }
     if head == EntryKind.adoptRules.rawValue << 4 | 1 { return .adoptRules(.budgets(try StepBudget(from: &self))) }
     if head == EntryKind.adoptRules.rawValue << 4 | 2 { return .adoptRules(.version6(try StepBudget(from: &self))) }
+    if head == EntryKind.adoptRules.rawValue << 4 | 3 { return .adoptRules(.version7(try StepBudget(from: &self))) }
     if head == EntryKind.replaceHead { return .replace(try Replacement(from: &self)) }
     if head == EntryKind.rememberTransfersHead { return .rememberTransfers(seconds: try readVarint("retention")) }
     if head == EntryKind.lockPayoutsHead { return .lockPayouts(try Incident(from: &self)) }

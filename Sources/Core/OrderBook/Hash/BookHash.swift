@@ -34,6 +34,7 @@ enum HashTag {
   static let stalledQueue: UInt8 = 27
   static let version6: UInt8 = 28
   static let retention: UInt8 = 29
+  static let version7: UInt8 = 30
 
   static let blockMax = 64
   static let hasClientID: UInt32 = 2048

@@ -85,7 +85,7 @@ enum ItemField: UInt8, Sendable {
   case extremeTicks, stopsAtExtreme, triggerIgnored
   case evidenceStamp, throughStamp, survivor, restore, reconciled
   case stalled, hasEntered, reducedLots
-  case version6Since, retentionSeconds
+  case version6Since, retentionSeconds, version7Since
 
   /// As in JSON: `open_lots`.
   var name: String { "\(self)".reduce(into: "") { $0 += $1.isUppercase ? "_" + $1.lowercased() : String($1) } }

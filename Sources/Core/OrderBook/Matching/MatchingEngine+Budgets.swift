@@ -19,7 +19,7 @@ struct EntryProgress {
   var wokenStops = 0
 }
 
-/// The adoption of protocol versions 5 and 6, which give every entry a budget of steps; and the measure of work by
+/// The adoption of protocol versions 5 to 7, which give every entry a budget of steps; and the measure of work by
 /// which a node limits an event-loop iteration and charges accounts.
 extension MatchingEngine {
   package var budgetsSince: Stamp? { budgetsAdoption }
@@ -27,6 +27,9 @@ extension MatchingEngine {
 
   package var version6Since: Stamp? { version6Adoption }
   package var hasVersion6: Bool { version6Adoption != nil }
+
+  package var version7Since: Stamp? { version7Adoption }
+  package var hasVersion7: Bool { version7Adoption != nil }
 
   /// Follows protocol version 5 without an entry that adopts it. The book hash changes only where it had a checksum.
   package mutating func assumeBudgets() { setBudget(.standard, since: .zero) }
@@ -37,6 +40,12 @@ extension MatchingEngine {
     version6Adoption = .zero
   }
 
+  /// Likewise for protocol version 7.
+  package mutating func assumeVersion7() {
+    assumeVersion6()
+    version7Adoption = .zero
+  }
+
   /// Rules that the book has already stay as they are.
   mutating func adopt(_ rules: BookRules) {
     adoptShares()
@@ -45,9 +54,13 @@ extension MatchingEngine {
       undoLog.push(UndoRecord(.budgeted, slot: 0))
       keepAccountIndex()
     }
-    guard case .version6 = rules, !hasVersion6 else { return }
-    version6Adoption = lastKey.stamp
-    undoLog.push(UndoRecord(.version6, slot: 0))
+    if rules.includesVersion6, !hasVersion6 {
+      version6Adoption = lastKey.stamp
+      undoLog.push(UndoRecord(.version6, slot: 0))
+    }
+    guard case .version7 = rules, !hasVersion7 else { return }
+    version7Adoption = lastKey.stamp
+    undoLog.push(UndoRecord(.version7, slot: 0))
   }
 
   /// Also switches the hashes of extremes and lists.

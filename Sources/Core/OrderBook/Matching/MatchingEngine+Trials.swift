@@ -3,6 +3,8 @@ extension MatchingEngine {
   /// A dry run of a match, which ignores price bands and assumes sufficient funds.
   private struct Trial {
     var wantedLots: Int64
+    /// False for a fill-or-kill order, which a decrement would kill.
+    var mayDecrement = false
     var steps = 0
     /// In ticks × lots.
     var value: UInt128 = 0
@@ -45,6 +47,32 @@ extension MatchingEngine {
     return trial.obstacle
   }
 
+  /// Whether the free balance pays for all the fills that a new market buy would make. Fees need no room, because a
+  /// buyer pays them in the base asset. A self-trade counts at its full cost, although the money returns.
+  /// - Precondition: the book is funded, and has a budget.
+  /// - Complexity: O(the steps that the order would take), so at most `stepsMax`.
+  @inline(never) mutating func coversFills(ofMarketBuy incoming: borrowing Incoming) -> Bool {
+    var level = ladder.best(incoming.book, .sell)
+    if level == noSlot || progress.mustYield { return true }
+    let free = freeValue(incoming)
+    // Most orders stay within the best level, and need no dry run.
+    if incoming.flags.selfTradePrevention != .cancelOldest, ladder.pages[level].total >= incoming.openLots,
+      notional(ladder.pages.price(of: level), incoming.openLots) <= free
+    {
+      return true
+    }
+    let (band, isFillOrKill) = (fillBand(of: incoming), incoming.flags.timeInForce == .fillOrKill)
+    var trial = Trial(wantedLots: incoming.openLots, mayDecrement: !isFillOrKill)
+    while level != noSlot, !trial.isOver {
+      trial.ticks = ladder.pages.price(of: level)
+      if !band.contains(trial.ticks) { break }
+      tryLevel(level, incoming, &trial)
+      level = ladder.worse(incoming.book, .sell, than: trial.ticks)
+    }
+    lookedAt &+= UInt64(trial.steps)
+    return trial.value <= free || isFillOrKill && trial.wantedLots > 0
+  }
+
   /// Meets each order of a level, and then the icebergs again, as they would go to its tail.
   private mutating func tryLevel(_ level: UInt32, _ incoming: borrowing Incoming, _ trial: inout Trial) {
     // Before protocol version 5, no budget limits a dry run, so it consumes a whole level at once where it can.
@@ -71,10 +99,17 @@ extension MatchingEngine {
       let lots = min(progress.steps &+ trial.steps < budget.slicedSteps ? visible : open, trial.wantedLots)
       trial.steps &+= 1
       if incoming.flags.preventsSelfTrade, orders[slot].account == incoming.account {
-        if incoming.flags.selfTradePrevention != .cancelOldest { trial.obstacle = .fillOrKill }
-        continue
+        guard incoming.flags.selfTradePrevention == .decrement, trial.mayDecrement else {
+          if incoming.flags.selfTradePrevention != .cancelOldest { trial.obstacle = .fillOrKill }
+          continue
+        }
+        trial.wantedLots &-= lots
+        if isReducedTooFar(incoming.book, ticks: trial.ticks, lots: open &- lots &+ orders[slot].filledLots) {
+          continue
+        }
+      } else {
+        trial.fill(lots)
       }
-      trial.fill(lots)
       if lots < open, !trial.isOver { refreshed.append((slot, open &- lots)) }
     }
   }

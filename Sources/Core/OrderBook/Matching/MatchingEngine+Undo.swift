@@ -60,7 +60,7 @@ extension MatchingEngine {
       case .renamed: if record.slot != noSlot { ids.forget(record.slot) }
       case .removed, .cancelled, .replaced, .applied, .placed, .inserted, .filled, .reduced, .lastTrade, .laid,
         .defined, .shown, .requeued, .freeLow, .freeHigh, .transferred, .assetAdded, .armed, .lost, .extremeMoved,
-        .merged, .lockShared, .adopted, .budgeted, .incident, .version6:
+        .merged, .lockShared, .adopted, .budgeted, .incident, .version6, .version7:
         break
       }
     }
@@ -114,6 +114,7 @@ extension MatchingEngine {
     case .adopted: adoption = nil
     case .budgeted: setBudget(.unlimited, since: nil)
     case .version6: version6Adoption = nil
+    case .version7: version7Adoption = nil
     case .incident: undoIncident()
     case .forgot: undoForgetting()
     case .retention: undoRetention()

@@ -70,6 +70,8 @@ public struct MatchingEngine: ~Copyable {
   @Checked var budgetsAdoption: Stamp?
   /// Likewise for protocol version 6.
   @Checked var version6Adoption: Stamp?
+  /// Likewise for protocol version 7.
+  @Checked var version7Adoption: Stamp?
   var progress = EntryProgress()
   /// The part of `work` that left no undo record.
   var lookedAt: UInt64 = 0

@@ -79,6 +79,8 @@ enum UndoKind: UInt8 {
   case forgot = 36
   /// The `TransferRetention` changed. The one before is the newest of the former ones.
   case retention = 37
+  /// Protocol version 7 was adopted.
+  case version7 = 38
 }
 
 /// A 16-byte record that reverts one change to the book.
@@ -113,7 +115,7 @@ struct UndoRecord {
       other
     case .applied, .placed, .inserted, .filled, .reduced, .lastTrade, .laid, .defined, .shown, .requeued,
       .freeLow, .freeHigh, .transferred, .assetAdded, .armed, .budgeted, .lost, .extremeMoved, .merged, .lockShared,
-      .incident, .version6:
+      .incident, .version6, .version7:
       0
     }
   }

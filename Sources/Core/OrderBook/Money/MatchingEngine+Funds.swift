@@ -63,6 +63,12 @@ extension MatchingEngine {
       case .granted(let balance, _): incoming.balance = balance
       case .refused(let reason): return refuse(reason)
       }
+      // The fills of an order with a quote value cost at most that value, which the balance covers.
+      if order.type == .market, order.side == .buy, !order.hasQuoteValue, hasVersion7,
+        !coversFills(ofMarketBuy: incoming)
+      {
+        return refuse(.insufficientFunds)
+      }
       if waitsUnbacked(order, in: incoming.book), !hasRoom(forUnbacked: 1, of: order.account) {
         return refuse(.tooManyOrders)
       }

@@ -30,7 +30,8 @@ extension MatchingEngine {
   /// Only a stop that replaces an order gets as far as matching. Any other order stops at its acceptance.
   /// - Parameter replaced: an order of the same account to cancel first, or none.
   /// - Precondition: the order is canonical, is in no list, and has no `firstDot`.
-  /// - Complexity: O(`previewStepsMax` + `estimatedStopsMax`), in any protocol version.
+  /// - Complexity: O(`previewStepsMax` + `estimatedStopsMax`), in any protocol version. The check of a market buy's
+  ///   funds also reads all the resting orders that it would meet, because a shorter look could accept it wrongly.
   package mutating func preview(_ order: Order, replacing replaced: Dot, at time: Stamp) -> OrderVerdict {
     var verdict = OrderVerdict()
     guard hasShares || !EngineCommand.order(order).needsShares else {
@@ -50,7 +51,7 @@ extension MatchingEngine {
       for case .cancelled(let ended, _, _) in tape.all { verdict.cancelled.append(ended) }
     }
     verdict.isAtCap = controlRefusal(of: order.account, opening: 1) == .tooManyOrders
-    budget = StepBudget(slicedSteps: wholeBudget.slicedSteps, stepsMax: min(wholeBudget.stepsMax, Self.previewStepsMax))
+    if order.isStop || order.hasQuoteValue { budget.stepsMax = min(wholeBudget.stepsMax, Self.previewStepsMax) }
     progress.isEstimate = true
     progress.stopsAtAcceptance = !order.isStop || verdict.cancelled.isEmpty
     place(order, dot, stamp, false, &tape)

@@ -16,10 +16,12 @@ struct SavedLayout: OptionSet {
   static var incidents: Self { Self(rawValue: 32) }
   /// Protocol version 6.
   static var version6: Self { Self(rawValue: 64) }
+  /// Protocol version 7. It implies `version6`, whose flag the sum leaves out so that it fits into a byte.
+  static var version7: Self { Self(rawValue: 128) }
 
   let rawValue: UInt8
 
-  var version: UInt8 { rawValue + 2 }
+  var version: UInt8 { (contains(.version7) ? subtracting(.version6) : self).rawValue + 2 }
 }
 
 extension SavedLayout {
@@ -33,11 +35,13 @@ extension SavedLayout {
     if engine.hasBudgets { insert(.budgets) }
     if !engine.incidents.isEmpty { insert(.incidents) }
     if engine.hasVersion6 { insert(.version6) }
+    if engine.hasVersion7 { insert(.version7) }
   }
 
   init(from reader: inout ByteReader) throws(CodecError) {
     let version = try reader.readByte("book version")
-    rawValue = version &- 2
-    guard rawValue < 2 * Self.version6.rawValue else { throw .unknown(field: "book version", value: UInt64(version)) }
+    self.init(rawValue: version &- 2)
+    guard !contains([.version6, .version7]) else { throw .unknown(field: "book version", value: UInt64(version)) }
+    if contains(.version7) { insert(.version6) }
   }
 }

@@ -8,15 +8,24 @@ import Primitives
   case budgets(StepBudget)
   /// Protocol version 6. A book that has a budget keeps it.
   case version6(StepBudget)
+  /// Protocol version 7. Likewise.
+  case version7(StepBudget)
 
   /// The rules that a new cluster adopts with its first entry.
-  package static var newest: Self { .version6(.standard) }
+  package static var newest: Self { .version7(.standard) }
 
   /// Nil for protocol version 4.
   package var budget: StepBudget? {
     switch self {
     case .shares: nil
-    case .budgets(let budget), .version6(let budget): budget
+    case .budgets(let budget), .version6(let budget), .version7(let budget): budget
+    }
+  }
+
+  package var includesVersion6: Bool {
+    switch self {
+    case .shares, .budgets: false
+    case .version6, .version7: true
     }
   }
 }

@@ -103,6 +103,7 @@ extension Replica {
 
   /// The newest protocol version that the book has adopted by this timestamp.
   private func bookRules(through stamp: Stamp = Stamp(.max)) -> Rules {
+    if let since = orderedLog.engine.version7Since, since <= stamp { return .version7 }
     if let since = orderedLog.engine.version6Since, since <= stamp { return .version6 }
     if let since = orderedLog.engine.budgetsSince, since <= stamp { return .budgets }
     if let since = orderedLog.engine.sharesSince, since <= stamp { return .shares }
@@ -146,7 +147,13 @@ extension Replica {
     // It gets a batch of its own, because released clients cannot check the signature of that batch.
     sealOpenBatch()
     let budget = configuration.stepBudget
-    let adopted: BookRules = rules >= .version6 ? .version6(budget) : rules >= .budgets ? .budgets(budget) : .shares
+    let adopted: BookRules =
+      switch rules {
+      case .version7: .version7(budget)
+      case .version6: .version6(budget)
+      case .budgets: .budgets(budget)
+      default: .shares
+      }
     _ = log(.adoptRules(adopted), at: clock.proposal())
     sealOpenBatch()
   }

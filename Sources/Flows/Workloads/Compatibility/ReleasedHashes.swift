@@ -12,7 +12,7 @@ extension Replay {
   /// both ways.
   package static func dependsOnRules(
     _ operations: ContiguousArray<FlowOperation>, reusesIDs: Bool, units: FlowUnits, hasBudgets: Bool,
-    hasVersion6: Bool, checkMemory: MemoryCheck?
+    hasVersion6: Bool, hasVersion7: Bool, checkMemory: MemoryCheck?
   ) throws -> Bool {
     guard let funding = units.funding else { return false }
     if operations.contains(where: { $0.setsControls || $0.kind.isProtective }) { return true }
@@ -21,6 +21,7 @@ extension Replay {
     func results(_ part: ContiguousArray<FlowOperation>, adopts: Bool) throws -> (ReplayCounts, Hash256, [Balance]) {
       var replay = Replay(reusesIDs: reusesIDs, units: units)
       (replay.adoptsRules, replay.hasBudgets, replay.hasVersion6) = (adopts, hasBudgets, hasVersion6)
+      replay.hasVersion7 = hasVersion7
       try replay.run(part, checkMemory: checkMemory)
       return (replay.counts, replay.tradesHash(), replay.balances)
     }

@@ -18,6 +18,8 @@ package struct Replay: ~Copyable {
   package var hasBudgets = true
   /// Likewise for protocol version 6, which counts only with budgets.
   package var hasVersion6 = true
+  /// Likewise for protocol version 7, which counts only with version 6.
+  package var hasVersion7 = true
 
   private var engine = MatchingEngine()
   private let hasher = SHA256()
@@ -118,7 +120,9 @@ package struct Replay: ~Copyable {
         engine.apply(.adoptRules(.shares), at: Self.adoption, stamp: Stamp(Self.start.value - 1), into: &tape)
       }
     }
-    if hasBudgets { hasVersion6 ? engine.assumeVersion6() : engine.assumeBudgets() }
+    if hasBudgets {
+      !hasVersion6 ? engine.assumeBudgets() : hasVersion7 ? engine.assumeVersion7() : engine.assumeVersion6()
+    }
     engine.apply(.instrument(instrument), at: Self.instrument, stamp: Self.start, into: &tape)
     tape.removeAll()
     if operations.contains(where: { $0.kind == .cancelAfter }) {

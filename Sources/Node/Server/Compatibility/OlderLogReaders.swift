@@ -5,6 +5,10 @@ import RialtoClient
 // and `diff` check that. `log` does not, so it gets the nearest entries where there are any.
 
 extension EngineCommand {
+  fileprivate var withoutVersion7: EngineCommand {
+    if case .adoptRules(.version7(let budget)) = self { .adoptRules(.version6(budget)) } else { self }
+  }
+
   fileprivate var withoutVersion6: EngineCommand {
     switch self {
     case .adoptRules(.version6(let budget)): .adoptRules(.budgets(budget))
@@ -38,6 +42,7 @@ extension EngineCommand {
     case .order(let order) where !order.protection.isNone: [.shares, .lists]
     case .order(let order): isOfFirstRules && order.voidAge == 0 ? [] : .money
     case .cancelAll(let all): all.firstStamp == .zero ? [] : .money
+    case .adoptRules(.version7): [.shares, .budgets, .version6, .version7]
     case .replace, .rememberTransfers, .adoptRules(.version6): [.shares, .budgets, .version6]
     case .adoptRules, .lockPayouts, .reconcile: needsBudgets ? [.shares, .budgets] : .shares
     case .transfer, .change, .cancelAfter, .tick, .rememberIDs, .account: needsShares ? .shares : .money
@@ -66,7 +71,8 @@ extension SealedBatch {
           pieces.append(BatchBuilder(origin: batch.origin, firstSequence: pieces[last].nextSequence + 1))
           continue
         }
-        var nearest = command.withoutVersion6
+        var nearest = command.withoutVersion7
+        if !features.contains(.version6) { nearest = nearest.withoutVersion6 }
         if !features.contains(.budgets) { nearest = nearest.withoutBudgets }
         entry.payload = .command(features.contains(.shares) ? nearest : nearest.withoutShares)
       }

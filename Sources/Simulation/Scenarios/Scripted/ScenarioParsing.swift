@@ -144,9 +144,9 @@ extension Scenario {
 
 extension ScenarioWords {
   fileprivate mutating func rules() throws(ScenarioError) -> Rules {
-    try value("a version of the rules, 1, 2, 4, 5 or 6") { word in
+    try value("a version of the rules, 1, 2, 4, 5, 6 or 7") { word in
       UInt8(word).map(Rules.init(rawValue:)).flatMap {
-        [Rules.first, .writers, .shares, .budgets, .version6].contains($0) ? $0 : nil
+        [Rules.first, .writers, .shares, .budgets, .version6, .version7].contains($0) ? $0 : nil
       }
     }
   }

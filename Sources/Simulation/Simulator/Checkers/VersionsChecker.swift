@@ -32,6 +32,7 @@ struct VersionsChecker: Checker {
 
 extension EngineCommand {
   fileprivate var rulesMin: Rules {
+    if needsVersion7 { return .version7 }
     if needsVersion6 { return .version6 }
     return needsBudgets ? .budgets : needsShares ? .shares : isOfFirstRules ? .first : .writers
   }

@@ -46,7 +46,7 @@ struct ReplacingTraders {
   }
 
   mutating func saw(_ item: FinalEntry) {
-    if case .adoptRules(.version6)? = item.entry.command { hasVersion6 = true }
+    if case .adoptRules(let rules)? = item.entry.command, rules.includesVersion6 { hasVersion6 = true }
     for event in item.events {
       switch event {
       case .rejected(let dot, _, _), .cancelled(let dot, _, _), .expired(let dot, _): forget(dot)

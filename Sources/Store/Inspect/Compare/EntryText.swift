@@ -132,6 +132,7 @@ public struct EntryText: Sendable {
     case .adoptRules(.shares): "follow rules 4 from here on"
     case .adoptRules(.budgets(let budget)): "follow rules 5 from here on, with a budget of \(budget.stepsMax) steps"
     case .adoptRules(.version6(let budget)): "follow rules 6 from here on, with a budget of \(budget.stepsMax) steps"
+    case .adoptRules(.version7(let budget)): "follow rules 7 from here on, with a budget of \(budget.stepsMax) steps"
     case .account(let change): Self.describe(change)
     }
   }

@@ -55,7 +55,7 @@ extension TableWriter {
       try insertCancelAfter(item.dot, stamp, after.account, deadline: Stamp(deadline))
     case .adoptRules(let rules):
       try insert(sharesSince: stamp)
-      if case .version6 = rules { try insert(version6Since: stamp) }
+      if rules.includesVersion6 { try insert(version6Since: stamp) }
     case .account(let change):
       try insert(sharesSince: stamp)
       try writeTerms(change)
