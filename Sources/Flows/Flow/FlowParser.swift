@@ -19,6 +19,7 @@ struct FlowParser {
   private var instruments: [Field?]
   private var hasLedgerRows = false
   private var hasControlRows = false
+  /// A row may trail, or is another order with a distance. That order would enter at once, so it is refused.
   private var hasTrailRows = false
   private let hasTrailColumn: Bool
   /// Each `LedgerColumn`'s first value that its row does not use. It is an error only if the column is read.
@@ -67,9 +68,7 @@ struct FlowParser {
     let further = LedgerColumn.allCases.filter { found.ledgerColumns.contains($0) }
     let names = FlowColumn.allCases.filter { found.columns & 1 << $0.index != 0 }.map(\.rawValue)
     let list = (names + further.map(\.rawValue)).joined(separator: ", ")
-    let note = "op \(kind?.word ?? "T") ignores \(list); first in line \(found.line)"
-    guard kind?.isOrder == true, further.contains(.trail) else { return note }
-    return note + ". Such an order does not trail, and without a stop it enters at once; a trailing stop is op TS"
+    return "op \(kind?.word ?? "T") ignores \(list); first in line \(found.line)"
   }
 
   private mutating func skip(_ column: FlowColumn, of letter: UInt8) {
@@ -241,6 +240,9 @@ struct FlowParser {
     if kind == .quoteOrder, display != 0 || stop != 0 {
       throw conflict(stop != 0 ? .stop : .display, fields, "means nothing for op Q; leave this field empty")
     }
+    if kind == .amend || kind == .replace, stop != 0 {
+      throw conflict(.stop, fields, "cannot change; leave this field empty, or cancel the order and place a new one")
+    }
     if kind == .cancelAfter, isMissing(fields, .expire) || !(0...Self.cancelAfterMax).contains(lifetime) {
       throw lacking(.expire, fields, expected: "milliseconds from 0 to \(Self.cancelAfterMax)")
     }
@@ -311,6 +313,7 @@ extension FlowParser {
       guard !field.isEmpty, !skipped[Int(kind.rawValue)].ledgerColumns.contains(column), !rows.isMissing(field),
         !kind.ledgerColumns.contains(column)
       else { continue }
+      if column == .trail, kind.isOrder { hasTrailRows = true }
       skip(ledgerColumn: column, of: kind.rawValue)
       strays += ledgerRow(fields).strays(besides: kind.ledgerColumns + strays.map(\.column), op: kind.word)
     }
@@ -324,8 +327,11 @@ extension FlowParser {
     let row = ledgerRow(fields)
     if kind.hasControlColumns { hasControlRows = true }
     if kind == .change || kind == .gridChange {
-      if account != nil { skip(.account, of: kind.rawValue) }
       let change = kind == .change ? try row.change(&numbers) : try row.gridChange(in: units, &numbers)
+      if account != nil, change.makerFee != nil || change.takerFee != nil {
+        throw conflict(.account, fields, "must be empty: op U sets the fees of all accounts; for one account use op N")
+      }
+      if account != nil { skip(.account, of: kind.rawValue) }
       return FlowOperation(kind, id: 0, terms: .change(change))
     }
     if kind == .accountChange {

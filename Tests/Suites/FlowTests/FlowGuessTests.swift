@@ -34,6 +34,8 @@ import Testing
   @Test(arguments: ["T,,,1,1", "L,1,B,5,1", "M,1,S,,1", "I,1,B,5,1", "C,1,,,", "A,1,,5,", "P,1,,,1", "X,,,,"])
   func aRowNamesEveryColumnOfOtherRows(row: String) throws {
     for column in LedgerColumn.allCases where !row.hasPrefix("T") || !LedgerColumn.ofDefinition.contains(column) {
+      // An order with a distance is refused.
+      if column == .trail, "LMI".contains(row.prefix(1)) { continue }
       let notes = try FlowFile.read(Array("op,id,side,price,qty,\(column.rawValue)\n\(row),7\n".utf8)).notes
       #expect(notes.first?.hasPrefix("op \(row.prefix(1)) ignores \(column.rawValue); first in line 2") == true)
     }
@@ -44,10 +46,20 @@ import Testing
     #expect(try FlowFile.read(Array(text.utf8)).notes.first?.hasPrefix("line 3: expire") == true)
   }
 
+  @Test(arguments: [
+    ("stop", "A,1,,5,,,4,,"), ("stop", "R,1,B,5,1,,4,,"), ("account", "U,,,,,8,,0.001,"),
+    ("trail_bps", "M,1,S,,5,,,,150"),
+  ])
+  func aValueThatWouldChangeTheResultIsRefused(column: String, row: String) {
+    let text = "op,id,side,price,qty,account,stop,maker_fee,trail_bps\n\(row)\n"
+    let error = #expect(throws: FlowFileError.self) { try FlowFile.read(Array(text.utf8)) }
+    #expect(error?.line == 2 && error?.column == column)
+  }
+
   @Test func ignoredValuesAreNamed() throws {
     #expect(
-      try read("M|1|B|0|1", "M|2|B|5|1", "A|1|B|5|1||4", "C|1|||3").notes == [
-        "op A ignores side, stop; first in line 4", "op C ignores qty; first in line 5",
+      try read("M|1|B|0|1", "M|2|B|5|1", "A|1|B|5|1|||4", "C|1|||3").notes == [
+        "op A ignores side, display; first in line 4", "op C ignores qty; first in line 5",
         "op M ignores price; first in line 3",
       ])
     #expect(try read("T|||1|0.01", units: FlowUnits(tick: .one, lot: nil)).notes.count == 1)

@@ -78,13 +78,6 @@ struct ProtectiveRowTests {
     #expect(error?.column == "trail_bps" && error?.problem == .absentColumn)
   }
 
-  @Test func aFileWithoutTheseRowsKeepsItsOwnColumnOfThatName() throws {
-    let content = try read("op,id,side,price,qty,trail_bps,take_profit\nM,1,S,,5,150,110\nL,2,B,9,1,x,\n")
-    try #require(content.notes.count == 3 && content.notes[0] == "skipped unknown columns: 'take_profit'")
-    #expect(content.notes[2].hasPrefix("op M ignores trail_bps; first in line 2") && content.notes[2].hasSuffix("TS"))
-    #expect(try content.operations == read("op,id,side,price,qty\nM,1,S,,5\nL,2,B,9,1\n").operations)
-  }
-
   @Test func aSkippedColumnHidesNoStrayDistance() {
     let text = "op,id,side,price,qty,status,trail_bps\nL,1,B,9,1,new,\nM,2,S,,5,new,150\nTS,3,S,,5,new,150\n"
     let error = #expect(throws: FlowFileError.self) { try read(text) }
