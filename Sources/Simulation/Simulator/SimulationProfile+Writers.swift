@@ -104,5 +104,6 @@ extension SimulationProfile {
     if generator.chance(1, of: 2) { rules = .writers }
     if seed % 3 == 0 { rules = .shares }
     if seed % 5 == 4 { rules = .budgets }
+    if seed % 5 == 2 { rules = .version6 }
   }
 }

@@ -239,7 +239,7 @@ def read_tick(reader: Reader, state: State, flags: int) -> str:
 def read_adopt_rules(reader: Reader, state: State, flags: int) -> str:
     if not flags:
         return "adopt-rules"
-    out = "adopt-rules version=6" if flags == 2 else "adopt-rules"
+    out = f"adopt-rules version={flags + 4}" if flags >= 2 else "adopt-rules"
     return f"{out} sliced={reader.varint('sliced steps', 0, 1000)} steps={reader.varint('steps', 1, 10000)}"
 
 
@@ -477,7 +477,7 @@ def read_payload(reader, state):
         if state.in_batch:
             raise Refused("invalid", "protection")
         return read_replacement(reader)
-    if head >> 4 not in PAYLOADS or (head >> 4 >= 12 and head & 15 and head not in (0xC1, 0xC2, 0xD1, 0xD2, 0xD3)):
+    if head >> 4 not in PAYLOADS or (head >> 4 >= 12 and head & 15 and head not in (0xC1, 0xC2, 0xC3, 0xD1, 0xD2, 0xD3)):
         raise Refused("unknown", f"kind {head >> 4}")
     read, flags = PAYLOADS[head >> 4]
     if head & 15 & ~flags:

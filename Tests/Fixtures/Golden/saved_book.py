@@ -1,4 +1,4 @@
-"""Reads a saved book of rules 4 to 6. Written from docs/internals/formats.md, not from the Swift code.
+"""Reads a saved book of rules 4 to 7. Written from docs/internals/formats.md, not from the Swift code.
 
 It reads the layout only, and does not ask whether entries can have led to the state.
 """
@@ -191,9 +191,9 @@ class SavedBook:
         reader = Reader(data)
         version = reader.fixed(1)
         has_ledger, has_limit, rules_4, has_parts, rules_5 = (bool(version - 2 >> bit & 1) for bit in range(5))
-        if not (2 <= version < 130 and rules_4):
+        if not (2 <= version < 194 and rules_4):
             raise decode.Refused("unknown", f"version {version}")
-        self.rules = 6 if version - 2 & 64 else 5 if rules_5 else 4
+        self.rules = 7 if version - 2 & 128 else 6 if version - 2 & 64 else 5 if rules_5 else 4
         self.newest_key, self.clock, self.ids_max = reader.pair(), reader.number(), reader.number()
         self.ids_max_second = reader.number() if has_limit else None
         self.applied = reader.each(reader.number)
@@ -201,6 +201,7 @@ class SavedBook:
         self.budget = [reader.number() for _ in range(3) if rules_5]
         self.budget_data = reader.since(start)
         self.rules_6_since = reader.number() if self.rules >= 6 else 0
+        self.rules_7_since = reader.number() if self.rules >= 7 else 0
         start = reader.at
         self.incidents = reader.each(lambda: read_incident(reader)) if version - 2 & 32 else []
         self.incidents_data = reader.since(start)

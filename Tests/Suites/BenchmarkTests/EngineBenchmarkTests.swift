@@ -57,11 +57,11 @@ struct EngineBenchmarkTests {
     }
   }
 
-  @Test("the measured engine follows rules 6 and indexes orders by account, as that of a new cluster does")
+  @Test("the measured engine follows rules 7 and indexes orders by account, as that of a new cluster does")
   func rules() {
     let lane = EngineLane()
-    let (hasVersion6, hasAccountIndex) = (lane.engine.hasVersion6, lane.engine.accounts.isKept)
-    #expect(hasVersion6 && hasAccountIndex)
+    let (hasVersion7, hasAccountIndex) = (lane.engine.hasVersion7, lane.engine.accounts.isKept)
+    #expect(hasVersion7 && hasAccountIndex)
   }
 
   @Test("a reference that says otherwise is noticed")

@@ -12,7 +12,7 @@ import Testing
 
 /// Compatibility with release 0.4.0: the features of protocol version 5 are hidden from it, and nothing else is.
 @Suite(.takesTurns) struct BudgetCompatibilityTests {
-  private let released = Features.client.subtracting([.budgets, .version6])
+  private let released = Features.client.subtracting([.budgets, .version6, .version7])
   private let adoption = EngineCommand.adoptRules(.budgets(.standard))
 
   private func sealed(_ commands: EngineCommand...) -> SealedBatch { SealedBatch(unsigned: commands) }

@@ -128,6 +128,21 @@ import Testing
     }
   }
 
+  /// 200 B buy the ask at 105, but not the next one too.
+  @Test func aMarketBuyThatTheBalanceDoesNotCoverIsRefused() async throws {
+    try await withMarket { market in
+      try await market.send("POST order", "type=LIMIT&timeInForce=GTC&quantity=1&side=SELL&price=106", as: 8)
+      try await market.send("POST order", stop("first"))
+      let buy = "side=BUY&type=MARKET&quantity="
+      #expect(try await market.send("POST order/test", buy + "2").warning?.contains("does not cover") == true)
+      for reply in [try await market.send("POST order", buy + "2"), try await market.replace("first", by: buy + "2")] {
+        #expect(reply.status == 400 && reply["code"] == "-2010" && reply["msg"].contains("insufficient"), "\(reply)")
+      }
+      #expect(try await market.open() == ["first"])
+      #expect(try await market.send("POST order", buy + "1")["status"] == "FILLED")
+    }
+  }
+
   @Test func aTestOrderMeetsTheBooksChecksButNeedsNoMoney() async throws {
     try await withMarket { market in
       let poor = try await market.send("POST order/test", stop("s", lots: 3))

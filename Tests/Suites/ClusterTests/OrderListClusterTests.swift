@@ -103,7 +103,7 @@ import Testing
   @Test func releasedClientsGetTheNearestOrders() async throws {
     try await withReleasedBracket { client, outcome, told in
       let whole = AccountUpdate.entries(told)
-      let released = Features.client.subtracting([.budgets, .version6])
+      let released = Features.client.subtracting([.budgets, .version6, .version7])
       #expect(whole.known(to: released).bytes == whole.bytes, "0.4.0 knows lists")
       let update = try AccountUpdate(bytes: whole.known(to: .money).bytes)
       guard case .entries(let older) = update else { throw CancellationError() }

@@ -12,7 +12,7 @@ import Wire
 
 /// Compatibility with release 0.5.0: the entries of protocol version 6 are hidden from it, and nothing else is.
 @Suite(.takesTurns, .endsIfItHangs) struct Version6CompatibilityTests {
-  private let released = Features.client.subtracting(.version6)
+  private let released = Features.client.subtracting([.version6, .version7])
   private let adoption = EngineCommand.adoptRules(.version6(.standard))
 
   private func sealed(_ commands: EngineCommand...) -> SealedBatch { SealedBatch(unsigned: commands) }

@@ -22,6 +22,8 @@ enum GoldenFormat {
       "adopt-rules sliced=\(budget.slicedSteps) steps=\(budget.stepsMax)"
     case .command(.adoptRules(.version6(let budget))):
       "adopt-rules version=6 sliced=\(budget.slicedSteps) steps=\(budget.stepsMax)"
+    case .command(.adoptRules(.version7(let budget))):
+      "adopt-rules version=7 sliced=\(budget.slicedSteps) steps=\(budget.stepsMax)"
     case .command(.replace(let replacement)): text(replacement)
     case .command(.account(let change)): text(change)
     case .command(.lockPayouts(let incident)): "lock-payouts \(incident.goldenText)"

@@ -387,7 +387,7 @@ enum GoldenVectors {
       ])
   }()
 
-  /// The entries of rules 6: its adoption, and replacements with and without the other prefix.
+  /// The entries of rules 6 and 7: their adoptions, and replacements with and without the other prefix.
   private static let replacements: GoldenLog = {
     func replace(_ target: OrderReference, after stamp: Stamp = .zero, first: Dot = .none) -> Payload {
       var replacement = Replacement(Cancel(account: account, target: target, targetStamp: stamp))
@@ -411,6 +411,7 @@ enum GoldenVectors {
         item(
           "void-replacement", second: 2, [replace(.dot(dot(299)), first: dot(300)), order { $0.firstDot = dot(301) }]),
         item("both-prefixes", second: 3, [takeProfit, replace(.dot(dot(300))), takeProfit]),
+        item("rules-7", second: 4, budgets.map { .command(.adoptRules(.version7($0))) }),
       ])
   }()
 

@@ -179,7 +179,7 @@ struct RandomPayloads {
 
   private mutating func rules() -> BookRules {
     let budget = StepBudget(slicedSteps: generator.pick(0...1_000), stepsMax: generator.pick(1...10_000))
-    return [.shares, .budgets(budget), .version6(budget)][generator.pick(0...2)]
+    return [.shares, .budgets(budget), .version6(budget), .version7(budget)][generator.pick(0...3)]
   }
 
   mutating func command(_ kind: EntryKind) -> EngineCommand {

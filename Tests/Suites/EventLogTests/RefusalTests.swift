@@ -22,10 +22,10 @@ import Testing
 
   @Test func everyUnknownKindAsksForAnUpgrade() {
     for kind in UInt8.min...15 where EntryKind(rawValue: kind) == nil || kind >= 12 {
-      // Kinds from 12 on have one head each, rules 5 add three, and rules 6 three.
+      // Kinds from 12 on have one head each, rules 5 add three, rules 6 three, and rules 7 one.
       for flags in UInt8.min...15
       where EntryKind(rawValue: kind)?.fixedFlags != flags
-        && ![0xC1, 0xC2, 0xD1, 0xD2, 0xD3, 0xF2].contains(kind << 4 | flags)
+        && ![0xC1, 0xC2, 0xC3, 0xD1, 0xD2, 0xD3, 0xF2].contains(kind << 4 | flags)
       {
         #expect(
           refusal([1, 0, 1, 1, 9, kind << 4 | flags, 0, 0])

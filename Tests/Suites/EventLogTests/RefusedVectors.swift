@@ -209,7 +209,7 @@ enum RefusedVectors {
       entry: [0x70, 1, 1] + [UInt8](repeating: 7, count: 63),
       accepted: [0x70, 1, 1] + [UInt8](repeating: 7, count: 64)),
     RefusedVector("kind-0", .unknown(field: "payload kind", value: 0), entry: [0x00, 0, 0]),
-    RefusedVector("kind-12", .unknown(field: "payload kind", value: 12), entry: [0xc3, 0, 0]),
+    RefusedVector("kind-12", .unknown(field: "payload kind", value: 12), entry: [0xc4, 0, 0]),
     RefusedVector("budget-of-no-steps", .invalid(field: "steps at most"), entry: [0xc1, 0, 0]),
     RefusedVector("budget-of-10001-steps", .invalid(field: "steps at most"), entry: [0xc1, 0, 0x91, 0x4e]),
     RefusedVector("budget-of-1001-sliced-steps", .invalid(field: "sliced steps"), entry: [0xc1, 0xe9, 7, 1]),

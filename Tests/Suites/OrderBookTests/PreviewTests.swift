@@ -7,7 +7,7 @@ import Testing
 /// A preview predicts exactly what the book then does, and changes no state.
 @Suite(.takesTurns) struct PreviewTests {
   private static let market = Dot(origin: OriginIndex(0), sequence: 1)
-  private static let rules = [BookRules.shares, .budgets(.standard), .version6(.standard)]
+  private static let rules = [BookRules.shares, .budgets(.standard), .version6(.standard), .newest]
 
   private static func venue(under rules: BookRules) -> Venue {
     var venue = Venue()
@@ -59,6 +59,30 @@ import Testing
     }
     #expect(
       seen.isSuperset(of: ["accepted", "duplicateID", "repeated", "wouldTrade", "tombstone", "immediateOrCancel"]))
+  }
+
+  /// The preview and the order look at each ask once, and at none beyond the order's budget.
+  @Test func itJudgesTheFundsOfAMarketBuyByAllItsFills() {
+    var venue = Venue()
+    let (base, quote) = (Asset("A")!, Asset("USD")!)
+    venue.apply(
+      .instrument(Instrument(symbol: Symbol("A")!, tick: .one, lot: .one, funding: Funding(base: base, quote: quote))))
+    venue.apply(.adoptRules(.version7(StepBudget(slicedSteps: 100, stepsMax: 1_000))))
+    for (account, asset, amount) in [(UInt64(1), base, "2000"), (2, quote, "999")] {
+      let id = TransferID("d\(account)")!
+      venue.apply(.transfer(Transfer(.deposit, Amount(amount)!, asset, account: AccountID(account), id: id)))
+    }
+    var order = Order(instrument: Self.market, account: AccountID(1), side: .sell, priceTicks: 1, quantityLots: 1)
+    for _ in 0..<2_000 { venue.apply(.order(order)) }
+    (order.account, order.side, order.type, order.priceTicks) = (AccountID(2), .buy, .market, 0)
+    for (lots, expected) in [(Int64(999), RejectCause?.none), (1_000, .insufficientFunds), (2_000, .insufficientFunds)]
+    {
+      order.quantityLots = lots
+      let (start, stamp) = (venue.engine.work, venue.stamp)
+      let verdict = venue.engine.preview(order, replacing: .none, at: stamp)
+      let work = venue.engine.work - start
+      #expect(verdict.rejectCause == expected && work < 1_010, "\(lots) lots")
+    }
   }
 
   @Test(arguments: rules, [TimeInForce.goodTillCancel, .fillOrKill])

@@ -29,7 +29,7 @@ import Testing
     return tracker.lots.difference(book)
   }
 
-  @Test(arguments: FlowProfile.budgeted + FlowProfile.endangered + FlowProfile.version6)
+  @Test(arguments: FlowProfile.budgeted + FlowProfile.endangered + FlowProfile.version6 + FlowProfile.version7)
   func theEngineIsFair(on profile: FlowProfile) {
     let failure = explore(profile, seeds: (43_001...43_006).inDebugOnly(1), entries: 400) { entries, _ in
       problem(entries)

@@ -32,7 +32,7 @@ import Testing
 /// alice buy 5 @ 100 void=2-1 taken=3s                         a resubmission: its first order id, and its age
 /// alice cancel-after 30s       tick                           adopt-rules
 /// budget 2 4                   adopts protocol version 5: icebergs are sliced for 2 steps, and an order has 4
-/// version6 2 4                 likewise for protocol version 6
+/// version6 2 4                 likewise for protocol version 6; `version7` too
 /// nothing                      an entry that the book ignores
 /// wait 601s                    or in milliseconds: 500ms
 /// book                         levels with their orders, icebergs as visible+hidden; then the waiting orders
@@ -117,8 +117,9 @@ struct Transcript<Book: BookUnderTest & ~Copyable>: ~Copyable {
     if words[0] == "nothing" { return nil }
     if words[0] == "tick" { return .tick }
     if words[0] == "adopt-rules" { return .adoptRules(.shares) }
-    if words[0] == "budget" || words[0] == "version6" {
+    if ["budget", "version6", "version7"].contains(words[0]) {
       let budget = StepBudget(slicedSteps: Int(words[1])!, stepsMax: Int(words[2])!)
+      if words[0] == "version7" { return .adoptRules(.version7(budget)) }
       return .adoptRules(words[0] == "budget" ? .budgets(budget) : .version6(budget))
     }
     if words[0] == "set" { return .change(change(Options(words.dropFirst()))) }

@@ -69,10 +69,13 @@ import Testing
     #expect(rules(cluster) == [.shares] && isAdopted(.shares, in: cluster))
     upgrade(1, to: .budgets, in: cluster)
     #expect(rules(cluster) == [.budgets] && isAdopted(.shares, .budgets(.standard), in: cluster))
-    upgrade(1, in: cluster)
+    upgrade(1, to: .version6, in: cluster)
     #expect(rules(cluster) == [.version6] && isAdopted(.shares, .budgets(.standard), .version6(.standard), in: cluster))
+    upgrade(1, in: cluster)
+    #expect(rules(cluster) == [.version7])
+    #expect(isAdopted(.shares, .budgets(.standard), .version6(.standard), .version7(.standard), in: cluster))
     upgrade(0, 1, in: cluster)
-    #expect(adoptions(cluster).count == 3, "a restart logs no further entry")
+    #expect(adoptions(cluster).count == 4, "a restart logs no further entry")
   }
 
   @Test func commandsOfRules4PassWhileTheRulesRiseFurther() throws {

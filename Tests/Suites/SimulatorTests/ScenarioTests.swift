@@ -167,7 +167,7 @@ import Testing
         "line 1: expected a setting (nodes, spares, seed, fanout, latency, sync, transport, loss, duplicates, "
           + "rules, steps, drop-after, remove-after, snapshots), or a step (at …), found ‘node’"
       ),
-      ("rules 3", "line 1: expected a version of the rules, 1, 2, 4, 5 or 6, found ‘3’"),
+      ("rules 3", "line 1: expected a version of the rules, 1, 2, 4, 5, 6 or 7, found ‘3’"),
       ("spares 14", "line 1: expected 16 nodes at most, spare ones among them, found ‘14’"),
       ("nodes 99", "line 1: expected a number of nodes, 1 to 16, found ‘99’"),
       ("latency 1", "line 1: expected us, ms or s, found the end of the line"),

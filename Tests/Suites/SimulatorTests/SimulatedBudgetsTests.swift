@@ -67,6 +67,6 @@ import Testing
     #expect(sound.history.entries.contains { $0.entry.command?.needsBudgets == true })
     let broken = world(6, .upgrade, defect: .adoptsRulesEarly, only: VersionsChecker(nodes: 5))
     broken.run()
-    #expect(broken.violation?.checker == "versions" && broken.violation?.message.contains("version6") == true)
+    #expect(broken.violation?.checker == "versions" && broken.violation?.message.contains("version7") == true)
   }
 }

@@ -294,7 +294,7 @@ import Testing
     }
   }
 
-  @Test(arguments: [(FileMark.money, "10"), (.idLimit, "11"), (.budgets, "13"), (.version6, "14")])
+  @Test(arguments: [(FileMark.money, "10"), (.idLimit, "11"), (.budgets, "13"), (.version6, "14"), (.version7, "15")])
   func aMarkOutlivesJournalAndSalvage(mark: FileMark, version: String) throws {
     let directory = try TemporaryDirectory()
     let store = try directory.open()

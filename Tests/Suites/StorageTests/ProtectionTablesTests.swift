@@ -125,10 +125,10 @@ import Testing
     var engine = MatchingEngine()
     var tape = EventTape()
     marks = []
-    for (sequence, command) in zip(UInt64(1)..., [five, six]) {
+    for (sequence, command) in zip(UInt64(1)..., [five, six, .adoptRules(.version7(.standard))]) {
       engine.apply(command, at: Dot(origin: OriginIndex(0), sequence: sequence), stamp: Stamp(sequence), into: &tape)
       marks.append(FileMark(engine))
     }
-    #expect(marks == [.budgets, .version6])
+    #expect(marks == [.budgets, .version6, .version7])
   }
 }

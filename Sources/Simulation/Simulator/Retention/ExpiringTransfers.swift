@@ -34,7 +34,7 @@ struct ExpiringTransfers {
   mutating func saw(_ item: FinalEntry) {
     let stamp = item.entry.stamp
     switch item.entry.command {
-    case .adoptRules(let rules)? where rules.includesVersion6:
+    case .adoptRules(let rules)? where rules.includesVersion6 && !hasVersion6:
       (hasVersion6, awaited) = (true, .rememberTransfers(seconds: Self.secondsMin + generator.below(2)))
     case .rememberTransfers(let new)?: seconds = new
     // A late copy of an earlier lock changes nothing.

@@ -13,6 +13,7 @@ struct EngineState: Equatable {
   var waitingStops: Int
   var stalledStops: Int
   var version6Since: Stamp?
+  var version7Since: Stamp?
   var tombstones: Int
   var instruments: [Dot]
   var lastTrades: [Int64?]
@@ -32,7 +33,7 @@ struct EngineState: Equatable {
   init(_ engine: inout MatchingEngine) {
     restingOrders = engine.restingOrders
     waitingStops = engine.waitingStops
-    (stalledStops, version6Since) = (engine.stalledStops, engine.version6Since)
+    (stalledStops, version6Since, version7Since) = (engine.stalledStops, engine.version6Since, engine.version7Since)
     tombstones = engine.tombstones.count
     instruments = engine.instruments.map(\.dot)
     (listings, balances, audits) = (engine.listings, engine.allBalances, engine.auditFunds())

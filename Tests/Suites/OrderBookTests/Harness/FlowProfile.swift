@@ -60,6 +60,8 @@ struct FlowProfile: Sendable, CustomTestStringConvertible {
   var endangersStops = false
   /// `Version6Flow` adopts protocol version 6, and aims at what that changes. It needs `lists`.
   var withVersion6 = false
+  /// `Version6Flow` then upgrades to protocol version 7. It needs `withVersion6`.
+  var withVersion7 = false
   /// Short retentions of transfers, locks of payouts, and pauses of days.
   var withRetention = false
 
@@ -218,6 +220,22 @@ struct FlowProfile: Sendable, CustomTestStringConvertible {
   static let version6 = ([cascades, listNames] + endangered.dropFirst()).map { plain in
     var profile = plain
     (profile.name, profile.withVersion6) = ("\(plain.name) in version 6", true)
+    return profile
+  }
+
+  /// Large market buys of poor accounts, among icebergs, their own asks and price bands.
+  static let marketBuys = FlowProfile(
+    name: "market buys", prices: 6, lots: 10, withIDs: false,
+    money: MoneyProfile(
+      transfers: 140, changes: 8, cancelAfters: 1, quoteOrders: 100, extreme: 2, depositLots: 200, quoteDepositLots: 6),
+    orders: 92, cancels: 2, amends: 5, cancelAlls: 0, markets: 35, stops: 4, stopLimits: 4, icebergs: 450, tillDate: 30,
+    fillOrKill: 150, selfTrade: 600, invalid: 5, extreme: 3, pauses: 2, lists: 20)
+
+  /// All that version 6 is tested with, and market buys with and without an operator.
+  static let version7 = (version6 + [marketBuys, marketBuys]).enumerated().map { index, plain in
+    var profile = plain
+    if index > version6.count { (profile.name, profile.withControls) = ("controlled market buys", true) }
+    (profile.name, profile.withVersion6, profile.withVersion7) = ("\(profile.name), then version 7", true, true)
     return profile
   }
 

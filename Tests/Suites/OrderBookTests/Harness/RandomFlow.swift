@@ -45,7 +45,7 @@ struct RandomFlow {
     if profile.withControls { controls = ControlsFlow(seed: seed) }
     if profile.lists > 0 { protection = ProtectionFlow(seed: seed, profile) }
     if profile.endangersStops { stops = StopsFlow(seed: seed) }
-    if profile.withVersion6 { version6 = Version6Flow(seed: seed) }
+    if profile.withVersion6 { version6 = Version6Flow(seed: seed, reachesVersion7: profile.withVersion7) }
   }
 
   mutating func entries(_ count: Int) -> [Entry] { (0..<count).map { _ in next() } }

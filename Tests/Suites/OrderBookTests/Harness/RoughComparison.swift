@@ -27,6 +27,8 @@ struct RoughComparison: ~Copyable {
     var branches: [StopBranch: Int] = [:]
     var version6Entries = 0
     var version6Branches: [Version6Branch: Int] = [:]
+    var version7Entries = 0
+    var marketBuys: [MarketBuyBranch: Int] = [:]
     /// Between the two entries of a replacement.
     var rollbacksInReplacement = 0
     var restartsInReplacement = 0
@@ -65,6 +67,7 @@ struct RoughComparison: ~Copyable {
     tally.unsliced += run.oracle.tally.unsliced
     tally.branches.merge(run.oracle.tally.branches, uniquingKeysWith: +)
     tally.version6Branches.merge(run.oracle.tally.version6Branches, uniquingKeysWith: +)
+    tally.marketBuys.merge(run.oracle.tally.marketBuys, uniquingKeysWith: +)
     return run.differenceInOneBatch(entries)
   }
 
@@ -108,6 +111,7 @@ struct RoughComparison: ~Copyable {
     if events != expected { return "gave \(events), the oracle \(expected)" }
     tally.entries += 1
     if oracle.hasVersion6 { tally.version6Entries += 1 }
+    if oracle.hasVersion7 { tally.version7Entries += 1 }
     for case .filled in events { tally.fills += 1 }
     for case .triggered in events { tally.triggered += 1 }
     for case .released in events { tally.released += 1 }

@@ -7,7 +7,8 @@ import Primitives
 /// a budget of dozens of steps, and stops that a band stalls.
 ///
 /// A third of the seeds begin in version 6. The others begin in version 5, and upgrade while a stop is queued or
-/// stalled. Like `StopsFlow`, it tracks the flow with an oracle.
+/// stalled. Like `StopsFlow`, it tracks the flow with an oracle. A flow that reaches version 7 skips version 6 in even
+/// seeds, and spends a few entries in it in odd ones.
 struct Version6Flow {
   private var generator: SeededGenerator
   private var oracle = Oracle()
@@ -17,8 +18,11 @@ struct Version6Flow {
   private let awaited: WaitingQueue?
   /// Entries until the upgrade may come.
   private var wait: Int
+  private let reachesVersion7: Bool
+  private let skipsVersion6: Bool
 
-  init(seed: UInt64) {
+  init(seed: UInt64, reachesVersion7: Bool) {
+    (self.reachesVersion7, skipsVersion6) = (reachesVersion7, reachesVersion7 && seed % 2 == 0)
     generator = SeededGenerator(seed: seed ^ 0x6_F10)
     replacements = ReplacementFlow(seed: seed)
     // From 20 steps on, a turn has several.
@@ -35,12 +39,17 @@ struct Version6Flow {
 
   /// A later adoption names another budget, which the book must ignore.
   mutating func dueRules() -> BookRules? {
-    guard oracle.hasBudgets else { return awaited == nil ? .version6(budget) : .budgets(budget) }
+    guard oracle.hasBudgets else { return awaited == nil ? upgrade(budget) : .budgets(budget) }
     let other = StepBudget(slicedSteps: 1, stepsMax: 7)
+    if reachesVersion7, oracle.hasVersion6, generator.chance(1, of: oracle.hasVersion7 ? 400 : 20) {
+      return .version7(other)
+    }
     if oracle.hasVersion6 { return generator.chance(1, of: 200) ? pick([.budgets(other), .version6(other)]) : nil }
     let isDue = wait < -120 || wait < 0 && oracle.waiting.contains { $0.place.queue == awaited }
-    return isDue ? .version6(other) : nil
+    return isDue ? upgrade(other) : nil
   }
+
+  private func upgrade(_ budget: StepBudget) -> BookRules { skipsVersion6 ? .version7(budget) : .version6(budget) }
 
   mutating func wantsReplacement() -> Bool { oracle.hasVersion6 && generator.chance(1, of: 4) }
 

@@ -59,7 +59,7 @@ import Testing
 
   @Test func theRepairRestoresIt() throws {
     let cluster = try VirtualCluster(
-      nodes: 3, seed: 1, scrubMicroseconds: 20_000, rules: .version6, stepBudget: FullState.budget)
+      nodes: 3, seed: 1, scrubMicroseconds: 20_000, rules: .newest, stepBudget: FullState.budget)
     let (healthy, victim) = (cluster.nodes[0], cluster.nodes[2])
     func apply(_ commands: [EngineCommand]) -> Dot {
       cluster.submit(commands, to: 0)
@@ -143,7 +143,7 @@ import Testing
       "# Golden vectors of saved books with every kind of state. Written by StateDamageTests, read by decode.py.\n"
     let books: KeyValuePairs<String, BookRules> = [
       "rules 5": .budgets(FullState.budget), "rules 4": .shares, "rules 5, incidents": .budgets(FullState.budget),
-      "rules 6": .version6(FullState.budget),
+      "rules 6": .version6(FullState.budget), "rules 7": .version7(FullState.budget),
     ]
     for (name, rules) in books {
       var engine = FullState.engine(rules: rules, withIncidents: name.hasSuffix("incidents"))
