@@ -21,7 +21,7 @@ package actor Gateway {
   nonisolated let listener: Listener
   private let verifier: SignatureVerifier
   private let statements: StatementDownloads
-  private let fixTasks: FIXTasks
+  private let tasks: LoopTasks
   private let fixPort: FIXPort
   private let ports: Ports
   /// With the port that it has.
@@ -47,8 +47,10 @@ package actor Gateway {
     sessions = AccountSessions(
       upstream, SessionMonitor(upstream, catalog, executor), AccountReporter(marketData, credit: configuration.credit),
       listsVoidOrders: configuration.isInNode)
-    let (freshness, credit) = (Freshness(sessions, upstream, catalog), CreditCheck(configuration, sessions, marketData))
-    let (finder, repeats) = (OrderFinder(sessions, freshness), RepeatFinder(sessions, catalog))
+    let tasks = LoopTasks(on: executor)
+    let freshness = Freshness(sessions, upstream, catalog, SilenceWatch(upstream, tasks))
+    let (credit, finder) = (CreditCheck(configuration, sessions, marketData), OrderFinder(sessions, freshness))
+    let repeats = RepeatFinder(sessions, freshness, ClientIDWindow(sessions, tasks), catalog)
     let admission = OrderAdmission(sessions: sessions, credit: credit, access: access, catalog: catalog)
     subscriptions = AccountSubscriptions(sessions, freshness, credit)
 
@@ -56,8 +58,9 @@ package actor Gateway {
       orders: FIXOrderEntry(sessions, admission, credit, finder, repeats, marketData),
       queries: FIXQueries(sessions, freshness, finder, marketData))
     let logger = configuration.logger
-    let fixLogons = FIXLogons(fixRouter, sessions, subscriptions, freshness, marketData, listener, access, logger)
-    (fixTasks, fixPort) = (fixLogons.tasks, FIXPort(upstream, access, logger))
+    let fixLogons = FIXLogons(
+      fixRouter, sessions, subscriptions, freshness, marketData, listener, access, tasks, logger)
+    (self.tasks, fixPort) = (tasks, FIXPort(upstream, access, logger))
 
     let orders = OrderRoutes(sessions, admission, credit, repeats, marketData, access)
     let cancels = CancelRoutes(sessions, finder, marketData, access)
@@ -66,7 +69,7 @@ package actor Gateway {
     let replacements = ReplaceRoutes(orders, cancels, previews, freshness, admission, repeats, marketData, twoSteps)
     let queries = OrderQueryRoutes(sessions, freshness, finder, marketData)
     router = Router(
-      access: access, freshness: freshness, marketData: marketData, orders: orders,
+      access: access, freshness: freshness, window: repeats.window, marketData: marketData, orders: orders,
       lists: ListRoutes(sessions, admission, credit, repeats, marketData), cancels: cancels,
       replacements: replacements, previews: previews,
       queries: queries, history: HistoryRoutes(sessions, freshness, marketData),
@@ -76,7 +79,7 @@ package actor Gateway {
       movements: MovementRoutes(sessions), instruments: InstrumentRoutes(sessions, marketData, access),
       health: HealthRoutes(configuration, upstream, marketData, cluster, access, listener, fixLogons, fixPort))
 
-    (verifier, statements) = (SignatureVerifier(on: loop), StatementDownloads(sessions))
+    (verifier, statements) = (SignatureVerifier(on: loop), StatementDownloads(sessions, freshness))
     let origins = OriginPolicy(trusted: configuration.origins, listenHost: configuration.listen.host, access: access)
     let ownRoutes = OwnRoutes(sessions, freshness, queries, router.health, cluster, listener, origins, access)
     let upgrader = SocketUpgrader(
@@ -115,7 +118,7 @@ package actor Gateway {
       await cluster.keep(to: id)
       await noteNewNode()
     }
-    fixPort.startWatching(fixTasks)
+    fixPort.startWatching(tasks)
     return address ?? configuration.listen
   }
 
@@ -133,12 +136,12 @@ package actor Gateway {
     verifier.stop()
     await ports.close()
     // The orders of lost FIX sessions are being cancelled.
-    await fixTasks.wait(milliseconds: 1_000)
+    await tasks.wait(milliseconds: 1_000)
     await statements.stop()
     await sessions.stop()
     await marketData.stop()
     await cluster.stop()
-    await fixTasks.wait(milliseconds: Listener.stoppingSeconds * 1_000)
+    await tasks.wait(milliseconds: Listener.stoppingSeconds * 1_000)
   }
 
   /// Replaces the keys. Sockets and listen keys of one that is gone or has changed end.

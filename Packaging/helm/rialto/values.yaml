@@ -61,7 +61,6 @@ gateway:
   tlsSecret: ""
   hostnames: []
   # FIX 4.4 at this port of the gateways' service. It always uses TLS, with the same certificate.
-  # Unless maxReplicas is 1, only one session of each account may ask for cancel on disconnect: see the README.
   fix: {enabled: false, port: 9878}
   # More options of `rialto gateway`, such as [--http-origin, "https://example.org"].
   args: []

@@ -6,15 +6,23 @@ actor Freshness: LoopActor {
   private let sessions: AccountSessions
   private let upstream: Upstream
   private let catalog: MarketCatalog
+  nonisolated let silence: SilenceWatch
   nonisolated var executor: LoopExecutor { sessions.executor }
 
-  init(_ sessions: AccountSessions, _ upstream: Upstream, _ catalog: MarketCatalog) {
-    (self.sessions, self.upstream, self.catalog) = (sessions, upstream, catalog)
+  init(_ sessions: AccountSessions, _ upstream: Upstream, _ catalog: MarketCatalog, _ silence: SilenceWatch) {
+    (self.sessions, self.upstream, self.catalog, self.silence) = (sessions, upstream, catalog, silence)
   }
 
   /// - Throws: 503 with the cause, if the node is stale and the gateway finds no better one.
   func requireCurrent() async throws(APIError) {
-    if let cause = await upstream.connection.staleness() { throw .stale(cause) }
+    if upstream.connection.isKnownCurrent { return }
+    let cause = try await silence.unlessSilent { [upstream] _ in await upstream.connection.staleness() }
+    if let cause { throw .stale(cause) }
+  }
+
+  /// - Throws: 503 if the node hangs.
+  func requireAnswer() async throws(APIError) {
+    try await silence.unlessSilent { [upstream] _ in _ = try? await upstream.connection.node().ping() }
   }
 
   /// The connection that reads use. It connects first, because `requireCurrent` passes while there is none.
@@ -23,8 +31,15 @@ actor Freshness: LoopActor {
   /// Returns once the node has everything that is final anywhere now.
   func requireMajority(for account: AccountID) async throws(APIError) {
     try await requireCurrent()
-    let cause = try await sessions.ask(account) { try await $0.staleness(askingMajority: true) }
+    let cause = try await ask(account) { try await $0.staleness(askingMajority: true) }
     if let cause { throw .stale(cause) }
+  }
+
+  /// As `AccountSessions.ask`, but it does not wait for a node that hangs.
+  func ask<Value: Sendable>(
+    _ account: AccountID, _ query: @escaping @Sendable (RialtoClient) async throws -> Value
+  ) async throws(APIError) -> Value {
+    try await silence.unlessSilent { [sessions] (_) throws(APIError) in try await sessions.ask(account, query) }
   }
 
   /// Waits until the orders that an account has placed so far are final or overdue.
@@ -38,6 +53,8 @@ actor Freshness: LoopActor {
     }
     return newest.stamp
   }
+
+  nonisolated var now: Stamp { Stamp(milliseconds: catalog.milliseconds) }
 
   /// Growing pauses that add up to the time which an order has left.
   nonisolated func pauses(untilOverdue stamp: Stamp) -> [Duration] {
@@ -54,7 +71,7 @@ actor Freshness: LoopActor {
 }
 
 extension APIError {
-  fileprivate static func stale(_ cause: String) -> APIError {
+  static func stale(_ cause: String) -> APIError {
     .notReady("The node's data may be out of date (\(cause)). Ask another node, or retry later.")
   }
 }

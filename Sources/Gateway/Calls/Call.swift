@@ -4,6 +4,8 @@ struct Call: Sendable {
   var parameters: Parameters
   /// Nil if the operation needs no key.
   var account: AccountKey?
+  /// Set while later requests of its socket wait until its id was looked up in the history.
+  var onLookedUp: (@Sendable () -> Void)?
 
   /// The account whose key signed the call.
   func signer() throws(APIError) -> AccountID {

@@ -201,7 +201,7 @@ enum Operation: Int, CaseIterable, Sendable {
   /// Refuses parameters that the operation does not take, before it has any effect.
   ///
   /// A read of the trading API only warns of names that the API lacks altogether: clients add them to bypass caches.
-  /// Rialto's own operations refuse empty values too, but only on a socket: see `forgiveEmptyValues`.
+  /// Rialto's own operations refuse empty values too, over HTTP only some: see `forgiveEmptyValues`.
   /// - Throws: -1106 or -1105 with the name of the first such parameter.
   func check(_ parameters: Parameters) throws(APIError) {
     if let name = parameters.emptyNames.first(where: { !$0.isEmpty && !Route.common.contains($0) }),

@@ -70,6 +70,7 @@ final class Parameters: @unchecked Sendable {
     return value
   }
 
+  static let microsecondsMin: UInt64 = 100_000_000_000_000
   static let integerRange = "^[0-9]{1,20}$"
   static let symbolRange = "^[A-Z0-9./_-]{1,16}$"
 
@@ -88,7 +89,7 @@ final class Parameters: @unchecked Sendable {
   ///   not get that row again.
   func time(_ name: String, roundsUp: Bool = false) throws(APIError) -> UInt64? {
     guard let value = try integer(name) else { return nil }
-    let isMicroseconds = value >= 100_000_000_000_000
+    let isMicroseconds = value >= Self.microsecondsMin
     let time = UTCTime(milliseconds: isMicroseconds ? (value + (roundsUp ? 999 : 0)) / 1_000 : value)
     if time.isDoubtful {
       warn(

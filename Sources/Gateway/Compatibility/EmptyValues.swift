@@ -1,11 +1,10 @@
-/// Serves clients of version 0.3.0, which dropped every empty value of a query or body, on Rialto's own routes too.
+/// Over HTTP, Rialto's own routes drop an empty value, unless its absence would choose an account or a setting.
 extension Parameters {
-  /// Turns empty values into warnings, before `Operation.check` would refuse them.
+  /// Turns harmless empty values into warnings, before `Operation.check` would refuse them.
   func forgiveEmptyValues(in operation: Operation) {
-    // That version lacked the route, and half a change of terms must not pass for the whole.
-    if emptyNames.isEmpty || operation == .changeCustomer { return }
-    for name in takeEmptyNames(where: { _ in true }) {
-      if operation.parameters.contains(name), let assumption = operation.assumption(without: name), self[name] == nil {
+    if emptyNames.isEmpty { return }
+    for name in takeEmptyNames(where: { !operation.needsValue(of: $0) }) {
+      if let assumption = operation.assumption(without: name), self[name] == nil {
         warn(ignoring: name, because: "it has no value, so \(assumption)")
       } else {
         warn(ignoring: name, because: "it has no value")
@@ -15,14 +14,18 @@ extension Parameters {
 }
 
 extension Operation {
+  /// An empty value is usually a script's unset variable, and half a change must not pass for the whole.
+  fileprivate func needsValue(of name: String) -> Bool {
+    if self == .changeCustomer { return true }
+    guard parameters.contains(name), !Self.commonParameters.contains(name) else { return false }
+    if self == .defineInstrument { return assumption(without: name) == nil }
+    return name == "account" || self == .changeInstrument
+  }
+
   fileprivate func assumption(without name: String) -> String? {
     switch (self, name) {
-    case (.defineInstrument, "makerFee"), (.defineInstrument, "takerFee"), (.defineInstrument, "minNotional"):
-      "0 was assumed"
     case (.defineInstrument, "base"), (.defineInstrument, "quote"): "it was taken from the symbol"
-    case (.changeInstrument, _) where name != "symbol" && !Self.commonParameters.contains(name): "it stays as it was"
     case (.transfers, "id"): "the account's transfers are listed"
-    case (_, "account"): "the key's own account was assumed"
     default: nil
     }
   }

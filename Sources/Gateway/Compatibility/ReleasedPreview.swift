@@ -24,7 +24,7 @@ struct ReleasedPreview {
       let session = try await sessions.session(order.account)
       let old = session[.dot(query.replaced)]?.detail
       verdict.cancelled = old.flatMap { $0.protection.listKind?.orders(of: $0.list) } ?? [query.replaced]
-      if await repeats.first(named: order.clientOrderID, in: session) != nil { verdict.rejectCause = .duplicateID }
+      if try await repeats.first(named: order.clientOrderID, in: session) != nil { verdict.rejectCause = .duplicateID }
     }
     let conditions = try await sessions.conditions(of: order.account, in: known.dot)
     var market = known

@@ -28,14 +28,15 @@ actor TwoStepReplace: LoopActor {
       cancellation = try await cancels.cancel(old, request.cancel, request.market)
     } catch {
       if error == .timeout {
-        let rest = request.needsOldOrder ? "No new order was placed." : "The new order may still fail."
         request.parameters.warn(
-          "The cancel of order \(old.dot.orderNumber) may still take effect, even if it is shown as open. " + rest)
+          "The cancel of order \(old.dot.orderNumber) may still take effect, even if it is shown as open. "
+            + "No new order was placed.")
       }
-      if request.needsOldOrder { return CancelReplace(cancelled: .failure(error)) }
+      guard request.placesAlone(after: error) else { return CancelReplace(cancelled: .failure(error)) }
       let placed = await place(request, count: count, insists: false)
       return CancelReplace(cancelled: .failure(error), placed: request.result(of: placed))
     }
+    guard cancellation.isOwn else { throw request.doubt(aboutCancelled: old) }
     let insists = cancellation.orders.contains(where: \.detail.isStopLoss)
     return request.results(of: cancellation, old, placed: await place(request, count: count, insists: insists))
   }

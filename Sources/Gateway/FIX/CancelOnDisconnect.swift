@@ -1,18 +1,25 @@
 /// Implements cancel-on-disconnect for FIX. While a session requests it, this type keeps renewing the account's
 /// cancel-after timer, and it cancels the account's orders when the session is lost. If this gateway cannot send the
-/// cancel, the timer expires and cancels the orders. Belongs to the gateway's event loop.
+/// cancel, the timer expires and cancels the orders.
+///
+/// An account has one timer, so only one gateway at a time may renew it: a second one would hide the loss of the first.
+/// Belongs to the gateway's event loop.
 final class CancelOnDisconnect: @unchecked Sendable {
   static let timerMilliseconds: Int64 = 10_000
   private static let renewalMilliseconds: Int64 = 3_000
   /// With an older renewal, this gateway was paused or cut off, and its client may be trading elsewhere by now.
   private static let overdueMilliseconds: Int64 = 5_000
 
+  private static let pollMilliseconds = 100
+
   private struct Watch {
     var clients: [FIXClient] = []
     /// When the last renewal that became final was sent.
     var renewedAtMilliseconds = Uptime.milliseconds
-    /// When that renewal fires, by the cluster's time.
+    /// When that renewal fires, by the cluster's time; nil if a later one may have taken effect.
     var deadlineMilliseconds: UInt64?
+    /// A session was lost while others remain. No renewal may follow before its orders are cancelled.
+    var owesCancel = false
     /// Commands go one at a time, so that none undoes a later one.
     var lastCommand: Task<APIError?, Never>?
     var commandsInFlight = 0
@@ -20,22 +27,46 @@ final class CancelOnDisconnect: @unchecked Sendable {
 
   private let sessions: AccountSessions
   private let freshness: Freshness
-  private let tasks: FIXTasks
+  private let tasks: LoopTasks
   private var watches: [AccountID: Watch] = [:]
 
-  init(_ sessions: AccountSessions, _ freshness: Freshness, _ tasks: FIXTasks) {
+  init(_ sessions: AccountSessions, _ freshness: Freshness, _ tasks: LoopTasks) {
     (self.sessions, self.freshness, self.tasks) = (sessions, freshness, tasks)
   }
 
   /// Returns when the end of an earlier session here can no longer cancel the client's orders, and the timer runs if
   /// the client wants it.
+  /// - Throws: also if another gateway keeps renewing the timer.
   func prepare(
     _ client: FIXClient, isWanted: Bool, isolation: isolated (any Actor)? = #isolation
   ) async throws(APIError) {
     _ = await watches[client.account]?.lastCommand?.value
-    guard isWanted, !client.connection.hasEnded else { return }
+    guard isWanted else { return }
+    try await awaitTimer(for: client)
+    guard !client.connection.hasEnded else { return }
     watches[client.account, default: Watch()].clients.append(client)
-    if let error = await renew(client.account).value { throw error }
+    let renewal = enqueue(for: client.account) { [self] (_) throws(APIError) in try await renew(client.account) }
+    if let error = await renewal.value { throw error }
+  }
+
+  /// Waits until no other gateway holds the timer: it has turned the timer off, or its renewal is overdue.
+  private func awaitTimer(
+    for client: FIXClient, isolation: isolated (any Actor)? = #isolation
+  ) async throws(APIError) {
+    let (account, timer) = (client.account, UInt64(Self.timerMilliseconds))
+    var first: UInt64?
+    while !client.connection.hasEnded, watches[account]?.clients.isEmpty ?? true {
+      try await freshness.requireMajority(for: account)
+      guard let deadline = try await deadline(of: account), deadline != watches[account]?.deadlineMilliseconds,
+        watches[account]?.clients.isEmpty ?? true
+      else { return }
+      guard deadline == first ?? deadline else { throw .timerOfOtherGateway }
+      first = deadline
+      let left = deadline - min(deadline, freshness.now.milliseconds)
+      // No gateway sets a longer timer, so the client has set that one itself.
+      if left < timer - UInt64(Self.overdueMilliseconds) || left > timer + Limits.stampAheadMillisecondsMax { return }
+      try? await Task.sleep(for: .milliseconds(Self.pollMilliseconds))
+    }
   }
 
   /// - Parameter hasLoggedOut: nil if its session never began. The timer then stays: it may be that of a lost session.
@@ -45,23 +76,37 @@ final class CancelOnDisconnect: @unchecked Sendable {
     watches[account]?.clients.remove(at: place)
     guard let hasLoggedOut, let watch = watches[account], !hasLoggedOut || watch.clients.isEmpty else { return }
     let (isLast, latest) = (watch.clients.isEmpty, watch.renewedAtMilliseconds + Self.overdueMilliseconds)
+    if !isLast { watches[account]?.owesCancel = true }
     enqueue(for: account) { [self] (_) throws(APIError) in
-      guard try await ownsTimer(of: account) else { return }
+      guard isLast else { return try await cancelIfOwed(account) }
+      try await freshness.requireMajority(for: account)
+      let isOwn = try await deadline(of: account).map { $0 == watches[account]?.deadlineMilliseconds } ?? true
       if !hasLoggedOut {
         guard Uptime.milliseconds < latest else { return }
-        try await sessions.apply(.cancelAll(CancelAll(account: account)), as: account)
+        watches[account]?.owesCancel = true
       }
-      if isLast { try await sessions.apply(.cancelAfter(CancelAfter(account: account, milliseconds: 0)), as: account) }
+      try await cancelIfOwed(account)
+      if isOwn { try await sessions.apply(.cancelAfter(CancelAfter(account: account, milliseconds: 0)), as: account) }
     }
   }
 
-  /// False if a session at another gateway has renewed it last.
-  private func ownsTimer(
+  private func cancelIfOwed(_ account: AccountID, isolation: isolated (any Actor)? = #isolation) async throws(APIError)
+  {
+    guard watches[account]?.owesCancel == true else { return }
+    watches[account]?.owesCancel = false
+    do throws(APIError) {
+      try await sessions.apply(.cancelAll(CancelAll(account: account)), as: account)
+    } catch {
+      watches[account]?.owesCancel = true
+      throw error
+    }
+  }
+
+  /// When the account's timer fires, by the cluster's time; nil if it is off.
+  private func deadline(
     of account: AccountID, isolation: isolated (any Actor)? = #isolation
-  ) async throws(APIError) -> Bool {
-    try await freshness.requireMajority(for: account)
-    let funds = try await sessions.ask(account) { try await $0.funds() }
-    return funds.deadline == nil || funds.deadline?.milliseconds == watches[account]?.deadlineMilliseconds
+  ) async throws(APIError) -> UInt64? {
+    try await sessions.ask(account) { try await $0.funds() }.deadline?.milliseconds
   }
 
   /// Called once a second.
@@ -72,19 +117,32 @@ final class CancelOnDisconnect: @unchecked Sendable {
         for client in watch.clients { client.connection.logOut("The account's cancel-after could not be renewed.") }
       }
       guard watch.commandsInFlight == 0 else { continue }
-      if watch.clients.isEmpty { watches[account] = nil } else if age >= Self.renewalMilliseconds { renew(account) }
+      if watch.clients.isEmpty {
+        watches[account] = nil
+      } else if age >= Self.renewalMilliseconds {
+        renewIfOwn(account)
+      }
     }
   }
 
-  @discardableResult
-  private func renew(_ account: AccountID) -> Task<APIError?, Never> {
-    let (start, timer) = (Uptime.milliseconds, UInt64(Self.timerMilliseconds))
-    return enqueue(for: account) { [self] (_) throws(APIError) in
-      let stamp = try await sessions.apply(
-        .cancelAfter(CancelAfter(account: account, milliseconds: timer)), as: account)
-      watches[account]?.renewedAtMilliseconds = start
-      watches[account]?.deadlineMilliseconds = stamp.milliseconds + timer
+  /// Another gateway may have taken the timer, while this one was paused or at the moment of the Logon here.
+  private func renewIfOwn(_ account: AccountID) {
+    enqueue(for: account) { [self] (_) throws(APIError) in
+      if let own = watches[account]?.deadlineMilliseconds, try await deadline(of: account) ?? 0 > own {
+        for client in watches[account]?.clients ?? [] { client.connection.logOut(APIError.timerOfOtherGateway.message) }
+        return
+      }
+      try await renew(account)
     }
+  }
+
+  private func renew(_ account: AccountID, isolation: isolated (any Actor)? = #isolation) async throws(APIError) {
+    try await cancelIfOwed(account)
+    let (start, timer) = (Uptime.milliseconds, UInt64(Self.timerMilliseconds))
+    watches[account]?.deadlineMilliseconds = nil
+    let stamp = try await sessions.apply(.cancelAfter(CancelAfter(account: account, milliseconds: timer)), as: account)
+    watches[account]?.renewedAtMilliseconds = start
+    watches[account]?.deadlineMilliseconds = stamp.milliseconds + timer
   }
 
   @discardableResult
@@ -99,4 +157,10 @@ final class CancelOnDisconnect: @unchecked Sendable {
     watches[account]?.commandsInFlight += 1
     return task
   }
+}
+
+extension APIError {
+  fileprivate static let timerOfOtherGateway = rejected(
+    "Another gateway or client renews this account's cancel-after timer, so cancel on disconnect (8013=Y) cannot work "
+      + "here. Send 8013=Y at one gateway only.")
 }

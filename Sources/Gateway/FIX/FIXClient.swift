@@ -16,7 +16,7 @@ final class FIXClient: @unchecked Sendable {
   private let sessions: AccountSessions
   private let access: Access
   private let catalog: MarketCatalog
-  private let tasks: FIXTasks
+  private let tasks: LoopTasks
 
   private var unanswered = UnansweredRequests()
   /// A request that names the ClOrdID of an unanswered one, and waits for that answer.
@@ -28,7 +28,7 @@ final class FIXClient: @unchecked Sendable {
 
   init(
     _ key: AccountKey, compID: String, on connection: FIXConnection, _ router: FIXRouter, _ sessions: AccountSessions,
-    _ access: Access, _ marketData: MarketData, _ tasks: FIXTasks, _ names: FIXOrderNames
+    _ access: Access, _ marketData: MarketData, _ tasks: LoopTasks, _ names: FIXOrderNames
   ) {
     (self.key, self.compID, self.connection, self.router, self.names) = (key, compID, connection, router, names)
     (self.sessions, self.access, catalog, self.tasks) = (sessions, access, marketData.catalog, tasks)

@@ -6,7 +6,7 @@ final class FIXLogons: @unchecked Sendable {
   /// Each report is written once for each session of its account.
   private static let sessionsPerAccountMax = 32
 
-  let tasks: FIXTasks
+  let tasks: LoopTasks
   let turns: FIXTurns
   private let names = FIXOrderNames()
   private let cancelOnDisconnect: CancelOnDisconnect
@@ -26,11 +26,11 @@ final class FIXLogons: @unchecked Sendable {
 
   init(
     _ router: FIXRouter, _ sessions: AccountSessions, _ subscriptions: AccountSubscriptions, _ freshness: Freshness,
-    _ marketData: MarketData, _ listener: Listener, _ access: Access, _ logger: Logger
+    _ marketData: MarketData, _ listener: Listener, _ access: Access, _ tasks: LoopTasks, _ logger: Logger
   ) {
     (self.router, self.sessions, self.subscriptions, self.freshness) = (router, sessions, subscriptions, freshness)
     (self.marketData, self.listener, self.access, self.logger) = (marketData, listener, access, logger)
-    (tasks, turns) = (FIXTasks(on: sessions.executor), FIXTurns(sessions.executor.loop))
+    (self.tasks, turns) = (tasks, FIXTurns(sessions.executor.loop))
     cancelOnDisconnect = CancelOnDisconnect(sessions, freshness, tasks)
   }
 

@@ -54,8 +54,9 @@ actor FIXOrderEntry: LoopActor {
     let order = OrderRequest(
       try request.message.order(
         request.newID, in: market, of: session.account, nowMilliseconds: marketData.catalog.milliseconds),
-      finalWithinMilliseconds: Self.finalWithinMilliseconds)
-    try place(order, request, market, session)
+      finalWithinMilliseconds: Self.finalWithinMilliseconds, sentMilliseconds: request.sentMilliseconds)
+    guard repeats.mayHaveForgotten(order) else { return try place(order, request, market, session) }
+    request.client.first(request) { (_) throws(APIError) in try await self.placeUnlessFound(order, request, market) }
   }
 
   /// - Parameter conclude: gets the final entry, after its reports were sent. It must not call the session.
@@ -83,6 +84,18 @@ actor FIXOrderEntry: LoopActor {
 
   // MARK: NewOrderSingle
 
+  /// Looks for a ClOrdID that the book may have forgotten in the account's history.
+  private func placeUnlessFound(_ order: OrderRequest, _ request: FIXRequest, _ market: Market) async throws(APIError) {
+    // The book itself rejects an order that is older than its window.
+    let end = order.order.clientTimeMilliseconds + Limits.clientOrderIDWindowMilliseconds
+    request.isInDoubt = true
+    let first = end < marketData.catalog.milliseconds ? nil : try await repeats.forgottenOrder(order)?.order
+    request.isInDoubt = false
+    guard let first else { return try place(order, request, market, try await session(for: request, market)) }
+    if order.repeats(first, in: market) { return try await answerRepeat(request, of: first) }
+    try await answerDuplicate(request, of: .dot(first.dot), else: .duplicate)
+  }
+
   private nonisolated func place(
     _ order: OrderRequest, _ request: FIXRequest, _ market: Market, _ session: AccountSession
   ) throws(APIError) {
@@ -93,6 +106,7 @@ actor FIXOrderEntry: LoopActor {
           let (first, _) = try await repeats.first(repeatedByUnpaid: order, market, session)
           try await answerRepeat(request, of: first)
         } catch {
+          request.isInDoubt = error.status == 503
           guard error == .duplicate else { throw error }
           try await answerDuplicate(request, of: .client(request.id), else: error)
         }
@@ -122,8 +136,15 @@ actor FIXOrderEntry: LoopActor {
   private func answerDuplicate(
     _ request: FIXRequest, of reference: OrderReference, since: UInt64 = 0, else error: APIError
   ) async throws(APIError) {
-    guard let first = try? await finder.find([reference], of: request.client.account), first.detail.rejectCause == nil,
-      first.detail.stamp.milliseconds >= since, request.client.mayRead(first)
+    var found: AccountOrder?
+    do throws(APIError) {
+      found = try await finder.find([reference], of: request.client.account)
+    } catch let failure {
+      request.isInDoubt = failure.status >= 500
+      if request.isInDoubt { throw .notReady(failure.message) }
+    }
+    guard let first = found, first.detail.rejectCause == nil, first.detail.stamp.milliseconds >= since,
+      request.client.mayRead(first)
     else { throw error }
     if request.message.isSet(.possResend) {
       return try await answerRepeat(
@@ -188,12 +209,31 @@ actor FIXOrderEntry: LoopActor {
       // Even if the order has ended, only the book knows whether this is a repeat.
       try admission.checkName(request.newID, in: session)
       request.amend = try message.amend(order, in: own, renamingTo: request.newID)
+      // A replace that names the order's newest ClOrdID has not taken effect yet. The book remembers that id, too.
+      let isNewest = message.text(.origClOrdID) == order.name || request.id == order.detail.clientOrderID
+      if !isNewest, !order.detail.status.isTerminal,
+        repeats.mayHaveForgotten(request.id, sentAt: request.sentMilliseconds, by: session.account)
+      {
+        return request.client.first(request) { (_) throws(APIError) in
+          try await self.replaceUnlessForgotten(order, request, own)
+        }
+      }
     } else {
       guard !order.detail.status.isTerminal else { throw .unknownToCancel }
       // The report would suggest that the other order is cancelled.
       if let other = session.book[.client(request.id)], other.dot != order.dot { throw .duplicate }
     }
     try sendChange(of: order, request, own, session)
+  }
+
+  /// The history has only an order's newest ClOrdID, so it cannot tell whether this replace has set an earlier one.
+  private func replaceUnlessForgotten(
+    _ order: AccountOrder, _ request: FIXRequest, _ market: Market
+  ) async throws(APIError) {
+    guard try await repeats.shortWindow(sentAt: request.sentMilliseconds, by: request.client.account) == nil else {
+      throw .rejected("This replace may repeat an earlier one. Send the order's newest ClOrdID as OrigClOrdID (41).")
+    }
+    try sendChange(of: order, request, market, try await session(for: request, market))
   }
 
   private nonisolated func sendChange(
@@ -218,18 +258,26 @@ actor FIXOrderEntry: LoopActor {
     of order: AccountOrder, _ cause: RejectCause?, _ request: FIXRequest, _ market: Market
   ) async throws(APIError) {
     if cause == .repeated || request.repeatsEnding(of: order) { return try await answerRepeat(request, of: order) }
-    if cause == .duplicateID, await hasReplaced(order, request) { return try await answerRepeat(request, of: order) }
+    if cause == .duplicateID, try await hasReplaced(order, request) {
+      return try await answerRepeat(request, of: order)
+    }
     request.order = (try? await finder.reported(order)) ?? order
     guard let cause, cause.apiError != .unknownToCancel else { throw .unknownToCancel }
     throw cause == .duplicateID ? .duplicate : .rejected(cause.fixText)
   }
 
   /// Whether a replace with PossResend (97) has taken effect before, even with other terms.
-  private func hasReplaced(_ order: AccountOrder, _ request: FIXRequest) async -> Bool {
+  private func hasReplaced(_ order: AccountOrder, _ request: FIXRequest) async throws(APIError) -> Bool {
     guard request.message.isSet(.possResend), request.id != request.message.clientOrderID(.origClOrdID) else {
       return false
     }
-    return (try? await finder.find([.client(request.id)], of: request.client.account))?.dot == order.dot
+    do throws(APIError) {
+      return try await finder.find([.client(request.id)], of: request.client.account)?.dot == order.dot
+    } catch {
+      request.isInDoubt = error.status >= 500
+      if request.isInDoubt { throw .notReady(error.message) }
+      return false
+    }
   }
 
   // MARK: OrderMassCancelRequest

@@ -25,6 +25,10 @@ extension FIXRequest {
   /// - Parameter number: one that no other refusal of any gateway has.
   func refusal(_ error: APIError, number: @autoclosure () -> ClientOrderID) -> FIXBody {
     let isForbidden = error.code == APIError.permission.code
+    // The usual refusals have an OrdStatus, which would call an order rejected that may be open or filled.
+    if isInDoubt || changesOrder && order == nil && error.status >= 500 {
+      return FIXBody(rejecting: message, id: message.text(.clOrdID), .unavailable, error.message)
+    }
     switch kind {
     case .newOrder:
       var report = FIXBody(reportWithoutOrder: message, execType: "8", id: "R-\(number())")

@@ -17,6 +17,8 @@ final class FIXRequest: @unchecked Sendable {
   var amend: Amend?
   /// A report has shown its outcome.
   var isReported = false
+  /// The node could not tell whether it repeats a request that has taken effect.
+  var isInDoubt = false
 
   /// - Precondition: the session has passed it on as a request.
   init(_ message: FIXMessage, of client: FIXClient) {
@@ -51,6 +53,13 @@ final class FIXRequest: @unchecked Sendable {
     case .trades: .accountTrades
     case .marketData: .depth
     }
+  }
+
+  /// When the client first sent it, by this machine's clock and since 1970. A copy keeps its TransactTime.
+  var sentMilliseconds: UInt64 {
+    let (made, sent) = (message.time(.transactTime)?.milliseconds ?? 0, message.time(.sendingTime)?.milliseconds ?? 0)
+    // The client's clock may be ahead.
+    return made - min(made, sent - min(sent, NodeClock.machineMilliseconds))
   }
 
   var changesOrder: Bool { kind == .cancel || kind == .replace }

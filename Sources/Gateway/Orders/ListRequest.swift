@@ -6,6 +6,8 @@ struct ListRequest: Sendable {
   var finalWithinMilliseconds: UInt64
   /// As `OrderRequest.acceptsTentative`.
   var acceptsTentative: Bool
+  /// As `OrderRequest.sentMilliseconds`.
+  var sentMilliseconds: UInt64
 }
 
 extension ListRequest {
@@ -28,7 +30,7 @@ extension ListRequest {
     if let flaw = list.flaw { throw flaw.apiError }
     self.init(
       list: list, responseType: common.responseType ?? .full, finalWithinMilliseconds: common.finalWithinMilliseconds,
-      acceptsTentative: common.acceptsTentative)
+      acceptsTentative: common.acceptsTentative, sentMilliseconds: common.sentMilliseconds)
   }
 }
 

@@ -93,6 +93,8 @@ struct CommonOrderFields {
   let finalWithinMilliseconds: UInt64
   let acceptsTentative: Bool
   let clientTimeMilliseconds: UInt64
+  /// As `OrderRequest.sentMilliseconds`.
+  let sentMilliseconds: UInt64
 
   /// - Parameter now: the node's time, in milliseconds since 1970.
   init(_ parameters: Parameters, nowMilliseconds now: UInt64) throws(APIError) {
@@ -103,7 +105,8 @@ struct CommonOrderFields {
     acceptsTentative = parameters["finalWithin"] != nil
     // The request is fresh by the machine's clock, and the cluster's time may be far ahead of that.
     let oldest = now - min(now, UInt64(Parameters.windowMillisecondsMax))
-    clientTimeMilliseconds = try parameters.time("timestamp").map { min(max($0, oldest), now) } ?? now
+    sentMilliseconds = try parameters.time("timestamp") ?? .max
+    clientTimeMilliseconds = min(max(sentMilliseconds, oldest), now)
   }
 }
 

@@ -33,15 +33,29 @@ actor OrderFinder: LoopActor {
     return (try? await session.client?.finalOrder(.dot(open.dot)))?.order ?? open
   }
 
-  /// As `find`, for a cancel or an amend. Before an order that has ended is called unknown, a majority must confirm
+  /// As `find`, for a cancel or an amend. An order counts as ended only if its end is final, and a majority confirms
   /// that no newer one has its client order id.
+  /// - Throws: 503 if its end stays tentative, so that it may be open after all.
   func findToChange(
     _ references: [OrderReference], of account: AccountID, isOpen: Bool
   ) async throws(APIError) -> AccountOrder? {
-    try await confirmed(for: account, if: { $0.detail.status.isTerminal && references.hasClientID }) {
-      () throws(APIError) in
-      try await find(references, of: account, isOpen: isOpen)
+    func look() async throws(APIError) -> AccountOrder? {
+      try await confirmed(for: account, if: { $0.detail.status.isTerminal && references.hasClientID }) {
+        () throws(APIError) in
+        try await find(references, of: account, isOpen: isOpen)
+      }
     }
+    func isSettled(_ order: AccountOrder?) -> Bool {
+      order.map { $0.detail.isFinal || !$0.detail.status.isTerminal } ?? true
+    }
+    var order = try await look()
+    if isSettled(order) { return order }
+    for pause in freshness.pauses(untilOverdue: freshness.now) {
+      try? await Task.sleep(for: pause)
+      order = try await look()
+      if isSettled(order) { return order }
+    }
+    throw .notReady("The order has ended at this node, but that is not final yet. Ask another node, or retry later.")
   }
 
   /// The order that an HTTP request wants to cancel or amend. If it has another name than the request gives it,
@@ -129,7 +143,7 @@ actor OrderFinder: LoopActor {
   private func search<Found: Sendable>(
     _ references: [OrderReference], of account: AccountID, findsTentative: Bool,
     inSession: (AccountSession, OrderReference) -> Found? = { _, _ in nil },
-    atNode: (RialtoClient, OrderReference) async throws -> (Found?, String?)
+    atNode: @escaping @Sendable (RialtoClient, OrderReference) async throws -> (Found?, String?)
   ) async throws(APIError) -> (found: Found?, lack: String?) {
     let end = Uptime.milliseconds + Self.searchMilliseconds
     var isConfirmed = false
@@ -138,7 +152,7 @@ actor OrderFinder: LoopActor {
       for reference in references { if let found = inSession(session, reference) { return (found, nil) } }
       var lack: String?
       for reference in references {
-        let (found, missing) = try await sessions.ask(account) { try await atNode($0, reference) }
+        let (found, missing) = try await freshness.ask(account) { try await atNode($0, reference) }
         if let found { return (found, nil) }
         lack = lack ?? missing
       }

@@ -10,10 +10,13 @@ struct OrderRequest: Sendable {
   var finalWithinMilliseconds: UInt64
   /// Whether the client has chosen that time, and so knows that the answer may not be final.
   var acceptsTentative: Bool
+  /// When the client first sent it, by this machine's clock and since 1970.
+  var sentMilliseconds: UInt64
 
   /// For a client that takes only final answers.
-  init(_ order: Order, finalWithinMilliseconds: UInt64) {
+  init(_ order: Order, finalWithinMilliseconds: UInt64, sentMilliseconds: UInt64) {
     (self.order, self.finalWithinMilliseconds) = (order, finalWithinMilliseconds)
+    self.sentMilliseconds = sentMilliseconds
     (responseType, acceptsTentative) = (.full, false)
   }
 
@@ -28,6 +31,7 @@ struct OrderRequest: Sendable {
     let common = try CommonOrderFields(parameters, nowMilliseconds: now)
     responseType = common.responseType ?? (kind.type == .market || kind.type == .limit && !kind.postOnly ? .full : .ack)
     (finalWithinMilliseconds, acceptsTentative) = (common.finalWithinMilliseconds, common.acceptsTentative)
+    sentMilliseconds = common.sentMilliseconds
     order = try fields.order(
       in: market, of: account, common.prevention, clientTimeMilliseconds: common.clientTimeMilliseconds, expiry: expiry)
     guard let quoteAmount else { return }

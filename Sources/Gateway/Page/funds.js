@@ -88,6 +88,8 @@ async function sendTransfer() {
 
   const { party, ...parameters } = fields, isPayment = fields.type === "PAYMENT";
   parameters[isPayment ? "toAccount" : "account"] = party;
+  // An admin's key must name the payer.
+  if (isPayment && account.facts) parameters.account = account.facts.rialto.accountText;
   const state = account, name = unsettled.name();
   const wasUnsettled = Boolean(unsettled.use(storage => storage.getItem(name)));
   unsettled.use(storage => storage.setItem(name, JSON.stringify(fields)));

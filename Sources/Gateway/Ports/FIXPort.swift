@@ -35,7 +35,7 @@ final class FIXPort: @unchecked Sendable {
     (self.channel, binding) = (channel.eventLoop.makeSucceededFuture(channel), (place, bind))
   }
 
-  func startWatching(_ tasks: FIXTasks) { if binding != nil { watcher = tasks.run { _ in await self.watch() } } }
+  func startWatching(_ tasks: LoopTasks) { if binding != nil { watcher = tasks.run { _ in await self.watch() } } }
 
   private func watch(isolation: isolated (any Actor)? = #isolation) async {
     var troubleBegan: Int64?

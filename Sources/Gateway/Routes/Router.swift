@@ -7,6 +7,7 @@ struct Router: Sendable {
 
   let access: Access
   let freshness: Freshness
+  let window: ClientIDWindow
   let marketData: MarketData
   let orders: OrderRoutes
   let lists: ListRoutes
@@ -28,6 +29,10 @@ struct Router: Sendable {
     let holder = try access.begin(call.operation, of: call.account?.account)
     defer { access.end(holder) }
     guard call.operation.readsAccounts else { return try await dispatch(call) }
+    return try await freshness.silence.unlessSilent { (_) throws(APIError) in try await read(call) }
+  }
+
+  private func read(_ call: Call, isolation: isolated (any Actor)? = #isolation) async throws(APIError) -> Answer {
     for _ in 0..<Self.readsMax {
       let node = await freshness.node()
       try await freshness.requireCurrent()

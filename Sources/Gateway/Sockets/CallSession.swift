@@ -22,8 +22,10 @@ final class CallSession: SocketSession, @unchecked Sendable {
   private var subscriptions: [Int: (sink: AccountSink, belongsToLogon: Bool)] = [:]
   private var subscribed = 0
   private var inFlight = 0
-  /// The requests behind one whose signature is being verified; nil while none is.
+  /// The requests behind one whose signature is being verified, or whose id is being looked up; nil while none is.
   private var held: CircularBuffer<CheckedContinuation<Void, Never>>?
+  /// The request whose id is being looked up.
+  private var lookingUp: Parameters?
   private(set) var holder: ConnectionHolder
 
   /// The side effects of a request that its response reports, whether the request succeeds or not.
@@ -74,13 +76,19 @@ final class CallSession: SocketSession, @unchecked Sendable {
     var (status, result) = (200, JSON())
     var (showsLimits, outcome) = (returnsLimits, Outcome())
     let signed = SignedParameters(request["params"])
-    if held != nil || access.keys.mayHavePublicKeys { await verifyInOrder(signed) }
+    let method = (request["method"]?.text).map { $0.hasPrefix("v3/") ? String($0.dropFirst(3)) : $0 }
+    let operation = method.flatMap { Operation.byName[$0] }
+    if held != nil || access.keys.mayHavePublicKeys || mayNeedLookup(operation, signed.parameters) {
+      await verifyInOrder(signed)
+      if mayNeedLookup(operation, signed.parameters) {
+        (held, lookingUp) = (held ?? [], signed.parameters)
+      } else {
+        admitNext()
+      }
+    }
     do throws(APIError) {
       showsLimits = (try? signed.parameters.flag("returnRateLimits")) ?? returnsLimits
-      let method = (request["method"]?.text).map { $0.hasPrefix("v3/") ? String($0.dropFirst(3)) : $0 }
-      try access.countRequest(of: address, method.flatMap { Operation.byName[$0] }) {
-        try? key(signed, for: $0.permission.scopes)
-      }
+      try access.countRequest(of: address, operation) { try? key(signed, for: $0.permission.scopes) }
       _ = try signed.parameters.flag("returnRateLimits")
       switch request["params"]?.content {
       case nil, .null, .object: break
@@ -93,6 +101,7 @@ final class CallSession: SocketSession, @unchecked Sendable {
       access.note(error, from: address)
       (status, result) = (error.status, error.withRetryTime(now: catalog.milliseconds).json)
     }
+    endLookup(of: signed.parameters)
     var warnings = signed.parameters.warnings(isRefused: status >= 400)
     warnings.add(strayMembersOf: request)
     answer(
@@ -115,7 +124,23 @@ final class CallSession: SocketSession, @unchecked Sendable {
         verifier.verify(signed.parameters, [signed.payload[...]], by: key, of: account) { turn.resume() }
       }
     }
-    if let next = held?.popFirst() { next.resume() } else { held = nil }
+  }
+
+  private func admitNext() { if let next = held?.popFirst() { next.resume() } else { held = nil } }
+
+  /// Whether the request is an order that may wait for a lookup of its id. No cancel may overtake it meanwhile.
+  private func mayNeedLookup(_ operation: Operation?, _ parameters: Parameters) -> Bool {
+    guard operation?.placesOrder == true, let time = parameters.peek("timestamp").flatMap({ UInt64($0) }) else {
+      return false
+    }
+    let sent = time >= Parameters.microsecondsMin ? time / 1_000 : time
+    return !router.window.surelyCovers(age: ClientIDWindow.age(ofRequestAt: sent), of: nil)
+  }
+
+  private func endLookup(of parameters: Parameters) {
+    guard lookingUp === parameters else { return }
+    lookingUp = nil
+    admitNext()
   }
 
   private func answer(_ id: JSON, _ status: Int, _ result: JSON, limits: JSON?, _ warnings: Warnings = Warnings()) {
@@ -163,6 +188,7 @@ final class CallSession: SocketSession, @unchecked Sendable {
       guard let operation = Operation.byName[method] else { throw MissingFeature.refusal(of: method) }
       var call = Call(operation: operation, parameters: signed.parameters)
       if operation.permission != .anybody { call.account = try key(signed, for: operation.permission.scopes) }
+      if lookingUp === signed.parameters { call.onLookedUp = { [own = signed.parameters] in self.endLookup(of: own) } }
       if let key = call.account { access.noteRequest(of: key.account) }
       if operation.placesOrder { outcome.trader = call.account?.account }
       return try await answer(call).json

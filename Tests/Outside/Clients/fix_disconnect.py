@@ -60,6 +60,25 @@ def a_logout_waits_behind_requests(cluster):
     assert len(Socket(cluster.nodes[0]).log_on(customer.key).open_orders()) == 2
 
 
+def a_second_gateway_refuses_the_logon(cluster):
+    customer = Customer(Market(cluster))
+    Socket(cluster.nodes[1]).send_logon(customer.key, "8013=Y").expect_logout("one gateway only")
+    beside = Socket(cluster.nodes[0]).log_on(customer.key, "8013=Y")
+    assert customer.open_count() == 2
+    customer.client.close()
+    customer.wait_for_cancels()
+    beside.expect("8 150=4", "8 150=4")
+    beside.log_out()
+    Socket(cluster.nodes[1]).log_on(customer.key, "8013=Y")
+
+
+def a_foreign_renewal_ends_the_session(cluster):
+    customer = Customer(Market(cluster))
+    cluster.nodes[1].call("POST", "/rialto/v1/cancelAfter", customer.key, timeout=600_000)
+    customer.client.expect_logout("one gateway only")
+    customer.wait_for_cancels()
+
+
 def the_old_gateway_returns(cluster):
     market, gateway = Market(cluster), cluster.gateway("paused")
     key, process = market.customer(), cluster.processes["paused"]
@@ -127,7 +146,7 @@ def the_node_is_cut_off(cluster):
 run(
     __doc__,
     [the_connection_breaks, the_gateway_logs_out, the_client_falls_silent, a_logout_waits_behind_requests],
-    [the_old_gateway_returns],
+    [a_second_gateway_refuses_the_logon, a_foreign_renewal_ends_the_session, the_old_gateway_returns],
     [the_node_dies],
     [the_node_is_cut_off],
     kind=FailingCluster,

@@ -186,11 +186,12 @@ import Testing
       func deposit(_ terms: String) async throws -> HTTPTrader.Reply {
         try await http.ask("POST", Self.transfers, "type=DEPOSIT&amount=1&" + terms, as: 0)
       }
-      #expect(try await deposit("id=a&asset=B&account=")["warnings"].contains("own account was assumed"))
-      #expect(try await deposit("id=a&asset=B")["warnings"].contains("account 0 was assumed"))
+      #expect(try await deposit("id=a&asset=B&account=")["code"] == "-1105")
+      #expect(try await deposit("id=a&asset=B")["code"] == "-1102")
       #expect(try await deposit("id=b&asset=BB&account=7")["warnings"].contains("asset BB"))
       #expect(try await deposit("id=c&asset=B&account=7&toAccount=")["warnings"].contains("toAccount"))
-      #expect(try await deposit("asset=B&id=" + String(repeating: "f", count: 68))["msg"].contains("36 bytes"))
+      #expect(
+        try await deposit("account=7&asset=B&id=" + String(repeating: "f", count: 68))["msg"].contains("36 bytes"))
       let other = try #require(
         try await http.ask("GET", Self.transfers, "type=WITHDRAWAL&id=b&account=8", as: 0).warning)
       #expect(other.contains("to a DEPOSIT") && other.contains("of account 7"))
@@ -212,13 +213,28 @@ import Testing
   @Test func anEmptyValueCountsAsAbsent() async throws {
     try await withMarket { http in
       for (method, path, query, words) in [
-        ("POST", Self.instruments, "symbol=C-D&tick=1&lot=1&funded=true&base=&makerFee=", "0 was assumed"),
-        ("PUT", Self.instruments, "symbol=AB&takerFee=0.001&makerFee=", "stays as it was"),
-        ("GET", Self.transfers, "type=&id=&account=", "are listed"),
+        ("POST", Self.instruments, "symbol=C-D&tick=1&lot=1&funded=true&base=", "taken from the symbol"),
+        ("GET", Self.transfers, "type=&id=", "are listed"),
       ] {
         let reply = try await http.ask(method, path, query, as: 0)
         #expect(reply.status == 200 && reply.warning?.contains(words) == true, "\(query): \(reply)")
       }
+    }
+  }
+
+  @Test func anEmptyValueChoosesNoAccountAndNoSetting() async throws {
+    try await withMarket { http in
+      for (method, path, query) in [
+        ("POST", Self.transfers, "type=WITHDRAWAL&id=w&asset=B&amount=1&account="),
+        ("POST", Self.transfers, "type=PAYMENT&id=p&asset=B&amount=1&toAccount=7&account="),
+        ("GET", Self.transfers, "account="), ("PUT", "/rialto/v1/account", "frozen=true&account="),
+        ("POST", Self.instruments, "symbol=C-D&tick=1&lot=1&funded="),
+        ("POST", Self.instruments, "symbol=C-D&tick=1&lot=1&funded=true&makerFee="),
+        ("PUT", Self.instruments, "symbol=AB&takerFee=0.001&makerFee="),
+      ] {
+        #expect(try await http.ask(method, path, query, as: 0)["code"] == "-1105", "\(method) \(query)")
+      }
+      #expect(try await http.ask("GET", "account", as: 0).balance("B") == 99_999)
     }
   }
 

@@ -38,11 +38,13 @@ struct HTTPTrader: Sendable {
   }
 
   let address: Address
+  /// The time that it signs; nil for the present.
+  var timestamp: UInt64?
 
   /// - Parameter account: nil for a request that needs no key.
   func ask(_ method: String = "GET", _ path: String, _ query: String = "", as account: Int? = nil) async throws -> Reply
   {
-    let query = Self.signed(query, by: account)
+    let query = signed(query, by: account)
     let path = path.hasPrefix("/") ? path : "/api/v3/" + path
     var request = URLRequest(url: try #require(URL(string: "http://\(address)\(path)?\(query)")))
     request.httpMethod = method
@@ -52,10 +54,10 @@ struct HTTPTrader: Sendable {
     return Reply(head.statusCode, data, warning: head.value(forHTTPHeaderField: "X-Rialto-Warning"))
   }
 
-  private static func signed(_ query: String, by account: Int?) -> String {
+  private func signed(_ query: String, by account: Int?) -> String {
     var query = query
     if let account {
-      query += (query.isEmpty ? "" : "&") + "recvWindow=60000&timestamp=\(nowMilliseconds())"
+      query += (query.isEmpty ? "" : "&") + "recvWindow=60000&timestamp=\(timestamp ?? nowMilliseconds())"
       query += "&signature=\(HMAC().code(of: [Array(query.utf8)[...]], secret: Array("demo-\(account)".utf8)))"
     }
     return query
@@ -65,7 +67,7 @@ struct HTTPTrader: Sendable {
   func send(_ request: String, _ query: String, as account: Int?) throws -> RawConnection {
     let connection = try RawConnection(to: address)
     let key = account.map { "X-MBX-APIKEY: demo-\($0)\r\n" } ?? ""
-    let head = "\(request)?\(Self.signed(query, by: account)) HTTP/1.1\r\nHost: \(address)\r\n\(key)"
+    let head = "\(request)?\(signed(query, by: account)) HTTP/1.1\r\nHost: \(address)\r\n\(key)"
     connection.send(Array("\(head)Connection: close\r\nContent-Length: 0\r\n\r\n".utf8))
     return connection
   }

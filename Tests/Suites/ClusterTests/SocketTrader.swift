@@ -7,6 +7,8 @@ import TestSupport
 final class SocketTrader {
   typealias Message = [String: Any]
 
+  /// The time that it signs; nil for the present.
+  var timestamp: UInt64?
   private let connection: RawConnection
   private let key: String?
   private var sent = 0
@@ -42,7 +44,7 @@ final class SocketTrader {
 
   private func frame(_ method: String, _ query: String) -> [UInt8] {
     sent += 1
-    let signer = key.map { "&apiKey=\($0)&recvWindow=60000&timestamp=\(nowMilliseconds())" } ?? ""
+    let signer = key.map { "&apiKey=\($0)&recvWindow=60000&timestamp=\(timestamp ?? nowMilliseconds())" } ?? ""
     var pairs = (query + signer).split(separator: "&").sorted()
     if let key {
       let signature = HMAC().code(of: [Array(pairs.joined(separator: "&").utf8)[...]], secret: Array(key.utf8))

@@ -119,10 +119,16 @@ import Testing
     ("type=PAYMENT&id=a&asset=USD&amount=1&account=8&toAccount=7", 7, -2015),
     ("type=PAYMENT&id=a&asset=USD&amount=1&toAccount=8", 7, 0), ("type=PAYMENT&id=a&asset=USD&amount=1", 7, -1102),
     ("type=DEPOSIT&id=a&asset=USD&amount=1&account=18446744073709551615", 0, 0),
-    ("type=DEPOSIT&id=a&asset=USD&amount=1&toAccount=8", 0, -1106), ("type=DEPOSIT&asset=USD&amount=1", 0, -1102),
-    ("type=DEPOSIT&id=a&asset=usd&amount=1", 0, -1100), ("type=DEPOSIT&id=a&asset=USD&amount=-1", 0, -1100),
-    ("type=DEPOSIT&id=a&asset=USD&amount=0.0", 0, -1130), ("type=DEPOSIT&id=a&asset=USD&amount=1e3", 0, -1100),
-    ("type=DEPOSIT&id=a&asset=USD&amount=0.0000000000000000001", 0, -1111),
+    ("type=DEPOSIT&id=a&asset=USD&amount=1", 0, -1102), ("type=WITHDRAWAL&id=a&asset=USD&amount=1", 0, -1102),
+    ("type=PAYMENT&id=a&asset=USD&amount=1&toAccount=8", 0, -1102),
+    ("type=PAYMENT&id=a&asset=USD&amount=1&toAccount=8&account=0", 0, 0),
+    ("type=DEPOSIT&id=a&asset=USD&amount=1&toAccount=8", 0, -1106),
+    ("type=DEPOSIT&account=7&asset=USD&amount=1", 0, -1102),
+    ("type=DEPOSIT&account=7&id=a&asset=usd&amount=1", 0, -1100),
+    ("type=DEPOSIT&account=7&id=a&asset=USD&amount=-1", 0, -1100),
+    ("type=DEPOSIT&account=7&id=a&asset=USD&amount=0.0", 0, -1130),
+    ("type=DEPOSIT&account=7&id=a&asset=USD&amount=1e3", 0, -1100),
+    ("type=DEPOSIT&account=7&id=a&asset=USD&amount=0.0000000000000000001", 0, -1111),
   ])
   func transfersNeedRightsAndExactAmounts(query: String, account: Int, code: Int) {
     let call = Call(operation: .transfer, parameters: Self.parameters(query), account: KeyRing(nil)["demo-\(account)"])

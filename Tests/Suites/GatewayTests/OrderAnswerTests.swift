@@ -192,6 +192,8 @@ import Testing
     let half = CancelReplace(cancelled: .success(Self.done), placed: .failure(.wouldTrade))
     #expect(Self.failure(half)?.code == -2021)
     #expect(Self.failure(half)?.status == 409)
+    let unsure = APIError.notReady("stale")
+    #expect(Self.failure(CancelReplace(cancelled: .failure(unsure))) == unsure)
     // It may still happen, so nobody may be told that nothing has.
     #expect(Self.failure(CancelReplace(cancelled: .failure(.timeout))) == .timeout)
     #expect(Self.failure(CancelReplace(cancelled: .failure(.timeout), placed: .success(Answer(Self.done)))) == .timeout)

@@ -7,13 +7,14 @@ actor StatementDownloads: LoopActor {
   private static let share = 4
 
   private let sessions: AccountSessions
+  private let freshness: Freshness
   private var places = SharedLimit<AccountID>(0, share: share, reserve: downloadsMax)
   private var tasks: [UInt64: Task<Void, Never>] = [:]
   private var lastNumber: UInt64 = 0
 
   nonisolated var executor: LoopExecutor { sessions.executor }
 
-  init(_ sessions: AccountSessions) { self.sessions = sessions }
+  init(_ sessions: AccountSessions, _ freshness: Freshness) { (self.sessions, self.freshness) = (sessions, freshness) }
 
   /// - Parameter refuse: gets an error that comes before the first byte. A later one cuts the connection.
   func start(_ call: Call, _ responder: Responder, refuse: @escaping @Sendable (APIError) -> Void) {
@@ -25,9 +26,12 @@ actor StatementDownloads: LoopActor {
     lastNumber += 1
     let number = lastNumber
     tasks[number] = Task {
+      defer {
+        places.release(request.signer)
+        tasks[number] = nil
+      }
+      do throws(APIError) { try await freshness.requireAnswer() } catch { return refuse(error) }
       do throws(ClientError) { try await send(request, responder) } catch { refuse(APIError(ofStatement: error)) }
-      places.release(request.signer)
-      tasks[number] = nil
     }
   }
 

@@ -12,7 +12,6 @@ actor TransferRoutes: LoopActor {
 
   func transfer(_ call: Call) async throws(APIError) -> JSON {
     let transfer = try Transfer(call)
-    call.warnOfDefaultAccount()
     let outcome = try await sessions.execute(as: try call.signer()) {
       try await $0.transfer(transfer, for: call.caller)
     }
@@ -116,6 +115,8 @@ extension Transfer {
     case (.withdrawal, nil): kind = .withdrawal
     }
     guard type == .payment || call.isAdmin else { throw .permission }
+    // An admin's key moves anybody's money, and its own account often holds the fees.
+    guard !call.isAdmin || parameters["account"] != nil else { throw .missing("account") }
     let id = try parameters.clientOrderID("id")
     guard !id.isNone else { throw .missing("id") }
     guard let asset = try parameters.asset("asset") else { throw .missing("asset") }

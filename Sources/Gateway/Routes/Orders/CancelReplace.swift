@@ -8,6 +8,8 @@ struct ReplaceRequest: Sendable {
   let needsOldOrder: Bool
   /// `CANCEL_ONLY`: the old order is cancelled even if a limit refuses the new one.
   let cancelsAtLimit: Bool
+  /// The order that has the new order's id, if the book may have forgotten that id.
+  var forgotten: OrderReport?
 
   init(_ call: Call, _ market: Market, _ admission: OrderAdmission) throws(APIError) {
     (self.market, parameters) = (market, call.parameters)
@@ -27,6 +29,18 @@ struct ReplaceRequest: Sendable {
         + "Send it again with the same 'newClientOrderId'.")
     return .timeout
   }
+
+  /// The error for an old order that is cancelled, if nobody can tell by which request. It also adds a warning.
+  func doubt(aboutCancelled old: AccountOrder) -> APIError {
+    parameters.warn(
+      "Order \(old.dot.orderNumber) is cancelled, by a lost copy of this request or by another request. "
+        + "This request has placed no order.")
+    return .timeout
+  }
+
+  /// Whether the new order may be placed although the old one was not cancelled.
+  /// - Parameter reason: why it was not. Only `unknownToCancel` is a final answer that the order is not open.
+  func placesAlone(after reason: APIError) -> Bool { !needsOldOrder && reason == .unknownToCancel }
 
   /// The results once an order is cancelled. It warns of each stop that no longer protects the account.
   func results(of cancellation: Cancellation, _ old: AccountOrder, placed: Result<Answer, APIError>) -> CancelReplace {
@@ -59,7 +73,8 @@ struct CancelReplace {
   /// Nil if it was not attempted.
   var placed: Result<Answer, APIError>?
 
-  /// - Throws: -2021 if one of them took effect, -2022 if none did; or -1007 if that is not known.
+  /// - Throws: -2021 if one of them took effect, -2022 if none did; -1007 if that is not known; or the 503 of a half
+  ///   that the node could not judge, if neither took effect.
   func answer() throws(APIError) -> Answer {
     let placedJSON = placed.map { $0.map(\.json) }
     let data = JSON.object { json in
@@ -73,6 +88,8 @@ struct CancelReplace {
     case (.failure(.timeout), _), (_, .failure(.timeout)): throw .timeout
     case (.success, _), (_, .success):
       throw APIError(409, -2021, "Order cancel-replace partially failed.", data: data)
+    case (.failure(let error), _) where error.status == 503: throw error
+    case (_, .failure(let error)) where error.status == 503: throw error
     case (.failure, _): throw APIError(400, -2022, "Order cancel-replace failed.", data: data)
     }
   }

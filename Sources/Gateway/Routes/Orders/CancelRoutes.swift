@@ -7,6 +7,8 @@ struct Cancellation: Sendable {
   var list: ListDetail?
   /// The cancel's own name.
   var name: String
+  /// False if it was only looked up, so that another request may have cancelled the orders.
+  var isOwn = false
 
   func json(_ market: Market) -> JSON {
     let reports = orders.map { $0.cancelled(market, by: name) }
@@ -20,7 +22,7 @@ extension Cancellation {
   init?(of orders: [Dot], in list: Dot, by entry: AccountEntry, _ lists: [ListDetail], name: String) {
     let ended = entry.events.filter { $0.kind == .cancelled && orders.contains($0.order.dot) }.map(\.order)
     if ended.isEmpty { return nil }
-    self.init(orders: ended, list: lists.last { $0.dot == list }, name: name)
+    self.init(orders: ended, list: lists.last { $0.dot == list }, name: name, isOwn: true)
   }
 }
 
@@ -69,6 +71,12 @@ actor CancelRoutes: LoopActor {
     else { throw .unknownToCancel }
     guard request.allows(order) else { throw .cancelRestricted }
     return order
+  }
+
+  /// - Throws: 503 unless the order is open, or a final answer says that it is not.
+  func isOpen(_ order: AccountOrder) async throws(APIError) -> Bool {
+    let found = try await finder.findToChange([.dot(order.dot)], of: order.detail.account, isOpen: true)
+    return found?.detail.status.isTerminal == false
   }
 
   /// Cancels an order, and with it its list.

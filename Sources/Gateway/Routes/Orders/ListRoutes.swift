@@ -39,7 +39,15 @@ actor ListRoutes: LoopActor {
       call.parameters, form, market, account: try call.signer(),
       nowMilliseconds: marketData.catalog.clock.nowMilliseconds)
     if request.list.clientID.isNone { request.list.clientID = admission.clientID(signing: call) }
-    let placed = try await place(request, market)
+    let isOld = repeats.mayHaveForgotten(request.list.clientID, sentAt: request.sentMilliseconds, by: try call.signer())
+    let first = isOld ? try await repeats.forgottenList(request, market) : nil
+    call.onLookedUp?()
+    let placed =
+      if let first {
+        try PlacedList(first, clientID: request.list.clientID, orderCount: nil, isRepeat: true)
+      } else {
+        try await place(request, market)
+      }
     let found = placed.reports.map(\.order.detail)
     call.parameters.warn(of: MissingStop.all(in: found, asked: request.list.orders, isRepeat: placed.isRepeat), market)
     let reports = placed.reports.map { $0.order.placed(market, request.responseType, $0.trades) }
@@ -64,7 +72,13 @@ actor ListRoutes: LoopActor {
       isRepeat = !wasSentBefore && reports[0].order.detail.list != entry.entry
     case .taken(let acceptance):
       guard request.acceptsTentative else { throw .timeout }
-      let first = try await repeats.first(repeatedBy: request.list, market, sentAs: acceptance.dot)
+      var first: [OrderReport]?
+      do throws(APIError) {
+        first = try await repeats.first(repeatedBy: request.list, market, sentAs: acceptance.dot)
+      } catch {
+        // The list is in the log, and its answer is tentative anyway.
+        guard error.status == 503 else { throw error }
+      }
       reports = first ?? list.tentativeOrders(acceptance, market.instrument.symbol).map { ($0, []) }
       isRepeat = first != nil
     case .failed(let error): throw error

@@ -18,13 +18,17 @@ actor OrderRoutes: LoopActor {
 
   func placeOrder(_ call: Call) async throws(APIError) -> Answer {
     let market = try await marketData.market(call)
-    let answer = try await place(try admission.orderRequest(call, market), market)
+    let request = try admission.orderRequest(call, market)
+    let first = repeats.mayHaveForgotten(request) ? try await repeats.forgottenOrder(request) : nil
+    call.onLookedUp?()
+    let answer =
+      if let first { try request.answer(repeating: first, in: market) } else { try await place(request, market) }
     call.parameters.warn(of: answer.missingStops, market)
     return answer
   }
 
   /// As `placeOrder` without a task, which would cost as much as the rest. An order needs none if its instrument and
-  /// its account's session are at hand, and no credit is checked. Call it on the event loop.
+  /// its account's session are at hand, no credit is checked, and its id needs no lookup. Call it on the event loop.
   /// - Parameter reply: called once, on the event loop, if this returns true.
   /// - Returns: false if the call needs `placeOrder`; then nothing has happened.
   nonisolated func placeOrderDirectly(_ call: Call, reply: @escaping AnswerHandler) -> Bool {
@@ -35,6 +39,7 @@ actor OrderRoutes: LoopActor {
     do throws(APIError) {
       try access.check(call)
       let request = try admission.orderRequest(call, market)
+      if repeats.mayHaveForgotten(request) { return false }
       guard let placement = try admission.admit(request, market, session) else { throw .funds }
       let reply = request.order.isStop ? Self.warning(call.parameters, market, before: reply) : reply
       session.send(placement.submission) { [self] completion in
@@ -67,10 +72,8 @@ actor OrderRoutes: LoopActor {
   func place(_ request: OrderRequest, _ market: Market, counted: Int? = nil) async throws(APIError) -> Answer {
     let session = try await credit.session(request.order.account, forOrder: request.order.type, in: market)
     guard let placement = try admission.admit(request, market, session, counted: counted) else {
-      let (first, trades) = try await repeats.first(repeatedByUnpaid: request, market, session)
-      var answer = Answer(first.placed(market, request.responseType, trades))
-      answer.missingStops = MissingStop.all(in: [first.detail], asked: [request.order], isRepeat: true)
-      return answer
+      let first = try await repeats.first(repeatedByUnpaid: request, market, session)
+      return try request.answer(repeating: first, in: market)
     }
     return try await answer(placement, await session.submit(placement.submission), session)
   }
@@ -88,7 +91,9 @@ actor OrderRoutes: LoopActor {
     case .taken(let acceptance):
       guard placement.submission.acceptsTentative else { throw .timeout }
       let taken = AccountOrder(tentative: placement.order, acceptance, placement.market.instrument.symbol)
-      let first = await repeats.first(named: placement.givenID, in: session) ?? taken
+      // The answer is tentative, so it promises nothing if the lookup fails.
+      let found = try? await repeats.first(named: placement.givenID, in: session)
+      let first = found ?? session[.client(placement.givenID)] ?? taken
       guard first.dot == taken.dot || first.hasTerms(of: taken) else { throw .duplicate }
       return placement.answer(first, [], isRepeat: first.dot != taken.dot)
     case .failed(let error): throw error

@@ -21,15 +21,20 @@ actor ReplaceRoutes: LoopActor {
   func cancelReplace(_ call: Call) async throws(APIError) -> Answer {
     let (market, account) = (try await marketData.market(call), try call.signer())
     var request = try ReplaceRequest(call, market, admission)
+    if repeats.mayHaveForgotten(request.new) { request.forgotten = try await repeats.forgottenOrder(request.new) }
+    call.onLookedUp?()
+    if let first = request.forgotten { request.parameters.warn(ofTakenID: .repeated, by: first.order.dot) }
     let old: AccountOrder
     do throws(APIError) {
       old = try await cancels.target(of: request.cancel, market, account)
     } catch {
-      try await previews.checkAlone(request.new.order, in: market, request.parameters)
+      guard error == .unknownToCancel || error == .cancelRestricted else { throw error }
+      if request.forgotten == nil { try await previews.checkAlone(request.new.order, in: market, request.parameters) }
       let count = Result { () throws(APIError) in try admission.countReplacement(of: account) }
       if !request.cancelsAtLimit { _ = try count.get() }
       return try await withoutOldOrder(request, because: error, count: count).answer()
     }
+    guard request.forgotten == nil else { throw .duplicate }
     if old.mayEndStop {
       try await freshness.requireCurrent()
       request.cancel.finalWithinMilliseconds = max(
@@ -91,9 +96,6 @@ actor ReplaceRoutes: LoopActor {
     wasSentBefore: Bool
   ) async throws(APIError) -> CancelReplace {
     let (account, count) = (old.detail.account, placement.orderCount)
-    // The book judges the new order first, which may have failed only because the old one has just been filled.
-    let isClosed = admission.sessions.all[account]?.book[.dot(old.dot)] == nil
-    let isMissing = [.notOpen, .unknownOrder, .notOwner].contains(cause) || isClosed && cause.dependsOnOtherOrders
     var earlier: Cancellation?
     if wasSentBefore || cause == .sealed || cause == .repeated {
       let name = request.cancel.name ?? APINames.name(of: placement.submission.acceptance?.dot ?? old.dot)
@@ -104,15 +106,29 @@ actor ReplaceRoutes: LoopActor {
       let (first, trades) = try await repeats.original(other, account)
       return request.results(of: earlier, old, placed: .success(placement.answer(first, trades, isRepeat: false)))
     }
-    if let earlier, cause != .repeated, !old.mayEndStop {
-      // A void copy has cancelled the old order.
-      var new = request.new
-      new.order = placement.order
-      return request.results(of: earlier, old, placed: await place(new, request.market, count: .success(count)))
+    if earlier != nil, cause != .repeated, !old.mayEndStop {
+      // A void copy may have cancelled the old order, but so may a request that has replaced it.
+      let results = await withoutOldOrder(request, because: .unknownToCancel, count: .success(count))
+      if case .success = results.placed { return results }
+      if case .failure(.timeout) = results.placed { throw .timeout }
+      throw request.doubt(aboutCancelled: old)
     }
     request.parameters.warn(ofTakenID: cause, by: other)
     // The old order is void, and its node may resubmit it. Only a cancel waits for that.
-    if cause == .unknownOrder, !old.mayEndStop { _ = try? await cancels.cancel(old, request.cancel, request.market) }
+    if cause == .unknownOrder, !old.mayEndStop {
+      var failure: APIError?
+      do throws(APIError) { _ = try await cancels.cancel(old, request.cancel, request.market) } catch {
+        failure = error
+      }
+      guard failure == .unknownToCancel else { throw failure == nil ? request.doubt(aboutCancelled: old) : .timeout }
+    }
+    var isMissing = [.notOpen, .unknownOrder, .notOwner].contains(cause)
+    // The book judges the new order first, which may have failed only because the old one has just been filled.
+    if cause.dependsOnOtherOrders {
+      do throws(APIError) { isMissing = try await !cancels.isOpen(old) } catch {
+        throw wasSentBefore ? request.doubt(about: old) : error
+      }
+    }
     // The client's own earlier request may have replaced the order.
     if isMissing || earlier != nil && cause == .repeated {
       return await withoutOldOrder(request, because: .unknownToCancel, count: .success(count))
@@ -128,8 +144,8 @@ actor ReplaceRoutes: LoopActor {
   private func withoutOldOrder(
     _ request: ReplaceRequest, because reason: APIError, count: Result<Int, APIError>
   ) async -> CancelReplace {
-    if request.needsOldOrder { return CancelReplace(cancelled: .failure(reason)) }
-    let placed = await place(request.new, request.market, count: count)
+    guard request.placesAlone(after: reason) else { return CancelReplace(cancelled: .failure(reason)) }
+    let placed = await place(request, count: count)
     return CancelReplace(cancelled: .failure(reason), placed: request.result(of: placed))
   }
 
@@ -148,10 +164,10 @@ actor ReplaceRoutes: LoopActor {
     }
   }
 
-  private func place(
-    _ new: OrderRequest, _ market: Market, count: Result<Int, APIError>
-  ) async -> Result<Answer, APIError> {
+  private func place(_ request: ReplaceRequest, count: Result<Int, APIError>) async -> Result<Answer, APIError> {
+    let (new, market) = (request.new, request.market)
     do throws(APIError) {
+      if let first = request.forgotten { return .success(try new.answer(repeating: first, in: market)) }
       return .success(try await orders.place(new, market, counted: try count.get()))
     } catch {
       return .failure(error)

@@ -46,7 +46,7 @@ actor FIXTrader {
   }
 
   @discardableResult
-  private func send(_ type: String, _ fields: String) -> Int {
+  func send(_ type: String, _ fields: String) -> Int {
     sent += 1
     let named = fields.replacingOccurrences(of: "=ID", with: "=request-\(sent)")
     let body = "35=\(type)|49=\(name)|56=RIALTO|34=\(sent)|52=\(Self.now)|\(named)|"

@@ -1,9 +1,9 @@
 import NIOCore
 
-/// Tracks the tasks that outlive their FIX connections. The gateway waits for them before it shuts down its event loop.
-/// Belongs to that loop.
-final class FIXTasks: @unchecked Sendable {
-  private let executor: LoopExecutor
+/// Tracks the tasks that outlive their requests or connections. The gateway waits for them before it shuts down its
+/// event loop. Belongs to that loop.
+final class LoopTasks: @unchecked Sendable {
+  let executor: LoopExecutor
   private var running = 0
 
   init(on executor: LoopExecutor) { self.executor = executor }
