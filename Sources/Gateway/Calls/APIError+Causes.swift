@@ -23,9 +23,7 @@ extension APIError {
   /// A node does not take a command. Nothing has happened.
   static func refused(_ refusal: RequestRefusal) -> APIError {
     if refusal.isOfAccountLimit { return APIError(429, -1015, "Refused: \(refusal.text).", retryAfter: 1) }
-    if refusal.cause == .cancelAfterFired
-      || [Reconciliation.refusalText, Reconciliation.setBackText].contains(refusal.text)
-    {
+    if refusal.cause == .cancelAfterFired || Reconciliation.isRefusal(refusal) {
       return APIError(400, -2010, "Refused: \(refusal.text).")
     }
     return switch refusal.code {

@@ -48,7 +48,7 @@ extension NodeStatus {
       Row("awaited", cluster.awaited), Row("lost_disks", cluster.lostDisks),
       Row(
         "awaits_reconciliation", cluster.awaitsReconciliation, gauge: "rialto_awaits_reconciliation",
-        "Whether withdrawals wait for a reconciliation."),
+        "Whether withdrawals, payments and funded markets wait for a reconciliation."),
       Row("view_changes", cluster.viewChanges, counter: "rialto_view_changes_total", "Views the node has entered."),
       Row("view_entered_us", cluster.viewEnteredAt), Row("events", cluster.events.map(Self.json)),
       Row("pauses", cluster.pauses.map { JSONLine(["from_us": $0.from, "us": $0.microseconds]) }),

@@ -156,6 +156,9 @@ extension RialtoClient {
     if case .order = command {
       throw .requestRefused(RequestRefusal(.malformed, "an order has no single outcome; use `submit`"))
     }
+    if case .transfer(let transfer) = command, transfer.kind == .withdrawal {
+      return try await settle(transfer, for: caller, timeoutMilliseconds: timeoutMilliseconds).entry
+    }
     return try await execute(
       [command], for: command.takesAuthor ? caller : nil, timeoutMilliseconds: timeoutMilliseconds)
   }

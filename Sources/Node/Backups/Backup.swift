@@ -21,10 +21,12 @@ package enum Backup {
   ///     copied, including those in the journal.
   ///   - directory: is created if it does not exist.
   ///   - genesis: the member list, for a source directory that has none.
+  ///   - dropsDamagedKeys: leaves out account keys that cannot be decoded, with a note in the summary.
   /// - Throws: `BackupError` if the source is damaged or truncated; `StoreError`.
   /// - Complexity: O(bytes), and a sort of each index; constant memory.
   package static func unpack(
-    _ source: String, into directory: String, genesis: Genesis? = nil, progress: (BackupProgress) -> Void = { _ in }
+    _ source: String, into directory: String, genesis: Genesis? = nil, dropsDamagedKeys: Bool = false,
+    progress: (BackupProgress) -> Void = { _ in }
   ) throws -> BackupSummary {
     guard SecretFile.makeDirectory(directory) else {
       throw failure("cannot create \(directory)")
@@ -33,26 +35,26 @@ package enum Backup {
       var status = stat()
       if source != "-", stat(source, &status) == 0, status.st_mode & S_IFMT == S_IFDIR {
         let node = try BackupSource(stopped: source, genesis: genesis)
-        return try unpack(name: source, total: nil, into: directory, progress, node.next)
+        return try unpack(name: source, total: nil, into: directory, dropsDamagedKeys, progress, node.next)
       }
       let name = source == "-" ? "stdin" : source
       let descriptor = source == "-" ? dup(STDIN_FILENO) : open(source, O_RDONLY | O_CLOEXEC)
       guard descriptor >= 0 else { throw failure("cannot read \(name)") }
       defer { close(descriptor) }
       let isFile = fstat(descriptor, &status) == 0 && status.st_mode & S_IFMT == S_IFREG
-      return try unpack(name: name, total: isFile ? UInt64(status.st_size) : nil, into: directory, progress) {
+      let total = isFile ? UInt64(status.st_size) : nil
+      return try unpack(name: name, total: total, into: directory, dropsDamagedKeys, progress) {
         try readSlice(descriptor, name: name)
       }
     }
   }
 
   private static func unpack(
-    name: String, total: UInt64?, into directory: String, _ progress: (BackupProgress) -> Void,
-    _ next: () throws -> [UInt8]?
+    name: String, total: UInt64?, into directory: String, _ dropsDamagedKeys: Bool,
+    _ progress: (BackupProgress) -> Void, _ next: () throws -> [UInt8]?
   ) throws -> BackupSummary {
     var decoder = BackupDecoder(name: name)
     var loader: TableLoader?
-    var accounts: [UInt8]?
     do {
       while let bytes = try next() {
         try decoder.feed(bytes) { piece in
@@ -60,10 +62,9 @@ package enum Backup {
           case .begin(let cluster, let node, let mark):
             let identity = StoreIdentity(cluster: cluster, node: node)
             loader = try TableLoader(directory: directory, identity: identity, mark: mark)
-          case .accounts(let bytes): accounts = (accounts ?? []) + bytes
           case .table(let name, let columns): try loader?.add(.table(TableShape(name: name, columns: columns)))
           case .rows(let bytes): try loader?.add(.rows(bytes))
-          case .end: break
+          case .accounts, .end: break
           }
         }
         progress(.reading(bytes: decoder.byteCount, total: total))
@@ -71,12 +72,26 @@ package enum Backup {
     } catch let error as CodecError {
       throw decoder.unreadable(error)
     }
-    let summary = try decoder.finish()
-    if let accounts { try SecretFile.replace(directory + "/" + SecretFile.accountsName, bytes: accounts) }
+    var summary = try decoder.finish()
+    if let damage = decoder.keyDamage {
+      guard dropsDamagedKeys else {
+        throw BackupError("\(damage). `rialto restore --unverified` restores all but the keys", isDamage: true)
+      }
+      summary.notes.append("the account keys are damaged, and are left out; add them again with `rialto account add`")
+    } else if let accounts = decoder.accounts {
+      try SecretFile.replace(directory + "/" + SecretFile.accountsName, bytes: accounts)
+    }
     try loader?.finish(isSecure: summary.isSecure) { progress(.indexing(done: $0, total: $1)) }
     if summary.isSecure { try SecureFile(in: directory).create() }
     try SecretFile.replace(directory + "/genesis.json", bytes: GenesisFile.encode(summary.genesis))
     return summary
+  }
+
+  /// Nil unless a secure node's directory has account keys that cannot be decoded.
+  package static func keyDamage(in directory: String) throws -> BackupError? {
+    let path = directory + "/" + SecretFile.accountsName
+    guard access(path, F_OK) == 0, SecureFile(in: directory).isRemembered else { return nil }
+    return BackupError(keys: Array(try SecretFile.read(path)), of: directory)
   }
 
   /// Refuses to let a backup replace a file that holds what the new one lacks.

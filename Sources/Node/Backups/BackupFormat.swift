@@ -1,4 +1,5 @@
 import Primitives
+import Provisioning
 import Storage
 
 /// Why a backup cannot be made or used. The text says what to do.
@@ -8,6 +9,14 @@ package struct BackupError: Error, Equatable, CustomStringConvertible {
   package let isDamage: Bool
 
   init(_ description: String, isDamage: Bool = false) { (self.description, self.isDamage) = (description, isDamage) }
+
+  /// Nil if the bytes of a file `accounts` can be decoded.
+  init?(keys: [UInt8], of name: String) {
+    guard KeyLog.decode(keys) == nil else { return nil }
+    self.init(
+      "the account keys of \(name) are damaged; use a copy of another member. On the node that has the damage, move "
+        + "the file `accounts` away, and the node writes it again with the other members' keys", isDamage: true)
+  }
 }
 
 /// One piece of a backup. The first is `begin`, the last `end`. Source: `docs/internals/backup.md`.
@@ -128,6 +137,8 @@ struct BackupDecoder {
   private var pieces = 0
   /// Set by the last piece.
   private(set) var summary: BackupSummary?
+  /// The file `accounts`; nil if the backup has none.
+  private(set) var accounts: [UInt8]?
 
   /// - Parameter name: names the backup in errors.
   init(name: String) { self.name = name }
@@ -149,6 +160,9 @@ struct BackupDecoder {
       try body(piece)
     }
   }
+
+  /// The checksums show only that the keys are as the node has read them. Ask after the last bytes.
+  var keyDamage: BackupError? { accounts.flatMap { BackupError(keys: $0, of: name) } }
 
   /// Call after the last bytes.
   func finish() throws(BackupError) -> BackupSummary {
@@ -195,6 +209,7 @@ struct BackupDecoder {
     let isBegin = if case .begin = piece { true } else { false }
     guard isBegin == (pieces == 0) else { throw damaged("its pieces are out of order") }
     pieces += 1
+    if case .accounts(let part) = piece { accounts = (accounts.take() ?? []) + part }
     if case .end(let last) = piece { summary = last }
     return (piece, end - start)
   }

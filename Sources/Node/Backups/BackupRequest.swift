@@ -22,6 +22,7 @@ extension RialtoClient {
     while true {
       let bytes = try await asked.removeFirst().value
       try decoder.feed(bytes)
+      if decoder.summary != nil, let damage = decoder.keyDamage { throw damage }
       try write(bytes)
       if let summary = decoder.summary { return summary }
       while asked.count < Self.backupWindowMax {

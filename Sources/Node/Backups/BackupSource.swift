@@ -62,6 +62,8 @@ package final class BackupSource {
       fills: store.counts().fills, notes: store.journalFault.map { ["\($0)"] } ?? [])
     if isSecure, accounts == nil, file.nodeName == nil {
       summary.notes.append("an observer has no account keys; to keep those, back up a member")
+    } else if isSecure, accounts == nil {
+      summary.notes.append("the node had no file `accounts`, so this copy has no keys of `rialto account`")
     }
     if let newest = try store.checkpoints().last?.checkpoint {
       (summary.checkpointNumber, summary.checkpointHash) = (newest.number, newest.hash)
@@ -70,6 +72,14 @@ package final class BackupSource {
   }
 
   deinit { store.close() }
+
+  /// Checks the account keys. Call it before `next`, unless the caller checks them itself.
+  /// - Parameter areRequired: a running member has the file as soon as it knows the cluster's keys.
+  package func checkKeys(of name: String, areRequired: Bool = false) throws(BackupError) {
+    if let accounts, let damage = BackupError(keys: Array(accounts), of: name) { throw damage }
+    guard areRequired, accounts == nil else { return }
+    throw BackupError("\(name) has no file `accounts` with the account keys; retry, or back up another member")
+  }
 
   private var logEnd: Stamp { summary.isCut ? summary.finalStamp : Stamp(.max) }
 

@@ -6,6 +6,7 @@ import Foundation
 final class RawFile {
   private let path: String
   private let descriptor: Int32
+  private let inode: ino_t
 
   /// - Returns: nil if the file cannot be opened; `errno` says why.
   static func open(_ path: String, _ flags: Int32) -> RawFile? {
@@ -13,7 +14,11 @@ final class RawFile {
     return descriptor < 0 ? nil : RawFile(path, descriptor)
   }
 
-  private init(_ path: String, _ descriptor: Int32) { (self.path, self.descriptor) = (path, descriptor) }
+  private init(_ path: String, _ descriptor: Int32) {
+    var status = stat()
+    fstat(descriptor, &status)
+    (self.path, self.descriptor, inode) = (path, descriptor, status.st_ino)
+  }
 
   deinit { _ = close(descriptor) }
 
@@ -47,5 +52,13 @@ final class RawFile {
 
   func sync() throws(StoreError) {
     guard fdatasync(descriptor) == 0 else { throw .system(path) }
+  }
+
+  /// A file that was removed still takes writes and syncs, but nobody can read them again.
+  /// - Throws: `missing` if its path leads to no file, or to another one.
+  func checkPresence() throws(StoreError) {
+    var status = stat()
+    let isGone = stat(path, &status) == 0 ? status.st_ino != inode : errno == ENOENT || errno == ENOTDIR
+    if isGone { throw .missing(path: path) }
   }
 }

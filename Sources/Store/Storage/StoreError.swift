@@ -8,7 +8,7 @@ public enum StoreError: Error, Equatable, Sendable {
   case inUse(path: String)
   /// The directory cannot be made or written to.
   case notWritable(path: String, reason: String)
-  /// The file does not exist. Only readers throw this.
+  /// The file does not exist, or was removed while it was open.
   case missing(path: String)
   /// The file exists, but permissions forbid reading it.
   case notReadable(path: String)

@@ -116,12 +116,43 @@ import Testing
   @Test func aKeyFileThatIsLongerThanAPieceIsCopiedWhole() async throws {
     try await withSecureCluster(1) { cluster in
       try await cluster.stop("n1")
-      let accounts = Data(repeating: 1, count: BackupPiece.bytesMax) + Data([2])
-      try accounts.write(to: URL(fileURLWithPath: cluster.directory("n1") + "/accounts"))
+      // A reader ignores what follows the committed records.
+      let path = cluster.directory("n1") + "/accounts"
+      _ = try KeyLog([.test("first")], replacing: path)
+      let accounts = try SecretFile.read(path) + Data(repeating: 1, count: BackupPiece.bytesMax) + Data([2])
+      try accounts.write(to: URL(fileURLWithPath: path))
       let copy = cluster.directory("copy")
       _ = try Backup.unpack(cluster.directory("n1"), into: copy, genesis: cluster.genesis)
       let isWhole = FileManager.default.contents(atPath: copy + "/accounts") == accounts
       #expect(isWhole)
+    }
+  }
+
+  @Test func damagedKeysEnterNoBackupAndPassNoCheck() async throws {
+    try await withSecureCluster(1) { cluster in
+      let (directory, file) = (cluster.directory("n1"), cluster.directory("backup"))
+      let accounts = URL(fileURLWithPath: directory + "/accounts")
+      try await eventually("the node has written its keys") { FileManager.default.fileExists(atPath: accounts.path) }
+      try Data(contentsOf: accounts).dropLast().write(to: accounts)
+      #expect(try await refusalCode { _ = try await cluster.administrator().backup { _ in } } == .storage)
+      try await cluster.stop("n1")
+
+      // Release 0.6.0 has written such backups.
+      let source = try BackupSource(stopped: directory, genesis: nil)
+      var bytes: [UInt8] = []
+      while let slice = try source.next() { bytes += slice }
+      try Data(bytes).write(to: URL(fileURLWithPath: file))
+      let restore = ["restore", file, "--data", cluster.directory("new")]
+      for words in [["backup", file + "2", "--data", directory], ["verify", directory], ["verify", file], restore] {
+        let outcome = try await rialto(words)
+        #expect(outcome.code != 0 && (outcome.output + outcome.errors).contains("the account keys of"), "\(outcome)")
+      }
+      let rest = try await rialto(restore + ["--unverified"])
+      #expect(rest.code == 0 && rest.output.contains("are left out"), "\(rest)")
+
+      try await cluster.startSecure("n1")
+      let status = try await cluster.administrator().status()
+      #expect(NodeStatus.warnings(of: [status]).contains { $0.hasPrefix("n1: it cannot store the account keys") })
     }
   }
 

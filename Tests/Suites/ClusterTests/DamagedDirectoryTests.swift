@@ -15,6 +15,21 @@ import Wire
     cluster.directory(name) + "/" + Store.fileName
   }
 
+  /// The idle node notices the loss of its file. Only a commit notices that of the journal.
+  @Test(arguments: ["", "/" + Store.fileName, "/journal"]) func aNodeWhoseFilesAreGoneStops(part: String) async throws {
+    try await withCluster(1) { cluster in
+      try await cluster.startAll()
+      let client = try await cluster.connect("n1")
+      try await client.done(.rememberIDs(atMost: 1_000))
+      try FileManager.default.moveItem(atPath: cluster.directory("n1") + part, toPath: cluster.path + "/elsewhere")
+      if part != "/" + Store.fileName {
+        await #expect(throws: ClientError.self) { try await client.execute(.rememberIDs(atMost: 2_000)) }
+      }
+      #expect(try await cluster.waitUntilStopped("n1")?.contains("was removed or moved") == true)
+      #expect(!cluster.log.contains("check the disk"))
+    }
+  }
+
   /// A reader of the directory may not have the member list; files of the first versions do not have it either.
   @Test(arguments: [false, true]) func aFileSaysWhoseItIs(isOld: Bool) async throws {
     try await withCluster(1) { cluster in

@@ -126,12 +126,20 @@ import Testing
       let order = EngineCommand.limit(instrument, .buy, 7, 1)
       let resting = try await client.accepted(order)
       try await eventually("memory is reserved for the order") { level.reserved.load(ordering: .relaxed) > 0 }
+      let deposit = Transfer(.deposit, 9, of: 1, id: "early")
+      _ = try await client.outcome(of: deposit)
       level.percent.store(95, ordering: .relaxed)
       try await eventually("it is not ready") { try await client.status().notReadyReason?.contains("memory") == true }
       let codes = try await client.submit([order, .cancel(resting), order]).map { outcome -> RequestRefusalCode? in
         if case .refused(let refusal) = outcome { refusal.code } else { nil }
       }
       #expect(codes == [.busy, nil, .busy] && cluster.log.contains("takes no new orders"))
+      for kind in [Transfer.Kind.deposit, .payment(to: AccountID(2))] {
+        #expect(try await refusalCode { _ = try await client.transfer(Transfer(kind, 1, of: 1, id: "late")) } == .busy)
+      }
+      #expect(try await client.outcome(of: deposit).isRepeat)
+      try await client.done(.transfer(Transfer(.withdrawal, 1, of: 1, id: "late")))
+      try await client.done(.rememberTransfers(seconds: 0))
       level.percent.store(10, ordering: .relaxed)
       try await eventually("it is ready") { try await client.status().notReadyReason == nil }
       try await client.accepted(order)

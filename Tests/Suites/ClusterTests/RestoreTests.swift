@@ -1,5 +1,6 @@
 import Backups
 import Foundation
+import RialtoClient
 import Server
 import TestSupport
 import Testing
@@ -98,6 +99,9 @@ import Testing
       "joiner", ["--genesis", path("new/genesis.json"), "--peer", new.address, "--name", "n2"])
     try await waitUntilReady(joiner.address)
     #expect(try await state(joiner.address) == before)
+    let early = try await run("order place buy 1 --price 100 --account 7", to: joiner.address)
+    #expect(early.code == 1 && (early.output + early.errors).contains("rialto funds reconcile"), "\(early)")
+    try await succeed("funds reconcile", to: joiner.address)
     let placed = try await succeed("order place buy 1 --price 100 --account 7 --wait-final 60s", to: joiner.address)
     #expect(placed.output.contains("2001-"), "\(placed)")
     try await succeed("status --cluster", to: new.address)
@@ -293,7 +297,8 @@ import Testing
   @Test func aRestoreWarnsThatRemovedKeysAreValidAgain() async throws {
     _ = try await unpack("0d73651")
     #expect(try await !succeed("restore @n1 --data @open").output.contains("valid again"))
-    for name in ["secure", "accounts"] { try Data().write(to: URL(fileURLWithPath: path("n1/" + name))) }
+    try Data().write(to: URL(fileURLWithPath: path("n1/secure")))
+    _ = try KeyLog([.test("customer")], replacing: path("n1/accounts"))
     #expect(try await succeed("restore @n1 --data @secure").output.contains("valid again"))
   }
 

@@ -126,32 +126,6 @@ import Testing
     }
   }
 
-  @Test func aDamagedRowDoesNotConfirmAForgottenWithdrawal() async throws {
-    try await withCluster(3) { cluster in
-      for name in ["n1", "n2", "n3"] { try await cluster.start(name, peers: name == "n1" ? [] : ["n1"]) }
-      func find(_ id: String, at name: String) async throws -> TransferRecord? {
-        try await cluster.connect(name).transfer(id: TransferID(id)!, owner: nil)
-      }
-      let client = try await cluster.connect("n3")
-      try await eventually("n3 is ready") { try await client.status().ready }
-      let damaged = try await client.outcome(of: Transfer(.withdrawal, 5, of: 1, id: "damaged")).record
-      let sound = try await client.outcome(of: Transfer(.withdrawal, 6, of: 1, id: "sound")).record
-      try #require(damaged?.rejectCause == .insufficientFunds && sound != nil)
-      try await client.done(.rememberTransfers(seconds: 1))
-      try await eventually("both are forgotten") { try await client.transferRetention().forgotten == 2 }
-      try await cluster.stop("n3")
-      try SQLiteConnection(cluster.directory("n3") + "/node.sqlite").execute(
-        "DROP TRIGGER transfers_updated; UPDATE transfers SET reason = 0 WHERE id = 'damaged'")
-      try await cluster.start("n3", peers: ["n1", "n2"])
-      try await eventually("n3 confirms its sound row") {
-        guard try await cluster.connect("n3").transferRetention().forgotten == 2 else { return false }
-        return (try? await find("sound", at: "n3")) == sound
-      }
-      #expect(try await refusalCode { _ = try await find("damaged", at: "n3") } == .notReady)
-      #expect(try await find("damaged", at: "n1") == damaged)
-    }
-  }
-
   @Test func aRestoredClusterKnowsTheIDsOfItsBackupUntilItIsReconciled() async throws {
     try await withCluster(1) { cluster in
       // The backup is an hour old.
@@ -187,10 +161,32 @@ import Testing
       try await eventually("n2 lacks only those rows") {
         (try? await cluster.connect("n2").status().history.missingTransfers) == 3
       }
+      let joined = try await cluster.connect("n2")
+      let short = try await eventually("both members confirm a page") { try? await joined.transfers(count: 200) }
+      #expect(short.records.count == 99 && short.next == 201)
+      #expect(try await refusalCode { _ = try await joined.transfers(before: short.next) } == .notReady)
     }
   }
 
-  @Test func aNodeThatJoinsFromASnapshotAsksForThemAndFetchesThem() async throws {
+  @Test func aJoiningNodeStoresNoRowsThatMissTheBooksHash() async throws {
+    try await withCluster(1) { cluster in
+      try await cluster.start("n1", snapshotSeconds: 1, retainedEntries: 0)
+      let client = try await cluster.connect("n1")
+      try await forgetDeposits(client)
+      try await compactAndStop(client, cluster)
+      try SQLiteConnection(cluster.directory("n1") + "/node.sqlite").execute(
+        "DROP TRIGGER transfers_updated; UPDATE transfers SET to_account = 2 WHERE id = 'd0'")
+      try await cluster.start("n1", snapshotSeconds: 1, retainedEntries: 0)
+      try await cluster.start("n2", peers: ["n1"], snapshotSeconds: 1)
+      try await eventually("n2 names the damage") { cluster.log.contains("of n1 do not give the book's hash") }
+      #expect(try await cluster.connect("n2").status().history.missingTransfers == 256)
+      for name in ["n1", "n2"] {
+        #expect(try await refusalCode { _ = try await cluster.connect(name).transfer(id: oldest, owner: nil) } != nil)
+      }
+    }
+  }
+
+  @Test func aNodeThatJoinsFromASnapshotFetchesThem() async throws {
     try await withCluster(1) { cluster in
       func run(_ name: String, _ words: String...) async throws -> CommandOutcome {
         try await rialto(words + ["--to", cluster.address(name).description])
@@ -210,8 +206,8 @@ import Testing
       try await cluster.start("n2", peers: ["n1"], snapshotSeconds: 1, configure: { $0.fetchesHistory = false })
       try await eventually("n2 is a member") { (try? await cluster.connect("n2").status().ready) == true }
       var joined = try await cluster.connect("n2")
-      #expect(try await joined.transfer(id: oldest, owner: nil) == all.last)
-      #expect(try await allPages(joined) == all)
+      // One copy is no majority of two members.
+      #expect(try await refusalCode { _ = try await joined.transfer(id: oldest, owner: nil) } == .notReady)
       #expect(try await movements("n2") == Self.count)
       #expect(try await run("n2", "export", "transfers").errors.contains("still fetching older history"))
 
@@ -223,15 +219,11 @@ import Testing
       let error = await #expect(throws: ClientError.self) { try await joined.transfer(id: oldest, owner: nil) }
       #expect("\(error as Any)".contains("forgotten transfers 1 to 256"))
       #expect(try await run("n2", "status").output.contains("lacks 256 forgotten transfers"))
-      let short = try await joined.transfers(count: 100)
-      #expect(short == TransferPage(records: Array(all[..<44]), next: 256))
-      #expect(try await refusalCode { _ = try await joined.transfers(before: short.next) } == .notReady)
 
       try await cluster.start("n1", peers: ["n2"], snapshotSeconds: 1)
       try await eventually("n2 has fetched the rows") { try await run("n2", "export", "transfers").output == whole }
-      try await cluster.stop("n1")
-      #expect(try await allPages(joined) == all)
-      try await cluster.stop("n2")
+      #expect(try await eventually("n1 confirms them") { try? await allPages(joined) } == all)
+      for name in ["n1", "n2"] { try await cluster.stop(name) }
       for name in ["n1", "n2"] {
         let report = try Verification.run(NodeFile(cluster.directory(name), genesis: cluster.genesis))
         #expect(report.isSound && !report.notes.contains { $0.contains("lacks") }, "\(report.damages)")

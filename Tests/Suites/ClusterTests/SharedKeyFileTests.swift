@@ -48,7 +48,7 @@ import Testing
     try member.store([.test("new")])
     try member.store([.removal(key: "k0")])
     let bytes = Array(try #require(try handle.readToEnd()))
-    #expect(SharedKeyFile.decode(bytes) == Self.records + [.test("new"), .removal(key: "k0")])
+    #expect(KeyLog.decode(bytes) == Self.records + [.test("new"), .removal(key: "k0")])
     #expect(member.reload() == member.keys.changes(after: 0))
   }
 
@@ -57,7 +57,7 @@ import Testing
     for number in 0..<20 {
       try member.store([.test("k\(number)")])
       try member.store([.removal(key: "k\(number)")])
-      #expect(try 2 * #require(SharedKeyFile.decode(member.bytes)).count <= 3 * member.keys.count)
+      #expect(try 2 * #require(KeyLog.decode(member.bytes)).count <= 3 * member.keys.count)
       #expect(member.reload() == member.keys.changes(after: 0))
     }
   }
@@ -67,7 +67,7 @@ import Testing
     try member.store(Self.records)
     let (committed, appended) = (try member.bytes, KeyRecord.test("new").bytes)
     for count in 0...appended.count {
-      #expect(SharedKeyFile.decode(committed + appended.prefix(count)) == Self.records)
+      #expect(KeyLog.decode(committed + appended.prefix(count)) == Self.records)
     }
   }
 
@@ -81,7 +81,7 @@ import Testing
     for index in bytes.indices {
       var flipped = bytes
       flipped[index] ^= 1 << UInt8(index % 8)
-      #expect(SharedKeyFile.decode(flipped) == nil && SharedKeyFile.decode(Array(bytes[..<index])) == nil)
+      #expect(KeyLog.decode(flipped) == nil && KeyLog.decode(Array(bytes[..<index])) == nil)
     }
   }
 

@@ -79,7 +79,7 @@ import Wire
     try await withSecureCluster(3) { cluster in
       func file(_ name: String) -> URL { URL(fileURLWithPath: cluster.directory(name) + "/" + SharedKeyFile.name) }
       func records(_ name: String) -> [KeyRecord]? {
-        (try? Data(contentsOf: file(name))).flatMap { SharedKeyFile.decode(Array($0)) }
+        (try? Data(contentsOf: file(name))).flatMap { KeyLog.decode(Array($0)) }
       }
       let key = try #require(try await change(Self.add, at: "n1", cluster).key)
       try await eventually("n3 has stored the key") { records("n3")?.count == 1 }
@@ -213,7 +213,7 @@ import Wire
       #expect(try Data(contentsOf: file) == Data("mine\n".utf8) && cluster.log.contains("move it away"))
       try FileManager.default.removeItem(at: file)
       let records = try await eventually("the file is written") {
-        (try? Data(contentsOf: file)).flatMap { SharedKeyFile.decode(Array($0)) }
+        (try? Data(contentsOf: file)).flatMap { KeyLog.decode(Array($0)) }
       }
       #expect(records == [outcome.record])
     }

@@ -79,6 +79,7 @@ import Testing
       let process = try RialtoProcess(node: ["--data", directory, "--json"])
       defer { process.signal(SIGKILL) }
       let restored = try await process.connect()
+      try await eventually("it is reconciled") { (try? await restored.reconcile(timeoutMilliseconds: 60_000)) != nil }
       for side in [Side.sell, .buy] { try await restored.settled(.limit(flow.instruments[0], side, 100, 1)) }
       try await restored.done(.transfer(Transfer(.deposit, 1, of: 1, id: "restored")))
       for (account, text) in zip(FundedFlow.accounts, texts) {

@@ -18,9 +18,9 @@ struct RestoreCommand: ParsableCommand, ReviewsOptions {
       was not secure, add --secure or --insecure. Other nodes join it with empty directories.
 
       The new cluster has a new id, so it refuses nodes of the old cluster, and their node keys have no rights. Stop \
-      the old nodes first: a majority of them would continue to trade. Withdrawals are blocked until you run `rialto \
-      funds reconcile`. Everything that happened after the copy was taken is lost, including cancels, so an order that \
-      was cancelled later is open again.
+      the old nodes first: a majority of them would continue to trade. Withdrawals, payments and funded markets wait \
+      until you run `rialto funds reconcile`. Everything that happened after the copy was taken is lost, including \
+      cancels, so an order that was cancelled later is open again.
 
       The source stays unchanged. It is verified first, and no node starts in NEW until the restore has finished.
 
@@ -45,7 +45,11 @@ struct RestoreCommand: ParsableCommand, ReviewsOptions {
       1,000 above the origins in the copy)
       """, valueName: "origin"))
   var firstOrigin: Int?
-  @Flag(help: "Restore a damaged copy by discarding the log before its newest intact snapshot, if the rest is intact.")
+  @Flag(
+    help: """
+      Restore a damaged copy without its damaged account keys, or without the log before its newest intact snapshot, \
+      if the rest is intact.
+      """)
   var unverified = false
   @Flag(help: "Print the result as one JSON object on one line.") var json = false
 
@@ -81,7 +85,7 @@ struct RestoreCommand: ParsableCommand, ReviewsOptions {
 
   private func restore(into work: String) throws -> (BackupSummary, Refounding) {
     let earlier = DataDirectory.isDirectory(source) ? try DataDirectory.genesis(genesis, near: source) : nil
-    let summary = try Backup.unpackShowingProgress(source, into: work, genesis: earlier)
+    let summary = try Backup.unpackShowingProgress(source, into: work, genesis: earlier, dropsDamagedKeys: unverified)
     let key = try KeyFile.loadOrCreate(work + "/key")
     let warning = try verify(work, summary.genesis)
     let file = try NodeFile(work, genesis: summary.genesis)

@@ -91,6 +91,7 @@ package struct BackupCommand: AsyncParsableCommand {
 
   private func copy(stopped directory: String, to output: inout BackupOutputFile) throws -> BackupSummary {
     let source = try BackupSource(stopped: directory, genesis: nil)
+    try source.checkKeys(of: directory)
     while let bytes = try source.next() { try output.write(bytes) }
     return source.summary
   }

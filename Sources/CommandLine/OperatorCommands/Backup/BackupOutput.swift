@@ -25,7 +25,7 @@ extension Backup {
 
   /// As `unpack`, with its progress on stderr.
   package static func unpackShowingProgress(
-    _ source: String, into directory: String, genesis: Genesis? = nil
+    _ source: String, into directory: String, genesis: Genesis? = nil, dropsDamagedKeys: Bool = false
   ) throws -> BackupSummary {
     guard source != "-" || isatty(STDIN_FILENO) == 0 else {
       throw CommandError("stdin is a terminal", advice: "Pipe a backup into the command, or name its file.")
@@ -33,7 +33,7 @@ extension Backup {
     var line = ProgressLine()
     defer { line.clear() }
     do {
-      return try unpack(source, into: directory, genesis: genesis) { progress in
+      return try unpack(source, into: directory, genesis: genesis, dropsDamagedKeys: dropsDamagedKeys) { progress in
         switch progress {
         case .reading(let bytes, let total):
           line.show("read \(bytes.byteText)" + (total.map { " of \($0.byteText)" } ?? ""))

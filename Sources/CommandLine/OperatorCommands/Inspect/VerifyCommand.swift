@@ -19,7 +19,8 @@ package struct VerifyCommand: AsyncParsableCommand, ReviewsOptions {
     discussion: """
       DIR is a node's data directory. The check changes nothing in it, so the node may be running. It verifies every \
       batch and its hash chain, replays the log, compares the result with the stored data, and checks that the ledger \
-      adds up. It rebuilds the history tables in a temporary directory, which needs as much space as the originals.
+      adds up. It also checks the indexes and the account keys. It rebuilds the history tables in a temporary \
+      directory, which needs as much space as the originals.
 
       A file from `rialto backup`, or - for stdin, is unpacked into a temporary directory first, and then checked in \
       the same way. TMPDIR sets the location.
@@ -90,6 +91,7 @@ package struct VerifyCommand: AsyncParsableCommand, ReviewsOptions {
         Output.result("")
       }
     }
+    if let damage = try Backup.keyDamage(in: directory) { report.addDamagedKeys(damage.description) }
     let duration = ContinuousClock.now - start
     Output.result(asJSON: json, line(report, file, duration, done), lines(report, file, duration))
     if !report.isSound { throw ExitCode.notGood }
@@ -243,6 +245,9 @@ package struct VerifyCommand: AsyncParsableCommand, ReviewsOptions {
     if report.count(.forgottenTransfers) == report.damageCount {
       return "--repair cannot derive these rows: if all other members are sound, let this node join again with an "
         + "empty directory; otherwise restore a sound backup"
+    }
+    if report.count(.accountKeys) == report.damageCount {
+      return "--repair cannot derive the keys: a running node fetches them from the other members"
     }
     if report.entriesLost > 0 {
       return "to repair it, start its node: the log has lost \(report.entriesLost.counted("entry")) at its end, and "

@@ -247,10 +247,14 @@ private struct Survey {
   /// One line if a set-back locks withdrawals.
   private var payoutLock: [String] { Array(found.compactMap(\.status.payoutLock).prefix(1)) }
 
+  private static let restoreLock =
+    "the cluster was restored and may lack withdrawals that were paid out; new withdrawals, payments and funded "
+    + "markets wait for `rialto funds reconcile`"
+
   private var restoreAdvice: [String] {
     let isHeld = found.contains { $0.status.awaitsReconciliation == true && $0.status.ready }
     let mayBeLost = !stopped.isEmpty && !missing.isEmpty
-    return (isHeld && payoutLock.isEmpty ? [Reconciliation.refusalText] : payoutLock)
+    return (isHeld && payoutLock.isEmpty ? [Self.restoreLock] : payoutLock)
       + (mayBeLost ? ["if the disks of the missing nodes are gone for good, see `rialto restore --help`"] : [])
   }
 
@@ -281,7 +285,7 @@ private struct Survey {
     ]
     let lists = lacks.filter { !$1.isEmpty }.map { "\($0): \($1.joined(separator: ", "))" }
     var alarms = writers?.hasOriginsLeft == false ? ["NO ORIGINS LEFT"] : []
-    if !payoutLock.isEmpty { alarms.append("FINAL ENTRIES ARE LOST: withdrawals wait for `rialto funds reconcile`") }
+    if !payoutLock.isEmpty { alarms.append("FINAL ENTRIES ARE LOST: funds wait for `rialto funds reconcile`") }
     return (alarms + lists + [judgement]).joined(separator: "; ")
   }
 

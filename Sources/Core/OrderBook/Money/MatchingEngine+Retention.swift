@@ -119,22 +119,45 @@ extension MatchingEngine {
     return milliseconds <= Stamp(.max).milliseconds ? Stamp(milliseconds: milliseconds) : nil
   }
 
-  /// Whether the history has the forgotten transfers that no snapshot holds any more. The book's hash still covers
-  /// them.
+  /// The hash of the forgotten transfers that no snapshot holds any more. The book's hash covers it.
+  package var forgottenChain: TransferChain {
+    let count = TransferLog.savedStart(first: transfers.first)
+    return TransferChain(count: count, hash: transfers.chain(before: count / TransferLog.blockRecords, SHA256()))
+  }
+
+  /// Whether the history has the transfers of `forgottenChain`.
   /// - Parameter records: this many transfers, from this number on; the first has the number 0.
   package func matchesForgottenTransfers(
     _ records: (_ first: Int, _ count: Int) throws -> [TransferRecord]
   ) rethrows -> Bool {
-    let (blocks, sha) = (TransferLog.savedStart(first: transfers.first) / TransferLog.blockRecords, SHA256())
-    var chain = Hash256.zero
-    for block in 0..<blocks {
-      var bytes = ByteWriter()
-      for record in try records(block * TransferLog.blockRecords, TransferLog.blockRecords) { record.write(to: &bytes) }
-      chain = bytes.bytes.withUnsafeBytes { TransferLog.link($0, after: chain, sha) }
+    let (wanted, sha) = (forgottenChain, SHA256())
+    var chain = TransferChain()
+    while chain.count < wanted.count {
+      chain = chain.appending(try records(chain.count, TransferChain.blockRecords), sha)
     }
-    return chain == transfers.chain(before: blocks, sha)
+    return chain == wanted
   }
 
   /// Whether the book has forgotten a reconciliation with this id.
   package func hasForgotten(reconciliation id: TransferID) -> Bool { retention.reconciliations.contains(id) }
+}
+
+/// The hash chain over the first transfers of a cluster, in whole blocks.
+package struct TransferChain: Equatable, Sendable {
+  package static var blockRecords: Int { TransferLog.blockRecords }
+
+  package private(set) var count = 0
+  private var hash = Hash256.zero
+
+  package init() {}
+
+  fileprivate init(count: Int, hash: Hash256) { (self.count, self.hash) = (count, hash) }
+
+  /// - Parameter block: the next `blockRecords` transfers, oldest first.
+  package func appending(_ block: [TransferRecord], _ sha: SHA256) -> TransferChain {
+    var writer = ByteWriter()
+    for record in block { record.write(to: &writer) }
+    let link = writer.bytes.withUnsafeBytes { TransferLog.link($0, after: hash, sha) }
+    return TransferChain(count: count + Self.blockRecords, hash: link)
+  }
 }

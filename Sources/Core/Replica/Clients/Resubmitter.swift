@@ -258,6 +258,10 @@ extension Replica {
     guard case .order(var order) = item.command else { return (item.command, stamp) }
     // An order whose timestamp was far ahead has no known age.
     order.voidAge = item.stamp < stamp && item.stamp != .zero ? stamp.value - item.stamp.value : Order.voidAgeMax
+    // Until a reconciliation, the balances may hold money that has left. The book rejects an order without an age.
+    if withBook({ $0.arePayoutsLocked && $0.listing(order.instrument)?.instrument.funding != nil }) {
+      order.voidAge = Order.voidAgeMax
+    }
     if !seam(.firstDot, true) { order.firstDot = .none }
     return (.order(order), stamp)
   }

@@ -1,7 +1,7 @@
 import OrderBook
 import Primitives
 
-/// The messages with which nodes refuse new withdrawals when the history may lack some that were already paid out.
+/// The messages with which nodes refuse to move money when the history may lack withdrawals that were already paid out.
 ///
 /// The refusals last until an admin has recorded the missing withdrawals.
 package enum Reconciliation {
@@ -9,11 +9,31 @@ package enum Reconciliation {
     "the cluster was restored and may lack withdrawals that were paid out; new ones wait for `rialto funds reconcile`"
   package static let setBackText =
     "the cluster was set back and may lack withdrawals that were paid out; new ones wait for `rialto funds reconcile`"
+  package static let spendingText =
+    "the cluster was restored or set back, so its balances may be out of date; payments, and orders and amends in "
+    + "funded markets, wait until an admin has run `rialto funds reconcile`"
+
+  package static func isRefusal(_ refusal: RequestRefusal) -> Bool {
+    [refusalText, setBackText, spendingText].contains(refusal.text)
+  }
 }
 
 extension RialtoClient {
   /// Says that this connection's withdrawals were paid out already, so they need no reconciliation.
   package func bookPaidOutWithdrawals() async throws(ClientError) { _ = try await record(.paidOut) }
+
+  /// Records a withdrawal that was paid out already, unless the cluster has it. The book would take a forgotten one
+  /// for a new one, so the history is asked first.
+  package func record(
+    paidOut withdrawal: Transfer, timeoutMilliseconds: UInt64
+  ) async throws(ClientError) -> TransferOutcome {
+    try await bookPaidOutWithdrawals()
+    guard let first = try await transfer(id: withdrawal.id, owner: nil, of: withdrawal.account) else {
+      return try await transfer(withdrawal, timeoutMilliseconds: timeoutMilliseconds)
+    }
+    let isSame = first.transfer == withdrawal
+    return TransferOutcome(record: first, isRepeat: isSame, rejection: isSame ? first.rejectCause : .duplicateID)
+  }
 
   /// Reconciles each incident that the node names now, and waits until that is final. A later incident keeps its lock.
   /// - Returns: whether there was one.

@@ -73,8 +73,24 @@ extension RialtoClient {
   package func transfer(
     _ transfer: Transfer, for caller: KeyName?, timeoutMilliseconds: UInt64 = 10_000
   ) async throws(ClientError) -> TransferOutcome {
+    try await settle(transfer, for: caller, timeoutMilliseconds: timeoutMilliseconds).transfer
+  }
+
+  /// - Returns: the outcome of the command's own entry, and that of the first transfer with its id.
+  func settle(
+    _ transfer: Transfer, for caller: KeyName?, timeoutMilliseconds: UInt64
+  ) async throws(ClientError) -> (entry: FinalOutcome, transfer: TransferOutcome) {
     let deadline = ContinuousClock.now + .milliseconds(min(timeoutMilliseconds, ClientLimits.waitMillisecondsMax))
-    let outcome = try await execute(.transfer(transfer), for: caller, timeoutMilliseconds: timeoutMilliseconds)
+    var entry = try await execute([.transfer(transfer)], for: caller, timeoutMilliseconds: timeoutMilliseconds)
+    let confirmed = try await confirm(entry, of: transfer, until: deadline)
+    // The node may have repaired its book since it reported the entry.
+    if confirmed.record?.entry == entry.acceptance.dot { entry.rejectCause = confirmed.rejectCause }
+    return (entry, confirmed)
+  }
+
+  private func confirm(
+    _ outcome: FinalOutcome, of transfer: Transfer, until deadline: ContinuousClock.Instant
+  ) async throws(ClientError) -> TransferOutcome {
     let (entry, rejection) = (outcome.acceptance, outcome.rejectCause)
     if transfer.id.isNone || rejection == .tooManyTransfers {
       return TransferOutcome(record: nil, isRepeat: false, rejection: rejection)

@@ -27,6 +27,8 @@ extension RialtoClient {
   }
 
   /// Submits a command other than an order, and waits until its outcome is final.
+  ///
+  /// A withdrawal also waits until a majority of the members has attested the same book, as in `transfer`.
   /// - Throws: `requestRefused` with `timedOut` if the command is not final in time; it may still take effect. With any
   ///   other refusal code, the command has no effect. `void` if the node was dropped as a writer before enough other
   ///   members had stored the command; it has no effect, and may be sent again. Otherwise the same errors as `submit`.

@@ -43,7 +43,7 @@ extension NodeStatus {
     summary.lastFinding = finding?.summary.text ?? unreported
     summary.incidents = nil
     if cluster.payoutLock != nil {
-      summary.payoutLock = "withdrawals are locked until an admin has reconciled the ledger; \(Audience.withheldNote)"
+      summary.payoutLock = "funds are locked until an admin has reconciled the ledger; \(Audience.withheldNote)"
     }
     return summary
   }

@@ -78,8 +78,8 @@ extension NodeStatus {
   }
 
   private var ownWarnings: [String] {
-    [self.clockLeadMilliseconds.flatMap(Self.clockWarning), self.longReader, self.overdueSnapshot, staleWarning]
-      .compactMap(\.self)
+    let clock = self.clockLeadMilliseconds.flatMap(Self.clockWarning)
+    return [clock, self.longReader, self.overdueSnapshot, self.keyFileFault, staleWarning].compactMap(\.self)
   }
 
   /// Whether one sync has lasted so long that the node cannot follow the others.

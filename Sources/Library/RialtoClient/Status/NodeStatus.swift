@@ -300,6 +300,8 @@ extension NodeStatus {
     package var droppedSnapshots: [String: UInt64]?
     /// A warning, with advice, that a snapshot should be on disk by now; nil if none is overdue.
     package var overdueSnapshot: String?
+    /// A warning, with advice, that this member cannot store the account keys; nil if it can.
+    package var keyFileFault: String?
     public var queues = QueueStatus()
     /// The node's latency histograms; nil if it does not measure them.
     public var latencies: NodeLatencies?

@@ -147,6 +147,7 @@ final class BackupSender {
     onThread { [configuration, covered, markMax = session.features.backupMarkMax] reader in
       let source = try BackupSource(
         directory: configuration.dataDirectory, genesis: configuration.genesis, isSecure: configuration.isSecure)
+      try source.checkKeys(of: configuration.name, areRequired: configuration.sharesKeys)
       guard try source.cut(covering: covered) || acceptsUncut else { return false }
       source.markMax = markMax
       reader.source = source

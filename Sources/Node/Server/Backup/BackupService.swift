@@ -15,13 +15,14 @@ final class BackupService: NodePart {
   private let disk: NodeDisk
   private let tables: TableKeeper
   private let reads: Gatekeeper
+  private let keys: KeySharing
   /// The newest backup that a client has asked for.
   private var backup: BackupSender?
   /// The content of the node's `LastBackupFile`.
   private(set) var lastBackupMilliseconds: UInt64
 
-  init(_ driver: ReplicaDriver, _ disk: NodeDisk, _ tables: TableKeeper, _ reads: Gatekeeper) {
-    (self.driver, self.disk, self.tables, self.reads) = (driver, disk, tables, reads)
+  init(_ driver: ReplicaDriver, _ disk: NodeDisk, _ tables: TableKeeper, _ reads: Gatekeeper, _ keys: KeySharing) {
+    (self.driver, self.disk, self.tables, self.reads, self.keys) = (driver, disk, tables, reads, keys)
     lastBackupMilliseconds = LastBackupFile(in: driver.configuration.dataDirectory).load()
   }
 
@@ -56,6 +57,7 @@ final class BackupService: NodePart {
   private var backupRefusal: RequestRefusal? {
     if let backup, backup.session.isClosed { backup.end(.notFound, "the client has gone") }
     if isSending { return RequestRefusal(.busy, "this node is sending another backup; retry later") }
+    if let fault = keys.fileFault { return RequestRefusal(.storage, fault + ". Take the backup from another member") }
     return phase.isStopping ? RequestRefusal(.shuttingDown, "this node is stopping") : nil
   }
 

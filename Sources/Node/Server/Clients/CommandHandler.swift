@@ -61,7 +61,7 @@ final class CommandHandler: NodePart {
       replica.openOrderCount(of: account) + orders.count(of: account)
     }
     if let refusal = memory.refusal {
-      runs = refuseGroups(in: runs ?? [all], of: submit, session, with: refusal, where: \.placesOrder)
+      runs = refuseGroups(in: runs ?? [all], of: submit, session, with: refusal, where: growsBook)
     }
     let author = access.author(of: submit, session)
     guard let runs else { return orders.add(all, of: submit, from: session, author: author) }
@@ -81,7 +81,12 @@ final class CommandHandler: NodePart {
 
   /// Gives the replica the submissions whose wait is over. It refuses them if it is not ready.
   func submitWaiting(now: NIODeadline) {
-    for var submission in replica.isReady ? takeOrders() : takeRefused(now: now) {
+    var submissions = replica.isReady ? takeOrders() : takeRefused(now: now)
+    // Checked after the wait, which a lock may have overtaken. A node that is behind may not know the reconciliation.
+    if !submissions.isEmpty, replica.isReady, !payouts.openIncidents.isEmpty {
+      submissions = submissions.flatMap { payouts.withoutSpending($0, of: sessions[$0.session]) }
+    }
+    for var submission in submissions {
       if payouts.refuseIfLocked(submission, of: sessions[submission.session]) { continue }
       if hasTimerFired(for: submission, since: now) {
         refuseOutlived(submission)
@@ -175,6 +180,14 @@ final class CommandHandler: NodePart {
   }
 
   // MARK: Memory
+
+  /// Whether a command takes memory that no cancel can free, or places an order. Withdrawals are exempt, so that
+  /// customers can always get their money.
+  private func growsBook(_ command: EngineCommand) -> Bool {
+    guard case .transfer(let transfer) = command else { return command.placesOrder }
+    return transfer.kind != .withdrawal && !transfer.isReconciliation
+      && replica.withBook { $0.transfer(transfer.id, owner: transfer.idOwner) == nil }
+  }
 
   func checkMemory() {
     let wasRefusing = memory.refusal != nil

@@ -1,7 +1,7 @@
 import Resources
 import RialtoClient
 
-/// Decides when a node refuses new orders, so that the kernel's out-of-memory killer does not kill it.
+/// Decides when a node refuses new orders, payments and deposits, so that the kernel does not kill it for its memory.
 ///
 /// A book reuses the memory of closed orders, but never returns it to the system. So a node that is low on memory
 /// accepts orders again once its book has shrunk, until the book is back at its previous size.
@@ -22,7 +22,8 @@ struct MemoryGuard {
     let isFull = use.pressure == .critical || resting >= (refusal == nil ? peak : peak - peak / 10)
     guard isFull != (refusal != nil) else { return }
     let text =
-      "\(NodeStatus.memoryWords) of \(use.limitBytes >> 20) MiB and takes no new orders; \(NodeStatus.memoryAdvice)"
+      "\(NodeStatus.memoryWords) of \(use.limitBytes >> 20) MiB and takes no new orders, payments or deposits; "
+      + NodeStatus.memoryAdvice
     refusal = isFull ? RequestRefusal(.busy, text) : nil
   }
 }

@@ -196,6 +196,7 @@ final class StatusReporter: NodePart {
   private func addCounts(to status: inout NodeStatus, asOf stamp: Stamp) {
     status.transfersMax = Limits.transfersMax
     if configuration.isSecure { status.keyCount = keys.countAgainstLimit }
+    status.keyFileFault = keys.fileFault
     guard replica.healthState.serves else { return }
     replica.withBook { book in
       (status.transfers, status.assets) = (book.transferCount, book.assets.count)

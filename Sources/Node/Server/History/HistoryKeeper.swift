@@ -19,8 +19,9 @@ final class HistoryKeeper: NodePart {
     (self.driver, self.tables, self.links) = (driver, tables, links)
     pruner = HistoryPruner(disk, driver.configuration)
     fetcher = HistoryFetcher(disk, peerQueries, logger: driver.configuration.logger)
-    adminFetcher = NumberedRowFetcher(disk, peerQueries, logger: driver.configuration.logger)
-    transferFetcher = NumberedRowFetcher(disk, peerQueries, logger: driver.configuration.logger)
+    adminFetcher = NumberedRowFetcher(disk, logger: driver.configuration.logger, fetch: peerQueries.fetchAdminEntries)
+    let transfers = CheckedTransfers(driver, peerQueries)
+    transferFetcher = NumberedRowFetcher(disk, logger: driver.configuration.logger, fetch: transfers.fetch)
   }
 
   /// The node needs the history after this timestamp.

@@ -10,9 +10,9 @@ import Storage
 /// These rows are numbered and never pruned. So, unlike `HistoryFetcher`, this type ignores `--keep` and does not save
 /// its progress.
 final class NumberedRowFetcher<Row: NumberedRow> {
-  private static var pagesMax: Int { 16 }
-
-  private typealias Gap = ClosedRange<UInt64>
+  typealias Gap = ClosedRange<UInt64>
+  /// Gets consecutive rows of one of the gaps from these members, newest first; nil if they supply none.
+  typealias Fetch = (_ peers: [PeerQueries.Peer], _ gaps: [Gap], _ then: @escaping ([Row]?) -> Void) -> Void
 
   private enum Step: Sendable {
     /// Newest first.
@@ -33,13 +33,13 @@ final class NumberedRowFetcher<Row: NumberedRow> {
   }
 
   private let disk: NodeDisk
-  private let queries: PeerQueries
+  private let fetch: Fetch
   private let logger: Logger
   private var state = State.toStore([], of: [])
   private var pace = FetchPace()
 
-  init(_ disk: NodeDisk, _ queries: PeerQueries, logger: Logger) {
-    (self.disk, self.queries, self.logger) = (disk, queries, logger)
+  init(_ disk: NodeDisk, logger: Logger, fetch: @escaping Fetch) {
+    (self.disk, self.logger, self.fetch) = (disk, logger, fetch)
   }
 
   /// Whether rows may be missing that another member may yet send.
@@ -84,30 +84,11 @@ final class NumberedRowFetcher<Row: NumberedRow> {
 
   private func ask(_ peers: [PeerQueries.Peer], for gaps: [Gap]) {
     state = .asking
-    queries.ask(peers, as: AccountID(0)) { client -> [Row]? in
-      for gap in gaps {
-        if case let rows = await Self.rows(in: gap, of: client), !rows.isEmpty { return rows }
-      }
-      return nil
-    } then: { [self, generation = pace.generation] outcome in
+    fetch(peers, gaps) { [self, generation = pace.generation] rows in
       guard generation == pace.generation else { return }
-      guard let rows = outcome.value else { return rest(then: .toAsk(gaps)) }
+      guard let rows else { return rest(then: .toAsk(gaps)) }
       state = .toStore(rows, of: gaps)
     }
-  }
-
-  /// The newest consecutive rows that a member has in a gap.
-  private static func rows(in gap: Gap, of peer: RialtoClient) async -> [Row] {
-    var (rows, last) = ([Row](), gap.upperBound)
-    for _ in 0..<pagesMax where gap.contains(last) {
-      let page = try? await Row.page(downFrom: last, count: (gap.lowerBound...last).count, peer)
-      guard let wanted = page?.prefix(while: { gap.contains($0.number) }), let oldest = wanted.last,
-        rows.isEmpty || wanted.first?.number == last
-      else { break }
-      rows += wanted
-      last = oldest.number - 1
-    }
-    return rows
   }
 
   private func rest(then next: State) {
@@ -127,6 +108,39 @@ protocol NumberedRow: Sendable {
   static func page(downFrom last: UInt64, count: Int, _ peer: RialtoClient) async throws -> [Self]
   /// - Returns: false if the rows contradict this node's.
   static func adopt(_ rows: [Self], _ store: Store) throws(StoreError) -> Bool
+}
+
+extension NumberedRow {
+  /// The most pages that one step of a fetch asks for.
+  static var pagesMax: Int { 16 }
+
+  /// The newest consecutive rows that a member has in a gap.
+  static func rows(in gap: ClosedRange<UInt64>, of peer: RialtoClient) async -> [Self] {
+    var (rows, last) = ([Self](), gap.upperBound)
+    for _ in 0..<pagesMax where gap.contains(last) {
+      let page = try? await Self.page(downFrom: last, count: (gap.lowerBound...last).count, peer)
+      guard let wanted = page?.prefix(while: { gap.contains($0.number) }), let oldest = wanted.last,
+        rows.isEmpty || wanted.first?.number == last
+      else { break }
+      rows += wanted
+      last = oldest.number - 1
+    }
+    return rows
+  }
+}
+
+extension PeerQueries {
+  /// Takes the rows of the first member that has any.
+  func fetchAdminEntries(from peers: [Peer], in gaps: [ClosedRange<UInt64>], then: @escaping ([AdminEntry]?) -> Void) {
+    ask(peers, as: AccountID(0)) { client -> [AdminEntry]? in
+      for gap in gaps {
+        if case let rows = await AdminEntry.rows(in: gap, of: client), !rows.isEmpty { return rows }
+      }
+      return nil
+    } then: {
+      then($0.value)
+    }
+  }
 }
 
 extension AdminEntry: NumberedRow {

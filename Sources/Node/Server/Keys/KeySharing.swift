@@ -25,6 +25,13 @@ final class KeySharing: NodePart, @unchecked Sendable {
 
   private var countsOnlyValidKeys: Bool { replica.viewValue.rules >= .version6 }
 
+  /// Nil unless this member has failed to read or write its file. Anybody may read the text, so it names no path.
+  var fileFault: String? {
+    guard keyExchange?.file.hasFailed == true else { return nil }
+    return "it cannot store the account keys: its file `\(SharedKeyFile.name)` is damaged or cannot be written; its "
+      + "log says what to do"
+  }
+
   func start() {
     keyExchange?.file.onWritten = { [weak self, loop = driver.loop] in
       loop.execute { [weak self] in

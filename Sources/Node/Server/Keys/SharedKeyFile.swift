@@ -43,14 +43,11 @@ final class SharedKeyFile {
 
   init(in directory: String, logger: Logger) { (path, self.logger) = (directory + "/" + Self.name, logger) }
 
-  /// - Returns: nil if the file is damaged.
-  static func decode(_ bytes: [UInt8]) -> [KeyRecord]? { KeyLog.decode(bytes) ?? OlderKeyFile.decode(bytes) }
-
   func load() -> SharedKeys {
     var keys = SharedKeys()
     guard FileManager.default.fileExists(atPath: path) else { return keys }
     let data = try? SecretFile.read(path)
-    if let records = data.flatMap({ Self.decode(Array($0)) }) {
+    if let records = data.flatMap({ KeyLog.decode(Array($0)) }) {
       keys.merge(records)
       (stored, isIntact, isWritten) = (keys.serial, true, true)
     } else {
@@ -122,6 +119,6 @@ extension Backup {
   package static func hasAccountKeys(in directory: String) -> Bool {
     let path = directory + "/" + SharedKeyFile.name
     guard let data = try? SecretFile.read(path) else { return FileManager.default.fileExists(atPath: path) }
-    return SharedKeyFile.decode(Array(data)) != []
+    return KeyLog.decode(Array(data)) != []
   }
 }

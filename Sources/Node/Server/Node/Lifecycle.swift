@@ -1,3 +1,4 @@
+import Glibc
 import Logging
 import NIOCore
 import Replica
@@ -16,6 +17,7 @@ final class Lifecycle {
   fileprivate var onReload: (_ damage: StoreError?) -> Void = { _ in }
   private let disk: NodeDisk
   private let logger: Logger
+  private var nextLook = NIODeadline.distantPast
 
   init(_ disk: NodeDisk, _ logger: Logger) { (self.disk, self.logger) = (disk, logger) }
 
@@ -34,6 +36,27 @@ final class Lifecycle {
   func stopForGood(_ reason: String, hasFailed: Bool = false) {
     needsOperator = true
     stopNow(reason, hasFailed: hasFailed)
+  }
+
+  /// Stops if somebody has removed the node's files. Open files still take writes, but no restart would find them.
+  /// - Parameter error: of a write that has just failed.
+  /// - Returns: whether they are gone.
+  @discardableResult func stopsIfRemoved(after error: StoreError? = nil) -> Bool {
+    var gone = access(disk.path, F_OK) != 0 && errno == ENOENT ? disk.path : nil
+    if case .missing(let path)? = error { gone = gone ?? path }
+    guard let gone else { return false }
+    let reason =
+      "\(gone) was removed or moved while this node ran, so it can store nothing more; move the data directory back, "
+      + "or start the node with an empty one to join its cluster again. Without other members, restore a backup"
+    if phase.isStopping { stopNow(nil, hasFailed: true) } else { stopForGood(reason, hasFailed: true) }
+    return true
+  }
+
+  /// Each commit finds a removal by itself. An idle node looks once a second.
+  func lookForFiles(at now: NIODeadline) {
+    guard now >= nextLook else { return }
+    nextLook = now + .seconds(1)
+    stopsIfRemoved()
   }
 
   /// Schedules a reload from disk.
@@ -144,7 +167,7 @@ extension NodeServer {
   /// A full or locked disk still holds all earlier writes, so the node only becomes read-only.
   private func cannotWrite(_ failure: String, _ error: any Error) {
     // The other writes of the same turn fail as well.
-    guard phase.outage == nil else { return }
+    guard phase.outage == nil, !life.stopsIfRemoved(after: error as? StoreError) else { return }
     if let error = error as? StoreError, life.salvages(after: error) { return }
     switch error as? StoreError {
     case .full?:

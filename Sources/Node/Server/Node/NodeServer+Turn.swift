@@ -111,6 +111,7 @@ extension NodeServer {
   }
 
   private func tick() {
+    if phase.isServing { life.lookForFiles(at: .now()) }
     guard phase.isServing else { return }
     meter.begin(.tick)
     // Before the turn, which may take long: the loop has just read all sockets.

@@ -89,7 +89,6 @@ public final class NodeServer: NodePart, @unchecked Sendable {
     members = MemberChanges(driver, life, disk, addresses, links, access)
     finalFeed = FinalFeed(driver, disk, tables, present, links, market, followers, reads, peerQueries, tableRepair)
     history = HistoryKeeper(driver, tables, links, disk, peerQueries)
-    backups = BackupService(driver, disk, tables, reads)
 
     let quorum = QuorumReads(readiness, reads, finalFeed, followers)
     hashReads = BookHashReads(driver, reads)
@@ -97,15 +96,16 @@ public final class NodeServer: NodePart, @unchecked Sendable {
     let tradesHash = TradesHashReader(driver, life, disk, reads)
     stages = ReadStages(driver, disk, tables, readiness, reads, auditor, tradesHash)
     let orderReads = OrderReads(driver, disk, tables, present, links, peerQueries, finalFeed, reads, quorum)
-    let forgotten = ForgottenTransferReads(driver, finalFeed, orderReads)
+    let forgotten = ForgottenTransferReads(driver, finalFeed, orderReads, quorum)
     ledgerReads = LedgerReads(driver, payouts, followers, finalFeed, reads, quorum, hashReads, auditor, forgotten)
-    let statementReads = StatementReads(driver, payouts, finalFeed, history, quorum, orderReads)
+    let statementReads = StatementReads(driver, payouts, finalFeed, history, quorum, orderReads, forgotten)
     let exportReads = ExportReads(driver, tables, health, payouts, readiness, finalFeed, history, reads)
     comparisons = Comparisons(driver, disk, tables, present, finalFeed, reads, hashReads)
     let faults = FaultInjection(driver, disk, health, links)
 
     commands = CommandHandler(driver, life, disk, outbox, sessions, orders, access, payouts, lostDisks, readiness)
     keys = KeySharing(driver, links, access, commands)
+    backups = BackupService(driver, disk, tables, reads, keys)
     let statusReporter = StatusReporter(
       driver, disk, tables, health, addresses, sessions, links, access, orders, reads, payouts, lostDisks, readiness,
       history, backups, hashReads, commands, keys)

@@ -19,6 +19,9 @@ final class KnownIncidents {
   private var isSaved = true
   /// The newest open set-back that the node's log has named.
   var announced: Incident?
+  /// The book's records when `open` last found no incident. A reconciliation counts only when it is final, so that
+  /// result holds until the records or `setBacks` change.
+  private var settled: (count: Int, newest: Stamp?)?
 
   init(_ configuration: NodeConfiguration) throws(StartError) {
     file = IncidentFile(in: configuration.dataDirectory)
@@ -30,6 +33,7 @@ final class KnownIncidents {
   func add(_ incident: Incident) -> Bool {
     guard !incident.isRestore, !setBacks.contains(incident) else { return false }
     (setBacks, isSaved) = (setBacks.suffix(IncidentRecord.countMax - 1) + [incident], false)
+    settled = nil
     return true
   }
 
@@ -41,7 +45,7 @@ final class KnownIncidents {
   /// One incident for each loss that awaits its reconciliation. A lock counts at once, a reconciliation when final.
   func open(in book: borrowing MatchingEngine, finalThrough final: Stamp, of cluster: Hash256) -> [Incident] {
     let records = book.incidentRecords
-    if restore == nil, setBacks.isEmpty, records.isEmpty { return [] }
+    if let settled, settled == (records.count, records.last?.stamp) { return [] }
     let all = (restore.map { [$0] } ?? []) + records.filter { !$0.isReconciliation }.map(\.incident) + setBacks
     var covering = records.filter { $0.isReconciliation && $0.stamp <= final }.map(\.incident)
     for incident in all where book.hasTransfer(reconciling: incident, of: cluster, through: final) {
@@ -49,6 +53,7 @@ final class KnownIncidents {
     }
     let reconciled = covering.count
     for incident in all where !covering.contains(where: { $0.covers(incident) }) { covering.append(incident) }
+    settled = covering.count == reconciled ? (records.count, records.last?.stamp) : nil
     return Array(covering[reconciled...])
   }
 }

@@ -4,8 +4,8 @@ import Gossip
 import Replica
 import RialtoClient
 
-/// Blocks all payouts while an incident (a loss of final entries) is open, because a ledger that is missing withdrawals
-/// could pay out the same money twice.
+/// Blocks all payouts, and customers' spending, while an incident (a loss of final entries) is open. A ledger that is
+/// missing withdrawals could pay out the same money twice.
 ///
 /// It stores the evidence of the lost entries, and sends it to all nodes.
 /// - Source: `docs/internals/views.md`, rule 41.
@@ -81,6 +81,28 @@ final class PayoutLock: NodePart {
     return true
   }
 
+  /// Refuses the groups of a submission that would spend a customer's money. Call it only while an incident is open.
+  /// - Returns: the other commands, as one submission for each run.
+  func withoutSpending(_ submission: Submission, of session: ClientSession?) -> [Submission] {
+    let (commands, refusal) = (submission.commands, RequestRefusal(.unsupported, Reconciliation.spendingText))
+    var (kept, index) = ([Range<Int>](), 0)
+    while index < commands.count {
+      let group = commands.group(at: index)
+      // Only an admin's transfers have an author.
+      if replica.withBook({ book in commands[group].contains { book.spends($0, byAdmin: submission.author != nil) } }) {
+        session?.refuse(submission.firstRequest + UInt64(index), count: group.count, refusal)
+      } else {
+        kept.join(group)
+      }
+      index = group.upperBound
+    }
+    return kept.map { run in
+      var part = submission
+      (part.firstRequest, part.commands) = (submission.firstRequest + UInt64(run.lowerBound), Array(commands[run]))
+      return part
+    }
+  }
+
   /// Omits the success reports of withdrawals that were in flight when payouts were locked.
   func withoutPayouts(_ reports: [OrderReport], for session: ClientSession) -> [OrderReport] {
     // Orders pass here, so the cheap tests come first. A lock in the book is announced within a second.
@@ -147,6 +169,8 @@ final class PayoutLock: NodePart {
     let open = openSetBacks
     if exchange(&incidents.announced, with: open.last) != open.last, let text = advice(on: open) {
       logger.critical("\(text)")
+      // A node resubmits its void orders before it can log the lock. It must not bring back those from before it.
+      driver.input(.keysRemoved([nil]))
     }
     // Every node knows a restore. The book must know it only to keep its transfer ids until the reconciliation.
     let logged = replica.withBook { $0.retentionSeconds } == 0 ? open : openIncidents
@@ -182,11 +206,38 @@ final class PayoutLock: NodePart {
     let survivor = setBacks.last?.survivor.flatMap { replica.registered($0)?.name } ?? "a member"
     let start = since == .zero ? "its start" : UTCTime.text(seconds: since.second)
     return """
-      withdrawals are locked: disks were set back, and the cluster lacks final entries between \(start) and \
-      \(UTCTime.text(seconds: through.second + 1)) that \(survivor) has. Repeat the lost deposits, book the lost \
-      withdrawals with --paid-out, and run `rialto funds reconcile`. Or stop all nodes, and run `rialto restore` on \
-      the directory of \(survivor)
+      funds are locked: disks were set back, and the cluster lacks final entries between \(start) and \
+      \(UTCTime.text(seconds: through.second + 1)) that \(survivor) has. Withdrawals, payments and funded markets \
+      wait. Repeat the lost deposits, book the lost withdrawals with --paid-out, and run `rialto funds reconcile`. Or \
+      stop all nodes, and run `rialto restore` on the directory of \(survivor)
       """
+  }
+}
+
+extension MatchingEngine {
+  /// Whether a command could move or lock the money of a customer.
+  fileprivate func spends(_ command: EngineCommand, byAdmin isAdmin: Bool) -> Bool {
+    switch command {
+    case .order(let order): return mayBeFunded(order.instrument)
+    case .amend(let amend):
+      let dot =
+        switch amend.target {
+        case .dot(let dot): order(account: amend.account, named: dot) ?? dot
+        case .client(let id): order(account: amend.account, clientOrderID: id) ?? .none
+        }
+      return order(dot).map { mayBeFunded($0.instrument) } ?? false
+    // A retried payment moves no money.
+    case .transfer(let sent): return sent.idOwner != nil && !isAdmin && transfer(sent.id, owner: sent.idOwner) == nil
+    // The orders of a list or a replacement decide for their group.
+    case .list, .replace, .cancel, .cancelAll, .cancelAfter, .instrument, .change, .account, .tick, .rememberIDs,
+      .rememberTransfers, .adoptRules, .lockPayouts, .reconcile:
+      return false
+    }
+  }
+
+  /// The definition of an unknown instrument may be in flight.
+  private func mayBeFunded(_ instrument: Dot) -> Bool {
+    listing(instrument).map { $0.instrument.funding != nil } ?? true
   }
 }
 

@@ -51,7 +51,9 @@ struct ForgottenTransferSearch: Sendable {
   }
 
   /// Asks another member, which answers from its own tables.
-  func ask(_ peer: RialtoClient) async throws -> TransferPage {
+  /// - Parameter booksPaidOut: the client records lost withdrawals, so a set-back withholds no answer from it.
+  func ask(_ peer: RialtoClient, booksPaidOut: Bool) async throws -> TransferPage {
+    if booksPaidOut { try await peer.bookPaidOutWithdrawals() }
     switch target {
     case .one(let id, let owner, let account):
       let record =
@@ -71,9 +73,10 @@ final class ForgottenTransferReads: NodePart {
   let driver: ReplicaDriver
   private let finalFeed: FinalFeed
   private let orderReads: OrderReads
+  private let quorum: QuorumReads
 
-  init(_ driver: ReplicaDriver, _ finalFeed: FinalFeed, _ orderReads: OrderReads) {
-    (self.driver, self.finalFeed, self.orderReads) = (driver, finalFeed, orderReads)
+  init(_ driver: ReplicaDriver, _ finalFeed: FinalFeed, _ orderReads: OrderReads, _ quorum: QuorumReads) {
+    (self.driver, self.finalFeed, self.orderReads, self.quorum) = (driver, finalFeed, orderReads, quorum)
   }
 
   /// - Parameter then: gets a page that is whole, or that ends at a gap and has a `next`; or else why there is none.
@@ -82,43 +85,66 @@ final class ForgottenTransferReads: NodePart {
     then: @escaping (Result<TransferPage, RequestRefusal>) -> Void
   ) {
     finalFeed.collectFinal()
-    let entries = replica.finalEntries
-    let history = HistoryRead(read) { .record(MoneyAnswer.transfers(try await search.ask($0)).bytes) }
+    let (entries, booksPaidOut) = (replica.finalEntries, read.call.session.booksPaidOut)
+    let history = HistoryRead(read) {
+      .record(MoneyAnswer.transfers(try await search.ask($0, booksPaidOut: booksPaidOut)).bytes)
+    }
     orderReads.readTables(.listRows, history) {
       try search.run(in: $0, finalEntries: entries)
     } then: { [self] finding in
       guard read.call.session.name != ClientSession.peerName else {
         return then(finding.gap.map { .failure(.lacks(transfers: $0)) } ?? .success(finding.page))
       }
-      guard let gap = finding.gap else { return confirm(finding.page, isOwn: true, search, read.call, then: then) }
+      guard let gap = finding.gap else { return confirm(finding.page, .own, search, read, then: then) }
       orderReads.askPeers(for: read.call, history.forward) { [self] outcome in
         if case .record(let bytes)? = outcome.value, case .transfers(let page)? = try? MoneyAnswer(bytes: bytes) {
-          return confirm(page, isOwn: false, search, read.call, then: then)
+          return confirm(page, .peer, search, read, then: then)
         }
-        then(finding.page.records.isEmpty ? .failure(.lacks(transfers: gap)) : .success(finding.page))
+        guard case .page(let account, _) = search.target, case let count = finding.page.records.count, count > 0 else {
+          return then(.failure(.lacks(transfers: gap)))
+        }
+        let shorter = ForgottenTransferSearch(target: .page(account, count: count), last: search.last)
+        confirm(finding.page, .ownUpToGap, shorter, read, then: then)
       }
     }
   }
 
-  /// Passes on a withdrawal that was looked up only if a majority of the members has the same row. Money leaves the
-  /// venue on that answer, and a row on a damaged disk is not checked against the book's hash.
-  /// - Parameter isOwn: whether the page comes from this node's history tables.
+  private enum Source { case own, ownUpToGap, peer }
+
   private func confirm(
-    _ page: TransferPage, isOwn: Bool, _ search: ForgottenTransferSearch, _ call: ClientCall,
+    _ page: TransferPage, _ source: Source, _ search: ForgottenTransferSearch, _ read: ClientRead,
     then: @escaping (Result<TransferPage, RequestRefusal>) -> Void
   ) {
-    guard case .one = search.target, page.records.first?.transfer.kind == .withdrawal else {
-      return then(.success(page))
+    let booksPaidOut = read.call.session.booksPaidOut
+    confirm(read, isOwn: source != .peer, isEmpty: page.records.isEmpty) { peer in
+      let other = try await search.ask(peer, booksPaidOut: booksPaidOut)
+      return other.records == page.records && (other.next == page.next || source == .ownUpToGap)
+    } then: {
+      then($0.map { .failure($0) } ?? .success(page))
     }
+  }
+
+  /// Asks whether a majority of the members has the same answer. No hash covers a single row or an index, so a damaged
+  /// disk could change a forgotten transfer, or hide it.
+  /// - Parameters:
+  ///   - isOwn: whether the answer comes from this node's history tables.
+  ///   - isEmpty: the caller MUST then send the answer through `QuorumReads.deny`.
+  ///   - then: gets nil if the answer may be sent.
+  func confirm(
+    _ read: ClientRead, isOwn: Bool, isEmpty: Bool, agrees: @escaping @Sendable (RialtoClient) async throws -> Bool,
+    then: @escaping (RequestRefusal?) -> Void
+  ) {
+    // The others may have a transfer that is not final here yet. So the vote on a denial waits for the second look.
+    if isEmpty, quorum.looksAgain(read) { return then(nil) }
     let hasVote = isOwn && replica.viewValue.members.contains { [own = replica.member] in $0.origin == own }
     let needed = replica.viewValue.view.majority - (hasVote ? 1 : 0)
-    guard needed > 0 else { return then(.success(page)) }
+    guard needed > 0 else { return then(nil) }
     let votes = Atomic(0)
-    orderReads.askPeers(for: call) { peer in
-      guard try await search.ask(peer).records == page.records else { return nil }
+    orderReads.askPeers(for: read.call) { peer in
+      guard try await agrees(peer) else { return nil }
       return votes.add(1, ordering: .relaxed).newValue == needed ? .record([]) : nil
     } then: { outcome in
-      then(outcome.value == nil ? .failure(.unconfirmedWithdrawal) : .success(page))
+      then(outcome.value == nil ? .unconfirmedHistory : nil)
     }
   }
 }
@@ -132,8 +158,8 @@ extension RequestRefusal {
         + "this node's history lacks and no other member has supplied; retry later, or ask another node")
   }
 
-  fileprivate static let unconfirmedWithdrawal = RequestRefusal(
+  fileprivate static let unconfirmedHistory = RequestRefusal(
     .notReady,
-    "the book has forgotten this withdrawal, and no majority of the members has confirmed this node's record of it; "
+    "the answer depends on transfers that the book has forgotten, and no majority of the members has confirmed it; "
       + "retry, or ask another node. If all members are up, check this node's history with `rialto verify`")
 }

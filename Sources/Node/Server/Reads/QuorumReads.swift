@@ -25,6 +25,11 @@ final class QuorumReads {
     }
   }
 
+  /// Whether `deny` would look again before it answers.
+  func looksAgain(_ read: ClientRead) -> Bool {
+    read.answerConfirmed != nil && !readiness.decidesAlone && read.query.soughtItem(for: read.call.session) != nil
+  }
+
   func sendFreshness(asksMajority: Bool, _ call: ClientCall) {
     let isKnown = { [self] in readiness.currentMilliseconds != nil && (!asksMajority || readiness.decidesAlone) }
     if isKnown() { return answerCurrent(call) }

@@ -16,13 +16,14 @@ final class StatementReads: NodePart {
   private let history: HistoryKeeper
   private let quorum: QuorumReads
   private let orderReads: OrderReads
+  private let forgotten: ForgottenTransferReads
 
   init(
     _ driver: ReplicaDriver, _ payouts: PayoutLock, _ finalFeed: FinalFeed, _ history: HistoryKeeper,
-    _ quorum: QuorumReads, _ orderReads: OrderReads
+    _ quorum: QuorumReads, _ orderReads: OrderReads, _ forgotten: ForgottenTransferReads
   ) {
     (self.driver, self.payouts, self.finalFeed, self.history) = (driver, payouts, finalFeed, history)
-    (self.quorum, self.orderReads) = (quorum, orderReads)
+    (self.quorum, self.orderReads, self.forgotten) = (quorum, orderReads, forgotten)
   }
 
   func answer(_ range: MovementRange, _ read: ClientRead) {
@@ -76,7 +77,7 @@ final class StatementReads: NodePart {
       return book.transfer(number: number)?.stamp ?? Stamp(.max)
     }
     let history = HistoryRead(.externalTransfers(search), read)
-    orderReads.readTables(.listRows, history) { store -> Result<MoneyAnswer, RequestRefusal> in
+    orderReads.readTables(.listRows, history) { store -> Result<ExternalPage, RequestRefusal> in
       guard store.auditPosition.stamp > newest || store.counts().entries >= entries else {
         throw HistoryGap.behind(entries: entries)
       }
@@ -89,20 +90,71 @@ final class StatementReads: NodePart {
         search.isDeposit ? .deposits : .withdrawals, of: search.account, from: Stamp(milliseconds: search.since),
         through: Stamp(search.until << 16 | 0xffff), asset: search.asset, id: search.id, offset: search.offset,
         count: search.count)
-      return .success(.externalTransfers(found.records, total: found.total))
+      return .success(ExternalPage(records: found.records, total: found.total, through: store.auditPosition.stamp))
     } then: { [self] result in
       switch result {
-      case .success(let answer):
-        guard case .externalTransfers(_, total: 0) = answer else { return call.answer(.record(answer.bytes)) }
-        quorum.deny(read) { call.answer(.record(answer.bytes)) }
+      case .success(let page):
+        guard replica.withBook({ page.fits($0, search) }) else { return call.refuse(.contradictsBook) }
+        send(page, isOwn: true, search, read)
       case .failure(let lack):
         guard call.session.name != ClientSession.peerName else { return call.refuse(lack) }
-        orderReads.askPeers(for: call, history.forward) { outcome in
-          if let answer = outcome.value { call.answer(answer) } else { call.refuse(lack) }
+        orderReads.askPeers(for: call, history.forward) { [self] outcome in
+          guard case .record(let bytes)? = outcome.value,
+            case .externalTransfers(let records, let total)? = try? MoneyAnswer(bytes: bytes)
+          else { return call.refuse(lack) }
+          send(ExternalPage(records: records, total: total, through: Stamp(.max)), isOwn: false, search, read)
         }
       }
     }
   }
+
+  private func send(_ page: ExternalPage, isOwn: Bool, _ search: ExternalTransferSearch, _ read: ClientRead) {
+    func finish(unless refusal: RequestRefusal?) {
+      if let refusal { return read.call.refuse(refusal) }
+      let answer = QueryAnswer.record(MoneyAnswer.externalTransfers(page.records, total: page.total).bytes)
+      if page.total > 0 { read.call.answer(answer) } else { quorum.deny(read) { read.call.answer(answer) } }
+    }
+    guard read.call.session.name != ClientSession.peerName,
+      let newest = replica.withBook({ $0.newestForgottenStamp }), search.since <= newest.milliseconds
+    else { return finish(unless: nil) }
+    // The others may have newer transfers already.
+    var same = search
+    same.until = min(search.until, max(search.since, page.through.milliseconds))
+    forgotten.confirm(read, isOwn: isOwn, isEmpty: page.total == 0) { [same] peer in
+      guard case .externalTransfers(let records, let total) = try await peer.askAboutMovements(.externalTransfers(same))
+      else { return false }
+      return records == page.records && total == page.total
+    } then: {
+      finish(unless: $0)
+    }
+  }
+}
+
+/// The deposits or withdrawals that one node's history tables give for a search.
+private struct ExternalPage: Sendable {
+  let records: [TransferRecord]
+  let total: UInt64
+  /// The timestamp of the newest entry in those tables.
+  let through: Stamp
+
+  /// Whether the book has the same records, as far as it remembers them, and none that a search by id has missed.
+  func fits(_ book: borrowing MatchingEngine, _ search: ExternalTransferSearch) -> Bool {
+    let forgotten = book.newestForgottenStamp ?? .zero
+    for record in records where record.stamp > forgotten {
+      guard book.transfer(record.transfer.id, owner: nil) == record else { return false }
+    }
+    guard total == 0, let id = search.id, let known = book.transfer(id, owner: nil) else { return true }
+    let (transfer, time) = (known.transfer, known.stamp.milliseconds)
+    let isWanted =
+      transfer.account == search.account && (transfer.kind == .deposit) == search.isDeposit
+      && search.asset ?? transfer.asset == transfer.asset && search.since <= time && time <= search.until
+    return !isWanted || known.rejectCause != nil || known.stamp >= through
+  }
+}
+
+extension RequestRefusal {
+  fileprivate static let contradictsBook = RequestRefusal(
+    .notReady, "this node's history contradicts its book; ask another node, and check this one with `rialto verify`")
 }
 
 extension HistoryRead {

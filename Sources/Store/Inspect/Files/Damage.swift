@@ -6,7 +6,7 @@ import Storage
 /// One inconsistency in a node's file.
 public struct Damage: Hashable, Sendable {
   public enum Kind: String, Hashable, Sendable, CaseIterable {
-    /// Damaged pages. SQLite cannot read past them, so nothing else was checked.
+    /// Damaged pages, or an index that disagrees with its table.
     case pages = "pages"
     /// A damaged commit precedes intact ones. The file was checked without them.
     case journal = "journal"
@@ -37,6 +37,8 @@ public struct Damage: Hashable, Sendable {
     case forgottenTransfers = "forgotten transfers"
     /// The log itself leads to a ledger that does not add up: a fault of the program.
     case ledger = "ledger"
+    /// The file `accounts` beside the database cannot be decoded.
+    case accountKeys = "account keys"
   }
 
   public var kind: Kind
@@ -109,6 +111,8 @@ public struct VerificationReport: Sendable {
   public var isSound: Bool { damageCount == 0 }
 
   public func count(_ kind: Damage.Kind) -> UInt64 { counted[kind, default: 0] }
+
+  package mutating func addDamagedKeys(_ text: String) { add(Damage(kind: .accountKeys, text: text)) }
 
   /// At most `damagesMax` of a kind are listed; all are counted.
   mutating func add(_ damage: Damage, counting more: UInt64 = 1) {

@@ -162,7 +162,7 @@ public struct Repair {
       true
     case .journal, .decision, .checkpointRow, .checkpoint, .checkpointMissing, .checkpointExtra, .checkpointRecord,
       .snapshot,
-      .derivedRow, .derivedCounts, .forgottenTransfers, .ledger:
+      .derivedRow, .derivedCounts, .forgottenTransfers, .ledger, .accountKeys:
       false
     }
   }

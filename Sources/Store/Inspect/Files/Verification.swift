@@ -44,6 +44,18 @@ public struct Verification {
     try log.run(into: &report, progress)
     try checkRecords()
     try replay(soundThrough: log.soundThrough)
+    try checkIndexes()
+  }
+
+  /// The other checks read the tables, whereas a node answers lookups from their indexes.
+  private mutating func checkIndexes() throws {
+    do {
+      try file.store.checkIndexes()
+    } catch {
+      guard case .corrupt(let path, let message) = error else { throw error }
+      report.add(Damage(kind: .pages, text: "SQLite finds \(path) inconsistent: \(message)"))
+      report.damagedPages = error
+    }
   }
 
   private mutating func checkJournal() {

@@ -65,18 +65,22 @@ package final class JournalFiles: @unchecked Sendable {
   }
 
   /// With a sync, the bytes are on disk when this returns.
-  /// - Throws: `full`; `io`, after which the bytes may or may not be on disk.
+  /// - Throws: `full`; `io`, after which the bytes may or may not be on disk; `missing` if the segment was removed.
   func write(_ bytes: [UInt8], to segment: Int, at offset: Int, syncs: Bool = true) throws(StoreError) {
     let file = try file(of: segment)
     try file.write(bytes[...], at: offset)
-    if syncs { try file.sync() }
+    guard syncs else { return }
+    try file.sync()
+    try file.checkPresence()
   }
 
   private func file(of segment: Int) throws(StoreError) -> RawFile {
     if let open, open.segment == segment { return open.file }
     open = nil
     let name = path(of: segment)
-    guard let file = RawFile.open(name, O_WRONLY | O_CREAT) else { throw .system(name) }
+    guard let file = RawFile.open(name, O_WRONLY | O_CREAT) else {
+      throw errno == ENOENT ? .missing(path: path) : .system(name)
+    }
     open = (segment, file)
     // Even if the file existed: an earlier start may have created it without syncing its name.
     try Store.syncDirectory(path)

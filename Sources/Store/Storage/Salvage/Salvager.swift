@@ -229,7 +229,16 @@ extension StoreReader {
   public func checkPages(bytesMax: Int) throws(StoreError) {
     let size = try? FileManager.default.attributesOfItem(atPath: path)[.size] as? Int
     guard size ?? 0 <= bytesMax else { return }
-    let found = try database.string("PRAGMA quick_check(1)") ?? "ok"
+    try check("quick_check")
+  }
+
+  /// Looks at the structure of the whole file, and compares each index with its table.
+  /// - Throws: `corrupt` if they differ, or if pages are lost.
+  /// - Complexity: O(rows × log rows).
+  package func checkIndexes() throws(StoreError) { try check("integrity_check") }
+
+  private func check(_ pragma: String) throws(StoreError) {
+    let found = try database.string("PRAGMA main.\(pragma)(1)") ?? "ok"
     // Invalid values in a table do not indicate damaged pages, and SQLite reports them after page errors.
     guard found != "ok", !found.contains(" value in "), !found.hasPrefix("CHECK ") else { return }
     throw database.corrupt(found.split(separator: "\n").joined(separator: " "))

@@ -4,17 +4,17 @@ import RialtoClient
 // downgraded until then.
 
 /// The file `accounts` as a whole: `"rialto.accounts.1\n" · count · records · SHA-256 of all before`.
-enum OlderKeyFile {
+package enum OlderKeyFile {
   private static let magic = Array("rialto.accounts.1\n".utf8)
 
-  static func encode(_ records: [KeyRecord]) -> [UInt8] {
+  package static func encode(_ records: [KeyRecord]) -> [UInt8] {
     var writer = ByteWriter()
     writer.write(magic)
     writer.writeFields(records)
     return writer.bytes + SHA256().hash(writer.bytes).bytes
   }
 
-  static func decode(_ bytes: [UInt8]) -> [KeyRecord]? {
+  package static func decode(_ bytes: [UInt8]) -> [KeyRecord]? {
     let content = Array(bytes.dropLast(Hash256.byteCount))
     guard content.starts(with: magic), SHA256().hash(content).bytes == Array(bytes[content.count...]) else {
       return nil

@@ -1,4 +1,3 @@
-import Provisioning
 import RialtoClient
 
 /// The file `accounts` as an append-only log: `"rialto.accounts.2\n" · length u64 · SHA-256 · records`.
@@ -7,21 +6,21 @@ import RialtoClient
 /// which it ignores, from a file that has lost its end, which may lack a removal.
 ///
 /// One thread at a time may use a log, and none after an error.
-final class KeyLog: @unchecked Sendable {
+package final class KeyLog: @unchecked Sendable {
   private static let magic = Array("rialto.accounts.2\n".utf8)
 
   private let hash = SHA256()
   private var length = 0
   /// Including the records that later ones have replaced.
-  private(set) var recordCount = 0
+  package private(set) var recordCount = 0
 
-  init(_ records: [KeyRecord], replacing path: String) throws(StartError) {
+  package init(_ records: [KeyRecord], replacing path: String) throws(StartError) {
     let bytes = add(records)
     try SecretFile.replace(path, bytes: header + bytes)
   }
 
   /// - Returns: false, without a write, if somebody has removed, replaced or truncated the file.
-  func append(_ records: [KeyRecord], to path: String) throws(StartError) -> Bool {
+  package func append(_ records: [KeyRecord], to path: String) throws(StartError) -> Bool {
     let (old, size) = (header, header.count + length)
     let bytes = add(records)
     return try SecretFile.append(bytes, to: path, ofSize: size, header: (old, header))
@@ -44,9 +43,10 @@ final class KeyLog: @unchecked Sendable {
     return writer.bytes
   }
 
-  /// - Returns: nil if the bytes are damaged, or of another format.
-  static func decode(_ bytes: [UInt8]) -> [KeyRecord]? {
-    guard bytes.starts(with: magic) else { return nil }
+  /// Reads the file as any release has written it.
+  /// - Returns: nil if the bytes are damaged.
+  package static func decode(_ bytes: [UInt8]) -> [KeyRecord]? {
+    guard bytes.starts(with: magic) else { return OlderKeyFile.decode(bytes) }
     let committed = try? bytes.withReader { (reader) throws(CodecError) -> [UInt8] in
       _ = try reader.readBytes(magic.count, "magic")
       let length: UInt64 = try reader.readFixed("length")

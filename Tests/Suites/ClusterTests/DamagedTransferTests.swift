@@ -1,0 +1,169 @@
+import Foundation
+import Inspect
+import TestSupport
+import Testing
+
+@testable import RialtoClient
+@testable import Server
+@testable import Storage
+
+/// One damaged disk never changes an answer about a transfer: each answer is true, or is a refusal.
+@Suite(.takesTurns, .endsIfItHangs) struct DamagedTransferTests {
+  /// A query, and its answer as the sound cluster has given it.
+  private struct Fact {
+    let name: String
+    let ask: (RialtoClient) async throws -> [TransferRecord]
+    var truth: [TransferRecord] = []
+  }
+
+  private static let account = AccountID(1)
+  private static let changes = [
+    "UPDATE transfers SET reason = CASE reason WHEN 0 THEN 21 ELSE 0 END",
+    "UPDATE transfers SET amount = '77'", "UPDATE transfers SET asset = 'BTC'", "UPDATE transfers SET id = id || 'x'",
+  ]
+
+  /// A deposit, a payment, a withdrawal and a rejected withdrawal, three times.
+  private let transfers = (0..<12).map { number in
+    let kinds: [Transfer.Kind] = [.deposit, .payment(to: AccountID(2)), .withdrawal, .withdrawal]
+    return Transfer(kinds[number % 4], [50, 1, 2, 900][number % 4], of: 1, id: "transfer-\(number + 10)")
+  }
+
+  private func facts(at client: RialtoClient) async throws -> [Fact] {
+    var facts = transfers.map { sent in
+      Fact(name: "\(sent.id)") { try await $0.transfer(id: sent.id, owner: sent.idOwner).map { [$0] } ?? [] }
+    }
+    facts.append(Fact(name: "the list") { try await $0.transfers(of: Self.account).records })
+    for isDeposit in [true, false] {
+      var searches = [ExternalTransferSearch(account: Self.account, isDeposit: isDeposit)]
+      for sent in transfers where sent.kind == (isDeposit ? .deposit : .withdrawal) {
+        searches.append(searches[0])
+        searches[searches.count - 1].id = sent.id
+      }
+      facts += searches.map { search in
+        Fact(name: "\(search)") {
+          guard case .externalTransfers(let records, _) = try await $0.askAboutMovements(.externalTransfers(search))
+          else { throw ClientError.mismatchedAnswer }
+          return records
+        }
+      }
+    }
+    for index in facts.indices {
+      facts[index].truth = try await eventually(facts[index].name) { try? await facts[index].ask(client) }
+    }
+    return facts
+  }
+
+  /// The checker. It returns the names of the facts that a node has denied, and counts its refusals.
+  private func check(_ facts: [Fact], at client: RialtoClient) async throws -> (wrong: [String], refused: Int) {
+    var (wrong, refused) = ([String](), 0)
+    for fact in facts {
+      do {
+        if try await fact.ask(client) != fact.truth { wrong.append(fact.name) }
+      } catch ClientError.requestRefused {
+        refused += 1
+      }
+    }
+    return (wrong, refused)
+  }
+
+  /// Changes an id in every index, and not in the table.
+  private func hide(_ id: TransferID, inIndexesOf path: String) throws {
+    let url = URL(fileURLWithPath: path)
+    var bytes = try Data(contentsOf: url)
+    let indexLeaf: UInt8 = 10
+    for page in stride(from: 0, to: bytes.count, by: Store.pageBytes) where bytes[page] == indexLeaf {
+      while let range = bytes.range(of: Data("\(id)".utf8), in: page..<page + Store.pageBytes) {
+        bytes[range.upperBound - 1] = UInt8(ascii: "/")
+      }
+    }
+    try bytes.write(to: url)
+  }
+
+  private func execute(_ sql: String, in path: String) throws {
+    let file = try SQLiteConnection(path)
+    defer { file.close() }
+    try file.execute("DROP TRIGGER IF EXISTS transfers_updated; \(sql); PRAGMA wal_checkpoint(TRUNCATE)")
+  }
+
+  @Test(arguments: (1...3).inDebugOnly(1)) func noNodeGivesAWrongAnswer(seed: Int) async throws {
+    try await withCluster(3) { cluster in
+      try await cluster.startAll()
+      try await expectWriters(cluster, cluster.names)
+      let first = try await cluster.connect("n1")
+      _ = try await first.submit(transfers.map(EngineCommand.transfer))
+      try await first.done(.rememberTransfers(seconds: 1))
+      func waitUntilForgotten(at name: String) async throws {
+        try await eventually("\(name) has forgotten all") {
+          let client = try await cluster.connect(name)
+          guard try await client.status().ready, try await client.status().auditLag == 0 else { return false }
+          return (try? await client.transferRetention().forgotten) == UInt64(transfers.count)
+        }
+      }
+      for name in cluster.names { try await waitUntilForgotten(at: name) }
+      let facts = try await facts(at: first)
+      try #require(facts.prefix(transfers.count).map(\.truth.first?.transfer) == transfers)
+
+      try await cluster.stop("n3")
+      var random = SeededGenerator(seed: UInt64(seed))
+      let (victims, path) = (transfers.shuffled(using: &random), cluster.directory("n3") + "/" + Store.fileName)
+      for (change, victim) in zip(Self.changes, victims) {
+        try execute("\(change) WHERE id = '\(victim.id)'", in: path)
+      }
+      try hide(victims[Self.changes.count].id, inIndexesOf: path)
+      try await cluster.start("n3", peers: ["n1", "n2"])
+      try await waitUntilForgotten(at: "n3")
+
+      for name in cluster.names {
+        let client = try await cluster.connect(name)
+        try await eventually("\(name) answers what it can") {
+          let (wrong, refused) = try await check(facts, at: client)
+          #expect(wrong.isEmpty, "seed \(seed), at \(name)")
+          return name == "n3" ? refused < facts.count - Self.changes.count : refused == 0
+        }
+      }
+
+      // The planted defect: a member's query is answered from one disk, without a vote.
+      let unchecked = try await RialtoClient.connect(
+        to: cluster.address("n3"), account: Self.account, name: ClientSession.peerName)
+      let wrong = try await check(facts, at: unchecked).wrong
+      #expect(victims.prefix(Self.changes.count + 1).allSatisfy { wrong.contains("\($0.id)") }, "seed \(seed)")
+    }
+  }
+
+  @Test func theBookChecksTheRowsOfRememberedTransfers() async throws {
+    try await withCluster(1) { cluster in
+      try await cluster.start("n1")
+      for transfer in transfers.prefix(2) { _ = try await cluster.connect("n1").outcome(of: transfer) }
+      _ = try await cluster.connect("n1").submit(transfers.dropFirst(2).map(EngineCommand.transfer))
+      _ = try await [cluster.connect("n1")].quiet()
+      let facts = try await facts(at: cluster.connect("n1"))
+      try await cluster.stop("n1")
+      let path = cluster.directory("n1") + "/" + Store.fileName
+      for rejected in [3, 2] { try execute("\(Self.changes[0]) WHERE id = '\(transfers[rejected].id)'", in: path) }
+      try await cluster.start("n1")
+      let client = try await cluster.connect("n1")
+      try await eventually("only the three searches for those withdrawals are refused") {
+        let (wrong, refused) = try await check(facts, at: client)
+        #expect(wrong.isEmpty)
+        return refused == 3
+      }
+    }
+  }
+
+  @Test func verifyFindsAndRepairsAnIndexThatDisagreesWithItsTable() async throws {
+    try await withCluster(1) { cluster in
+      try await cluster.start("n1")
+      _ = try await cluster.connect("n1").outcome(of: transfers[0])
+      try await cluster.stop("n1")
+      let (directory, path) = (cluster.directory("n1"), cluster.directory("n1") + "/" + Store.fileName)
+      let file = try SQLiteConnection(path)
+      try file.execute("PRAGMA wal_checkpoint(TRUNCATE)")
+      file.close()
+      try hide(transfers[0].id, inIndexesOf: path)
+      let found = try await rialto("verify", directory)
+      #expect(found.code == 1 && found.output.contains("transfers_by_id"), "\(found)")
+      let repaired = try await rialto("verify", directory, "--repair")
+      #expect(repaired.code == 0, "\(repaired)")
+    }
+  }
+}
