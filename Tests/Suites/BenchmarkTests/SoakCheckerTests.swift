@@ -149,7 +149,7 @@ struct SoakCheckerTests {
     for name in ["s1", "s2", "s3"] {
       history.sentOrders[name] = .init(label: "native stop", account: 1, base: "BTC", side: .sell)
     }
-    history.stopMoves = ["s2", "s3"].map { .init(old: "s1", new: $0, isAtomic: isAtomic) }
+    history.moves = ["s2", "s3"].map { .init(old: "s1", new: $0, isAtomic: isAtomic) }
   }
 
   @Test func aMovedStopIsLostOrDoubled() throws {
@@ -159,6 +159,18 @@ struct SoakCheckerTests {
     try expect([]) { Self.addMoves(["requested"], isAtomic: false, to: &$0) }
     try expect([.doubled]) { Self.addMoves(["cancelAll", "cancelAll"], to: &$0) }
     try expect([.doubled]) { Self.addMoves(["requested", "cancelAll", "cancelAll"], to: &$0) }
+  }
+
+  /// Two gateways were asked at once, and the planted defect lets the loser place its order too.
+  @Test func anOrderIsReplacedTwice() throws {
+    func race(_ reasons: [String], done: [String], in history: inout SoakHistory) {
+      Self.addMoves(reasons, isAtomic: false, to: &history)
+      for name in ["s2", "s3"] { history.sentOrders[name]?.fate = done.contains(name) ? .done : .unknown }
+    }
+    try expect([]) { race(["requested", "cancelAll"], done: ["s2"], in: &$0) }
+    try expect([.doubled]) { race(["requested", "cancelAll", "cancelAll"], done: ["s2", "s3"], in: &$0) }
+    try expect([.doubled]) { race(["requested", "cancelAll", "cancelAll"], done: ["s2"], in: &$0) }
+    try expect([.lost]) { race(["requested", "cancelAll"], done: ["s2", "s3"], in: &$0) }
   }
 
   @Test func aFillIsWithheld() throws {

@@ -18,7 +18,7 @@ struct SoakChecker {
     checkExports()
     checkSentOrders()
     checkToldOrders()
-    checkStopMoves()
+    checkMoves()
     checkFills()
     checkStreams()
     violations += TransferChecker(history, tables).violations
@@ -93,14 +93,14 @@ struct SoakChecker {
     }
   }
 
-  /// A move cancels the old stop if and only if it places the new one.
-  private mutating func checkStopMoves() {
-    for (old, moves) in Dictionary(grouping: history.stopMoves, by: \.old) {
+  /// An order is replaced at most once, and only by a move that cancels it. An atomic move that cancels also places.
+  private mutating func checkMoves() {
+    for (old, moves) in Dictionary(grouping: history.moves, by: \.old) {
       guard let account = history.sentOrders[old]?.account, tables.ends[old] != nil else { continue }
       let placed = moves.map(\.new).filter { tables.ends[$0] != nil }
       let wasCancelled = tables.cancelledByName.contains(old)
       if placed.count > (wasCancelled ? 1 : 0) {
-        report(.doubled, "account \(account) has a stop too many: \(placed) took effect in the place of \(old)")
+        report(.doubled, "account \(account) has an order too many: \(placed) took effect in the place of \(old)")
       } else if placed.isEmpty, wasCancelled, moves.allSatisfy(\.isAtomic) {
         report(.lost, "account \(account) has lost its stop: a move cancelled \(old), and placed nothing")
       }

@@ -94,11 +94,12 @@ struct SoakHistory: Sendable {
     var isLast = false
   }
 
-  /// A request to replace a stop that no other request names. Both are client order ids.
-  struct StopMove: Sendable {
+  /// A request to replace an order that only such requests name. Both are client order ids.
+  struct Move: Sendable {
     var old: String
     var new: String
-    /// False if a gateway may have taken two steps, as it does before protocol version 6.
+    /// False if it may cancel without placing: a void replacement of a limit order does, and so may a gateway before
+    /// protocol version 6.
     var isAtomic = true
   }
 
@@ -130,7 +131,7 @@ struct SoakHistory: Sendable {
   /// By transfer id, how often a resend after its retention was answered as a new transfer.
   var reuses: [String: Int] = [:]
   var transferLists: [TransferList] = []
-  var stopMoves: [StopMove] = []
+  var moves: [Move] = []
   var orders: [ToldOrder: Source] = [:]
   var fills: [ToldFill: Source] = [:]
   /// When each state of an order was first reported, in milliseconds.

@@ -6,7 +6,7 @@ import RialtoClient
 final class InitiatorConnection: SoakConnection, @unchecked Sendable {
   static let name = "FIX"
   static let lacking: [RequestKind] = [
-    .takeProfit, .trailing, .oco, .oto, .bracket, .replace, .moveStop, .payment, .cancelAfter,
+    .takeProfit, .trailing, .oco, .oto, .bracket, .replace, .moveStop, .race, .payment, .cancelAfter,
   ]
   static func serves(_ server: SoakServer) -> Bool { !server.isOld }
   /// A gateway answers a request, or ends the session, within ten seconds.
@@ -181,7 +181,7 @@ final class InitiatorConnection: SoakConnection, @unchecked Sendable {
       body.add(.symbol, market.symbol(of: instrument))
       body.add(.transactTime, Self.now)
       return (body, "\(lastSent)")
-    case .placeList, .replace, .moveStop, .pay, .cancelAfter: preconditionFailure("the protocol lacks this request")
+    case .placeList, .replace, .moveDistant, .pay, .cancelAfter: preconditionFailure("the protocol lacks this request")
     }
   }
 

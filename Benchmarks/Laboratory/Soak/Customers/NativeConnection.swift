@@ -5,7 +5,7 @@ import RialtoClient
 /// nodes by itself.
 final class NativeConnection: SoakConnection {
   static let name = "native"
-  static let lacking: [RequestKind] = []
+  static let lacking: [RequestKind] = [.race]
   static func serves(_ server: SoakServer) -> Bool { server.isNode }
   private static let finalMilliseconds: UInt64 = 5_000
 
@@ -52,7 +52,7 @@ final class NativeConnection: SoakConnection {
         amend.newClientOrderID = name
         return try await execute(.amend(amend))
       case .replace(_, let id, let order): return try await replace(.dot(id), with: order)
-      case .moveStop(let old, let new): return try await replace(.client(old.clientOrderID), with: new)
+      case .moveDistant(let old, let new): return try await replace(.client(old.clientOrderID), with: new)
       }
     } catch ClientError.requestRefused(let refusal) {
       return try answer(refusal)

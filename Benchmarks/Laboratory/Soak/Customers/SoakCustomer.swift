@@ -18,6 +18,8 @@ actor SoakCustomer {
   private var lastServer: SoakServer?
   /// A stop that the customer only ever moves. No other request names it, so the checker knows what has cancelled it.
   private var distantStop: Order?
+  /// The same for a limit order, which it replaces through two gateways at once.
+  private var distantOffer: Order?
   /// By instrument, the time before which it has all its fills.
   private var fetched: [Dot: UInt64] = [:]
   private var lastFetch = Timing.wallMilliseconds()
@@ -59,6 +61,7 @@ actor SoakCustomer {
 
   private func sendNextRequest() async throws {
     if !kind.lacking.contains(.moveStop), random.chance(1, of: 20) { return try await moveStop() }
+    if !kind.lacking.contains(.race), random.chance(1, of: 20) { return try await raceReplacements() }
     let known = open.known
     let (requestKind, request) = requests.next(open: known.isEmpty ? nil : random.one(of: known))
     try await send(request, requestKind)
@@ -74,12 +77,38 @@ actor SoakCustomer {
     }
     let isAffordable = random.chance(7, of: 8)
     let new = requests.distantStop(in: old.instrument, isAffordable: isAffordable)
-    let move = SoakHistory.StopMove(
+    let move = SoakHistory.Move(
       old: "\(old.clientOrderID)", new: "\(new.clientOrderID)",
       isAtomic: kind.name == NativeConnection.name || venue.hasAtomicReplacements)
-    venue.recorder.record { $0.stopMoves.append(move) }
-    let fate = try await deliver(.moveStop(old, to: new), .moveStop)
+    venue.recorder.record { $0.moves.append(move) }
+    let fate = try await deliver(.moveDistant(old, to: new), .moveStop)
     distantStop = fate == .done ? new : isAffordable ? nil : old
+  }
+
+  /// Replaces the distant offer at its own gateway and at another one, as a client does that has lost its patience.
+  private func raceReplacements() async throws {
+    guard let old = distantOffer else {
+      let first = requests.distantOffer(in: random.one(of: venue.market.listings).dot)
+      if try await deliver(.place(first), .limit) == .done { distantOffer = first }
+      return
+    }
+    let others = venue.servers.all.filter { kind.serves($0) && $0 !== lastServer }
+    guard link != nil, !others.isEmpty else { return }
+    let server = random.one(of: others)
+    let inbox = SoakInbox(account, source: "\(kind.name) at \(server.name)", nil, venue)
+    let rival = try? await kind.init(to: server, key: venue.key(of: account), inbox, venue)
+    guard let rival else { return }
+    let (own, other) = (requests.distantOffer(in: old.instrument), requests.distantOffer(in: old.instrument))
+    for new in [own, other] {
+      let move = SoakHistory.Move(old: "\(old.clientOrderID)", new: "\(new.clientOrderID)", isAtomic: false)
+      venue.recorder.record { $0.moves.append(move) }
+    }
+    async let answer = try? rival.send(.moveDistant(old, to: other))
+    let ownFate = try await deliver(.moveDistant(old, to: own), .race)
+    let otherFate: SoakHistory.Fate = await answer.map { $0 == .done ? .done : .refused } ?? .unknown
+    await rival.close()
+    record(.moveDistant(old, to: other), "\(kind.name) \(RequestKind.race.rawValue)", otherFate)
+    distantOffer = ownFate == .done ? own : otherFate == .done ? other : nil
   }
 
   /// Sends a request whose orders later requests and queries may name.

@@ -12,15 +12,15 @@ enum SoakRequest: Sendable {
   case move(Order, id: Dot, priceTicks: Int64, name: ClientOrderID)
   /// A cancel and a new order in one request.
   case replace(Order, id: Dot, by: Order)
-  /// The same for a customer's distant stop, which it names by its client order id.
-  case moveStop(Order, to: Order)
+  /// The same for a customer's distant order, which it names by its client order id.
+  case moveDistant(Order, to: Order)
   case cancelAll(Dot)
   case cancelAfter(milliseconds: UInt64)
   case pay(Transfer)
 
   var newOrders: [Order] {
     switch self {
-    case .place(let order), .replace(_, _, let order), .moveStop(_, let order): [order]
+    case .place(let order), .replace(_, _, let order), .moveDistant(_, let order): [order]
     case .placeList(let list): list.orders
     case .cancel, .reduce, .move, .cancelAll, .cancelAfter, .pay: []
     }
@@ -29,7 +29,7 @@ enum SoakRequest: Sendable {
   /// Whether it takes effect once, however often it is sent.
   var isRepeatable: Bool {
     switch self {
-    case .place, .placeList, .pay, .move, .moveStop, .cancel: true
+    case .place, .placeList, .pay, .move, .moveDistant, .cancel: true
     case .reduce, .replace, .cancelAll, .cancelAfter: false
     }
   }
@@ -43,6 +43,7 @@ enum RequestKind: String, CaseIterable, Sendable {
   case takeProfit = "take-profit"
   case trailing = "trailing stop"
   case moveStop = "move of a stop"
+  case race = "racing replacement"
   case cancelAll = "cancel-all"
   case cancelAfter = "cancel-after"
 
@@ -53,8 +54,8 @@ enum RequestKind: String, CaseIterable, Sendable {
     case .cancel: 12
     case .payment: 2
     case .cancelAll, .cancelAfter: 1
-    // `SoakCustomer` draws it by itself.
-    case .moveStop: 0
+    // `SoakCustomer` draws these by itself.
+    case .moveStop, .race: 0
     default: 4
     }
   }
@@ -139,6 +140,13 @@ struct RequestGenerator {
     stop.stopPriceTicks = SoakMarket.middleTicks - 2 * Int64(random.pick(100...200))
     if !isAffordable { stop.quantityLots = 1_000_000_000_000 }
     return stop
+  }
+
+  /// An offer beyond the market maker's, which no trade reaches.
+  mutating func distantOffer(in instrument: Dot) -> Order {
+    var offer = order(.limit, instrument, .sell)
+    offer.priceTicks = price(.sell, 101...150)
+    return offer
   }
 
   /// The maker leg of an OCO comes before its stop.

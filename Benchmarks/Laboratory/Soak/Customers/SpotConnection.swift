@@ -152,7 +152,7 @@ final class SpotConnection: SoakConnection, @unchecked Sendable {
     case .replace(_, let id, let order):
       let cancel = ["cancelOrderId": "\(id.orderNumber)", "cancelReplaceMode": "STOP_ON_FAILURE"]
       return ("POST /api/v3/order/cancelReplace", on(order.instrument, cancel, Self.single(order)))
-    case .moveStop(let old, let new):
+    case .moveDistant(let old, let new):
       let cancel = ["cancelOrigClientOrderId": "\(old.clientOrderID)", "cancelReplaceMode": "STOP_ON_FAILURE"]
       return ("POST /api/v3/order/cancelReplace", on(new.instrument, cancel, Self.single(new)))
     case .cancelAll(let instrument): return ("DELETE /api/v3/openOrders", on(instrument))
