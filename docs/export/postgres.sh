@@ -2,7 +2,7 @@
 # Keeps a table in PostgreSQL up to date with a cluster. Each row arrives once, whatever crashes.
 #   postgres.sh fills|orders|transfers|admin --to a:7001,b:7001,c:7001
 # Options go to `rialto export`. PGHOST, PGUSER and PGDATABASE name the database, as for psql.
-# With --protection the table `orders` gets further columns. They are empty in the rows that it has already.
+# A table `orders` that lacks the columns of protective orders gets them. They are empty in the rows that it has.
 set -uo pipefail
 
 table=${1:-}
@@ -53,7 +53,7 @@ execute() {
 
 columns="number bigint PRIMARY KEY, cursor text, time timestamptz, $columns"
 schema="CREATE TABLE IF NOT EXISTS $table ($columns)"
-if [[ $table == orders && " $* " == *' --protection '* ]]; then
+if [[ $table == orders ]]; then
   for column in 'take_profit boolean' 'trail_bps integer' 'tracking timestamptz' 'held boolean' 'list text' \
     'list_kind text' 'list_role text' 'list_client_id text'; do
     schema+="; ALTER TABLE orders ADD COLUMN IF NOT EXISTS $column"

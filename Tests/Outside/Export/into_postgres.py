@@ -96,11 +96,7 @@ def running(log: str, *command: str) -> Iterator[None]:
 
 
 def recipe(table: str, nodes: list[str]) -> contextlib.AbstractContextManager[None]:
-    return running(f"{table}.log", str(RECIPE), *rows_of(table), "--to", ",".join(nodes))
-
-
-def rows_of(table: str) -> list[str]:
-    return [table, "--protection"] if table == "orders" else [table]
+    return running(f"{table}.log", str(RECIPE), table, "--to", ",".join(nodes))
 
 
 def trade_through_crashes(database: Database, nodes: list[str]) -> None:
@@ -121,14 +117,14 @@ def trade_through_crashes(database: Database, nodes: list[str]) -> None:
 
 
 def check_rows(table: str, nodes: list[str]) -> None:
-    texts = {output("rialto", "export", *rows_of(table), "--to", node) for node in nodes}
+    texts = {output("rialto", "export", table, "--to", node) for node in nodes}
     assert len(texts) == 1, f"the nodes export different {table}"
     rows = [json.loads(line) for line in texts.pop().splitlines()]
     wait_for(f"all {table} arrive", lambda: count(table) >= len(rows))
     assert sql(f"SELECT count(*), min(number), max(number) FROM {table}") == [[str(len(rows)), "1", str(len(rows))]]
     assert list(json.loads(output("psql", "-XAtc", f"SELECT to_json(t) FROM {table} t LIMIT 1"))) == list(rows[0])
     # The other format, by COPY, must give the same table.
-    Path("rows.csv").write_text(output("rialto", "export", *rows_of(table), "--format=csv", "--data=rialto-cluster/n2"))
+    Path("rows.csv").write_text(output("rialto", "export", table, "--format=csv", "--data=rialto-cluster/n2"))
     sql(f"CREATE TABLE copied_{table} (LIKE {table})")
     sql(f"\\copy copied_{table} FROM rows.csv CSV HEADER")
     assert sql(f"(TABLE {table} EXCEPT TABLE copied_{table}) LIMIT 3") == []

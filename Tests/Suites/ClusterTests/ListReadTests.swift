@@ -148,7 +148,7 @@ import Testing
       try await trader.settled(.limit(instrument, .sell, 95, 1, account: 2))
       _ = try await owner.order(open.orders[2], is: .filled)
       #expect(try await owner.list(.dot(open.list))?.isDone == true)
-      let export = try await rialto("export", "orders", "--protection", "--format", "csv", "--to", "\(address)")
+      let export = try await rialto("export", "orders", "--format", "csv", "--to", "\(address)")
       let lines = export.output.split(separator: "\n")
       #expect(lines.first?.hasSuffix(",held,list,list_kind,list_role,list_client_id") == true, "\(export)")
       #expect(lines.count { $0.hasSuffix(",false,\(open.list),otoco,leg,bracket") } == 2, "\(export)")

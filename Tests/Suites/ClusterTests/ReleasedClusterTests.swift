@@ -218,7 +218,8 @@ private struct RecordedCluster {
     guard let cursor = facts.cursor else { return }
     for file in try FileManager.default.contentsOfDirectory(atPath: folder.path) where file.hasSuffix(".csv") {
       let table = file == "resumed.csv" ? "fills --after \(cursor)" : String(file.dropLast(".csv".count))
-      let (exported, rows) = (try await ask("export \(table) --format csv", at: [server]).output, try text(file))
+      let line = "export \(table) --format csv" + (table == "orders" ? " --no-protection" : "")
+      let (exported, rows) = (try await ask(line, at: [server]).output, try text(file))
       #expect(exported.hasPrefix(rows), "\(file)")
     }
   }

@@ -89,7 +89,8 @@ import Wire
       #expect(try await run("funds audit").code == 0)
       for table in ["fills", "orders", "transfers"] {
         let old = try String(contentsOfFile: "\(recorded)/\(table).csv", encoding: .utf8)
-        #expect(try await run("export \(table) --format csv").output.hasPrefix(old), "\(table)")
+        let line = "export \(table) --format csv" + (table == "orders" ? " --no-protection" : "")
+        #expect(try await run(line).output.hasPrefix(old), "\(table)")
       }
     } finally: {
       server.stop()
@@ -144,7 +145,8 @@ import Wire
       #expect(try await run("funds audit").code == 0)
       for table in ["orders", "transfers", "admin"] {
         let old = try String(contentsOfFile: "\(recorded)/\(table).csv", encoding: .utf8)
-        #expect(try await run("export \(table) --format csv").output.hasPrefix(old), "\(table)")
+        let line = "export \(table) --format csv" + (table == "orders" ? " --no-protection" : "")
+        #expect(try await run(line).output.hasPrefix(old), "\(table)")
       }
     } finally: {
       server.stop()

@@ -56,8 +56,9 @@ struct ProtectiveReplayTests {
 
   @Test func theStopsShowWhereATrailingStopTriggersNow() throws {
     let rows = "TS,1,S,,5,,,200\nOTO,2,,,,,,\nL,3,B,900,1,,,\nL,4,S,2000,1,,,"
-    #expect(try Set(run(operations(rows)).stops) == ["S,,,5,1", "S,,2000,1,4"])
-    #expect(try run(operations(rows + "\nL,5,S,1050,1,,,\nM,6,B,,1,,,")).stops.contains("S,1029,,5,1"))
+    #expect(try Set(run(operations(rows)).stops) == ["S,,,5,1,trailing", "S,,2000,1,4,limit"])
+    #expect(try run(operations("TP,1,S,,5,1100,,")).stops == ["S,1100,,5,1,take-profit"])
+    #expect(try run(operations(rows + "\nL,5,S,1050,1,,,\nM,6,B,,1,,,")).stops.contains("S,1029,,5,1,trailing"))
   }
 
   private static let oco = "OCO,10,,,,,,\nL,11,S,110,5,,1,\nM,12,S,,5,90,,\n"

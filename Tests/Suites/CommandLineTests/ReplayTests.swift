@@ -113,7 +113,7 @@ struct ReplayTests {
     #expect(result.counts.triggered == 3 && result.counts.cancelled[.requested] == 1)
     #expect(result.counts.cancelled[.market] == 1 && result.counts.cancelled.total == 2)
     #expect(result.restingOrders == 0 && result.waitingStops == 2 && result.book.isEmpty)
-    #expect(result.stops == "B,106,101,5,8\nB,107,,1,9\n")
+    #expect(result.stops == "B,106,101,5,8,stop\nB,107,,1,9,stop\n")
   }
 
   @Test("an amend keeps the place where only the quantity gets lower; a cancel-all takes what is the account's")

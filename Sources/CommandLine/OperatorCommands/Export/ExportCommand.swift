@@ -28,8 +28,8 @@ package struct ExportCommand: AsyncParsableCommand, ReviewsOptions {
 
       \(columns)
 
-      With --protection, orders also have \(ExportQuestion.protectionColumns.joined(separator: ", ")). Without it, a \
-      take-profit or a trailing stop looks like a stop. The cursors are the same with and without the option.
+      Orders also have \(ExportQuestion.protectionColumns.joined(separator: ", ")). A take-profit or a trailing stop \
+      has the type of a stop, so only these columns tell it from a stop-loss. The cursors do not depend on them.
 
       Examples:
         rialto export fills --format csv > fills.csv
@@ -55,7 +55,10 @@ package struct ExportCommand: AsyncParsableCommand, ReviewsOptions {
       nodes' rows.
       """)
   var allowIncomplete = false
-  @Flag(help: "Add the columns of take-profits, trailing stops and order lists to orders.") var protection = false
+  @Flag(
+    inversion: .prefixedNo, exclusivity: .chooseLast,
+    help: "Whether orders have the columns of take-profits, trailing stops and order lists. (default: they do)")
+  var protection: Bool?
   @Flag(help: "Repeat each account as a string, as in maker_account_text: jq and JavaScript round numbers above 2^53.")
   var accountText = false
   @Option(help: ArgumentHelp("Read this data directory instead of querying a node.", valueName: "dir"))
@@ -74,7 +77,7 @@ package struct ExportCommand: AsyncParsableCommand, ReviewsOptions {
     guard format == .csv || !noHeader else { throw ValidationError("--no-header needs --format csv.") }
     guard format != .csv || !accountText else { throw ValidationError("--account-text is for JSON Lines only.") }
     guard table == .orders || !allowIncomplete else { throw ValidationError("--allow-incomplete is for orders only.") }
-    guard table == .orders || !protection else { throw ValidationError("--protection is for orders only.") }
+    guard table == .orders || protection == nil else { throw ValidationError("--protection is for orders only.") }
   }
 
   package func review(_ options: inout OptionReview) {
@@ -83,7 +86,7 @@ package struct ExportCommand: AsyncParsableCommand, ReviewsOptions {
 
   package func run() async throws {
     var question = ExportQuestion(table, format ?? .jsonl, after: after, allowsIncomplete: allowIncomplete)
-    question.addsProtection = protection
+    question.addsProtection = table == .orders && protection != false
     let sink = ExportSink(question, writesHeader: format == .csv && !noHeader, addsAccountText: accountText)
     defer { sink.endProgress() }
     if let data { return try DirectoryExport(data, sink).run() }

@@ -120,9 +120,6 @@ final class NodeExport {
     guard sink.question.table != .admin || client.features.contains(.shares) else {
       throw Failure(kind: .lasting, error: CommandError("\(name): \(RequestRefusal.listsNoAdminEntries.text)"))
     }
-    guard !sink.question.addsProtection || client.features.contains(.lists) else {
-      throw Failure(kind: .lasting, error: CommandError("\(name) runs a version without --protection; upgrade it"))
-    }
     let arrival = ContinuousClock.now
     while true {
       let page = try await nextPage(client, name)

@@ -253,7 +253,7 @@ struct ReplayOutputs: ParsableArguments {
   var book: String?
   @Option(
     help: ArgumentHelp(
-      "Write the stops that are still untriggered at the end (side,stop,price,qty,id) to this file.",
+      "Write the stops that are still untriggered at the end (side,stop,price,qty,id,kind) to this file.",
       valueName: "out.csv"))
   var stops: String?
   @Option(help: ArgumentHelp("Write all events, one per line, to this file.", valueName: "out.csv"))

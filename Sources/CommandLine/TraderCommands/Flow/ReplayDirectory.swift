@@ -73,7 +73,7 @@ struct ReplayDirectory {
     var ledger: (balances: [Balance], audits: [AssetAudit]) = ([], [])
     try replay.withBook { book in
       ledger = (book.allBalances, book.auditFunds())
-      var (levels, stops) = ("symbol,side,price,orders,qty\n", "symbol,side,stop,price,qty,id\n")
+      var (levels, stops) = ("symbol,side,price,orders,qty\n", "symbol,side,stop,price,qty,id,kind\n")
       for (dot, instrument) in book.instruments {
         let prefix = instrument.symbol.description.csvField + ","
         if files.book != nil { levels += book.levelsCSV(of: dot, prefix: prefix) }

@@ -51,6 +51,7 @@ struct ShownOrder {
   var waitsFor: String? {
     guard detail.isWaiting else { return nil }
     if isHeld, let working { return "fill of \(working)" }
+    let stop = detail.protection.isTakeProfit ? stop.map { "take-profit \($0)" } : stop
     guard let trail = detail.protection.trailText else { return stop }
     if let tracked { return "trail \(trail): \(tracked.trigger)" }
     return "trail \(trail)" + (isTracking ? "" : stop.map { " from \($0)" } ?? "")

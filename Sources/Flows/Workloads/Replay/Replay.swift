@@ -280,10 +280,17 @@ package struct Replay: ~Copyable {
   /// `side,price,orders,qty`: bids best first, then asks best first.
   package func bookCSV() -> [UInt8] { Array(("side,price,orders,qty\n" + engine.levelsCSV(of: Self.instrument)).utf8) }
 
-  /// `side,stop,price,qty,id`: the stops that wait.
+  /// `side,stop,price,qty,id,kind`: the stops that wait.
   package func stopsCSV() -> [UInt8] {
     let stops = engine.stopsCSV(of: Self.instrument) { "\(row(of: $0).id)" }
-    return Array(("side,stop,price,qty,id\n" + stops).utf8)
+    return Array(("side,stop,price,qty,id,kind\n" + stops).utf8)
+  }
+}
+
+extension RestingOrder {
+  fileprivate var waitingKind: String {
+    if protection.isTakeProfit { return "take-profit" }
+    return protection.isTrailing ? "trailing" : type == .limit ? "limit" : "stop"
   }
 }
 
@@ -309,7 +316,7 @@ extension MatchingEngine {
           order.isTracking
           ? order.protection.trailingTicks(side, extremeTicks: order.extremeTicks) : order.stopPriceTicks
         let prices = [stop, order.priceTicks].map { $0 == 0 ? "" : "\($0)" }.joined(separator: ",")
-        text += "\(prefix)\(letter),\(prices),\(order.openLots),\(id(order.dot))\n"
+        text += "\(prefix)\(letter),\(prices),\(order.openLots),\(id(order.dot)),\(order.waitingKind)\n"
       }
     }
     return text

@@ -18,7 +18,7 @@ extension StoreSchema {
 
   /// Without indentation, and without spaces around operators and commas. No quoted text of a view has either.
   private static func compact(_ sql: String) -> String {
-    let (space, tight) = (UInt8(ascii: " "), Array("\n|*/%=,".utf8))
+    let (space, tight) = (UInt8(ascii: " "), Array("\n|*/%=,<>+".utf8))
     var bytes: [UInt8] = []
     for byte in sql.utf8 {
       if byte == space, let last = bytes.last, tight.contains(last) { continue }
@@ -63,8 +63,10 @@ extension StoreSchema {
       CASE WHEN o.first_dot > 0 THEN \(dot("o.first_dot")) END AS first_id,
       \(dot("o.changed_by")) AS changed_by,
       \(time("o.changed_stamp")) AS changed,
-      (SELECT amount FROM quote_orders q WHERE q.dot = o.dot) AS quote_quantity
-    FROM orders o LEFT JOIN instruments i ON i.dot = o.instrument
+      (SELECT amount FROM quote_orders q WHERE q.dot = o.dot) AS quote_quantity,
+      nullif(p.take_profit, 0) AS take_profit,
+      nullif(p.trail, 0) AS trail_bps
+    FROM orders o LEFT JOIN instruments i ON i.dot = o.instrument LEFT JOIN order_protection p ON p.dot = o.dot
     """
 
   /// An open order whose date has passed: it has expired, though no entry has come yet that takes it out of the book.
