@@ -78,7 +78,8 @@ function drawPicker(chosen) {
 /** Pairs of a sentence and the commands that it introduces. */
 function adviceFor({ instrument, top }) {
   const to = `--to ${servingMember()?.address ?? "HOST:PORT"}`;
-  const flow = `rialto flow random ${to} --rate 50 --seconds 600`;
+  const trader = isSecure ? ` --account ${account.facts?.uid ?? 7}` : "";
+  const flow = `rialto flow random ${to} --rate 50 --seconds 600${trader}`;
   if (!instrument) {
     const deposit = (amount, asset) =>
       `rialto funds deposit ${amount} ${asset} --account ${account.facts?.uid ?? 7} --id first-${asset} ${to}`;
@@ -95,7 +96,7 @@ function adviceFor({ instrument, top }) {
   if (instrument.status === "POST_ONLY") return [[`${instrument.name} has no trades, and is post-only.`, ""]];
   if (instrument.status !== "TRADING") return [[`${instrument.name} has no trades, and is closed.`, ""]];
   const missing = top.bids.length + top.asks.length ? "trades" : "orders";
-  const options = (instrument.name === "BTC-USD" ? "" : ` --symbol ${instrument.name}`)
+  const options = (instrument.name === "BTC-USD" && !isSecure ? "" : ` --symbol ${instrument.name}`)
     + (instrument.funded ? " --funded" : "");
   return [[`No ${missing} yet. Use the order form, or start a random market from a terminal:`, flow + options]];
 }

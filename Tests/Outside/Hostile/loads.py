@@ -74,7 +74,8 @@ def flow(venue: Venue, symbol: str, rows: Iterable[str], ids: Iterator[int], acc
     """Writes a flow file. Returns the arguments that send it to the first node."""
     lines = (row if row == START else f"{'' if row[0] == 'X' else next(ids)},{row},,,," for row in rows)
     Path("flow.csv").write_text("\n".join([HEADER, *lines, ""]))
-    return ["flow", "flow.csv", f"--symbol={symbol}", f"--account={account}", f"--to={venue.nodes[0]['address']}"]
+    node = venue.nodes[0]["address"]
+    return ["flow", "flow.csv", f"--symbol={symbol}", f"--account={account}", f"--to={node}", "--wait-final=60s"]
 
 
 @dataclasses.dataclass

@@ -186,7 +186,7 @@ def main(stack: contextlib.ExitStack) -> None:
 
     first.must(on_any)
     added = wait_for_key(first, hosts, is_valid=True)
-    first.must("sudo rialto instrument define BTC-USD")
+    first.must("sudo rialto instrument define BTC-USD --unfunded")
     first.must("RIALTO_KEY_FILE=alice.key rialto order place buy 1 --price 5 --client-id a --wait-final 10s")
 
     hosts[2].cut_power()

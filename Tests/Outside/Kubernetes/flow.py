@@ -18,7 +18,7 @@ class Flow:
     """Account 1 buys and account 2 sells. An order that fails is noted, and sent again under its id."""
 
     def __init__(self, release: Release) -> None:
-        release.rialto("instrument", "define", "BTC-USD")
+        release.rialto("instrument", "define", "BTC-USD", "--unfunded")
         self.keys = {
             side: json.loads(release.rialto("account", "add", side.lower(), f"--account={account}", "--json"))
             for account, side in ((1, "BUY"), (2, "SELL"))

@@ -197,7 +197,7 @@ def keys(screen: Screen) -> None:
         other = Screen(screen.page.context.browser, http=node["http"])
         cluster.default_key = "n1/key"
         admin = cluster.rialto("account", "add", "root", "--account", 0, "--scopes", "admin", "--json", at="n1")
-        cluster.rialto("instrument", "define", "BTC-USD", at="n1")
+        cluster.rialto("instrument", "define", "BTC-USD", "--unfunded", at="n1")
         manage_keys(other, json.loads(admin))
         # Nodes answer a trace only to an admin, so the gateway asks for the customer.
         view(other, "Trade")

@@ -31,7 +31,7 @@ class Founders(Cluster):
         for name in FOUNDERS[1:]:
             self.start(name, "node", "--data", name, *common, "--peer", self.address("n1"))
         self.wait_for_members(FOUNDERS)
-        self.rialto("instrument", "define", "BTC-USD", "--to", self.address("n1"), key="admin.key")
+        self.rialto("instrument", "define", "BTC-USD", "--unfunded", "--to", self.address("n1"), key="admin.key")
         wait_for("the gateway knows the instrument", lambda: self.curl("/api/v3/depth?symbol=BTCUSD")[0] == 200)
         for name in FOUNDERS[1:]:
             listing = ("instrument", "list", "--to", self.address(name))

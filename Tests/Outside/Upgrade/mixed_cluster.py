@@ -29,7 +29,9 @@ class MixedCluster(Cluster):
         for name in FOUNDERS:
             self.start_member(name)
         self.wait_for_members()
-        self.rialto("instrument", "define", "BTC-USD", at="n1")
+        # In 0.6.0 that is the default, and has no flag.
+        unfunded = ["--unfunded"] if "--unfunded" in self.rialto("instrument", "define", "--help") else []
+        self.rialto("instrument", "define", "BTC-USD", *unfunded, at="n1")
         wait_for("BTC-USD", lambda: all("BTC" in self.rialto("instrument", "list", at=name) for name in FOUNDERS))
 
     def set_secure(self, is_secure: bool) -> None:

@@ -77,9 +77,10 @@ import Testing
           #expect(reply.status == 503 && reply["msg"].contains("n3: this node hears no majority"), "\(path): \(reply)")
         }
         #expect(try await http.get("depth").status == 200)
-        let found = try await rialto("funds", "history", "--id", "d", "--to", third.address.description)
-        #expect(found.code == 0 && found.errors.contains("a second transfer"), "\(found)")
-        let shown = try await rialto("funds", "show", "--to", third.address.description)
+        let account = ["--account", "7", "--to", third.address.description]
+        let found = try await rialto(["funds", "history", "--id", "d"] + account)
+        #expect(found.code == 2 && found.errors.contains("n3 may be out of date"), "\(found)")
+        let shown = try await rialto(["funds", "show", "--tentative"] + account)
         #expect(shown.code == 0 && shown.errors.contains("n3 may be out of date"), "\(shown)")
         #expect(try await http.ask("DELETE", "order", order, as: 7)["code"] == "-1007")
 

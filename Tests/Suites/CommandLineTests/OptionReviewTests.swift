@@ -25,10 +25,10 @@ import Testing
     ("flow f.csv --to a", "--seed 1 --mid 900000 --first-id 5"), ("cluster run --flow f.csv", "--seed 1"),
     ("flow random --out -", "--rate 1 --seconds 1 --causal --symbol A-B --account 2 --json"),
     ("replay /", "--format csv --tick 1 --lot 1 --reuse-ids"), ("restore - --data d", "--genesis g"),
-    ("funds history --id a", "--count 1"), ("order cancel 1-1", "--in-advance"), ("explain 1-1", "--account 8"),
+    ("funds history --id a", "--count 1"), ("explain 1-1", "--account 8"),
     ("log a:1", "--genesis g"), ("diff a:1 b:1", "--genesis g"), ("top --to a", "--dir d"),
     ("node --data d --peer a --peer b --keep 30d", "--every 1s --symbol A-B"), ("book --to a", "--to=b"),
-    ("node --data d", "--keep 6m --remove-after=3m"), ("order place buy 1 --price 1", "--expire 3m"),
+    ("node --data d", "--remove-after=3m"), ("order place buy 1 --price 1", "--expire 3m"),
     ("log / --to 1795287243123.4", "--from 1795287243.123"), ("log /", "--to 1795287243.0@1"),
     ("replay /", "--until 1795287243.5"), ("book", "--at-least 20261201.0"),
   ])
@@ -36,12 +36,6 @@ import Testing
     #expect(try warnings(line) == [])
     let named = try warnings(line + " " + added).map { words($0)[0] }
     #expect(named.sorted() == GivenOption.all(in: words(added)).map { "--" + $0.name }.sorted())
-  }
-
-  @Test(arguments: ["funds transfer 1 USD --to-account 8 --id a", "order cancel-all", "order cancel-after 1s"])
-  func aDefaultAccountIsNamed(line: String) throws {
-    #expect(try warnings(line) == ["no --account was given, so account 1 is assumed"])
-    #expect(try warnings(line + " --account 1") == [])
   }
 
   @Test func anInstrumentHasNoTermsForOneAccount() throws {
@@ -52,6 +46,12 @@ import Testing
   @Test(arguments: ["node --data d --keep", "order place buy 1 --price 1 --expire", "client-ids --timeout"])
   func theRefusalOfATimeListsTheUnits(line: String) {
     #expect(refusal(line + " 6M").contains("m (minutes), h or d (days)"))
+  }
+
+  @Test(arguments: ["node --data d --keep", "funds retention --force"])
+  func anAgeInMinutesOrMonthsIsRefused(line: String) {
+    #expect(refusal(line + " 6m").contains("give 180d for months, or 360s for minutes"))
+    #expect(refusal(line + " 360s") == "" && refusal(line + " 180d") == "")
   }
 
   @Test func aVariableThatIsSetInVainIsNamed() {
@@ -76,11 +76,11 @@ import Testing
 
   @Test func newAssetsAndInstrumentsAreNamed() async throws {
     try await BackgroundCluster.with(nodes: 1) { cluster in
-      func flow(_ row: String) async throws -> String {
+      func flow(_ row: String, _ options: String = "") async throws -> String {
         let path = cluster.path + "/../flow.csv"
         try "op,id,side,price,qty,account,asset,amount\n\(row)\n".write(
           toFile: path, atomically: false, encoding: .utf8)
-        return try await cluster.command("flow '\(path)' --to \(cluster.address("n1"))").errors
+        return try await cluster.command("flow '\(path)' \(options) --to \(cluster.address("n1"))").errors
       }
       #expect(try await flow("D,a,,,,7,USD,1").contains("the asset USD"))
       #expect(try await cluster.command("instrument list").output == "")
@@ -88,8 +88,8 @@ import Testing
       #expect(try await cluster.command("funds deposit 1 USD --account 8 --id b").errors == "")
       let slip = try await cluster.command("funds deposit 1 UDS --account 8 --id c --id d").errors
       #expect(slip.contains("the asset UDS") && slip.contains("--id is given more than once"), "\(slip)")
-      let order = try await flow("L,1,B,1,1,,,")
-      #expect(order.contains("defined BTC-USD") && order.contains("account 1 is assumed"), "\(order)")
+      let order = try await flow("L,1,B,1,1,,,", "--symbol GOLD")
+      #expect(order.contains("defined GOLD"), "\(order)")
     }
   }
 }

@@ -58,7 +58,8 @@ struct ProtectionCommandTests {
       try await market.expect("order " + line, says: "repeats \(list), which stands", legs[1])
       let other = "order " + line.replacing("65000", with: "66000")
       try await market.expect(other, code: 1, says: "duplicateID", "a new --client-id")
-      try await market.expect("order show", says: "trail 1.5%: 61070", "70000", "\(list) (oco, client id pair)")
+      try await market.expect(
+        "order show", says: "trail 1.5%: 61070", "take-profit 70000", "\(list) (oco, client id pair)")
       try await market.expect("order amend \(list) --quantity 0.5", code: 2, says: "name one of its orders: \(legs[0])")
       try await market.expect("order amend \(legs[0]) --quantity 0.5", says: "other leg \(legs[1])")
 

@@ -75,7 +75,7 @@ extension ClusterCommand {
 
     func run() async throws {
       try place.directory.knows(name)
-      guard let node = place.directory.node(name).running else {
+      guard let node = try place.directory.node(name).running else {
         throw CommandError("\(name) is not running", advice: "Start it with `rialto cluster restart \(name)`.")
       }
       let seed = seed ?? UInt64.random(in: 1...999_999)

@@ -20,7 +20,7 @@ extension ClusterCommand {
     @OptionGroup var place: DirectoryOption
 
     func run() async throws {
-      let directory = place.directory
+      let directory = try place.directory
       guard try !directory.running().isEmpty else { throw directory.nothingRuns }
       try directory.add(name)
       let started = ContinuousClock.now
@@ -53,7 +53,7 @@ extension ClusterCommand {
     @OptionGroup var place: DirectoryOption
 
     func run() async throws {
-      let directory = place.directory
+      let directory = try place.directory
       try directory.knows(name)
       // One after the other: of the last two, each would rely on the other.
       let lock = try FileLock(directory.path + "/remove.lock")

@@ -58,11 +58,12 @@ extension ClusterCommand {
     func run() async throws {
       let (nodes, paused) = try await ClusterCommand.apply(PartitionPlan(groups: [], isOneWay: false), place)
       // Other commands may change the cluster while this one waits.
-      place.directory.release()
+      let directory = try place.directory
+      directory.release()
       if let obstacle = try await HealProgress(nodes: nodes).obstacle() {
         Output.result(
           "the partition is over, but after \(HealProgress.secondsMax) s \(obstacle); "
-            + "see `rialto cluster status\(place.directory.option)`")
+            + "see `rialto cluster status\(directory.option)`")
       } else {
         Output.result("all nodes are connected, and new entries become final")
       }

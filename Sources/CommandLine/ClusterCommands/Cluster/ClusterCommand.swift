@@ -124,7 +124,7 @@ extension ClusterCommand {
       let names = try place.directory.settings().names
       let down = names.filter { name in !running.contains { $0.name == name } }.sorted(byName: \.self)
       if !down.isEmpty { Output.note("not running: \(down.joined(separator: ", "))") }
-      if running.isEmpty { throw place.directory.nothingRuns }
+      if running.isEmpty { throw try place.directory.nothingRuns }
       var arguments = ["--to", running.map(\.address).joined(separator: ",")]
       if json { arguments.append("--json") }
       try await StatusCommand.parse(arguments).show(running, ended: down)

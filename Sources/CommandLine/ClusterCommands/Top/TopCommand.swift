@@ -64,7 +64,7 @@ package struct TopCommand: AsyncParsableCommand, ReviewsOptions {
     }
     let picture = await survey.look()
     guard let address = Self.address(of: picture) else {
-      guard let to else { throw place.directory.nothingRuns }
+      guard let to else { throw try place.directory.nothingRuns }
       throw CommandError(
         "no node answers at \(to.addresses.map(\.description).joined(separator: ", "))",
         advice: "Give a node's --listen address, not its HTTP address.")
@@ -90,15 +90,16 @@ package struct TopCommand: AsyncParsableCommand, ReviewsOptions {
 
   private func survey() throws -> ClusterSurvey {
     if let to { return ClusterSurvey(seeds: to.addresses, credential: try ClientKey.given()?.credential) }
-    guard place.directory.exists(place.directory.settingsPath) else {
-      if place.dir == nil, let address = try HostNode.choose() {
-        return ClusterSurvey(seeds: [address], credential: try ClientKey.given()?.credential)
-      }
+    if place.dir == nil, let address = try ClusterDirectory.hostNodeInstead() {
+      return ClusterSurvey(seeds: [address], credential: try ClientKey.given()?.credential)
+    }
+    let directory = try place.directory
+    guard directory.exists(directory.settingsPath) else {
       throw CommandError(
-        "there is no cluster in \(place.directory.path)",
+        "there is no cluster in \(directory.path)",
         advice: "Name a node with --to host:port, or start a cluster with `rialto cluster up`.")
     }
-    return ClusterSurvey(seeds: [], demo: ClusterControls(path: place.directory.path))
+    return ClusterSurvey(seeds: [], demo: ClusterControls(path: directory.path))
   }
 
   /// The node whose market is shown: one that keeps up, if there is any.

@@ -2,10 +2,10 @@ import Foundation
 import RialtoClient
 import Synchronization
 
-/// Finds the node that runs as a service on this host, or in this container. A command uses this node if it is given no
-/// address and finds no local cluster.
+/// Finds the node that runs as a service on this host, or in this container. `ClusterDirectory.hostNodeInstead` decides
+/// when a command uses it.
 package enum HostNode {
-  private static let variable = "RIALTO_DATA"
+  static let variable = "RIALTO_DATA"
   private static let directoryDefault = "/var/lib/rialto"
   private static let chosen = Mutex<NodeDirectory?>(nil)
 
@@ -14,10 +14,18 @@ package enum HostNode {
     chosen.withLock { $0?.runningKeyPath }.flatMap { FileManager.default.isReadableFile(atPath: $0) ? $0 : nil }
   }
 
+  static var pathInVariable: String? { ProcessInfo.processInfo.environment[variable].flatMap { $0.isEmpty ? nil : $0 } }
+
+  /// The setting that selects the service's node; nil unless it has run, and this user can see that.
+  static var settingOfService: String? {
+    let hasRun = FileManager.default.fileExists(atPath: NodeDirectory(path: directoryDefault).storePath)
+    return hasRun ? "\(variable)=\(directoryDefault)" : nil
+  }
+
   /// - Returns: its address; nil if this host has no such directory.
   /// - Throws: `CommandError` if it has, and no node can be found there.
-  package static func choose() throws -> Address? {
-    let given = ProcessInfo.processInfo.environment[variable].flatMap { $0.isEmpty ? nil : $0 }
+  static func choose() throws -> Address? {
+    let given = pathInVariable
     let files = NodeDirectory(path: given ?? directoryDefault)
     guard given != nil || FileManager.default.fileExists(atPath: files.path) else { return nil }
     if let address = files.running.flatMap({ Address($0.address) }) {

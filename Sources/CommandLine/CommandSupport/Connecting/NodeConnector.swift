@@ -25,8 +25,8 @@ package struct NodeOptions<Scope: AccountScope>: ParsableArguments {
   @Option(
     help: ArgumentHelp(
       """
-      Node addresses, separated by commas; the port defaults to 7001. (default: the local cluster or demo, else the \
-      node that runs on this host)
+      Node addresses, separated by commas; the port defaults to 7001. (default: what RIALTO_CLUSTER or RIALTO_DATA \
+      names, else the only local cluster, demo or node of this host)
       """,
       valueName: "host:port"))
   var to: AddressList?

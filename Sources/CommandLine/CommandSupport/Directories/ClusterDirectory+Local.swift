@@ -11,18 +11,54 @@ extension ClusterDirectory {
     ClusterDirectory(path: pathInVariable ?? ClusterDirectory.pathDefault)
   }
 
-  /// As `usual`; but without the variable and without that directory, the user's oldest running demo.
+  /// As `usual`; but without the variable and without that directory, the user's running demo.
+  /// - Throws: `CommandError` if several could be meant.
   package static var local: ClusterDirectory {
-    guard pathInVariable == nil, !usual.exists(usual.path) else { return usual }
-    return DemoDirectory.running().first ?? usual
+    get throws {
+      guard pathInVariable == nil else { return usual }
+      let found = unnamed
+      guard found.count <= 1 else { throw ambiguity(found.map(\.setting)) }
+      return found.first ?? usual
+    }
   }
 
-  /// The nodes of `local` that can answer; without such a cluster, this host's node.
-  /// - Throws: `CommandError` if there is none.
+  /// The node of this host, if a command means that and not `local`. A variable outranks whatever merely exists.
+  /// - Throws: `CommandError` if several could be meant, or if the node is meant and does not run.
+  package static func hostNodeInstead() throws -> Address? {
+    switch (pathInVariable, HostNode.pathInVariable) {
+    case (let cluster?, let node?):
+      throw CommandError(
+        "\(variable) names \(cluster), but \(HostNode.variable) names \(node)",
+        advice: "Unset one of them, or name a node with --to host:port.")
+    case (_?, nil): return nil
+    case (nil, _?): return try HostNode.choose()
+    case (nil, nil):
+      let found = unnamed.filter { $0.exists($0.settingsPath) }
+      guard !found.isEmpty else { return try HostNode.choose() }
+      guard let service = HostNode.settingOfService else { return nil }
+      throw ambiguity(found.map(\.setting) + [service])
+    }
+  }
+
+  /// The clusters that are found without a variable.
+  private static var unnamed: [ClusterDirectory] {
+    (usual.exists(usual.path) ? [usual] : []) + DemoDirectory.running()
+  }
+
+  private var setting: String { "\(Self.variable)=\(path.quotedForShell)" }
+
+  private static func ambiguity(_ settings: [String]) -> CommandError {
+    CommandError(
+      "several clusters could be meant", quoted: settings.map { "export " + $0 },
+      advice: "Choose one with one of these lines, or name it with --to or --dir.")
+  }
+
+  /// The nodes that can answer a command without `--to`.
+  /// - Throws: `CommandError` if there is none, or if several clusters could be meant.
   package static func localAddresses() throws -> [Address] {
-    let directory = local
+    if let address = try hostNodeInstead() { return [address] }
+    let directory = try local
     guard directory.exists(directory.settingsPath) else {
-      if pathInVariable == nil, let address = try HostNode.choose() { return [address] }
       throw CommandError(
         pathInVariable.map { "there is no cluster in \($0), which \(variable) names" }
           ?? "no node was named, and no local cluster is running",

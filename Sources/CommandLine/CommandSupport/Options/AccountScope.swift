@@ -1,4 +1,5 @@
 import ArgumentParser
+import RialtoClient
 
 /// Declares which accounts a command applies to, and so the help of its `--account`. Every command with `NodeOptions`
 /// must choose a scope.
@@ -9,7 +10,10 @@ package protocol AccountScope: Sendable {
 package enum OneAccount: AccountScope {
   package static var help: ArgumentHelp {
     ArgumentHelp(
-      "Account to act for. (default: the account of the key in RIALTO_KEY_FILE, else 1)", valueName: "account")
+      """
+      Account to act for. (default: the account of the key in RIALTO_KEY_FILE; else 1, but only for orders that need \
+      no money in an open local cluster)
+      """, valueName: "account")
   }
 }
 
@@ -30,16 +34,47 @@ extension NodeOptions: ReviewsOptions {
   }
 }
 
-extension NodeOptions<OneAccount> {
-  /// Says which account was assumed; nil if one was given, or if the key can act for no other.
-  package var assumption: String? {
-    guard givenAccount == nil, (try? ClientKey.given())?.isAdmin != false else { return nil }
-    return "no --account was given, so account \(account) is assumed"
+/// Refuses a command for which Rialto would have to guess the account.
+package struct AccountCheck {
+  package static let unnamed = CommandError("no account was named", advice: "Name the account with --account.")
+
+  private let isGiven: Bool
+
+  /// - Parameter given: the value of `--account`.
+  package init(given: UInt64?) { isGiven = given != nil }
+
+  /// Whether `--account` or the key names the account.
+  package var isNamed: Bool { get throws { try isGiven || ClientKey.given()?.account != nil } }
+
+  package func requireNamed() throws {
+    guard try isNamed else { throw Self.unnamed }
+  }
+
+  /// An admin moves the money of others, so the account of its key is no sensible default.
+  package func requirePayer() throws {
+    guard try isGiven || ClientKey.given()?.isAdmin == false else { throw Self.unnamed }
+  }
+
+  /// Only an open cluster on this host has a default account for orders.
+  package func requireTrader(at client: RialtoClient) async throws {
+    guard try !isNamed else { return }
+    guard HostReach(host: client.address.host) != .network, try await !client.isOfSecureCluster() else {
+      throw Self.unnamed
+    }
   }
 }
 
-extension OptionReview {
-  package mutating func namesAccount(of nodes: NodeOptions<OneAccount>) {
-    if let assumption = nodes.assumption { warn(assumption) }
+extension NodeOptions<OneAccount> {
+  package var accountCheck: AccountCheck { AccountCheck(given: givenAccount) }
+
+  /// As `connectToAny`, for a command about the account's orders.
+  package func connectToTrade() async throws -> RialtoClient {
+    let client = try await connectToAny()
+    try await accountCheck.requireTrader(at: client)
+    return client
   }
+}
+
+extension RialtoClient {
+  package func isOfSecureCluster() async throws(ClientError) -> Bool { try await briefStatus().isSecure != false }
 }

@@ -7,7 +7,7 @@ package struct DirectoryOption: ParsableArguments {
       demo`, except for `peer`, `up` and `down`)
       """, transform: Self.plain)
   package var dir: String?
-  package var directory: ClusterDirectory { dir.map(ClusterDirectory.init) ?? .local }
+  package var directory: ClusterDirectory { get throws { try dir.map(ClusterDirectory.init) ?? .local } }
   /// For commands that create or stop a whole cluster: they never fall back on a demo.
   package var directoryWithoutDemo: ClusterDirectory { dir.map(ClusterDirectory.init) ?? .usual }
 
@@ -16,7 +16,7 @@ package struct DirectoryOption: ParsableArguments {
   /// The cluster, which no other command changes until this one ends.
   /// - Throws: `CommandError` if there is none, or if it lacks one of these nodes.
   package func claimed(_ names: [String] = []) throws -> ClusterDirectory {
-    let directory = directory
+    let directory = try directory
     try directory.claim()
     for name in names { try directory.knows(name) }
     return directory

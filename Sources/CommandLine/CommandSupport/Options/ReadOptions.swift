@@ -46,6 +46,9 @@ package struct ReadOptions: ParsableArguments, ReviewsOptions {
     }
   }
 
+  /// Whether the user has asked for a state that a stale node can have.
+  package var acceptsOld: Bool { tentative || atLeast != nil }
+
   /// - Parameter usual: what is meant if nothing is said.
   package func level(usual: ReadLevel) -> ReadLevel {
     if let atLeast {

@@ -38,6 +38,14 @@ package struct TimeSpan: Hashable, Sendable, CustomStringConvertible {
     return span
   }
 
+  /// Parses an age after which data is deleted. Months are as likely there as minutes, so `m` is refused.
+  package static func age(_ text: String) throws -> TimeSpan {
+    let span = try parse(text)
+    guard text.hasSuffix("m") else { return span }
+    let count = span.milliseconds / 60_000
+    throw ValidationError("'\(text)' is ambiguous: give \(count * 30)d for months, or \(count * 60)s for minutes.")
+  }
+
   /// Parses a timeout.
   package static func wait(_ text: String) throws -> TimeSpan {
     let (number, unit) = (text.prefix { $0.isNumber }, text.drop { $0.isNumber })

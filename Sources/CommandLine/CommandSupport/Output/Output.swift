@@ -27,8 +27,10 @@ package struct CommandError: Error, Hashable, CustomStringConvertible {
   package var advice: String?
   /// Lines of another program's log, shown between the message and the advice.
   package var quoted: [String]
+  package let code: ExitCode
 
-  package init(_ message: String, quoted: [String] = [], advice: String? = nil) {
+  package init(_ message: String, quoted: [String] = [], advice: String? = nil, code: ExitCode = .couldNot) {
+    self.code = code
     self.message = message
     self.quoted = quoted
     self.advice = advice

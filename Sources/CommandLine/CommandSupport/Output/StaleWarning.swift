@@ -7,6 +7,13 @@ extension NodeOptions {
     try await client.warnIfStale()
     return client
   }
+
+  /// As `connectToAny`, for a command that shows accounts. See `requireCurrent`.
+  package func connectToCurrent(unless isOldAccepted: Bool = false) async throws -> RialtoClient {
+    let client = try await connectToAny()
+    try await client.requireCurrent(unless: isOldAccepted)
+    return client
+  }
 }
 
 extension RialtoClient {
@@ -25,6 +32,22 @@ extension RialtoClient {
     guard let cause = try await doubt(askingMajority: askingMajority) else { return false }
     warnOfStaleness(cause)
     return true
+  }
+
+  /// Fails at a stale node, as a gateway does for the data of accounts.
+  /// - Parameter isOldAccepted: the user has chosen how old the answer may be, so a warning is enough.
+  /// - Returns: whether it has warned.
+  @discardableResult
+  package func requireCurrent(unless isOldAccepted: Bool = false) async throws -> Bool {
+    guard !isOldAccepted else { return try await warnIfStale() }
+    var cause: String?
+    // A node that has just started, or entered a view, is current in a moment.
+    _ = try await poll(seconds: 1, everyMilliseconds: 50) {
+      cause = try await doubt(askingMajority: false)
+      return cause == nil ? true : nil
+    }
+    guard let cause else { return false }
+    throw CommandError("\(welcome.nodeName) may be out of date (\(cause))", advice: "Ask another node with --to.")
   }
 
   package func warnOfStaleness(_ cause: String) {

@@ -104,7 +104,7 @@ extension AccountCommand {
     }
   }
 
-  struct Show: AsyncParsableCommand, ReviewsOptions {
+  struct Show: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
       commandName: "show", abstract: "Show an account's fees, freeze status and caps, and its usage of each cap.",
       discussion: """
@@ -117,10 +117,9 @@ extension AccountCommand {
     @OptionGroup var nodes: NodeOptions<OneAccount>
     @Flag(help: "Print the result as one JSON object on one line.") var json = false
 
-    func review(_ options: inout OptionReview) { options.namesAccount(of: nodes) }
-
     func run() async throws {
-      try await AccountCommand.show(AccountID(nodes.account), at: nodes.connectToRead(), asJSON: json)
+      try nodes.accountCheck.requireNamed()
+      try await AccountCommand.show(AccountID(nodes.account), at: nodes.connectToCurrent(), asJSON: json)
     }
   }
 

@@ -30,7 +30,7 @@ struct DemoWelcome {
     let folder = (try? Program.rialto.path()).map { URL(fileURLWithPath: $0).deletingLastPathComponent().path }
     // This terminal's PATH and TMPDIR say nothing about the next one's.
     if let folder, !Self.systemFolders.contains(folder) { settings.append("PATH=\(folder.quotedForShell):\"$PATH\"") }
-    if ClusterDirectory.local.path != directory.path || ProcessInfo.processInfo.environment["TMPDIR"] != nil {
+    if (try? ClusterDirectory.local.path) != directory.path || ProcessInfo.processInfo.environment["TMPDIR"] != nil {
       settings.append("\(ClusterDirectory.variable)=\(directory.path.quotedForShell)")
     }
     return settings.isEmpty ? nil : "export " + settings.joined(separator: " ")

@@ -122,7 +122,7 @@ struct NodeCommand: AsyncParsableCommand, ReviewsOptions {
       """
       Retention by age: delete log entries, closed orders, fills and rejections that are older than this, such as 30d. \
       Open orders, balances, instruments and transfers are kept. Must be at least twice --snapshot. (default: keep all)
-      """, valueName: "age"), transform: TimeSpan.parse)
+      """, valueName: "age"), transform: TimeSpan.age)
   var keep: TimeSpan?
   @Option(help: "When joining, start from a snapshot if the node would otherwise fetch more than this many entries.")
   var joinEntries: UInt64 = 10_000_000
@@ -166,7 +166,6 @@ struct NodeCommand: AsyncParsableCommand, ReviewsOptions {
   }
 
   func review(_ options: inout OptionReview) {
-    options.doubtsMinutes(of: "keep")
     options.ignores("expect", if: genesis != nil, "with --genesis, which names the cluster")
     options.ignores("cluster-dir", if: !demo || http == nil, "without --demo and --http")
   }
@@ -281,8 +280,12 @@ struct SelfTradingOptions: ParsableArguments, ReviewsOptions {
   @Option(help: "With --flow: time between two orders, such as 5s or 200ms. (default: 5s)", transform: TimeSpan.parse)
   var every =
     TimeSpan(milliseconds: 5_000)
-  @Option(help: "With --flow: the instrument to trade; it is defined if the cluster has no instrument of that name.")
-  var symbol = "BTC-USD"
+  @Option(
+    help: """
+      With --flow: the instrument to trade. An open cluster defines it if needed. (default: BTC-USD; in a secure \
+      cluster RANDOM, which is defined without money)
+      """)
+  var symbol: String?
 
   func validate() throws {
     guard flow == nil || flow == "random" else { throw ValidationError("--flow must be 'random'") }

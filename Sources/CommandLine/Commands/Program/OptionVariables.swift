@@ -28,7 +28,7 @@ struct OptionVariables {
   /// other's variable.
   private static let rivals: [(command: String?, options: [String])] = [
     (nil, ["to", "data"]), (nil, ["to", "dir"]), (nil, ["final", "tentative"]), ("order", ["price", "market"]),
-    ("account", ["to", "data", "keys"]), ("flow", ["to", "out"]),
+    (nil, ["wait-final", "tentative"]), ("account", ["to", "data", "keys"]), ("flow", ["to", "out"]),
   ]
 
   private let root: any ParsableCommand.Type
@@ -51,7 +51,9 @@ struct OptionVariables {
     // A shell that holds a node's settings must not give its name to `invite`, or its directory to `restore`.
     let isServer = path == ["node"] || path == ["gateway"]
     let ofNodes = isServer ? [] : Self.ofNodes.filter { !Self.common.contains($0) }
-    qualified = Self.taken + Self.ambiguous + ofNodes + Self.homonyms[path, default: []]
+    // A shell that reads tentative state must not stop its orders from waiting.
+    let ofWrites = options.contains { $0.name == "wait-final" } ? ["tentative"] : []
+    qualified = Self.taken + Self.ambiguous + ofNodes + ofWrites + Self.homonyms[path, default: []]
   }
 
   func variable(of option: String) -> String { Self.variable(qualified.contains(option) ? path + [option] : [option]) }

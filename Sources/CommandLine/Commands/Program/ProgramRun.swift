@@ -57,6 +57,7 @@ extension AsyncParsableCommand {
     if code == .failure, !(error is ExitCode) {
       Output.explain(error)
       sources("\(error)").forEach(Output.note)
+      if (error as? CommandError)?.code == .notGood { return .notGood }
       return ServiceExit.isLasting(error) ? lasting : .couldNot
     }
     let text = wrappingUsage(fullMessage(for: error))

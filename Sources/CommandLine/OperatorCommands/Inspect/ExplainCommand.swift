@@ -207,6 +207,7 @@ package struct ExplainCommand: AsyncParsableCommand, ReviewsOptions {
         "'\(order)' is neither an order id nor a client order id",
         advice: "an order id is origin-sequence; a client order id has at most \(Limits.clientOrderIDBytesMax) bytes")
     }
+    try await nodes.accountCheck.requireTrader(at: client)
     var answer = try await askForOrderOrList(.client(id), at: client)
     try await answer.confirm(.client(id), at: client)
     if answer.doubt != nil { throw answer.explained() }

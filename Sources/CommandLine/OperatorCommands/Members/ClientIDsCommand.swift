@@ -45,7 +45,7 @@ package struct ClientIDsCommand: AsyncParsableCommand, ReviewsOptions {
   }
 
   package func review(_ options: inout OptionReview) {
-    options.ignores("timeout", if: max == nil, "without --max")
+    options.ignores("timeout", "wait-final", if: max == nil, "without --max")
   }
 
   package func run() async throws {

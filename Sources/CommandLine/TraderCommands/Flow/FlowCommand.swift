@@ -46,8 +46,8 @@ package struct FlowCommand: AsyncParsableCommand, ReviewsOptions {
         rialto flow random --count 100000 --seed 7 --out flow.csv
         rialto flow random --mix all --seconds 10 --to 127.0.0.1:7001
 
-      Exit codes: 0 everything was accepted; 1 something was rejected, refused or not sent, or its outcome is unknown; \
-      2 error (no node, malformed file).
+      Exit codes: 0 everything was accepted, and is final; 1 something was rejected, refused or not sent, or is not \
+      known to be final; 2 error (no node, malformed file).
       """)
 
   @Argument(help: ArgumentHelp("'random', or a CSV file of operations; - for stdin.", valueName: "flow"))
@@ -76,14 +76,15 @@ package struct FlowCommand: AsyncParsableCommand, ReviewsOptions {
     help: ArgumentHelp(
       """
       Account that places the orders. Unless --mix is basic, the flow uses four accounts, starting with this one. \
-      (default: 1)
+      (default: the key's; else 1, but only in an open local cluster)
       """,
       valueName: "account"))
   var givenAccount: UInt64?
   @Option(
     help: """
-      Instrument; defined first, with tick 0.01 and lot 0.00000001, if the cluster does not know it. (default: \
-      BTC-USD, or the assets of a funded file)
+      Instrument. If the cluster lacks it, it is defined with tick 0.01 and lot 0.00000001; in a secure cluster only \
+      if it is funded. (default: the assets of a funded file; BTC-USD for another file, if the cluster has no other \
+      instrument; for a random flow BTC-USD, or RANDOM in a secure cluster)
       """)
   var symbol: String?
   @Option(help: ArgumentHelp("Mid price at which the random flow starts, in ticks.", valueName: "ticks"))
@@ -92,6 +93,7 @@ package struct FlowCommand: AsyncParsableCommand, ReviewsOptions {
   var firstID: UInt64?
   @Option(help: ArgumentHelp("Write the flow to this CSV file (- for stdout) and do not send it.", valueName: "file"))
   var out: String?
+  @OptionGroup var wait: WaitOptions
   @OptionGroup(title: "Flow files") var flowFile: FlowFileOptions
   @Flag(help: "Print the result as one JSON object on one line.") var json = false
 
@@ -123,7 +125,8 @@ package struct FlowCommand: AsyncParsableCommand, ReviewsOptions {
     options.ignores("seed", "mid", "first-id", "mix", if: !isRandom, "with a file")
     options.ignores("format", if: isRandom, "on a random flow")
     options.ignores(
-      "rate", "pace", "seconds", "causal", "cluster-secret", if: out != nil, "with --out, which sends nothing")
+      "rate", "pace", "seconds", "causal", "cluster-secret", "wait-final", "tentative", if: out != nil,
+      "with --out, which sends nothing")
     options.ignores("pace", if: rate != nil && out == nil, "with --rate")
     guard let out else { return }
     options.ignores("symbol", if: !funded, "with --out; give it when you send the file")
@@ -140,7 +143,7 @@ package struct FlowCommand: AsyncParsableCommand, ReviewsOptions {
     }
   }
 
-  private var account: UInt64 { givenAccount ?? 1 }
+  private var account: UInt64 { givenAccount ?? (out == nil ? NodeConnector.ownAccount.value : 1) }
 
   private var isRandom: Bool { flow == "random" }
 
@@ -222,14 +225,20 @@ package struct FlowCommand: AsyncParsableCommand, ReviewsOptions {
     let clients = nodes.prefix(addresses.addresses.count).map(\.client)
     var settings = FlowDriver.Settings(instrument: .none, account: account)
     let rows = content?.operations.prefix(count ?? .max) ?? []
+    try await checkAccount(for: rows, hasMoney: units.funding != nil, at: clients[0])
     let needsNoBook =
       !rows.isEmpty && rows.allSatisfy { $0.kind.isTransfer || [.cancelAfter, .accountChange].contains($0.kind) }
     if !needsNoBook || symbol != nil || units != FlowUnits() {
       let record = try await instrument(units, at: clients)
+      if record.instrument.funding != nil {
+        try await checkAccount(for: rows, hasMoney: true, at: clients[0])
+      }
       if funded { source.fund(record.instrument, besides: account) }
       settings.instrument = record.dot
     }
-    if !isRandom { warnOfAccount(in: rows) }
+    if !isRandom, givenAccount != nil, !rows.contains(where: \.takesDefaultAccount) {
+      Output.warning("--account has no effect on rows that name their account, as all of these do")
+    }
     await Instruments.warnOfUntradedAssets(in: rows.lazy.compactMap(\.transfer), at: clients[0])
     settings.ratePerSecond = rate
     settings.isPacedByTables = pace == .tables
@@ -243,24 +252,47 @@ package struct FlowCommand: AsyncParsableCommand, ReviewsOptions {
     taken.tablesBehind = await driver.tablesBehind()
     signals.cancel()
     Output.progress("")
-    let report = await driver.verdicts(on: taken)
+    let report = await driver.verdicts(on: taken, waitMilliseconds: wait.time()?.milliseconds ?? 0)
     await noteTerms(of: settings.instrument, after: report, at: addresses.addresses)
     report.tell(file: flow, json: json)
+    if !report.hasVerdicts, report.total.accepted > 0, wait.time() != nil {
+      throw ExitCode.notGood(
+        "the accepted operations may still take effect, or become void",
+        advice: "Before you repeat them, look at `rialto order show --account \(accounts[0]) --final`.")
+    }
     if !report.isGood || report.failures > 0 { throw ExitCode.notGood }
   }
 
   private func instrument(_ units: FlowUnits, at clients: [RialtoClient]) async throws -> InstrumentRecord {
-    let wanted = try units.instrument(symbol)
-    if !isRandom, symbol == nil, units.funding == nil {
-      Output.warning("no --symbol was given, so \(wanted.symbol) is assumed")
+    let wanted = try await units.instrument(chosenSymbol(units, at: clients[0]))
+    let (record, isNew) = try await Instruments.findOrDefineForFlow(wanted, at: clients)
+    if isNew {
+      let sizes = "tick \(wanted.tick.decimal(Int64(1))), lot \(wanted.lot.decimal(Int64(1)))"
+      let terms = wanted.funding?.terms.joined(separator: ", ") ?? "not funded, so its orders need no money"
+      Output.warning("defined \(wanted.symbol), which the cluster did not have: \(sizes), \(terms)")
     }
-    let record = try await Instruments.findOrDefine(wanted, at: clients, isImplicit: true)
     if !funded {
       try units.check(record.instrument)
     } else if record.instrument.funding == nil {
       throw CommandError("\(wanted.symbol) is not funded", advice: "name another --symbol; nothing was sent")
     }
     return record
+  }
+
+  /// - Returns: nil if the units decide.
+  /// - Throws: `CommandError` if several instruments could be meant.
+  private func chosenSymbol(_ units: FlowUnits, at client: RialtoClient) async throws -> String? {
+    if let symbol { return symbol }
+    if isRandom {
+      guard funded else { return try await Instruments.randomSymbol(at: client).description }
+      guard try await client.isOfSecureCluster() else { return nil }
+      throw CommandError("a secure cluster has no default market for --funded", advice: "Name one with --symbol.")
+    }
+    guard units.funding == nil else { return nil }
+    let listed = try await client.instruments()
+    guard listed.contains(where: { $0.instrument.symbol.description != Instruments.defaultSymbol }) else { return nil }
+    throw CommandError(
+      "the file names no instrument; give --symbol", advice: SymbolAdvice.text(for: nil, among: listed))
   }
 
   /// Names the instrument's steps and bands, if they have caused a rejection.
@@ -274,11 +306,20 @@ package struct FlowCommand: AsyncParsableCommand, ReviewsOptions {
     Output.note("\(listing.instrument.symbol) now has: \(listing.stepsAndBands.joined(separator: ", "))")
   }
 
-  private func warnOfAccount(in rows: ArraySlice<FlowOperation>) {
-    switch (rows.first { $0.account == nil && !$0.kind.isChange }, givenAccount) {
-    case (let row?, nil): Output.warning("line \(row.line) names no account, so account \(account) is assumed")
-    case (nil, _?): Output.warning("--account has no effect on rows that name their account, as all of these do")
-    case (nil, nil), (_?, _?): break
+  /// - Parameter hasMoney: the flow's instrument is funded.
+  private func checkAccount(for rows: ArraySlice<FlowOperation>, hasMoney: Bool, at client: RialtoClient) async throws {
+    let check = AccountCheck(given: givenAccount)
+    guard !isRandom else {
+      if funded, try await client.isOfSecureCluster() { try check.requirePayer() }
+      return try await check.requireTrader(at: client)
+    }
+    guard let row = rows.first(where: \.takesDefaultAccount) else { return }
+    do {
+      if rows.contains(where: { $0.takesDefaultAccount && $0.kind.isTransfer }) { try check.requirePayer() }
+      if hasMoney { try check.requireNamed() }
+      try await check.requireTrader(at: client)
+    } catch let error as CommandError where error == AccountCheck.unnamed {
+      throw CommandError("line \(row.line) names no account", advice: "Fill the column 'account', or give --account.")
     }
   }
 
@@ -296,4 +337,8 @@ package struct FlowCommand: AsyncParsableCommand, ReviewsOptions {
     }
     driver.stop()
   }
+}
+
+extension FlowOperation {
+  fileprivate var takesDefaultAccount: Bool { account == nil && (!kind.isChange || kind == .accountChange) }
 }

@@ -39,9 +39,10 @@ extension FundsCommand {
     /// - Returns: 0 for ever.
     private static func parse(_ text: String) throws -> UInt64 {
       if text == "forever" { return 0 }
-      guard let span = TimeSpan(argument: text) else {
+      guard TimeSpan(argument: text) != nil else {
         throw ValidationError("'\(text)' is neither `forever` nor a duration: \(TimeSpan.advice).")
       }
+      let span = try TimeSpan.age(text)
       guard span.milliseconds % 1_000 == 0, span.milliseconds / 1_000 <= TransferRetention.secondsMax else {
         throw ValidationError(
           "A retention is a whole number of seconds, and \(words(TransferRetention.secondsMax)) at most.")
@@ -54,7 +55,7 @@ extension FundsCommand {
     }
 
     func review(_ options: inout OptionReview) {
-      options.ignores("timeout", if: seconds == nil, "without a time")
+      options.ignores("timeout", "wait-final", if: seconds == nil, "without a time")
       options.ignores("force", if: seconds == nil, "without a time")
     }
 

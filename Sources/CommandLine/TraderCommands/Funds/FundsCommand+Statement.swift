@@ -8,7 +8,7 @@ import RialtoClient
 extension StatementText.Format: ExpressibleByArgument {}
 
 extension FundsCommand {
-  struct Statement: AsyncParsableCommand, ReviewsOptions {
+  struct Statement: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
       commandName: "statement", abstract: "List an account's opening balances, movements and closing balances.",
       discussion: """
@@ -38,12 +38,9 @@ extension FundsCommand {
       guard !json || format ?? .json == .json else { throw ValidationError("Give --json or --format, not both.") }
     }
 
-    func review(_ options: inout OptionReview) {
-      options.namesAccount(of: nodes)
-    }
-
     func run() async throws {
       let (start, end) = try (Self.time(since, "since"), Self.time(until, "until"))
+      try nodes.accountCheck.requireNamed()
       let client = try await nodes.connectToAny()
       var hasBegun = false
       do {

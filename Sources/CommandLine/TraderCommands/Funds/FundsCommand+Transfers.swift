@@ -59,7 +59,7 @@ extension FundsCommand {
     static let configuration = CommandConfiguration(
       commandName: "transfer", abstract: "Pay from an account's free balance to another account.",
       discussion: """
-        \(rules) Each paying account has its own set of ids.
+        \(rules) Each paying account has its own set of ids. --account is required, except with a customer's key.
 
         Example:
           rialto funds transfer 50 USD --account 7 --to-account 8 --id t1
@@ -69,17 +69,17 @@ extension FundsCommand {
     @Option(help: ArgumentHelp("Account that receives the money.", valueName: "account")) var toAccount: UInt64
     @OptionGroup var options: TransferOptions
 
-    func validate() throws {
+    func run() async throws {
+      try options.nodes.accountCheck.requirePayer()
       guard toAccount != options.nodes.account else {
-        throw ValidationError("Account \(toAccount) cannot pay itself: --account pays, and --to-account receives.")
+        throw CommandError("account \(toAccount) cannot pay itself: --account pays, and --to-account receives")
       }
+      try await options.send(.payment(to: AccountID(toAccount)))
     }
-
-    func run() async throws { try await options.send(.payment(to: AccountID(toAccount))) }
   }
 }
 
-struct TransferOptions: ParsableArguments, ReviewsOptions {
+struct TransferOptions: ParsableArguments {
   @Argument(help: "The amount: a decimal above 0, with at most 18 decimals.") var amount: String
   @Argument(help: "The asset, such as USD.") var asset: String
   @Option(help: "Your own id for the transfer: 1 to \(Limits.clientOrderIDBytesMax) bytes.") var id: String
@@ -147,10 +147,6 @@ struct TransferOptions: ParsableArguments, ReviewsOptions {
     let why = reason.explanation(account: transfer.account)
     let advice = [why?.advice, first == nil ? nil : "This id stays rejected: try again with a new --id."]
     return .notGood(why?.message ?? "rejected: \(reason)", advice: advice.compactMap { $0 }.joined(separator: " "))
-  }
-
-  func review(_ options: inout OptionReview) {
-    options.namesAccount(of: nodes)
   }
 }
 

@@ -13,7 +13,7 @@ package struct FundsCommand: AsyncParsableCommand {
 
   package init() {}
 
-  struct Show: AsyncParsableCommand, ReviewsOptions {
+  struct Show: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
       commandName: "show", abstract: "Show the balances of an account.",
       discussion: """
@@ -23,18 +23,15 @@ package struct FundsCommand: AsyncParsableCommand {
         Example:
           rialto funds show --account 7
 
-        Exit codes: 0 shown; 2 error.
+        Exit codes: 0 shown; 2 error, or a stale node without --tentative or --at-least.
         """)
     @OptionGroup var read: ReadOptions
     @OptionGroup var nodes: NodeOptions<OneAccount>
     @Flag(help: "Print the result as one JSON object on one line.") var json = false
 
-    func review(_ options: inout OptionReview) {
-      options.namesAccount(of: nodes)
-    }
-
     func run() async throws {
-      let client = try await nodes.connectToRead()
+      try nodes.accountCheck.requireNamed()
+      let client = try await nodes.connectToCurrent(unless: read.acceptsOld)
       let funds = try await client.funds(level: read.level(usual: .final))
       let conditions = try? await client.conditions(of: funds.account, in: .none, level: read.level(usual: .final))
       if conditions?.usage.terms.isFrozen == true {
@@ -87,16 +84,17 @@ package struct FundsCommand: AsyncParsableCommand {
 
     func review(_ options: inout OptionReview) {
       options.ignores("count", if: id != nil, "with --id")
-      if id == nil { options.namesAccount(of: nodes) }
     }
 
     func run() async throws {
       let id = try id.map(parseTransferID)
-      let client = try await nodes.connectToRead()
+      if id == nil { try nodes.accountCheck.requireNamed() }
+      let client = try await nodes.connectToCurrent()
+      let account = try nodes.accountCheck.isNamed ? client.account : nil
       var page = TransferPage(records: [], next: nil)
       if let id {
         var doubt: RequestRefusal?
-        for owner in [nil, client.account] {
+        for owner in account == nil ? [nil] : [nil, account] {
           do {
             let found = try await client.transfer(id: id, owner: owner, preferring: client.account)
             if let record = found.record { page.records.append(record) }
@@ -148,7 +146,7 @@ package struct FundsCommand: AsyncParsableCommand {
     @Flag(help: "Print the result as one JSON object on one line.") var json = false
 
     func run() async throws {
-      let client = try await nodes.connectToRead()
+      let client = try await nodes.connectToCurrent()
       let audit = try await client.auditFunds()
       await client.close()
       let node = client.welcome.nodeName

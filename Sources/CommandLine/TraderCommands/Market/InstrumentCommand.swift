@@ -15,10 +15,13 @@ package struct InstrumentCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
       commandName: "define", abstract: "Define an instrument; the first definition of a symbol wins.",
       discussion: """
-        The orders of a --funded instrument must be covered by the account's balance; see `rialto funds`. Its fees and \
-        its minimum order value are 0 unless you give them. A fee is taken from what an order receives: the rate times \
-        that amount, to 18 decimals. `rialto instrument set` adds price bands, and price and quantity steps that are \
-        coarser than tick and lot.
+        The orders of a funded instrument must be covered by the account's balance; see `rialto funds`. An instrument \
+        is funded by default in a secure cluster, and if you give assets, fees or a minimum. The command waits until \
+        the definition is final.
+
+        Fees and the minimum order value are 0 unless you give them. A fee is taken from what an order receives: the \
+        rate times that amount, to 18 decimals. `rialto instrument set` adds price bands, and price and quantity steps \
+        that are coarser than tick and lot.
 
         Examples:
           rialto instrument define ETH-USD --tick 0.01 --lot 0.0001
@@ -26,12 +29,13 @@ package struct InstrumentCommand: AsyncParsableCommand {
             --taker-fee 0.002 --min-notional 5
 
         Exit codes: 0 the instrument has this definition, whether it is new or existed before; 1 it already has a \
-        different definition; 2 error.
+        different definition, or the outcome is not known; 2 error.
         """)
     @Argument(help: "The symbol: 1 to 16 of the characters A-Z 0-9 - . _ /") var symbol: String
     @Option(help: "Tick size: the smallest price increment, in the quote currency.") var tick = "0.01"
     @Option(help: "Lot size: the smallest quantity increment, in the base currency.") var lot = "0.00000001"
     @Flag(help: "Check and settle its orders in the ledger.") var funded = false
+    @Flag(help: "Let its orders trade without money: they need none, and move none.") var unfunded = false
     @Option(help: ArgumentHelp("The base asset, which is traded. (default: BTC for BTC-USD)", valueName: "asset"))
     var base: String?
     @Option(
@@ -39,16 +43,17 @@ package struct InstrumentCommand: AsyncParsableCommand {
     var quote: String?
     @OptionGroup var terms: TermsOptions
     @OptionGroup(visibility: .private) var trading: TradingTermsOptions
-    @OptionGroup var nodes: NodeOptions<AllAccounts>
-    @Flag(help: "Print the result as one JSON object on one line.") var json = false
+    @OptionGroup var final: FinalOptions<AllAccounts>
+
+    private var asksForMoney: Bool { funded || base != nil || quote != nil || !terms.isEmpty }
 
     func validate() throws {
-      guard funded || base == nil && quote == nil && terms.isEmpty else {
-        throw ValidationError("Only a funded instrument has assets, fees and a minimum: add --funded.")
+      guard !unfunded || !asksForMoney else {
+        throw ValidationError("--unfunded excludes --funded, assets, fees and a minimum.")
       }
     }
 
-    func instrument() throws -> Instrument {
+    func instrument(isFunded: Bool) throws -> Instrument {
       guard trading.isEmpty else {
         throw CommandError(
           "a definition has no status, steps or price bands",
@@ -57,9 +62,11 @@ package struct InstrumentCommand: AsyncParsableCommand {
       var instrument = Instrument(
         symbol: try parseSymbol(symbol), tick: try InstrumentCommand.increment(tick, "--tick"),
         lot: try InstrumentCommand.increment(lot, "--lot"))
-      guard funded else { return instrument }
+      guard isFunded else { return instrument }
       instrument.funding = try Funding(
-        for: instrument.symbol, base: base, quote: quote, advice: "name them with --base and --quote")
+        for: instrument.symbol, base: base, quote: quote,
+        advice: "name them with --base and --quote"
+          + (asksForMoney ? "" : ", or give --unfunded for a market without money"))
       var listing = Listing(dot: .none, instrument: instrument)
       listing.apply(try terms.parsed())
       if !instrument.isValid, let error = RejectCause.invalidInstrument.explanation(account: .fees) { throw error }
@@ -67,15 +74,19 @@ package struct InstrumentCommand: AsyncParsableCommand {
     }
 
     func run() async throws {
-      let wanted = try instrument()
-      let client = try await nodes.connectToAny()
-      _ = try await Instruments.findOrDefine(wanted, at: [client])
+      var wanted = try instrument(isFunded: asksForMoney)
+      let client = try await final.nodes.connectToAny()
+      if !asksForMoney, !unfunded, try await client.isOfSecureCluster() { wanted = try instrument(isFunded: true) }
+      _ = try await Instruments.findOrDefine(wanted, at: [client], timeout: final.timeout)
       let listing = try await Instruments.listing(symbol, at: client)
       await client.close()
-      Output.result(json ? listing.json.text : listing.line)
+      Output.result(final.json ? listing.json.text : listing.line)
       if listing.instrument != wanted {
         Output.note("\(wanted.symbol) is already defined differently; the first definition stays")
-        if funded { Output.note("`rialto instrument set` changes fees and minimum, or delists it to free its symbol") }
+        if wanted.funding != nil {
+          Output.note("`rialto instrument set` changes fees and minimum, or delists it to free its symbol")
+          if listing.instrument.funding == nil { Output.note("it moves no money; give --unfunded if that is meant") }
+        }
         throw ExitCode.notGood
       }
       if let warning = listing.instrument.roundedFeesWarning { Output.note(warning) }

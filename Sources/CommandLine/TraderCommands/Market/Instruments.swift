@@ -4,7 +4,8 @@ import RialtoClient
 package enum Instruments {
   /// `BTC-USD` to the cent and the satoshi.
   package static let defaultSymbol = "BTC-USD"
-  private static let agreementSecondsMax = 10
+  /// The market of random orders in a secure cluster. It names no assets, so nobody takes it for a real one.
+  private static let playSymbol = "RANDOM"
 
   /// The instrument called `symbol`, or, without one, the only one there is. Delisted ones do not count.
   static func listing(_ symbol: String?, at client: RialtoClient) async throws -> Listing {
@@ -34,57 +35,78 @@ package enum Instruments {
     try await listing(symbol, at: client).record
   }
 
-  /// Finds the instrument, or defines it through the first node if no node has it. When this returns, all nodes have it
-  /// under the same entry id.
-  /// - Parameter isImplicit: the user did not ask for a definition, and so is notified if one is made.
+  /// The instrument of a random flow that names none.
+  package static func randomSymbol(at client: RialtoClient) async throws -> Symbol {
+    try parseSymbol(await client.isOfSecureCluster() ? playSymbol : defaultSymbol)
+  }
+
+  /// As `findOrDefine`, for a command whose user has not asked for a definition.
+  /// - Throws: `CommandError` if a secure cluster would get a market without money that customers may take for real.
+  package static func findOrDefineForFlow(
+    _ instrument: Instrument, at clients: [RialtoClient]
+  ) async throws -> (record: InstrumentRecord, isNew: Bool) {
+    let symbol = instrument.symbol
+    let isAbsent = try await listings(of: symbol, at: clients).allSatisfy { $0 == nil }
+    if isAbsent, instrument.funding == nil, symbol.description != playSymbol,
+      try await clients.first?.isOfSecureCluster() == true
+    {
+      throw CommandError(
+        "this secure cluster has no instrument \(symbol)",
+        advice: "Define it first: `rialto instrument define \(symbol)`, with --unfunded if it is to move no money.")
+    }
+    let record = try await findOrDefine(instrument, at: clients)
+    return (record, isAbsent && record.dot.origin == clients.first?.welcome.origin)
+  }
+
+  /// Finds the instrument, or defines it through the first node if no node has it. When this returns, the definition is
+  /// final, and all nodes have it.
   package static func findOrDefine(
-    _ instrument: Instrument, at clients: [RialtoClient], isImplicit: Bool = false
+    _ instrument: Instrument, at clients: [RialtoClient], timeout: TimeSpan = TimeSpan(milliseconds: 10_000)
   ) async throws -> InstrumentRecord {
     guard let first = clients.first else { throw CommandError("there is no node to ask") }
-    if try await listings(of: instrument.symbol, at: clients).allSatisfy({ $0 == nil }) {
+    let symbol = instrument.symbol
+    if try await listings(of: symbol, at: clients).allSatisfy({ $0 == nil }) {
       var refusal: RequestRefusal?
       // A node that has just started is ready in a moment.
       _ = try await poll(seconds: 2, everyMilliseconds: 50) {
-        refusal = try await define(instrument, at: first)
+        refusal = try await define(instrument, at: first, timeout: timeout)
         return refusal?.code.isPassing == true ? nil : true
       }
-      if let refusal {
-        throw CommandError("\(first.welcome.nodeName) refused to define \(instrument.symbol): \(refusal)")
-      }
-      if isImplicit {
-        let sizes = "tick \(instrument.tick.decimal(Int64(1))), lot \(instrument.lot.decimal(Int64(1)))"
-        let terms = instrument.funding?.terms.joined(separator: ", ") ?? "not funded, so its orders need no money"
-        Output.warning("defined \(instrument.symbol), which the cluster did not have: \(sizes), \(terms)")
-      }
+      if let refusal { throw CommandError("\(first.welcome.nodeName) refused to define \(symbol): \(refusal)") }
     }
-    // Two clients may define one symbol at once; the first in key order stays, so wait until all name the same.
-    let agreed = try await poll(seconds: agreementSecondsMax, everyMilliseconds: 20) { () -> InstrumentRecord? in
-      let records = try await listings(of: instrument.symbol, at: clients)
-      return records.allSatisfy { $0 == records[0] } ? records[0] : nil
+    // Two clients may define one symbol at once, and only the first in the total order stays.
+    let seconds = Int((timeout.milliseconds + 999) / 1_000)
+    let agreed = try await poll(seconds: seconds, everyMilliseconds: 20) { () -> InstrumentRecord? in
+      let records = try await listings(of: symbol, at: clients)
+      guard let record = records[0], records.allSatisfy({ $0 == record }),
+        try await first.listings(level: .final).contains(where: { $0.dot == record.dot })
+      else { return nil }
+      return record
     }
     if let agreed { return agreed }
-    throw CommandError(
-      "the nodes do not agree on \(instrument.symbol) after \(agreementSecondsMax) s",
-      advice: "check that they are connected: rialto status --cluster")
+    throw notFinal(symbol, cause: "it is not final, or a given node lacks it, after \(seconds) s")
   }
 
-  /// Waits until a funded instrument is final: money will depend on it.
-  private static func define(_ instrument: Instrument, at client: RialtoClient) async throws -> RequestRefusal? {
-    guard instrument.funding != nil else {
-      if case .refused(let refusal)? = try await client.submit([.instrument(instrument)]).first { return refusal }
-      return nil
-    }
+  private static func define(
+    _ instrument: Instrument, at client: RialtoClient, timeout: TimeSpan
+  ) async throws -> RequestRefusal? {
     let reason: RejectCause?
-    do { reason = try await client.execute(.instrument(instrument)).rejectCause } catch {
+    do {
+      reason = try await client.execute(.instrument(instrument), timeoutMilliseconds: timeout.milliseconds).rejectCause
+    } catch {
       guard error.isRefusal, case .requestRefused(let refusal) = error else {
-        throw CommandError(
-          "the definition of \(instrument.symbol) may or may not have taken effect: \(error.cause)",
-          advice: "Running the command again is safe.")
+        throw notFinal(instrument.symbol, cause: error.cause)
       }
       return refusal
     }
     guard let reason, reason != .instrumentExists else { return nil }
     throw reason.explanation(account: client.account) ?? CommandError("\(instrument.symbol) was rejected: \(reason)")
+  }
+
+  private static func notFinal(_ symbol: Symbol, cause: String) -> CommandError {
+    CommandError(
+      "the definition of \(symbol) may still take effect: \(cause)",
+      advice: "Running the command again is safe. `rialto status --cluster` shows the cause.", code: .notGood)
   }
 
   private static func listings(of symbol: Symbol, at clients: [RialtoClient]) async throws -> [InstrumentRecord?] {

@@ -16,20 +16,20 @@ struct ListOptions: ParsableArguments {
       selfTradePrevention: stp ?? .none)
   }
 
-  /// Places a list, and prints its immediate result.
+  /// Places a list, and prints its result.
   /// - Throws: `ExitCode.notGood` as `SubmissionOptions.submit` does, and if the book has refused its exits already.
   func place(in symbol: String?, _ make: (InstrumentRecord, AccountID) throws -> OrderList) async throws {
     let id = try clientID.map(parseClientID) ?? .none
-    let client = try await submission.nodes.connectToAny()
+    let client = try await submission.nodes.connectToTrade()
     let listing = try await Instruments.listing(symbol, at: client)
-    if listing.instrument.funding != nil, let assumption = submission.nodes.assumption { Output.warning(assumption) }
+    if listing.instrument.funding != nil { try submission.nodes.accountCheck.requireNamed() }
     var list = try make(listing.record, client.account)
     list.clientID = id
     if !id.isNone { list.clientTimeMilliseconds = try await client.clock().nowMilliseconds }
     // Before the entry changes the balances.
     let warnings = await ExitReview(list, listing)?.warnings(at: client) ?? []
 
-    var told = try await SubmissionResult.follow(client.submit(list), at: client, waitingFor: submission.waitFinal)
+    var told = try await SubmissionResult.follow(client.submit(list), at: client, waitingFor: submission.wait.time())
     var shown = ShownList(dot: told.repeated ?? told.dot, kind: list.kind, clientID: id)
     // The list is placed, so a failed read must not end the command before it has printed the id.
     do {

@@ -2,7 +2,7 @@ import ArgumentParser
 import CommandSupport
 import RialtoClient
 
-struct OrderAmendCommand: AsyncParsableCommand, ReviewsOptions {
+struct OrderAmendCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "amend", abstract: "Change the price, quantity or client id of an order.",
     discussion: """
@@ -18,8 +18,8 @@ struct OrderAmendCommand: AsyncParsableCommand, ReviewsOptions {
         rialto order amend --client-id my-order-7 --price 64100 \\
           --to 127.0.0.1:7001
 
-      Exit codes: 0 amended; 1 rejected (the order was already closed, or is unknown), refused, or not final in time \
-      with --wait-final; 2 error.
+      Exit codes: 0 amended; 1 rejected (the order was already closed, or is unknown), refused, or not final in time; \
+      2 error.
       """)
 
   @OptionGroup var target: OrderReferenceOptions
@@ -35,14 +35,10 @@ struct OrderAmendCommand: AsyncParsableCommand, ReviewsOptions {
     }
   }
 
-  func review(_ options: inout OptionReview) {
-    if target.clientID != nil { options.namesAccount(of: submission.nodes) }
-  }
-
   func run() async throws {
     let reference = try target.required()
     let newID = try newClientID.map(parseClientID) ?? .none
-    let client = try await submission.nodes.connectToAny()
+    let client = try await submission.nodes.connectToTrade()
     var answer = try await askForOrderOrList(reference, at: client)
     try await answer.confirm(reference, at: client)
     guard let order = answer.order else { throw answer.explained() }
@@ -75,7 +71,7 @@ struct OrderAmendCommand: AsyncParsableCommand, ReviewsOptions {
   }
 }
 
-struct OrderCancelAllCommand: AsyncParsableCommand, ReviewsOptions {
+struct OrderCancelAllCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "cancel-all", abstract: "Cancel all orders of the account.",
     discussion: """
@@ -86,18 +82,14 @@ struct OrderCancelAllCommand: AsyncParsableCommand, ReviewsOptions {
         rialto order cancel-all --to 127.0.0.1:7001
         rialto order cancel-all BTC-USD --account 7 --to 127.0.0.1:7001
 
-      Exit codes: 0 done; 1 refused, or not final in time with --wait-final; 2 error.
+      Exit codes: 0 done; 1 refused, or not final in time; 2 error.
       """)
 
   @Argument(help: "Cancel only the orders in this instrument.") var symbol: String?
   @OptionGroup var submission: SubmissionOptions
 
-  func review(_ options: inout OptionReview) {
-    options.namesAccount(of: submission.nodes)
-  }
-
   func run() async throws {
-    let client = try await submission.nodes.connectToAny()
+    let client = try await submission.nodes.connectToTrade()
     var all = CancelAll(account: client.account)
     if let symbol { all.instrument = try await Instruments.find(symbol, at: client).dot }
     try await submission.submit(.cancelAll(all), to: client) { told in

@@ -3,7 +3,7 @@ import CommandSupport
 import Inspect
 import RialtoClient
 
-struct OrderCancelAfterCommand: AsyncParsableCommand, ReviewsOptions {
+struct OrderCancelAfterCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "cancel-after", abstract: "Cancel all orders of the account after a time, unless this is renewed.",
     discussion: """
@@ -15,7 +15,7 @@ struct OrderCancelAfterCommand: AsyncParsableCommand, ReviewsOptions {
         rialto order cancel-after 30s --account 7
         rialto order cancel-after off --account 7
 
-      Exit codes: 0 set, or turned off; 1 rejected, refused, or not final in time with --wait-final; 2 error.
+      Exit codes: 0 set, or turned off; 1 rejected, refused, or not final in time; 2 error.
       """)
 
   @Argument(help: ArgumentHelp("Such as 500ms, 30s or 5m, up to 24h; 'off' or 0 turns it off.", valueName: "time"))
@@ -36,13 +36,9 @@ struct OrderCancelAfterCommand: AsyncParsableCommand, ReviewsOptions {
     }
   }
 
-  func review(_ options: inout OptionReview) {
-    options.namesAccount(of: submission.nodes)
-  }
-
   func run() async throws {
     let milliseconds = milliseconds ?? 0
-    let client = try await submission.nodes.connectToAny()
+    let client = try await submission.nodes.connectToTrade()
     let command = EngineCommand.cancelAfter(CancelAfter(account: client.account, milliseconds: milliseconds))
     try await submission.submit(command, to: client) { told in
       let end = Stamp(milliseconds: told.stamp.milliseconds + milliseconds)

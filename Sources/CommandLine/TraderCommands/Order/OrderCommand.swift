@@ -83,13 +83,13 @@ func parseClientID(_ text: String) throws -> ClientOrderID {
 
 // MARK: Cancel
 
-struct OrderCancelCommand: AsyncParsableCommand, ReviewsOptions {
+struct OrderCancelCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "cancel", abstract: "Cancel an order, or an order list.",
     discussion: """
-      Only the account that placed an order may cancel it. A cancel can reach a node before its order does. So a node \
-      accepts a cancel for an unknown order id, and cancels the order when it arrives. For an unknown client order id \
-      this needs --in-advance, because a later order may reuse the id.
+      Only the account that placed an order may cancel it. An order that is not final may be unknown to the node, for \
+      example during a partition. With --in-advance the node accepts the cancel anyway, and cancels the order when it \
+      arrives.
 
       Identify an order list like an order, by its id or its client id. A cancel of one of its orders cancels all of \
       them.
@@ -98,29 +98,24 @@ struct OrderCancelCommand: AsyncParsableCommand, ReviewsOptions {
         rialto order cancel 2-1841 --to 127.0.0.1:7001
         rialto order cancel --client-id my-order-7 --to 127.0.0.1:7001
 
-      Exit codes: 0 cancelled, or will be cancelled on arrival; 1 rejected (the order was already closed), refused, \
-      unknown client order id, or not final in time with --wait-final; 2 error.
+      Exit codes: 0 cancelled, or with --in-advance will be; 1 rejected (the order was already closed), refused, \
+      no such order, or not final in time; 2 error.
       """)
 
   @OptionGroup var target: OrderReferenceOptions
-  @Flag(help: "If the client order id is still unknown, cancel the order when it arrives.")
+  @Flag(help: "If the order is still unknown, cancel it when it arrives.")
   var inAdvance = false
   @OptionGroup var submission: SubmissionOptions
 
-  func review(_ options: inout OptionReview) {
-    options.ignores("in-advance", if: target.order != nil, "with an order id, whose cancel always waits for it")
-    if target.clientID != nil { options.namesAccount(of: submission.nodes) }
-  }
-
   func run() async throws {
     let reference = try target.required()
-    let client = try await submission.nodes.connectToAny()
+    let client = try await submission.nodes.connectToTrade()
     var answer = try await askForOrderOrList(reference, at: client)
     // Only the book can determine whether the id is a list's. Given a timestamp, it rejects an unknown id.
     let isBlind = answer.mayBeList && !inAdvance
-    if answer.order == nil, !inAdvance, !isBlind, case .client = reference {
+    if answer.order == nil, !inAdvance, !isBlind {
       try await answer.confirm(reference, at: client)
-      // A later order may reuse the id, so leave no cancel waiting for it.
+      // The id may be mistyped, or a later order may reuse it. So leave no cancel waiting.
       if answer.order == nil { throw answer.explained() }
     }
     // Pass the order's timestamp, so that the cancel sorts after the order on every node. A node that has an order also

@@ -18,7 +18,7 @@ struct OrderOCOCommand: AsyncParsableCommand {
 
       `order show` and `order cancel` accept the list's id or its --client-id. A cancel of either leg cancels both.
 
-      Exit codes: 0 accepted; 1 rejected, refused, or not final in time with --wait-final; 2 error.
+      Exit codes: 0 accepted, and final; 1 rejected, refused, or not final in time; 2 error.
       """)
 
   @Argument(help: "buy or sell.") var side: Side
@@ -66,8 +66,8 @@ struct OrderBracketCommand: AsyncParsableCommand {
 
       `order show` and `order cancel` accept the list's id or its --client-id. A cancel of any order cancels all.
 
-      Exit codes: 0 accepted; 1 rejected, refused, filled at once with its exits refused, or not final in time with \
-      --wait-final; 2 error.
+      Exit codes: 0 accepted, and final; 1 rejected, refused, filled at once with its exits refused, or not final in \
+      time; 2 error.
       """)
 
   @Argument(help: "buy or sell: the side of the entry.") var side: Side

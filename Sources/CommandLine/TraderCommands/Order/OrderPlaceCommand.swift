@@ -6,7 +6,7 @@ import RialtoClient
 
 struct OrderPlaceCommand: AsyncParsableCommand, ReviewsOptions {
   static let configuration = CommandConfiguration(
-    commandName: "place", abstract: "Place an order and print its immediate result.",
+    commandName: "place", abstract: "Place an order and print its final result.",
     discussion: """
       Prices and quantities are decimals and must be multiples of the instrument's tick and lot, and of its steps; \
       nothing is rounded.
@@ -38,13 +38,13 @@ struct OrderPlaceCommand: AsyncParsableCommand, ReviewsOptions {
           --to 127.0.0.1:7001
         rialto order place buy 1 --price 63990 --post-only --stp decrement \\
           --to 127.0.0.1:7001
-        rialto order place buy 1 --price 64000 --wait-final 2s \\
+        rialto order place buy 1 --price 64000 --client-id bid-1 \\
           --to 127.0.0.1:7001
 
-      The result is tentative unless it says final: an order that sorts earlier in the total order may still arrive \
-      from another node. --wait-final waits until the result can no longer change.
+      The command waits until the result is final. If that takes too long, it prints the tentative result; the order \
+      may then still take effect. A retry with the same --client-id is safe.
 
-      Exit codes: 0 accepted; 1 rejected, refused, or not final in time with --wait-final; 2 error.
+      Exit codes: 0 accepted, and final; 1 rejected, refused, or not final in time; 2 error.
       """)
 
   @Argument(help: "buy or sell.") var side: Side
@@ -129,10 +129,10 @@ struct OrderPlaceCommand: AsyncParsableCommand, ReviewsOptions {
 
   func run() async throws {
     let id = try clientID.map(parseClientID) ?? .none
-    let client = try await submission.nodes.connectToAny()
+    let client = try await submission.nodes.connectToTrade()
     let listing = try await Instruments.listing(symbol, at: client)
     let record = listing.record
-    if record.instrument.funding != nil, let assumption = submission.nodes.assumption { Output.warning(assumption) }
+    if record.instrument.funding != nil { try submission.nodes.accountCheck.requireNamed() }
     // This machine's clock may show anything.
     let clock = expire == nil && id.isNone ? NodeClock.machine : try await client.clock()
     if case .at? = expire.flatMap({ Expiry($0) }), let difference = ClockDifference.words(clock) {

@@ -3,7 +3,7 @@ import CommandSupport
 import Inspect
 import RialtoClient
 
-struct OrderShowCommand: AsyncParsableCommand, ReviewsOptions {
+struct OrderShowCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "show", abstract: "Show an order with its fills, an order list, or all open orders of the account.",
     discussion: """
@@ -16,7 +16,7 @@ struct OrderShowCommand: AsyncParsableCommand, ReviewsOptions {
         rialto order show --to 127.0.0.1:7001
         rialto order show 2-1841 --at-least 1795287243123.4 --to 127.0.0.1:7002
 
-      Exit codes: 0 shown; 1 no such order; 2 error.
+      Exit codes: 0 shown; 1 no such order; 2 error, or a stale node without --tentative or --at-least.
       """)
 
   @OptionGroup var target: OrderReferenceOptions
@@ -24,20 +24,16 @@ struct OrderShowCommand: AsyncParsableCommand, ReviewsOptions {
   @Flag(help: "Print the result as one JSON object on one line.") var json = false
   @OptionGroup var nodes: NodeOptions<OneAccount>
 
-  func review(_ options: inout OptionReview) {
-    if target.order == nil { options.namesAccount(of: nodes) }
-  }
-
   func run() async throws {
     let reference = try target.reference()
     let level = read.level(usual: .tentative)
-    let client = try await nodes.connectToAny()
-    let isStale = try await client.warnIfStale()
+    let client = try await nodes.connectToTrade()
+    let isStale = try await client.requireCurrent(unless: read.acceptsOld)
     if let reference {
       var answer = try await askForOrderOrList(reference, at: client, level)
       try await answer.confirm(reference, at: client, level)
       // A tentative answer promises only the node's own state.
-      if level == .tentative, let cause = answer.doubt.take(), !isStale { client.warnOfStaleness(cause) }
+      if read.tentative, let cause = answer.doubt.take(), !isStale { client.warnOfStaleness(cause) }
       guard let detail = answer.order else { throw answer.explained() }
       try await show(detail, isList: answer.isList, at: client, level)
     } else {

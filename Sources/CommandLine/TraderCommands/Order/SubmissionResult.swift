@@ -5,14 +5,9 @@ import RialtoClient
 
 /// Options of the commands that submit an entry: the nodes, how long to wait, and the output format.
 struct SubmissionOptions: ParsableArguments {
-  @Option(
-    help: ArgumentHelp("Wait up to this long, such as 2s, for the result to become final.", valueName: "time"),
-    transform: TimeSpan.wait)
-  var waitFinal: TimeSpan?
+  @OptionGroup var wait: WaitOptions
   @Flag(help: "Print the result as one JSON object on one line.") var json = false
   @OptionGroup var nodes: NodeOptions<OneAccount>
-
-  func validate() throws { try ReadOptions.check(waitFinal, "--wait-final") }
 
   /// Submits a command, and closes the connection once `tell` has printed the result.
   /// - Parameter advice: for an order or an amend.
@@ -21,7 +16,8 @@ struct SubmissionOptions: ParsableArguments {
     _ command: EngineCommand, to client: RialtoClient, advice: OrderAdvice? = nil,
     _ tell: (inout SubmissionResult) async throws -> Void
   ) async throws {
-    var told = try await SubmissionResult.submit(command, to: client, waitingFor: waitFinal)
+    let time = if case .cancelAfter = command { wait.time(usualMilliseconds: 10_000) } else { wait.time() }
+    var told = try await SubmissionResult.submit(command, to: client, waitingFor: time)
     try await tell(&told)
     let order: Order? = if case .order(let order) = command { order } else { nil }
     try await finish(told, order, at: client, advice: advice)
@@ -31,8 +27,11 @@ struct SubmissionOptions: ParsableArguments {
   /// - Parameter order: has the client time of the submitted order or list.
   /// - Throws: as `submit`.
   func finish(_ told: SubmissionResult, _ order: Order?, at client: RialtoClient, advice: OrderAdvice?) async throws {
-    told.explainIfTentative(waitFinal)
     told.warnings.forEach(Output.warning)
+    if let error = told.lateError {
+      await client.close()
+      throw error
+    }
     if let order, let reason = told.update?.rejectCause,
       let cause = ClockDifference.words(reason, of: order, stamp: told.stamp)
     {
@@ -47,7 +46,7 @@ struct SubmissionOptions: ParsableArguments {
       Output.note("cancelled: \(text)")
     }
     await client.close()
-    if !told.isGood || told.isLate(waitFinal) { throw ExitCode.notGood }
+    if !told.isGood { throw ExitCode.notGood }
   }
 }
 
@@ -55,6 +54,10 @@ struct SubmissionOptions: ParsableArguments {
 struct SubmissionResult {
   var dot: Dot
   var stamp: Stamp
+  /// How long to wait for a final update; with nil, the first update is enough.
+  let wait: TimeSpan?
+  /// The command that shows whether this one has taken effect.
+  var lookup: String
   /// The first update beyond pending, or the last one before the wait ended; nil if none came in time.
   var update: OrderUpdate?
   var fills: [OrderFill] = []
@@ -67,11 +70,16 @@ struct SubmissionResult {
 
   private static let updateMillisecondsMax = 2_000
 
-  /// - Parameter wait: how long to wait for a final update; with nil, the first update is enough.
   static func submit(
-    _ command: EngineCommand, to client: RialtoClient, waitingFor wait: TimeSpan? = nil
+    _ command: EngineCommand, to client: RialtoClient, waitingFor wait: TimeSpan?
   ) async throws -> SubmissionResult {
     var submission = try await follow(client.submit([command]).first, at: client, waitingFor: wait)
+    switch command {
+    case .cancel(let cancel): submission.lookup = lookup(cancel.target, of: client.account)
+    case .amend, .cancelAll: submission.lookup = lookup(nil, of: client.account)
+    case .cancelAfter: submission.lookup = "rialto funds show --account \(client.account)"
+    default: break
+    }
     if let repeated = submission.repeated { submission.first = try? await client.order(.dot(repeated)) }
     return submission
   }
@@ -82,18 +90,34 @@ struct SubmissionResult {
   ) async throws -> SubmissionResult {
     switch outcome {
     case .accepted(let acceptance)?:
-      var submission = SubmissionResult(dot: acceptance.dot, stamp: acceptance.stamp)
-      await submission.follow(client, wait)
+      var submission = SubmissionResult(
+        dot: acceptance.dot, stamp: acceptance.stamp, wait: wait,
+        lookup: lookup(.dot(acceptance.dot), of: client.account))
+      await submission.follow(client)
       return submission
     case .refused(let refusal)?:
       throw ExitCode.notGood("the node refused: \(refusal)")
-    case .unknown(let error)?: throw error
+    case .unknown(let error)?:
+      throw ExitCode.notGood(
+        "the outcome is not known, so the command may still take effect: \(error.cause)",
+        advice: "Before you repeat it, look at `\(lookup(nil, of: client.account))`.")
     case nil: throw CommandError("the node did not answer")
     }
   }
 
+  /// - Parameter order: nil for all open orders.
+  private static func lookup(_ order: OrderReference?, of account: AccountID) -> String {
+    let name =
+      switch order {
+      case .dot(let dot)?: " \(dot)"
+      case .client(let id)?: " --client-id \(id.description.quotedForShell)"
+      case nil: ""
+      }
+    return "rialto order show\(name) --account \(account) --final"
+  }
+
   /// Takes what the node says of the entry, until it is enough or the time is up.
-  private mutating func follow(_ client: RialtoClient, _ wait: TimeSpan?) async {
+  private mutating func follow(_ client: RialtoClient) async {
     let dot = dot
     let milliseconds = wait.map { Int($0.milliseconds) } ?? Self.updateMillisecondsMax
     // Both end up here: what was said, and the end of the wait.
@@ -142,22 +166,15 @@ struct SubmissionResult {
 
   var isFinal: Bool { update?.flags.contains(.final) ?? false }
 
-  /// Whether the wait for a final update timed out.
-  func isLate(_ wait: TimeSpan?) -> Bool { wait != nil && !isFinal }
-
   var finalityWord: String { isFinal ? "final" : "tentative" }
 
-  func explainIfTentative(_ wait: TimeSpan?) {
-    guard let wait, isLate(wait) else { return }
-    if isCutOff {
-      Output.errorLine(
-        "the connection to the node was lost while waiting: the order was accepted and may become final; "
-          + "ask any node for it with `rialto order show`")
-      return
-    }
-    Output.errorLine(
-      "not final after \(wait): it was accepted and may become final later; "
-        + "check with `rialto status` that a majority of the members is connected")
+  /// Nil unless the wait for a final update has ended without one.
+  var lateError: CommandError? {
+    guard let wait, !isFinal else { return nil }
+    let cause = isCutOff ? "the connection was lost before the result was final" : "not final after \(wait)"
+    return CommandError(
+      "\(cause): the command may still take effect, with this result or another",
+      advice: "Before you repeat it, look at `\(lookup)`. `rialto status --cluster` shows the cause.", code: .notGood)
   }
 
   /// The order that this one only repeats: same client order id, same content.

@@ -51,7 +51,7 @@ package final class FlowDriver: Sendable {
   /// Clocks drift: the nodes' is asked for again after this long.
   private static let clockSecondsMax: Int64 = 60
   /// How long the end of a flow waits for accepted operations to become final.
-  static let finalMillisecondsMax: UInt64 = 5_000
+  package static let finalMillisecondsMax: UInt64 = 5_000
 
   let settings: Settings
   let lanes: [FlowLane]
@@ -151,9 +151,9 @@ package final class FlowDriver: Sendable {
   }
 
   /// Waits until all accepted operations are final, adds their rejections, and closes the connections.
-  package func verdicts(on report: FlowReport) async -> FlowReport {
+  package func verdicts(on report: FlowReport, waitMilliseconds: UInt64 = finalMillisecondsMax) async -> FlowReport {
     let isComplete = await withTaskGroup(of: Bool.self) { group in
-      for lane in lanes { group.addTask { await lane.finish(waitMilliseconds: Self.finalMillisecondsMax) } }
+      for lane in lanes { group.addTask { await lane.finish(waitMilliseconds: waitMilliseconds) } }
       return await group.reduce(true) { $0 && $1 }
     }
     var report = report

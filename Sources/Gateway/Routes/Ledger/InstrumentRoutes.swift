@@ -14,9 +14,11 @@ actor InstrumentRoutes: LoopActor {
     return .array(marketData.catalog.markets.includingDelisted.map(\.listing))
   }
 
-  /// A definition that repeats the instrument's present terms is answered like the first.
+  /// A definition that repeats the instrument's present terms is answered like the first. Without `funded`, an
+  /// instrument is funded if the cluster is secure.
   func defineInstrument(_ call: Call) async throws(APIError) -> JSON {
-    let instrument = try Instrument(call.parameters)
+    let isFunded = try call.parameters.flag("funded") == nil ? await isSecure() : false
+    let instrument = try Instrument(call.parameters, isFundedByDefault: isFunded)
     try access.refuseReplay(call.parameters, of: try call.signer())
     let outcome = try await sessions.execute(.instrument(instrument), for: call)
     if let rejection = outcome.rejectCause, rejection != .instrumentExists { throw rejection.apiError }
@@ -48,6 +50,14 @@ actor InstrumentRoutes: LoopActor {
     return market.listing(with: call.parameters.warnings())
   }
 
+  private func isSecure() async throws(APIError) -> Bool {
+    try await marketData.synchronize(withInstruments: true)
+    guard let status = try? await marketData.client?.briefStatus() else {
+      throw .unavailable("The node did not say whether its cluster is secure; retry, or send 'funded'.")
+    }
+    return status.isSecure != false
+  }
+
   private func listing(of dot: Dot) throws(APIError) -> JSON {
     guard let known = marketData.catalog.markets[dot] else { throw .timeout }
     return known.listing
@@ -56,13 +66,13 @@ actor InstrumentRoutes: LoopActor {
 
 extension Instrument {
   /// Base and quote of a funded instrument default to the two parts of its symbol.
-  init(_ parameters: Parameters) throws(APIError) {
+  init(_ parameters: Parameters, isFundedByDefault: Bool = false) throws(APIError) {
     guard let symbol = Symbol(try parameters.text("symbol")) else {
       throw .illegal("symbol", range: Parameters.symbolRange)
     }
     let tick = try Decimal.increment(try parameters.text("tick"), "tick")
     self.init(symbol: symbol, tick: tick, lot: try Decimal.increment(try parameters.text("lot"), "lot"))
-    guard try parameters.flag("funded") == true else {
+    guard try parameters.flag("funded") ?? isFundedByDefault else {
       try parameters.refuse(where: ["base", "quote", "makerFee", "takerFee", "minNotional"].contains)
       if parameters["funded"] == nil {
         parameters.warn("Parameter 'funded' was not sent, so the instrument's orders need and move no money.")

@@ -86,8 +86,9 @@ extension MatrixItems {
     let terms = "11=ID|55=\(TestCluster.symbol)|54=1|60=\(FIXTrader.now)"
     all.append(.fix(.cancel, "41=\(try await target().name)|\(terms)"))
     all.append(.fix(.replace, "41=\(try await target().name)|\(terms)|40=2|44=10|38=1"))
-    // A cancel by an order's id is logged even if the order is unknown.
-    all.append(.command("order cancel \(try await target().dot) --account 1 --json", .needsWarning, only: ["known"]))
+    // This cancel is logged even if the order is unknown.
+    let early = "order cancel \(try await target().dot) --in-advance --account 1 --json"
+    all.append(.command(early, .needsWarning, only: ["known"]))
     let lines = try await [
       "cancel --client-id \(target().name)", "cancel --client-id \(target(isList: true).name)",
       "amend \(target().dot) --quantity 1", "amend --client-id \(target().name) --quantity 1",

@@ -33,7 +33,8 @@ struct SelfTrader {
 
   private let server: NodeServer
   private let outline: LatestOutline
-  private let instrument: Instrument
+  /// Nil for the default of the cluster.
+  private let symbol: Symbol?
   private let every: Duration
   private let say: @Sendable (String) -> Void
   private var generator: SeededGenerator
@@ -43,11 +44,11 @@ struct SelfTrader {
   /// - Parameter say: prints a line.
   /// - Throws: `CommandError` if the symbol is not valid.
   init(
-    at server: NodeServer, _ outline: LatestOutline, symbol: String, every: TimeSpan, seed: UInt64,
+    at server: NodeServer, _ outline: LatestOutline, symbol: String?, every: TimeSpan, seed: UInt64,
     say: @escaping @Sendable (String) -> Void
   ) throws {
     (self.server, self.outline, self.say, generator) = (server, outline, say, SeededGenerator(seed: seed))
-    (instrument, self.every) = (try Instruments.standard(parseSymbol(symbol)), .milliseconds(every.milliseconds))
+    (self.symbol, self.every) = (try symbol.map(parseSymbol), .milliseconds(every.milliseconds))
   }
 
   func start() -> Task<Void, Never> {
@@ -82,7 +83,7 @@ struct SelfTrader {
     // The subscription holds from its first update on.
     _ = try await updates.next()
     let gap = hasTraded ? " again; fills during the interruption are not shown" : ""
-    say("trading \(instrument.symbol) as account \(client.account)\(gap)")
+    say("trading \(market.instrument.symbol) as account \(client.account)\(gap)")
     if market.instrument.funding != nil, !hasTraded {
       say("its orders need money: `rialto funds deposit AMOUNT ASSET --account \(client.account) --id ID`")
     }
@@ -116,7 +117,7 @@ struct SelfTrader {
   private func place(
     _ strategy: inout RandomStrategy, in market: InstrumentRecord, through client: RialtoClient
   ) async throws(ClientError) {
-    let book = try await client.book(symbol: instrument.symbol).sides
+    let book = try await client.book(symbol: market.instrument.symbol).sides
     let open = try await client.openOrders().filter { $0.instrument == market.dot }
     let commands = strategy.commands(book: book, open: open)
     switch (try await client.submit(commands).last, commands.last) {
@@ -130,18 +131,10 @@ struct SelfTrader {
     }
   }
 
-  /// Two nodes may define the symbol at once, and only the final definition is sure to stay.
   private func finalMarket(at client: RialtoClient) async throws -> InstrumentRecord {
-    func listed() async throws -> InstrumentRecord? {
-      try await client.listings().first { $0.instrument.symbol == instrument.symbol && $0.status != .delisted }
-        .map { InstrumentRecord(dot: $0.dot, instrument: $0.instrument) }
-    }
-    if let market = try await listed() { return market }
-    _ = try await Instruments.findOrDefine(instrument, at: [client])
-    guard let market = try await poll(seconds: 2, listed) else {
-      throw CommandError("the definition of \(instrument.symbol) is not final")
-    }
-    if market.dot.origin == client.welcome.origin { say("defined \(instrument.symbol); its orders need no money") }
+    let name = if let symbol { symbol } else { try await Instruments.randomSymbol(at: client) }
+    let (market, isNew) = try await Instruments.findOrDefineForFlow(Instruments.standard(name), at: [client])
+    if isNew { say("defined \(name); its orders need no money") }
     return market
   }
 
