@@ -90,6 +90,9 @@ def market_orders_and_stops(cluster):
         assert client.expect("8 11=limited 150=D 39=0 378=99 40=4 44=95").get(636) != "N"
         assert client.open_orders() == ["limited"]
 
+        market.order("SELL", 20_000, 100)
+        client.ask("D 11=uncovered 40=1 38=20000", "8 11=uncovered 150=8 39=8 14=0 103=3")
+
 
 def post_only_and_icebergs(cluster):
     market = Market(cluster)

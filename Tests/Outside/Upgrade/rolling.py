@@ -145,7 +145,7 @@ def expect_all_kept(cluster: MixedCluster, traders: Traders) -> None:
 
 
 def buy_too_much(cluster: MixedCluster, name: str) -> Any:
-    """An account with 15 EUR sends a market buy that costs 20. Returns the final order."""
+    """An account with 15 EUR sends a market buy that costs 20. Returns its final result."""
 
     def run(line: str) -> str:
         return cluster.run(*line.split(), at="n1").stdout
@@ -160,7 +160,7 @@ def expect_version_7(cluster: MixedCluster) -> None:
     """The cluster rises by itself, and then rejects the order that it let trade before."""
     wait_for("protocol version 7", lambda: '"rules":7' in cluster.rialto("log", cluster.address("n1"), "--json"))
     order = buy_too_much(cluster, "after")
-    assert (order["status"], order["reason"]) == ("rejected", "insufficientFunds"), order
+    assert (order["state"], order["reason"]) == ("rejected", "insufficientFunds"), order
 
 
 def upgrade(old: MixedCluster, program: str) -> int:
@@ -168,7 +168,7 @@ def upgrade(old: MixedCluster, program: str) -> int:
     new = old.using(program)
     old.rialto("funds", "deposit", "123.45", "USD", "--account", 1, "--id", "before", at="n1")
     order = buy_too_much(old, "before")
-    assert (order["status"], order["reason"]) == ("cancelled", "insufficientFunds"), order
+    assert (order["state"], order["reason"]) == ("cancelled", "insufficientFunds"), order
     old.start_observer(OBSERVER, *(invitation(old) if old.is_secure else ()))
     wait_for_agreement(old)
     old.start_gateway("released", FOUNDERS)
