@@ -98,10 +98,13 @@ struct TransferOptions: ParsableArguments {
       account: AccountID(nodes.account), id: try parseTransferID(id))
     let client = try await nodes.connectToAny()
     await Instruments.warnOfUntradedAssets(in: [transfer], at: client)
-    if isPaidOut { try await client.bookPaidOutWithdrawals() }
     let outcome: TransferOutcome
     do throws(ClientError) {
-      outcome = try await client.transfer(transfer, timeoutMilliseconds: final.timeout.milliseconds)
+      let wait = final.timeout.milliseconds
+      outcome =
+        isPaidOut
+        ? try await client.record(paidOut: transfer, timeoutMilliseconds: wait)
+        : try await client.transfer(transfer, timeoutMilliseconds: wait)
     } catch {
       if final.json { Output.result(json(transfer, nil, state: error.isRefusal ? "refused" : "unknown").text) }
       throw final.failure(
