@@ -62,7 +62,7 @@ def a_logout_waits_behind_requests(cluster):
 
 def a_second_gateway_refuses_the_logon(cluster):
     customer = Customer(Market(cluster))
-    Socket(cluster.nodes[1]).send_logon(customer.key, "8013=Y").expect_logout("one gateway only")
+    Socket(cluster.nodes[1]).send_logon(customer.key, "8013=Y").expect_logout("renews")
     beside = Socket(cluster.nodes[0]).log_on(customer.key, "8013=Y")
     assert customer.open_count() == 2
     customer.client.close()
@@ -75,7 +75,7 @@ def a_second_gateway_refuses_the_logon(cluster):
 def a_foreign_renewal_ends_the_session(cluster):
     customer = Customer(Market(cluster))
     cluster.nodes[1].call("POST", "/rialto/v1/cancelAfter", customer.key, timeout=600_000)
-    customer.client.expect_logout("one gateway only")
+    customer.client.expect_logout("renews")
     customer.wait_for_cancels()
 
 
