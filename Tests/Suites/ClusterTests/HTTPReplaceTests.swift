@@ -83,6 +83,11 @@ import Testing
             try await client.status().notReadyReason?.contains("memory") == true
           }
         }
+        if isShortOfMemory {
+          let deposit = try await http.ask(
+            "POST", "/rialto/v1/transfers", "type=DEPOSIT&id=d&asset=X&amount=1&account=1", as: 0)
+          #expect(deposit.status == 503 && deposit["msg"].contains("memory limit"), "\(deposit)")
+        }
         var number = 0
         func refusal(_ mode: String) async throws -> HTTPTrader.Reply {
           // On a busy machine a second may pass between the two calls, and then the replacement succeeds.
