@@ -62,7 +62,7 @@ import Testing
   }
 
   /// The preview and the order look at each ask once, and at none beyond the order's budget.
-  @Test func itJudgesTheFundsOfAMarketBuyByAllItsFills() {
+  @Test func itJudgesTheFundsOfAMarketBuyByAllItsFills() throws {
     var venue = Venue()
     let (base, quote) = (Asset("A")!, Asset("USD")!)
     venue.apply(
@@ -70,7 +70,8 @@ import Testing
     venue.apply(.adoptRules(.version7(StepBudget(slicedSteps: 100, stepsMax: 1_000))))
     for (account, asset, amount) in [(UInt64(1), base, "2000"), (2, quote, "999")] {
       let id = TransferID("d\(account)")!
-      venue.apply(.transfer(Transfer(.deposit, Amount(amount)!, asset, account: AccountID(account), id: id)))
+      venue.apply(
+        .transfer(Transfer(.deposit, try Amount(decimal: amount), asset, account: AccountID(account), id: id)))
     }
     var order = Order(instrument: Self.market, account: AccountID(1), side: .sell, priceTicks: 1, quantityLots: 1)
     for _ in 0..<2_000 { venue.apply(.order(order)) }
