@@ -163,7 +163,8 @@ struct OrderPlaceTests {
   /// A repeat is good if the first one stands.
   @Test func repeats() {
     let first = record.dot
-    var submission = SubmissionResult(dot: Dot(origin: OriginIndex(2), sequence: 9), stamp: Stamp(5))
+    var submission = SubmissionResult(
+      dot: Dot(origin: OriginIndex(2), sequence: 9), stamp: Stamp(5), wait: nil, lookup: "")
     submission.update = OrderUpdate(
       entry: submission.dot, state: .rejected, reason: RejectCause.repeated.rawValue, other: first)
     #expect(submission.isGood && submission.stateWord == "repeats 1-3, which stands")
