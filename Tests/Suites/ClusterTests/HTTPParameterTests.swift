@@ -232,7 +232,8 @@ import Testing
         ("POST", Self.instruments, "symbol=C-D&tick=1&lot=1&funded=true&makerFee="),
         ("PUT", Self.instruments, "symbol=AB&takerFee=0.001&makerFee="),
       ] {
-        #expect(try await http.ask(method, path, query, as: 0)["code"] == "-1105", "\(method) \(query)")
+        let reply = try await http.ask(method, path, query, as: 0)
+        #expect(reply["code"] == "-1105", "\(method) \(query)")
       }
       #expect(try await http.ask("GET", "account", as: 0).balance("B") == 99_999)
     }
