@@ -38,7 +38,9 @@ package actor Gateway {
     let loop = group.next()
     executor = LoopExecutor(loop)
     upstream = Upstream(configuration, loop: loop)
-    marketData = MarketData(configuration, upstream, on: executor)
+    let tasks = LoopTasks(on: executor)
+    let silence = SilenceWatch(upstream, tasks)
+    marketData = MarketData(configuration, upstream, silence, on: executor)
     access = Access(configuration, upstream)
     cluster = ClusterReporter(configuration, upstream, marketData, on: executor)
     let catalog = marketData.catalog
@@ -46,9 +48,8 @@ package actor Gateway {
 
     sessions = AccountSessions(
       upstream, SessionMonitor(upstream, catalog, executor), AccountReporter(marketData, credit: configuration.credit),
-      listsVoidOrders: configuration.isInNode)
-    let tasks = LoopTasks(on: executor)
-    let freshness = Freshness(sessions, upstream, catalog, SilenceWatch(upstream, tasks))
+      silence, listsVoidOrders: configuration.isInNode)
+    let freshness = Freshness(sessions, upstream, catalog)
     let (credit, finder) = (CreditCheck(configuration, sessions, marketData), OrderFinder(sessions, freshness))
     let repeats = RepeatFinder(sessions, freshness, ClientIDWindow(sessions, tasks), catalog)
     let admission = OrderAdmission(sessions: sessions, credit: credit, access: access, catalog: catalog)

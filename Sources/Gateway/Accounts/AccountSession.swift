@@ -92,6 +92,10 @@ final class AccountSession: @unchecked Sendable {
     }
   }
 
+  func refuseWaitingRequests(_ error: APIError) {
+    for waiter in exchange(&readyWaiters, with: []) { waiter.resume(returning: error) }
+  }
+
   func close() { handle(.ended(.closed)) }
 
   private func handle(_ event: AccountFeedEvent) {
@@ -137,8 +141,7 @@ final class AccountSession: @unchecked Sendable {
         }
       case .admitRequests: for waiter in exchange(&readyWaiters, with: []) { whenReady(waiter) }
       case .close(let error):
-        let refusal = error == .closed ? .closing : upstream.unreachable(error.cause)
-        for waiter in exchange(&readyWaiters, with: []) { waiter.resume(returning: refusal) }
+        refuseWaitingRequests(error == .closed ? .closing : upstream.unreachable(error.cause))
         lane.take()?.close()
         monitor.remove(self)
         onClose()

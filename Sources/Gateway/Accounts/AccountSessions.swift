@@ -14,6 +14,7 @@ final class AccountSessions: @unchecked Sendable {
   let monitor: SessionMonitor
   /// Runs long answers in slices, for which the accounts take turns.
   let slicer: TimeSlicer
+  let silence: SilenceWatch
   private let upstream: Upstream
   private let reporter: AccountReporter
   private let listsVoidOrders: Bool
@@ -22,7 +23,11 @@ final class AccountSessions: @unchecked Sendable {
   /// The last generated client order id. Its upper half distinguishes gateways, its lower half counts.
   private var lastID = UInt64.random(in: 1 << 31..<1 << 32) << 32
 
-  init(_ upstream: Upstream, _ monitor: SessionMonitor, _ reporter: AccountReporter, listsVoidOrders: Bool) {
+  init(
+    _ upstream: Upstream, _ monitor: SessionMonitor, _ reporter: AccountReporter, _ silence: SilenceWatch,
+    listsVoidOrders: Bool
+  ) {
+    self.silence = silence
     (self.upstream, self.monitor, self.reporter, self.listsVoidOrders) = (upstream, monitor, reporter, listsVoidOrders)
     (executor, slicer) = (monitor.executor, TimeSlicer(on: monitor.executor.loop))
   }
@@ -52,6 +57,8 @@ final class AccountSessions: @unchecked Sendable {
     let withdrawals = session.withdrawals
     session.waitingRequests += 1
     defer { session.waitingRequests -= 1 }
+    let watch = session.phase == .opening ? silence.begin(session.refuseWaitingRequests) : nil
+    defer { if let watch { silence.end(watch) } }
     if let error = await withCheckedContinuation({ session.whenReady($0) }) { throw error }
     guard session.withdrawals == withdrawals else { throw .unavailable("The account's keys have changed meanwhile.") }
     return session

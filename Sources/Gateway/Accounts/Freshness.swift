@@ -6,11 +6,11 @@ actor Freshness: LoopActor {
   private let sessions: AccountSessions
   private let upstream: Upstream
   private let catalog: MarketCatalog
-  nonisolated let silence: SilenceWatch
+  nonisolated var silence: SilenceWatch { sessions.silence }
   nonisolated var executor: LoopExecutor { sessions.executor }
 
-  init(_ sessions: AccountSessions, _ upstream: Upstream, _ catalog: MarketCatalog, _ silence: SilenceWatch) {
-    (self.sessions, self.upstream, self.catalog, self.silence) = (sessions, upstream, catalog, silence)
+  init(_ sessions: AccountSessions, _ upstream: Upstream, _ catalog: MarketCatalog) {
+    (self.sessions, self.upstream, self.catalog) = (sessions, upstream, catalog)
   }
 
   /// - Throws: 503 with the cause, if the node is stale and the gateway finds no better one.

@@ -23,19 +23,27 @@ final class SilenceWatch: @unchecked Sendable {
     isolation: isolated (any Actor)? = #isolation,
     _ read: @escaping @Sendable (isolated LoopExecutor) async throws(APIError) -> Value
   ) async throws(APIError) -> Value {
-    lastNumber += 1
-    let number = lastNumber
     let result: Result<Value, APIError> = await withCheckedContinuation { waiter in
-      waiters[number] = { waiter.resume(returning: .failure($0)) }
+      let number = begin { waiter.resume(returning: .failure($0)) }
       tasks.run { [self] loop in
         let result: Result<Value, APIError>
         do throws(APIError) { result = .success(try await read(loop)) } catch { result = .failure(error) }
-        if waiters.removeValue(forKey: number) != nil { waiter.resume(returning: result) }
+        if end(number) { waiter.resume(returning: result) }
       }
-      if !exchange(&isStepping, with: true) { scheduleStep() }
     }
     return try result.get()
   }
+
+  /// - Parameter fail: called once if the node falls silent before `end`.
+  func begin(_ fail: @escaping (APIError) -> Void) -> UInt64 {
+    lastNumber += 1
+    waiters[lastNumber] = fail
+    if !exchange(&isStepping, with: true) { scheduleStep() }
+    return lastNumber
+  }
+
+  /// - Returns: false if the wait has failed already.
+  @discardableResult func end(_ number: UInt64) -> Bool { waiters.removeValue(forKey: number) != nil }
 
   private func scheduleStep() {
     tasks.executor.loop.scheduleTask(in: .milliseconds(Self.stepMilliseconds)) { [self] in step() }

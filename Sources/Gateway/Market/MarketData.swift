@@ -11,6 +11,7 @@ actor MarketData: LoopActor {
   nonisolated let pasts: [Dot: any MarketPast]
   nonisolated let executor: LoopExecutor
   private let upstream: Upstream
+  private let silence: SilenceWatch
   private let logger: Logger
 
   /// Nil while the gateway looks for a node that answers.
@@ -45,12 +46,15 @@ actor MarketData: LoopActor {
   var candleReaders: [CheckedContinuation<Void, Never>] = []
 
   /// Calls that wait until the gateway knows everything that has happened at the node.
-  private var waiting: [CheckedContinuation<Bool, Never>] = []
+  private var waiting: [CheckedContinuation<APIError?, Never>] = []
+  /// Those of them whose query is in flight.
+  private var asking: [CheckedContinuation<APIError?, Never>] = []
   private var wantsInstruments = false
   private var isSynchronizing = false
 
-  init(_ configuration: GatewayConfiguration, _ upstream: Upstream, on executor: LoopExecutor) {
-    (self.upstream, self.executor) = (upstream, executor)
+  init(_ configuration: GatewayConfiguration, _ upstream: Upstream, _ silence: SilenceWatch, on executor: LoopExecutor)
+  {
+    (self.upstream, self.silence, self.executor) = (upstream, silence, executor)
     (logger, node, pasts) = (configuration.logger, configuration.nodes[0], configuration.pasts)
   }
 
@@ -358,7 +362,9 @@ actor MarketData: LoopActor {
   /// One query to the node serves all calls that came before it.
   /// - Throws: -1001 if no node answers.
   func synchronize(withInstruments: Bool = false) async throws(APIError) {
-    let isReached = await withCheckedContinuation { continuation in
+    let watch = silence.begin { [self] error in assumeIsolated { $0.refuseWaiters(error) } }
+    defer { silence.end(watch) }
+    let error: APIError? = await withCheckedContinuation { continuation in
       waiting.append(continuation)
       if withInstruments { wantsInstruments = true }
       if !isSynchronizing {
@@ -366,14 +372,18 @@ actor MarketData: LoopActor {
         Task { await synchronizeWaiters() }
       }
     }
-    guard isReached else { throw unreachable }
+    if let error { throw error }
+  }
+
+  private func refuseWaiters(_ error: APIError) {
+    for waiter in exchange(&asking, with: []) + exchange(&waiting, with: []) { waiter.resume(returning: error) }
   }
 
   private func synchronizeWaiters() async {
     while !waiting.isEmpty {
-      let waiting = exchange(&self.waiting, with: [])
-      let isReached = await reachNode()
-      for continuation in waiting { continuation.resume(returning: isReached) }
+      asking = exchange(&waiting, with: [])
+      let error = await reachNode() ? nil : unreachable
+      for waiter in exchange(&asking, with: []) { waiter.resume(returning: error) }
       // Each query may cause an update of every book. Update numbers must not run ahead of the clock, or they would be
       // lower after a restart.
       if newestUpdate > catalog.milliseconds { try? await Task.sleep(for: .milliseconds(1)) }

@@ -34,12 +34,14 @@ import Testing
         try #require(try await http.ask("GET", "account", as: 7).status == 200)
         let order = "symbol=\(TestCluster.symbol)&origClientOrderId=unknown"
         try await hang(try cluster.server("n1")) {
-          for (request, query) in [
-            ("GET /rialto/v1/transfers", ""), ("GET /api/v3/account", ""), ("DELETE /api/v3/order", order),
-            ("GET /rialto/v1/statement", ""),
+          // The gateway has no session of account 8 yet.
+          for (request, query, account) in [
+            ("GET /rialto/v1/transfers", "", 7), ("GET /api/v3/account", "", 7), ("DELETE /api/v3/order", order, 7),
+            ("GET /rialto/v1/statement", "", 7), ("DELETE /api/v3/order", order, 8),
+            ("GET /api/v3/depth", "symbol=\(TestCluster.symbol)", 7),
           ] {
             let start = ContinuousClock.now
-            let reply = try await http.askOnOwnConnection(request, query, as: 7)
+            let reply = try await http.askOnOwnConnection(request, query, as: account)
             #expect(reply.status == 503 && reply["msg"].contains("does not answer"), "\(request): \(reply)")
             // The promise is two seconds; the rest is for a busy machine.
             #expect(start.duration(to: .now) < .seconds(4), "\(request)")
