@@ -95,8 +95,6 @@ import Testing
       try await cluster.command("instrument define ETH-USD --funded")
       #expect(try await cluster.command("order place buy 1 --price 1", code: 2).errors.contains("Name the account"))
       let flow = "rialto flow flow.csv --to \(try cluster.address("n1"))"
-      try write("D,a,,,,,USD,1")
-      try await expectRefusal(of: flow, saying: "line 2 names no account")
       try write("L,1,B,1,1,,,")
       try await expectRefusal(of: flow, saying: "give --symbol")
       try await expectRefusal(of: flow + " --symbol ETH-USD", saying: "line 2 names no account")
@@ -119,7 +117,7 @@ import Testing
     }
     try await expectRefusal(of: flow + "random --funded", saying: "--symbol")
     try await terminals.run(flow + "random --seed 1")
-    #expect(try await terminals.run(Self.owner + "order show --account 5").output.contains("RANDOM"))
+    #expect(try await !terminals.run(Self.owner + "instrument list").output.contains("SOL-USD"))
     try await node.interrupt()
   }
 

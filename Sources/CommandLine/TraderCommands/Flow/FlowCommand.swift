@@ -315,7 +315,6 @@ package struct FlowCommand: AsyncParsableCommand, ReviewsOptions {
     }
     guard let row = rows.first(where: \.takesDefaultAccount) else { return }
     do {
-      if rows.contains(where: { $0.takesDefaultAccount && $0.kind.isTransfer }) { try check.requirePayer() }
       if hasMoney { try check.requireNamed() }
       try await check.requireTrader(at: client)
     } catch let error as CommandError where error == AccountCheck.unnamed {
@@ -340,5 +339,6 @@ package struct FlowCommand: AsyncParsableCommand, ReviewsOptions {
 }
 
 extension FlowOperation {
-  fileprivate var takesDefaultAccount: Bool { account == nil && (!kind.isChange || kind == .accountChange) }
+  /// The parser has refused transfers and changes of accounts that name none.
+  fileprivate var takesDefaultAccount: Bool { account == nil && !kind.isChange }
 }

@@ -84,7 +84,7 @@ package enum Instruments {
       return record
     }
     if let agreed { return agreed }
-    throw notFinal(symbol, cause: "it is not final, or a given node lacks it, after \(seconds) s")
+    throw notFinal(symbol, cause: "it is not final at all nodes after \(seconds) s, and may still take effect")
   }
 
   private static func define(
@@ -105,7 +105,7 @@ package enum Instruments {
 
   private static func notFinal(_ symbol: Symbol, cause: String) -> CommandError {
     CommandError(
-      "the definition of \(symbol) may still take effect: \(cause)",
+      "the definition of \(symbol) has no outcome yet: \(cause)",
       advice: "Running the command again is safe. `rialto status --cluster` shows the cause.", code: .notGood)
   }
 
