@@ -477,7 +477,7 @@ def read_payload(reader, state):
         if state.in_batch:
             raise Refused("invalid", "protection")
         return read_replacement(reader)
-    if head >> 4 not in PAYLOADS or (head >> 4 >= 12 and head & 15 and head not in (0xC1, 0xC2, 0xC3, 0xD1, 0xD2, 0xD3)):
+    if head >> 4 not in PAYLOADS or (head >> 4 >= 12 and head & 15 and head not in b"\xc1\xc2\xc3\xd1\xd2\xd3"):
         raise Refused("unknown", f"kind {head >> 4}")
     read, flags = PAYLOADS[head >> 4]
     if head & 15 & ~flags:
