@@ -63,7 +63,7 @@ final class ClientIDWindow: @unchecked Sendable {
     let asked = Uptime.milliseconds
     let new = try await sessions.ask(account) { client in
       let history = try await client.briefStatus().history
-      // A node without a sound book reports none of these, and so vouches for no id.
+      // A node without a sound book reports none of these, and so covers no request.
       return Reading(
         askedMilliseconds: asked, count: history.clientOrderIDs ?? 0,
         countMax: history.clientOrderIDsMax ?? UInt64(Limits.clientOrderIDsMax),
