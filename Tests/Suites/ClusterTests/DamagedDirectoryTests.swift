@@ -15,7 +15,7 @@ import Wire
     cluster.directory(name) + "/" + Store.fileName
   }
 
-  /// The idle node notices the loss of its file. Only a commit notices that of the journal.
+  /// A commit notices the loss of the journal, and an idle node that of its file too.
   @Test(arguments: ["", "/" + Store.fileName, "/journal"]) func aNodeWhoseFilesAreGoneStops(part: String) async throws {
     try await withCluster(1) { cluster in
       try await cluster.startAll()

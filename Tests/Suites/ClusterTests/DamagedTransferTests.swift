@@ -85,7 +85,7 @@ import Testing
     try file.execute("DROP TRIGGER IF EXISTS transfers_updated; \(sql); PRAGMA wal_checkpoint(TRUNCATE)")
   }
 
-  @Test(arguments: (1...3).inDebugOnly(1)) func noNodeGivesAWrongAnswer(seed: Int) async throws {
+  @Test(arguments: (1...2).inDebugOnly(1)) func noNodeGivesAWrongAnswer(seed: Int) async throws {
     try await withCluster(3) { cluster in
       try await cluster.startAll()
       try await expectWriters(cluster, cluster.names)

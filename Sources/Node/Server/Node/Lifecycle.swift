@@ -17,9 +17,14 @@ final class Lifecycle {
   fileprivate var onReload: (_ damage: StoreError?) -> Void = { _ in }
   private let disk: NodeDisk
   private let logger: Logger
+  /// The node's SQLite file and its journal.
+  private let paths: [String]
   private var nextLook = NIODeadline.distantPast
 
-  init(_ disk: NodeDisk, _ logger: Logger) { (self.disk, self.logger) = (disk, logger) }
+  init(_ disk: NodeDisk, _ logger: Logger) {
+    (self.disk, self.logger) = (disk, logger)
+    paths = [disk.path, disk.path.dropLast(Store.fileName.count) + JournalFiles.directoryName]
+  }
 
   var isAboutToStop: Bool { phase.isStopping || leaving.isHandingOver }
 
@@ -42,7 +47,7 @@ final class Lifecycle {
   /// - Parameter error: of a write that has just failed.
   /// - Returns: whether they are gone.
   @discardableResult func stopsIfRemoved(after error: StoreError? = nil) -> Bool {
-    var gone = access(disk.path, F_OK) != 0 && errno == ENOENT ? disk.path : nil
+    var gone = paths.first { access($0, F_OK) != 0 && errno == ENOENT }
     if case .missing(let path)? = error { gone = gone ?? path }
     guard let gone else { return false }
     let reason =
@@ -72,7 +77,7 @@ final class Lifecycle {
     // After page damage a store refuses all writes, and that error hides the cause.
     let error = disk.pageDamage ?? error
     guard error.needsSalvage, !phase.isStopping else { return false }
-    if !phase.isReloading { reload(after: error) }
+    if !phase.isReloading, !stopsIfRemoved() { reload(after: error) }
     return true
   }
 }
