@@ -58,7 +58,7 @@ import Wire
 
   // MARK: Setting up
 
-  /// Restarts the nodes with `--secure`, and locks payouts.
+  /// Restarts the nodes with `--secure`.
   private func secure(_ cluster: TestCluster) async throws {
     await cluster.end()
     for name in cluster.names {
@@ -66,6 +66,9 @@ import Wire
         name, peers: name == "n1" ? [] : ["n1"], configure: { ($0.isSecure, $0.keys) = (true, Self.keys) })
     }
     try await cluster.waitForMembers(cluster.names, at: Self.damaged)
+  }
+
+  private func lockPayouts(_ cluster: TestCluster) async throws {
     let server = try cluster.server(Self.damaged)
     let incident = Incident(since: Stamp(5), evidence: Stamp(10), through: Stamp(15), survivor: OriginIndex(0))
     try await server.loop.submit { server.payouts.lockPayouts(for: incident) }.get()
@@ -145,6 +148,8 @@ import Wire
     }
     try await expectNoSecret(in: tape)
     try await expectNoSecret(in: updates)
+    // The lock would have refused the trade.
+    try await lockPayouts(cluster)
 
     // The scrubber's finding names the account. If the trade's checkpoint closed after the flip, the other members
     // would notice the damage first, and that finding names only hashes.
