@@ -5,7 +5,7 @@ import Storage
 import Synchronization
 
 /// Gets forgotten transfers from other members, and checks them before this node stores them. An unchecked copy of a
-/// damaged row would count as a second witness for it.
+/// damaged row would count as a second source for it.
 ///
 /// The book has only the end of their hash chain. So a first pass reads one member's whole history, and keeps the
 /// chain's link after each page. If the last link is the book's, the links then check each page of any member.
