@@ -63,9 +63,9 @@ import Testing
     let second = try await Demo(in: place, port: String(try #require(first.start.http.split(separator: ":").last)))
     #expect(second.start.http != first.start.http && !FileManager.default.fileExists(atPath: leftover))
 
-    // Without the line that names one, commands take the older demo.
+    // Without the line that names one, commands refuse to choose.
     let found = try await shell(#"cd "$1" && TMPDIR=$1 "$0" cluster status"#, [place.path])
-    #expect(found.output.contains(try first.node("n1").address), "\(found)")
+    #expect(found.code == 2 && [first, second].allSatisfy { found.errors.contains($0.start.directory) }, "\(found)")
 
     // A node that another command has started, and that cannot react.
     _ = try await second.paste("rialto cluster restart n2 && rialto cluster pause n2")
