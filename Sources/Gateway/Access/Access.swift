@@ -98,7 +98,7 @@ final class Access: @unchecked Sendable {
   /// - Throws: as `key`, with one error for an unknown key and a wrong secret.
   func key(_ name: String, secret: ArraySlice<UInt8>) throws(APIError) -> AccountKey {
     let key = try key(name, for: [])
-    guard keys.isSecret(secret, of: key) else { throw .permission }
+    guard keys.isSecret(secret, of: key) else { throw keys.withHint(.permission) }
     return key
   }
 

@@ -70,9 +70,17 @@ struct KeyRing {
 
   /// - Throws: -2014 without a key; -2015 if it is unknown, or not good for this.
   func key(_ name: String?, for scopes: AccountKey.Scopes) throws(APIError) -> AccountKey {
-    guard let name, !name.isEmpty else { throw .noKey }
-    guard let key = self[name], key.scopes.allows(scopes) else { throw .permission }
+    guard let name, !name.isEmpty else { throw withHint(.noKey) }
+    guard let key = self[name], key.scopes.allows(scopes) else { throw withHint(.permission) }
     return key
+  }
+
+  /// Adds how to get a key. A demo needs none, and answers exactly as Binance does.
+  func withHint(_ error: APIError) -> APIError {
+    guard !takesDemoKeys else { return error }
+    var error = error
+    error.hint = "An admin makes a key with `rialto account add NAME --account N`; --scopes sets its permissions."
+    return error
   }
 
   /// Compares hashes, so that the time it takes reveals nothing about the secret.

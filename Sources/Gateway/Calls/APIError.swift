@@ -5,6 +5,8 @@ struct APIError: Error, Hashable, Sendable {
   var message: String
   /// JSON text of the member `data`.
   var data: JSON?
+  /// What to do, for an error whose message must be Binance's.
+  var hint: String?
   /// Seconds after which it may be tried again.
   var retryAfter: Int?
   /// The answer reaches back before the history that members keep, so a retry would not help.
@@ -16,12 +18,6 @@ struct APIError: Error, Hashable, Sendable {
     self.message = message
     self.data = data
     self.retryAfter = retryAfter
-  }
-
-  /// What to do about an error whose message must be Binance's, and so cannot say it.
-  var hint: String? {
-    guard self == .noKey || self == .permission else { return nil }
-    return "An admin makes a key with `rialto account add NAME --account N`; --scopes sets its permissions."
   }
 
   /// `"code":…,"msg":…` and, if there are any, `"hint":…` and `"data":…`.

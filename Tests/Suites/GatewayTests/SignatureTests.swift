@@ -102,8 +102,8 @@ import Testing
     let reader = AccountKey(key: "r", secret: [1], account: AccountID(3), scopes: .read)
     let keys = KeyRing([reader])
     #expect(try keys.key("r", for: .read) == reader)
-    #expect(throws: APIError.permission) { try keys.key("r", for: .trade) }
-    #expect(throws: APIError.permission) { try keys.key("demo-7", for: .read) }
+    #expect(throws: keys.withHint(.permission)) { try keys.key("r", for: .trade) }
+    #expect(throws: keys.withHint(.permission)) { try keys.key("demo-7", for: .read) }
   }
 
   @Test func timeIsCheckedToTheMillisecond() throws {
