@@ -232,8 +232,9 @@ package struct LotTracker: Sendable {
     case .done(let by) where isFirstEntry(by): break
     case .rejected(let by, _, let order):
       if self[by]?.order.protection.role != nil { return try reject(by, event) }
-      // A cancel or an amend may name its own dot.
+      // A cancel, an amend or the copy of a void order may name its own dot.
       var isTarget = false
+      if case .order(let copy) = entry.command { isTarget = copy.firstDot == order }
       if case .cancel(let cancel) = entry.command { isTarget = cancel.target == .dot(order) }
       if case .amend(let amend) = entry.command { isTarget = amend.target == .dot(order) }
       try expect(by == entry.dot && (order.isNone || order != entry.dot || isTarget), "\(event) at \(entry)")

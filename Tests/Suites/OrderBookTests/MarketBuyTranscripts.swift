@@ -69,34 +69,32 @@ import Testing
         accepted 1-6
         filled 1 @ 100: maker 1-5 keeps 0, taker 1-6 keeps 8
         cancelled 1-6 with 8: market
-      set band=0.05
+      set fill-bid-up=1.05
         done 1-7
       alice sell 1 @ 100
         accepted 1-8
         rested 1-8 with 1
-      set band=none fill-bid-up=1.05
-        done 1-9
       alice sell 1 @ 110
-        accepted 1-10
-        rested 1-10 with 1
+        accepted 1-9
+        rested 1-9 with 1
       # The band ends it.
       bob buy 9 market
-        accepted 1-11
-        filled 1 @ 100: maker 1-8 keeps 0, taker 1-11 keeps 8
-        cancelled 1-11 with 8: priceBand
+        accepted 1-10
+        filled 1 @ 100: maker 1-8 keeps 0, taker 1-10 keeps 8
+        cancelled 1-10 with 8: priceBand
       set band=none
-        done 1-12
+        done 1-11
       alice sell 9 @ 20 show=1
-        accepted 1-13
-        rested 1-13 with 9
+        accepted 1-12
+        rested 1-12 with 9
       # Its two steps end it.
       bob buy 9 market
-        accepted 1-14
-        filled 1 @ 20: maker 1-13 keeps 8, taker 1-14 keeps 8
-        refreshed 1-13, shows 1
-        filled 1 @ 20: maker 1-13 keeps 7, taker 1-14 keeps 7
-        refreshed 1-13, shows 1
-        cancelled 1-14 with 7: tooManySteps
+        accepted 1-13
+        filled 1 @ 20: maker 1-12 keeps 8, taker 1-13 keeps 8
+        refreshed 1-12, shows 1
+        filled 1 @ 20: maker 1-12 keeps 7, taker 1-13 keeps 7
+        refreshed 1-12, shows 1
+        cancelled 1-13 with 7: tooManySteps
       """)
   }
 
