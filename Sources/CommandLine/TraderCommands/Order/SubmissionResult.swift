@@ -174,7 +174,8 @@ struct SubmissionResult {
     let cause = isCutOff ? "the connection was lost before the result was final" : "not final after \(wait)"
     return CommandError(
       "\(cause): the command may still take effect, with this result or another",
-      advice: "Before you repeat it, look at `\(lookup)`. `rialto status --cluster` shows the cause.", code: .notGood)
+      advice: "`\(lookup)` shows the outcome once there is one, and `rialto status --cluster` the cause. "
+        + "Until then, repeat an order only if it has a --client-id.", code: .notGood)
   }
 
   /// The order that this one only repeats: same client order id, same content.

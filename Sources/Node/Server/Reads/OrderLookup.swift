@@ -84,6 +84,14 @@ struct OrderLookup {
         "\(named) is void or was never issued: the log of origin \(named.origin) was sealed after entry \(end)")
     }
     guard let found = try find(reference, isFinal: isFinal, replica) else {
+      if case .dot(let named) = reference, let end = replica.presentEnd(of: named.origin), named.sequence > end,
+        replica.end(ofSealed: named.origin) == nil
+      {
+        throw RequestRefusal(
+          .notFound,
+          "\(named) is unknown here, but may still take effect: the node that issues such ids has been dropped, and "
+            + "resubmits its orders when it returns")
+      }
       throw RequestRefusal(.notFound, missingText(isFinal: isFinal))
     }
     let state = found.order.state
