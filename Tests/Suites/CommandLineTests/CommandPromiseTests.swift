@@ -59,12 +59,29 @@ import Testing
       #expect(try await cluster.command(order, code: 1).errors.contains("not final after 5s"))
 
       // By now n1 is stale.
-      for line in ["order show", "funds show --account 1", "funds history --account 1", "account show --account 1"] {
+      for line in [
+        "order show", "funds show --account 1", "funds history --account 1", "account show --account 1",
+        "instrument define BTC-USD",
+      ] {
         let read = try await cluster.command(line, code: 2)
         #expect(read.output.isEmpty && read.errors.contains("n1 may be out of date"), "\(line): \(read)")
       }
       #expect(try await cluster.command("order show --tentative").errors.contains("warning: the answer of n1"))
       #expect(try await cluster.run("resume", "n2").code == 0)
+    }
+  }
+
+  @Test func theMajorityDoesNotDenyTheOrderOfADroppedNode() async throws {
+    try await BackgroundCluster.with(nodes: 3) { cluster in
+      let (kept, dropped) = try (cluster.address("n1"), cluster.address("n3"))
+      try await cluster.command("instrument define BTC-USD --to \(dropped)")
+      #expect(try await cluster.run("partition", "n1,n2/n3").code == 0)
+      let placed = try await cluster.command("order place buy 1 --price 5 --json --to \(dropped)", code: 1)
+      let id = try #require(placed.json()["id"] as? String)
+      #expect(placed.errors.contains("only if it has a --client-id"), "\(placed)")
+      try await cluster.command("order place buy 1 --price 4 --wait-final 60s --to \(kept)")
+      let shown = try await cluster.command("order show \(id) --final --to \(kept)", code: 1)
+      #expect(shown.errors.contains("may still take effect"), "\(shown)")
     }
   }
 
@@ -93,7 +110,17 @@ import Testing
   @Test func anOpenClusterGuessesNeitherMoneyNorMarket() async throws {
     try await BackgroundCluster.with(nodes: 1) { cluster in
       try await cluster.command("instrument define ETH-USD --funded")
-      #expect(try await cluster.command("order place buy 1 --price 1", code: 2).errors.contains("Name the account"))
+      try await cluster.command("funds deposit 9 USD --account 1 --id a")
+      try await cluster.command("order place buy 1 --price 1 --account 1 --client-id bid")
+      for line in [
+        "place buy 1 --price 1", "amend --client-id bid --price 9", "cancel --client-id bid", "cancel-all",
+        "cancel-all ETH-USD", "cancel-after 1s", "show",
+      ] { #expect(try await cluster.command("order " + line, code: 2).errors.contains("Name the account"), "\(line)") }
+      try await cluster.command("instrument define PLAY")
+      try await cluster.command("order place buy 1 PLAY --price 1 --client-id play")
+      for line in ["amend --client-id play --price 2", "cancel --client-id play", "cancel-all PLAY"] {
+        try await cluster.command("order " + line)
+      }
       let flow = "rialto flow flow.csv --to \(try cluster.address("n1"))"
       try write("L,1,B,1,1,,,")
       try await expectRefusal(of: flow, saying: "give --symbol")
@@ -155,6 +182,9 @@ import Testing
       try await terminals.run("rmdir rialto-cluster")
       let shown = try await terminals.run("env TMPDIR=$PWD RIALTO_DATA=n1 \(balance) --json").json()
       #expect((shown["balances"] as? [[String: Any]])?.map { $0["free"] as? String } == ["100"], "\(shown)")
+      for variable in ["RIALTO_DATA", "RIALTO_CLUSTER", "RIALTO_TO"] {
+        try await expectRefusal(of: "env TMPDIR=$PWD \(variable)= " + balance, saying: "\(variable) is empty")
+      }
       try await expectRefusal(of: "env RIALTO_DATA=n1 RIALTO_CLUSTER=c " + balance, saying: "Unset one of them")
       try await node.interrupt()
       try await expectRefusal(of: "env TMPDIR=$PWD RIALTO_DATA=n1 " + balance, saying: "none is running in n1")

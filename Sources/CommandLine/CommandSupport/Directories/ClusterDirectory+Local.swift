@@ -33,6 +33,12 @@ extension ClusterDirectory {
     case (_?, nil): return nil
     case (nil, _?): return try HostNode.choose()
     case (nil, nil):
+      // A script that sets a variable from another, unset one does not mean whatever cluster happens to run.
+      let environment = ProcessInfo.processInfo.environment
+      if let empty = ["RIALTO_TO", variable, HostNode.variable].first(where: { environment[$0] == "" }) {
+        throw CommandError(
+          "\(empty) is empty", advice: "Give it a value, unset it, or name a node with --to host:port.")
+      }
       let found = unnamed.filter { $0.exists($0.settingsPath) }
       guard !found.isEmpty else { return try HostNode.choose() }
       guard let service = HostNode.settingOfService else { return nil }

@@ -62,6 +62,16 @@ package struct AccountCheck {
       throw Self.unnamed
     }
   }
+
+  /// The default account is only for orders that need no money.
+  /// - Parameter isConcerned: whether the command can touch orders of an instrument.
+  package func requireNamedIfFunded(
+    at client: RialtoClient, where isConcerned: (Listing) -> Bool = { _ in true }
+  ) async throws {
+    guard try !isNamed else { return }
+    let listings = try await client.listings(level: .tentative)
+    if listings.contains(where: { $0.instrument.funding != nil && isConcerned($0) }) { throw Self.unnamed }
+  }
 }
 
 extension NodeOptions<OneAccount> {

@@ -78,6 +78,8 @@ package struct InstrumentCommand: AsyncParsableCommand {
       let client = try await final.nodes.connectToAny()
       if !asksForMoney, !unfunded, try await client.isOfSecureCluster() { wanted = try instrument(isFunded: true) }
       _ = try await Instruments.findOrDefine(wanted, at: [client], timeout: final.timeout)
+      // A definition that was only found may have changed since.
+      try await client.requireCurrent()
       let listing = try await Instruments.listing(symbol, at: client)
       await client.close()
       Output.result(final.json ? listing.json.text : listing.line)

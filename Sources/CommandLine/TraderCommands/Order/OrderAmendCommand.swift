@@ -48,6 +48,7 @@ struct OrderAmendCommand: AsyncParsableCommand {
     }
     let listing = try await Instruments.listing("\(order.symbol)", at: client)
     let instrument = listing.instrument
+    if instrument.funding != nil { try submission.nodes.accountCheck.requireNamed() }
     // Pass the order's timestamp, so that the amend sorts after the order on every node.
     var amend = Amend(
       account: client.account, target: reference, targetStamp: order.stamp,
@@ -92,6 +93,9 @@ struct OrderCancelAllCommand: AsyncParsableCommand {
     let client = try await submission.nodes.connectToTrade()
     var all = CancelAll(account: client.account)
     if let symbol { all.instrument = try await Instruments.find(symbol, at: client).dot }
+    try await submission.nodes.accountCheck.requireNamedIfFunded(at: client) { [named = all.instrument] in
+      named.isNone || $0.dot == named
+    }
     try await submission.submit(.cancelAll(all), to: client) { told in
       told.tell("cancel-all", of: "account \(client.account)", json: submission.json)
     }

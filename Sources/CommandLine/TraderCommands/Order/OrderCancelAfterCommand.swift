@@ -39,6 +39,7 @@ struct OrderCancelAfterCommand: AsyncParsableCommand {
   func run() async throws {
     let milliseconds = milliseconds ?? 0
     let client = try await submission.nodes.connectToTrade()
+    try await submission.nodes.accountCheck.requireNamedIfFunded(at: client)
     let command = EngineCommand.cancelAfter(CancelAfter(account: client.account, milliseconds: milliseconds))
     try await submission.submit(command, to: client) { told in
       let end = Stamp(milliseconds: told.stamp.milliseconds + milliseconds)

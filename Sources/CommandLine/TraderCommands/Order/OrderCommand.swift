@@ -118,6 +118,9 @@ struct OrderCancelCommand: AsyncParsableCommand {
       // The id may be mistyped, or a later order may reuse it. So leave no cancel waiting.
       if answer.order == nil { throw answer.explained() }
     }
+    try await submission.nodes.accountCheck.requireNamedIfFunded(at: client) { [order = answer.order] listing in
+      order.map { [listing][$0] != nil } ?? true
+    }
     // Pass the order's timestamp, so that the cancel sorts after the order on every node. A node that has an order also
     // has its list.
     let stamp = answer.order?.stamp ?? (isBlind ? max(client.welcome.stamp, Stamp(1)) : .zero)

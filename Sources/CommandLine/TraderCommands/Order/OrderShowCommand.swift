@@ -37,6 +37,7 @@ struct OrderShowCommand: AsyncParsableCommand {
       guard let detail = answer.order else { throw answer.explained() }
       try await show(detail, isList: answer.isList, at: client, level)
     } else {
+      try await nodes.accountCheck.requireNamedIfFunded(at: client)
       let orders = try await client.openOrders(level: level)
       let listings = try await client.listings(level: .tentative)
       show(orders.map { ShownOrder($0, listings[$0]?.instrument) })
