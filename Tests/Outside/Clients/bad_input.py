@@ -51,8 +51,6 @@ def wrong_orders(cluster):
 
     def refuses(status, code, text, key=key, secret=None, **changes):
         answer = ask(cluster.node, signed("POST", "order", key, {**ORDER, **changes}, secret))
-        # Binance's message cannot say how to get a key.
-        assert ("rialto account add" in answer[1].pop("hint", "")) == (status == 401), (changes, answer)
         assert answer == (status, {"code": code, "msg": text}), (changes, answer)
 
     refuses(401, -2015, "Invalid API-key, IP, or permissions for action.", key="nobody")
