@@ -30,7 +30,7 @@ final class CheckedTransfers: NodePart {
 
   let driver: ReplicaDriver
   private let queries: PeerQueries
-  /// Of a history that has given the book's hash.
+  /// The hash chain's links at the page boundaries, from a history whose last link matched the book's hash.
   private var links = [TransferChain()]
   private var damagedUntil: [PublicKey: NIODeadline] = [:]
   /// The members that lack rows. They may be fetching too, so this is forgotten whenever a fetch finds nothing.

@@ -47,7 +47,7 @@ public struct Verification {
     try checkIndexes()
   }
 
-  /// The other checks read the tables, whereas a node answers lookups from their indexes.
+  /// Compares each index with its table. A node answers lookups from the indexes, which no other check reads.
   private mutating func checkIndexes() throws {
     do {
       try file.store.checkIndexes()
