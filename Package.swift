@@ -15,7 +15,7 @@ let commandLine = modules(
   cold("ClusterCommands", on: "OperatorCommands"),
   cold("OperatorCommands", on: "TraderCommands", "Backups", "Exporting"),
   cold("TraderCommands", on: "CommandSupport"),
-  cold("CommandSupport", on: "Workloads", "Reports", "Provisioning", "Inspect", "CZlib", "ArgumentParser"))
+  cold("CommandSupport", on: "Workloads", "Reports", "Provisioning", "Inspect", "CZip", "CZlib", "ArgumentParser"))
 
 let node = modules(
   in: "Sources/Node",
@@ -74,6 +74,7 @@ let system = modules(
   installed("COpenSSL", pkgConfig: "libcrypto", apt: "libssl-dev"),
   installed("CSodium", pkgConfig: "libsodium", apt: "libsodium-dev"),
   installed("CSQLite", pkgConfig: "sqlite3", apt: "libsqlite3-dev"),
+  installed("CZip", pkgConfig: "libzip", apt: "libzip-dev"),
   installed("CZlib", pkgConfig: "zlib", apt: "zlib1g-dev"))
 
 let product = Array([commandLine, node, gateway, flows, store, library, protocols, core, system].joined())
