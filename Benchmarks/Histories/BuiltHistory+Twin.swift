@@ -5,7 +5,7 @@ import Primitives
 /// The same history as another member has it, but for one thing from which everything after it follows: two nodes that
 /// start on the two differ for good, and have the whole way back to look for it.
 extension BuiltHistory {
-  public enum Twist: String, Hashable, Sendable, CaseIterable {
+  package enum Twist: String, Hashable, Sendable, CaseIterable {
     case nothing = "nothing"
     /// An order is another one than its author signed.
     case alteredEntry = "altered entry"
@@ -13,13 +13,13 @@ extension BuiltHistory {
     case missingFill = "missing fill"
   }
 
-  public struct Twin: Sendable {
-    public let twist: Twist
-    public let directory: String
-    public let key: Ed25519
+  package struct Twin: Sendable {
+    package let twist: Twist
+    package let directory: String
+    package let key: Ed25519
     /// The altered one.
-    public let entry: Dot?
-    public let fill: FillAttestation?
+    package let entry: Dot?
+    package let fill: FillAttestation?
   }
 
   /// Writes the history of the second member.
@@ -27,7 +27,7 @@ extension BuiltHistory {
   ///   - seed: decides where it differs; not in the first or last tenth.
   ///   - directory: is made.
   /// - Precondition: the shape is not published.
-  public func twin(_ twist: Twist, seed: UInt64, in directory: String) throws -> Twin {
+  package func twin(_ twist: Twist, seed: UInt64, in directory: String) throws -> Twin {
     precondition(!shape.isPublished, "the log would say otherwise")
     var generator = SeededGenerator(seed: seed)
     let start = batches.count / 10 + Int(generator.below(UInt64(max(1, batches.count * 8 / 10))))

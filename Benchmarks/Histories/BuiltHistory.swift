@@ -10,30 +10,30 @@ import Storage
 /// A generated data directory with a history, as a node would have written it. It has the logs of three members, with
 /// real signatures, fill entries and attestations. A real replica has read those logs, and produced the checkpoints,
 /// snapshots and history tables.
-public struct BuiltHistory: Sendable {
-  public struct Shape: Sendable {
+package struct BuiltHistory: Sendable {
+  package struct Shape: Sendable {
     /// The approximate total number of entries, fills and attestations included.
-    public var entries = 5_000
-    public var entriesPerSecond = 250
+    package var entries = 5_000
+    package var entriesPerSecond = 250
     /// Seconds of stamp time from one snapshot to the next.
-    public var snapshotSeconds: UInt64 = 5
-    public var seed: UInt64 = 1
+    package var snapshotSeconds: UInt64 = 5
+    package var seed: UInt64 = 1
     /// Drop the log below the older snapshot.
-    public var isCompacted = false
+    package var isCompacted = false
     /// Price levels around the middle in which orders are placed.
-    public var prices = 20
+    package var prices = 20
     /// Members publish fills and attest checkpoints. Without these, a node that replays a history cannot detect that it
     /// differs from the intended one.
-    public var isPublished = true
+    package var isPublished = true
     /// Two of the three members attest nothing for this many seconds and then attest everything, as a joining node
     /// does.
-    public var lateSeconds: UInt64 = 0
+    package var lateSeconds: UInt64 = 0
     /// The first instrument is funded, and the history has transfers, changes, cancel-afters and quote orders.
-    public var isFunded = false
+    package var isFunded = false
     /// A funded history also changes the terms of accounts and instruments, and so needs protocol version 4.
-    public var hasTerms = false
+    package var hasTerms = false
 
-    public init(
+    package init(
       entries: Int = 5_000, entriesPerSecond: Int = 250, snapshotSeconds: UInt64 = 5, seed: UInt64 = 1,
       isCompacted: Bool = false, prices: Int = 20
     ) {
@@ -46,25 +46,25 @@ public struct BuiltHistory: Sendable {
     }
   }
 
-  public static let start: UInt64 = 1_700_000_000_000
-  public static let instruments = [
+  package static let start: UInt64 = 1_700_000_000_000
+  package static let instruments = [
     Instrument(
       symbol: Symbol("BTC-USD")!, tick: Increment(mantissa: 5, scale: 1)!, lot: Increment(mantissa: 1, scale: 3)!),
     Instrument(symbol: Symbol("ETH-USD")!),
   ]
 
-  public let directory: String
+  package let directory: String
   let shape: Shape
-  public let genesis: Genesis
+  package let genesis: Genesis
   /// By place in the register.
-  public let keys: [Ed25519]
-  public let batches: [Batch]
-  public let checkpoints: CheckpointList
-  public let entries: UInt64
-  public let fills: UInt64
+  package let keys: [Ed25519]
+  package let batches: [Batch]
+  package let checkpoints: CheckpointList
+  package let entries: UInt64
+  package let fills: UInt64
 
-  public var cluster: Hash256 { genesis.clusterID }
-  public func chainStart(_ origin: OriginIndex) -> Hash256 {
+  package var cluster: Hash256 { genesis.clusterID }
+  package func chainStart(_ origin: OriginIndex) -> Hash256 {
     HashChain.start(cluster: cluster, origin: genesis.register[origin]!.origin, SHA256())
   }
 
@@ -72,12 +72,12 @@ public struct BuiltHistory: Sendable {
   private static let seeds = (1...3).map { [UInt8](repeating: UInt8($0), count: 32) }
 
   /// The seed of a member's key, as a key file stores it.
-  public static func seed(of key: Ed25519) -> [UInt8]? {
+  package static func seed(of key: Ed25519) -> [UInt8]? {
     seeds.first { Ed25519(seed: $0)?.publicKey == key.publicKey }
   }
 
   /// Writes a history into `directory`, which is made.
-  public init(_ shape: Shape = Shape(), in directory: String) throws {
+  package init(_ shape: Shape = Shape(), in directory: String) throws {
     self.directory = directory
     self.shape = shape
     let keys = Self.seeds.map { Ed25519(seed: $0)! }

@@ -6,7 +6,7 @@ import Primitives
 extension FileFault {
   /// Lists what a comparison got wrong about this fault. The damaged copy is on the right.
   /// - Returns: nil if it named the place and the cause.
-  public func disagreement(with found: Divergence) -> String? {
+  package func disagreement(with found: Divergence) -> String? {
     let second = stamp.map { Checkpoint.number(closing: $0) }
     var wrong: [String] = []
     func expect<Value: Equatable>(_ value: Value, _ expected: Value, _ what: String) {

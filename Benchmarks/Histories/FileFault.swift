@@ -1,8 +1,8 @@
 import Primitives
 
 /// An exact description of a fault that was injected into a node's directory.
-public struct FileFault: Hashable, Sendable {
-  public enum Kind: String, Hashable, Sendable, CaseIterable {
+package struct FileFault: Hashable, Sendable {
+  package enum Kind: String, Hashable, Sendable, CaseIterable {
     /// A bit of a resting order in the newest snapshot's book.
     case bitflipBook = "bitflip-book"
     /// A bit in a row of `orders`.
@@ -31,19 +31,19 @@ public struct FileFault: Hashable, Sendable {
     case swapFills = "swap-fills"
   }
 
-  public var kind: Kind
+  package var kind: Kind
   /// The affected batch.
-  public var origin: OriginIndex?
-  public var first: UInt64?
-  public var last: UInt64?
+  package var origin: OriginIndex?
+  package var first: UInt64?
+  package var last: UInt64?
   /// The affected entry, which is an order.
-  public var entry: Dot?
-  public var stamp: Stamp?
-  public var order: Dot?
-  public var fill: UInt64?
+  package var entry: Dot?
+  package var stamp: Stamp?
+  package var order: Dot?
+  package var fill: UInt64?
   /// The number of the affected snapshot or checkpoint.
-  public var number: UInt64?
-  public var before: String?
-  public var after: String?
-  public var text: String
+  package var number: UInt64?
+  package var before: String?
+  package var after: String?
+  package var text: String
 }

@@ -7,7 +7,7 @@ import Replica
 import Storage
 
 /// Injects faults into the directory of a stopped node, at a position that a seed chooses. Tests of diagnosis use it.
-public struct FileFaults {
+package struct FileFaults {
   private let store: Store
   private let file: NodeFile
   private var generator: SeededGenerator
@@ -18,7 +18,7 @@ public struct FileFaults {
   ///   - key: of an author whose log is forked; only for `equivocate`.
   ///   - genesis: the member list, for a file of view 0 that does not know its view.
   /// - Throws: `Inconclusive` if the file is in use, or has nothing of what is to be damaged.
-  public static func put(
+  package static func put(
     _ kind: FileFault.Kind, in directory: String, seed: UInt64, key: Ed25519? = nil, genesis: Genesis? = nil
   ) throws(Inconclusive) -> FileFault {
     do {

@@ -2,7 +2,7 @@ import OrderBook
 import Primitives
 
 extension BookSummary: ByteRecord {
-  public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
+  package init(coding field: inout FieldCoder<Self>) throws(CodecError) {
     try self.init(
       id: field(\.id), stamp: field(\.stamp), finalVector: field(\.finalVector), root: field(\.root), ids: field(\.ids),
       stones: field(\.stones), books: field.list(\.books, "books", max: Limits.instrumentsMax))
@@ -10,31 +10,31 @@ extension BookSummary: ByteRecord {
 }
 
 extension BookName: ByteRecord {
-  public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
+  package init(coding field: inout FieldCoder<Self>) throws(CodecError) {
     try self.init(instrument: field(\.instrument), lastTradeTicks: field(\.lastTradeTicks), hash: field(\.hash))
   }
 }
 
 extension QueueName: ByteRecord {
-  public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
+  package init(coding field: inout FieldCoder<Self>) throws(CodecError) {
     try self.init(field(\.instrument), field(\.kind))
   }
 }
 
 extension QueueOutline: ByteRecord {
-  public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
+  package init(coding field: inout FieldCoder<Self>) throws(CodecError) {
     try self.init(kind: field(\.kind), range: field(\.range))
   }
 }
 
 extension LevelName: ByteRecord {
-  public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
+  package init(coding field: inout FieldCoder<Self>) throws(CodecError) {
     try self.init(field(\.queue), priceTicks: field.varint({ max(0, $0.priceTicks) }, "price"))
   }
 }
 
 extension LevelRange: ByteRecord {
-  public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
+  package init(coding field: inout FieldCoder<Self>) throws(CodecError) {
     try self.init(levels: field(\.levels), lowest: field(\.lowest), highest: field(\.highest), hash: field(\.hash))
   }
 }
@@ -48,7 +48,7 @@ extension ComparedOrder: ByteRecord {
     (resting.postOnly ? 1 : 0) | (self == withoutProtection ? 0 : 2) | (resting.isQueued ? 4 : 0)
   }
 
-  public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
+  package init(coding field: inout FieldCoder<Self>) throws(CodecError) {
     let (dot, instrument, account) = try (field(\.resting.dot), field(\.resting.instrument), field(\.resting.account))
     let (side, type, timeInForce) = try (field(\.resting.side), field(\.resting.type), field(\.resting.timeInForce))
     let prevention = try field(\.resting.selfTradePrevention)

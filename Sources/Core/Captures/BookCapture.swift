@@ -3,8 +3,8 @@ import Primitives
 
 /// An immutable copy of a replica's book at one point of its history, which queries can read while the replica
 /// continues.
-public struct BookCapture: Sendable {
-  public private(set) var summary: BookSummary
+package struct BookCapture: Sendable {
+  package private(set) var summary: BookSummary
   /// By rising price.
   private let queues: [QueueName: [HashedLevel]]
   /// The orders of all levels, or only of the named ones.
@@ -13,13 +13,13 @@ public struct BookCapture: Sendable {
   package let ledger: LedgerCapture
 
   /// The balances, transfers and other items of money that it holds.
-  public var ledgerItems: Int { ledger.summary.items }
+  package var ledgerItems: Int { ledger.summary.items }
 
   /// - Parameters:
   ///   - id: by which it is asked about.
   ///   - finalVector: hash of the vector of the entries that the book has applied.
   /// - Complexity: O(levels + items of its ledger).
-  public init(_ image: BookImage, id: UInt64, stamp: Stamp, finalVector: Hash256) {
+  package init(_ image: BookImage, id: UInt64, stamp: Stamp, finalVector: Hash256) {
     let sha = SHA256()
     queues = image.queues
     orders = image.orders.mapValues { $0.map { ComparedOrder($0) } }
@@ -32,7 +32,7 @@ public struct BookCapture: Sendable {
 
   /// Captures a book from only its open orders and its ledger, as the history tables store them.
   /// - Parameter position: the sort key that the history tables have reached. It replaces the version vector.
-  public init(
+  package init(
     orders open: [ComparedOrder], ledger image: LedgerImage = LedgerImage(listings: [], balances: [], transfers: []),
     id: UInt64, position: OrderKey
   ) {
@@ -76,7 +76,7 @@ public struct BookCapture: Sendable {
   }
 
   /// The same book under another id.
-  public func renamed(_ id: UInt64) -> BookCapture {
+  package func renamed(_ id: UInt64) -> BookCapture {
     var capture = self
     capture.summary.id = id
     return capture
@@ -138,54 +138,54 @@ public struct BookCapture: Sendable {
 }
 
 /// The summary of a whole `BookCapture`.
-public struct BookSummary: Hashable, Sendable {
-  public var id: UInt64
+package struct BookSummary: Hashable, Sendable {
+  package var id: UInt64
   /// Everything final up to here is in it.
-  public var stamp: Stamp
+  package var stamp: Stamp
   /// Hash of the vector of entries that it has applied: two books may be compared if these are equal.
-  public var finalVector: Hash256
-  public var root: Hash256
-  public var ids: Hash256
-  public var stones: Hash256
-  public var books: [BookName]
+  package var finalVector: Hash256
+  package var root: Hash256
+  package var ids: Hash256
+  package var stones: Hash256
+  package var books: [BookName]
 
   /// Whether both summaries have the same contents, wherever those are stored. For the ledgers, it compares only the
   /// cached hashes.
-  public func isSame(as other: BookSummary) -> Bool {
+  package func isSame(as other: BookSummary) -> Bool {
     root == other.root && books == other.books && ids == other.ids && stones == other.stones
   }
 }
 
 /// The summary of one instrument in a `BookCapture`: its id, its last trade price and a hash of its queues.
-public struct BookName: Hashable, Sendable {
-  public var instrument: Dot
-  public var lastTradeTicks: Int64
+package struct BookName: Hashable, Sendable {
+  package var instrument: Dot
+  package var lastTradeTicks: Int64
   /// Over its queues.
-  public var hash: Hash256
+  package var hash: Hash256
 }
 
 /// The summary of consecutive price levels: their number, price range and hash.
-public struct LevelRange: Hashable, Sendable {
-  public var levels: UInt64
-  public var lowest: Int64
-  public var highest: Int64
+package struct LevelRange: Hashable, Sendable {
+  package var levels: UInt64
+  package var lowest: Int64
+  package var highest: Int64
   /// Over prices and levels; zero for none.
-  public var hash: Hash256
+  package var hash: Hash256
 }
 
 /// The summary of all price levels in one of an instrument's queues.
-public struct QueueOutline: Hashable, Sendable {
-  public var kind: BookQueue
-  public var range: LevelRange
+package struct QueueOutline: Hashable, Sendable {
+  package var kind: BookQueue
+  package var range: LevelRange
 }
 
 /// An open order, with the fields that a comparison of two books checks.
-public struct ComparedOrder: Hashable, Sendable {
-  public var resting: RestingOrder
+package struct ComparedOrder: Hashable, Sendable {
+  package var resting: RestingOrder
   /// Open and filled lots, in a book; what is written there, in a table.
-  public var quantityLots: Int64
+  package var quantityLots: Int64
 
-  public init(_ resting: RestingOrder, quantityLots: Int64? = nil) {
+  package init(_ resting: RestingOrder, quantityLots: Int64? = nil) {
     self.resting = resting
     self.quantityLots = quantityLots ?? resting.openLots &+ resting.filledLots
   }

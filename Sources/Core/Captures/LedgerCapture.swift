@@ -36,15 +36,15 @@ package struct LedgerCapture: Sendable {
 }
 
 /// The summary of a whole `LedgerCapture`.
-public struct LedgerSummary: Hashable, Sendable, ByteRecord {
+package struct LedgerSummary: Hashable, Sendable, ByteRecord {
   private static let partsMax = 16
 
   /// The kept hashes; nil without a ledger, and for tables.
-  public var hashes: LedgerHashes?
+  package var hashes: LedgerHashes?
   /// False if the balances, transfers and accounts' terms were too many to copy unasked.
-  public var isWhole: Bool
+  package var isWhole: Bool
   /// By `LedgerPart`. A node of 0.3.0 or 0.4.0 leaves the accounts out if none has terms.
-  public var parts: [LedgerDigest]
+  package var parts: [LedgerDigest]
 
   package subscript(part: LedgerPart) -> LedgerDigest { parts.dropFirst(Int(part.rawValue)).first ?? LedgerDigest() }
 
@@ -59,40 +59,40 @@ public struct LedgerSummary: Hashable, Sendable, ByteRecord {
     (self.hashes, self.isWhole, self.parts) = (hashes, isWhole, parts)
   }
 
-  public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
+  package init(coding field: inout FieldCoder<Self>) throws(CodecError) {
     try self.init(
       hashes: field(\.hashes), isWhole: field(\.isWhole), parts: field.list(\.parts, "parts", max: Self.partsMax))
   }
 }
 
 /// The count and checksum of a set of ledger items. It does not depend on their order.
-public struct LedgerDigest: Hashable, Sendable, ByteRecord {
-  public var count: UInt64 = 0
+package struct LedgerDigest: Hashable, Sendable, ByteRecord {
+  package var count: UInt64 = 0
   /// The sum of their marks' digests.
-  public var sum: UInt64 = 0
+  package var sum: UInt64 = 0
 
   init() {}
 
   mutating func add(_ mark: LedgerImage.Mark) { (count, sum) = (count + 1, sum &+ mark.digest) }
 
-  public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
+  package init(coding field: inout FieldCoder<Self>) throws(CodecError) {
     (count, sum) = try (field(\.count), field(\.sum))
   }
 }
 
 /// A subtree of a captured ledger: the items of one `LedgerPart` whose keys share a hexadecimal prefix.
-public struct LedgerBranch: Hashable, Sendable, ByteRecord {
+package struct LedgerBranch: Hashable, Sendable, ByteRecord {
   package static let children = 16
   package static let depthMax: UInt8 = 16
 
-  public var part: LedgerPart
+  package var part: LedgerPart
   /// How many digits `prefix` has.
-  public var depth: UInt8 = 0
-  public var prefix: UInt64 = 0
+  package var depth: UInt8 = 0
+  package var prefix: UInt64 = 0
 
   package init(_ part: LedgerPart) { self.part = part }
 
-  public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
+  package init(coding field: inout FieldCoder<Self>) throws(CodecError) {
     part = try field(\.part)
     depth = try field.varint(\.depth, "depth", in: 0...Self.depthMax)
     prefix = try field(\.prefix)
@@ -110,9 +110,9 @@ public struct LedgerBranch: Hashable, Sendable, ByteRecord {
 }
 
 /// A ledger item, with the key that pairs it with the same item in the other ledger of a comparison.
-public struct KeyedItem: Hashable, Sendable, ByteCodable {
-  public var key: UInt64
-  public var item: LedgerFact
+package struct KeyedItem: Hashable, Sendable, ByteCodable {
+  package var key: UInt64
+  package var item: LedgerFact
 
   init(key: UInt64, item: LedgerFact) { (self.key, self.item) = (key, item) }
 
@@ -124,14 +124,14 @@ public struct KeyedItem: Hashable, Sendable, ByteCodable {
     return KeyedItem(key: key, item: .item(ComparedItem(state: StateItem(unreadable: writer.bytes))))
   }
 
-  public static func == (left: KeyedItem, right: KeyedItem) -> Bool {
+  package static func == (left: KeyedItem, right: KeyedItem) -> Bool {
     if case .listing(let one) = left.item, case .listing(let other) = right.item, !one.isIdentical(to: other) {
       return false
     }
     return left.key == right.key && left.item == right.item
   }
 
-  public func write(to writer: inout ByteWriter) {
+  package func write(to writer: inout ByteWriter) {
     switch item {
     case .listing(let listing): writer.writeKind(0, listing)
     case .transfer(let number, let record): writer.writeKind(1, number, record)
@@ -144,7 +144,7 @@ public struct KeyedItem: Hashable, Sendable, ByteCodable {
     writer.writeFields(key)
   }
 
-  public init(from reader: inout ByteReader) throws(CodecError) {
+  package init(from reader: inout ByteReader) throws(CodecError) {
     switch try reader.readByte("ledger item") {
     case 0: item = try reader.readFields(LedgerFact.listing)
     case 1: item = try reader.readFields(LedgerFact.transfer)

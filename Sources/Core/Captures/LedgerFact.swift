@@ -4,7 +4,7 @@ import Primitives
 /// A section of a `LedgerImage` that is compared separately. The raw value is part of the wire format.
 ///
 /// It has more cases than the public `LedgerImage.Part`, which cannot be extended.
-public enum LedgerPart: UInt8, Hashable, Sendable, CaseIterable, ByteCodable {
+package enum LedgerPart: UInt8, Hashable, Sendable, CaseIterable, ByteCodable {
   case listings, transfers, balances, deadlines, supplies, accounts
   // One for each `ItemGroup`. Tables and nodes of version 0.4.0 have none.
   case rules, markets, accountCopies, orders, clientIDs, nameLists
@@ -21,7 +21,7 @@ public enum LedgerPart: UInt8, Hashable, Sendable, CaseIterable, ByteCodable {
 }
 
 /// An item of a `LedgerPart`.
-public enum LedgerFact: Hashable, Sendable {
+package enum LedgerFact: Hashable, Sendable {
   case listing(Listing)
   /// The record is nil if its memory is damaged.
   case transfer(number: UInt64, TransferRecord?)
@@ -34,7 +34,7 @@ public enum LedgerFact: Hashable, Sendable {
 }
 
 /// A public wrapper that lets a public enum carry the non-public `StateItem`.
-public struct ComparedItem: Hashable, Sendable {
+package struct ComparedItem: Hashable, Sendable {
   package var state: StateItem
 }
 

@@ -51,7 +51,7 @@ public struct CheckpointInterval: ~Copyable {
   }
 
   /// As above, for an entry that is packed whole.
-  public mutating func addEntry(_ entry: UnsafePointer<PackedEntry>) {
+  @usableFromInline package mutating func addEntry(_ entry: UnsafePointer<PackedEntry>) {
     if number == nil { begin(entry.pointee.entryStamp) }
     entries += 1
     if !entry.pointee.isFill { holdsCommands = true }

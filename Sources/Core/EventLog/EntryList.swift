@@ -47,7 +47,7 @@ public struct EntryList: RandomAccessCollection, Sendable {
 
   /// Passes `body` a pointer to the packed entries and their count, valid only within `body`. Use `subscript` for the
   /// entries whose data is stored elsewhere.
-  @inline(__always) @inlinable public func withPacked<Value>(
+  @inline(__always) @inlinable package func withPacked<Value>(
     _ body: (UnsafePointer<PackedEntry>, Int) -> Value
   ) -> Value {
     packed.withUnsafeBufferPointer { entries in
@@ -88,7 +88,7 @@ extension Payload {
 
 extension FillAttestation {
   /// - Precondition: it is a fill.
-  @inlinable @inline(__always) public init(_ packed: UnsafePointer<PackedEntry>) {
+  @inlinable @inline(__always) package init(_ packed: UnsafePointer<PackedEntry>) {
     let fill = packed.pointee.fill
     self.init(maker: fill.maker, taker: fill.taker, priceTicks: fill.priceTicks, quantityLots: fill.quantityLots)
   }

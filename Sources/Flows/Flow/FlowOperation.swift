@@ -251,7 +251,7 @@ extension FlowOperation {
   /// - Parameters:
   ///   - id: the order's client order id.
   ///   - order: the order that is open under this id; nil if there is none.
-  public func resolved(id: UInt64, order: RestingOrder?) -> FlowOperation {
+  @usableFromInline package func resolved(id: UInt64, order: RestingOrder?) -> FlowOperation {
     guard let order else { return renamed(kind, id, quantityLots) }
     return resolved(id: id, openLots: order.openLots, filledLots: order.filledLots)
   }

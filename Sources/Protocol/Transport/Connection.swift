@@ -3,7 +3,7 @@ import Primitives
 import Wire
 
 /// Receives a connection's events. All its methods are called on the connection's event loop.
-public protocol ConnectionOwner: AnyObject {
+package protocol ConnectionOwner: AnyObject {
   func connectionEstablished(_ connection: Connection, _ established: Handshake.Established)
   func connection(_ connection: Connection, received frame: Frame)
   func connection(_ connection: Connection, isWritable: Bool)
@@ -18,37 +18,37 @@ public protocol ConnectionOwner: AnyObject {
 ///
 /// It is confined to its channel's event loop. Frame lengths are limited from the first byte. The connection is closed
 /// if the peer does not finish the handshake in time, or violates the protocol.
-public final class Connection: ChannelInboundHandler {
-  public typealias InboundIn = ByteBuffer
-  public typealias OutboundOut = ByteBuffer
+package final class Connection: ChannelInboundHandler {
+  package typealias InboundIn = ByteBuffer
+  package typealias OutboundOut = ByteBuffer
 
-  public static let handshakeSecondsMax: Int64 = 5
+  package static let handshakeSecondsMax: Int64 = 5
   /// Frames share a buffer up to this size. `isWritable` and `queuedBytes` do not see them until then.
   private static let gatheredBytesMax = 16 * 1024
 
   /// Address that was dialled, as it was given; nil if the other side dialled.
-  public let dialedAddress: String?
+  package let dialedAddress: String?
   /// Both ends, once the connection stands. They are still known when it is closed.
-  public private(set) var local: IPAddress?
-  public private(set) var remote: Address?
-  public private(set) var established: Handshake.Established?
-  public private(set) var lastRead = NIODeadline.now()
+  package private(set) var local: IPAddress?
+  package private(set) var remote: Address?
+  package private(set) var established: Handshake.Established?
+  package private(set) var lastRead = NIODeadline.now()
   /// Why the other side did not let this one in, if it said so.
-  public private(set) var refusal: Refusal?
+  package private(set) var refusal: Refusal?
   /// Why this side did not let the other one in.
-  public private(set) var ownRefusal: Refusal?
+  package private(set) var ownRefusal: Refusal?
   /// The error that ended its TLS session, if any.
   package private(set) var tlsError: TLSError?
   /// Whether it speaks TLS.
-  public private(set) var isSecure = false
+  package private(set) var isSecure = false
   /// A `TLSHandler` stands before it, and says when the handshake may begin.
   package var awaitsTLS = false
   /// Decides who is let in, and remembers as what.
   package var gate: (any HandshakeGate)?
   /// For the owner's use.
-  public var tag: UInt64 = 0
+  package var tag: UInt64 = 0
   /// The name that was dialled has other addresses, too.
-  public var isOneOfSeveral = false
+  package var isOneOfSeveral = false
 
   private weak var owner: (any ConnectionOwner)?
   /// Deferred, because this side's hello depends on the address at which the peer sees it.
@@ -66,7 +66,7 @@ public final class Connection: ChannelInboundHandler {
   private var buffers = ReusedBuffer()
 
   /// - Parameter makeHandshake: called once, when the connection stands.
-  public init(
+  package init(
     dialedAddress: String?, owner: any ConnectionOwner, makeHandshake: @escaping (Connection) -> Handshake
   ) {
     self.dialedAddress = dialedAddress
@@ -74,14 +74,14 @@ public final class Connection: ChannelInboundHandler {
     self.makeHandshake = makeHandshake
   }
 
-  public var remoteAddress: String { remote?.description ?? "unknown" }
-  public var isOpen: Bool { context != nil && !isClosing }
+  package var remoteAddress: String { remote?.description ?? "unknown" }
+  package var isOpen: Bool { context != nil && !isClosing }
 
   /// False while more waits to be sent than the high-water mark allows.
-  public var isWritable: Bool { context?.channel.isWritable ?? true }
+  package var isWritable: Bool { context?.channel.isWritable ?? true }
 
   /// Bytes handed over that the network has not taken yet.
-  public var queuedBytes: Int {
+  package var queuedBytes: Int {
     guard let channel = context?.channel else { return 0 }
     return (try? channel.syncOptions?.getOption(.bufferedWritableBytes)) ?? 0
   }
@@ -111,7 +111,7 @@ public final class Connection: ChannelInboundHandler {
     context.write(wrapOutboundOut(buffer), promise: nil)
   }
 
-  public func flush() {
+  package func flush() {
     handOver()
     guard needsFlush, let context else { return }
     needsFlush = false
@@ -119,7 +119,7 @@ public final class Connection: ChannelInboundHandler {
   }
 
   /// Sends what was written, then closes.
-  public func close(reason: String) {
+  package func close(reason: String) {
     guard let context, !isClosing else { return }
     closeReason = reason
     flush()
@@ -131,7 +131,7 @@ public final class Connection: ChannelInboundHandler {
   }
 
   /// Drops the connection and what it has queued.
-  public func abort(reason: String) {
+  package func abort(reason: String) {
     guard let context else { return }
     closeReason = reason
     isClosing = true
@@ -155,12 +155,12 @@ public final class Connection: ChannelInboundHandler {
 
   private func updateReading() { try? context?.channel.syncOptions?.setOption(.autoRead, value: !isPaused) }
 
-  public func handlerAdded(context: ChannelHandlerContext) {
+  package func handlerAdded(context: ChannelHandlerContext) {
     self.context = context
     if context.channel.isActive { begin(context) }
   }
 
-  public func channelActive(context: ChannelHandlerContext) {
+  package func channelActive(context: ChannelHandlerContext) {
     begin(context)
     context.fireChannelActive()
   }
@@ -176,7 +176,7 @@ public final class Connection: ChannelInboundHandler {
     if !awaitsTLS { shakeHands(binding: nil) }
   }
 
-  public func userInboundEventTriggered(context: ChannelHandlerContext, event: Any) {
+  package func userInboundEventTriggered(context: ChannelHandlerContext, event: Any) {
     if let settled = event as? TLSHandler.Settled { shakeHands(binding: settled.binding) }
   }
 
@@ -190,7 +190,7 @@ public final class Connection: ChannelInboundHandler {
     flush()
   }
 
-  public func channelRead(context: ChannelHandlerContext, data: NIOAny) {
+  package func channelRead(context: ChannelHandlerContext, data: NIOAny) {
     guard !isClosing else { return }
     lastRead = .now()
     splitter.append(unwrapInboundIn(data))
@@ -236,16 +236,16 @@ public final class Connection: ChannelInboundHandler {
     }
   }
 
-  public func channelWritabilityChanged(context: ChannelHandlerContext) {
+  package func channelWritabilityChanged(context: ChannelHandlerContext) {
     if isEstablished { owner?.connection(self, isWritable: context.channel.isWritable) }
   }
 
-  public func errorCaught(context: ChannelHandlerContext, error: any Error) {
+  package func errorCaught(context: ChannelHandlerContext, error: any Error) {
     tlsError = error as? TLSError
     abort(reason: "\(error)")
   }
 
-  public func channelInactive(context: ChannelHandlerContext) {
+  package func channelInactive(context: ChannelHandlerContext) {
     timeout?.cancel()
     self.context = nil
     makeHandshake = nil
@@ -254,5 +254,5 @@ public final class Connection: ChannelInboundHandler {
     context.fireChannelInactive()
   }
 
-  public func handlerRemoved(context: ChannelHandlerContext) { self.context = nil }
+  package func handlerRemoved(context: ChannelHandlerContext) { self.context = nil }
 }

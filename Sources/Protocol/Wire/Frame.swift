@@ -5,10 +5,7 @@ import Primitives
 ///
 /// Everything that peers and clients say to each other is a frame. Types `0x01…0x0f` are the handshake's, `0x10…0x1f`
 /// go between members, `0x20…0x3f` from a client to a node, `0x40…0x5f` from a node to a client.
-#if RIALTO_DEPENDENCY
-  @available(*, deprecated, message: "internal to Rialto; use RialtoClient")
-#endif
-public struct Frame: Equatable, Sendable {
+@usableFromInline package struct Frame: Equatable, Sendable {
   /// Bytes before the body: the length and the type.
   public static let headerByteCount = 5
 
@@ -31,13 +28,13 @@ public struct Frame: Equatable, Sendable {
 }
 
 /// Why a byte stream cannot be split into further frames. After this error the connection is unusable.
-public enum FrameError: Error, Equatable, Sendable, CustomStringConvertible {
+package enum FrameError: Error, Equatable, Sendable, CustomStringConvertible {
   /// A length above the limit of this phase of the connection, in bytes of type and body.
   case tooLong(length: Int, limit: Int)
   /// A length of 0, which leaves no room for the type.
   case empty
 
-  public var description: String {
+  package var description: String {
     switch self {
     case .tooLong(let length, let limit): "frame of \(length) bytes, where at most \(limit) are allowed"
     case .empty: "frame without a type"
@@ -51,10 +48,7 @@ public enum FrameError: Error, Equatable, Sendable, CustomStringConvertible {
 /// are there, so at most one frame of `bytesMax` and one read are ever held. A frame that lies whole within one read is
 /// given out as a slice of that read; only the tail of an incomplete one is copied, into a buffer of its own, so that a
 /// few waiting bytes do not keep a large read alive.
-#if RIALTO_DEPENDENCY
-  @available(*, deprecated, message: "internal to Rialto; use RialtoClient")
-#endif
-public struct FrameSplitter: Sendable {
+@usableFromInline package struct FrameSplitter: Sendable {
   /// Longest frame accepted, in bytes of type and body; applies to every frame not yet given out. Set it to the limit
   /// of the peer's role once the handshake is over.
   public var bytesMax: Int

@@ -24,12 +24,9 @@ import Primitives
 /// Over TLS a proof also signs the session's binding, so a relay between the two cannot let it pass. There both sides
 /// add evidence to it, a client sends a proof frame of evidence alone, and the welcome begins with a reply to that: see
 /// `HandshakeGate`. On a plain connection, a relay can read and alter everything after the proofs.
-#if RIALTO_DEPENDENCY
-  @available(*, deprecated, message: "internal to Rialto; use RialtoClient")
-#endif
-public struct Handshake: Sendable {
+package struct Handshake: Sendable {
   /// A step of the handshake that the caller must perform. Steps must be performed in order.
-  public enum Action: Equatable, Sendable {
+  package enum Action: Equatable, Sendable {
     case send(type: UInt8, body: [UInt8])
     /// The handshake is over; frames that follow are not its concern. Raise the frame limit to the role's.
     case established(Established)
@@ -40,18 +37,18 @@ public struct Handshake: Sendable {
   }
 
   /// The result of a successful handshake.
-  public struct Established: Equatable, Sendable {
-    public typealias Peer = Hello.Sender
+  package struct Established: Equatable, Sendable {
+    package typealias Peer = Hello.Sender
 
-    public var peer: Peer
-    public var clusterID: Hash256
-    public var isInitiator: Bool
+    package var peer: Peer
+    package var clusterID: Hash256
+    package var isInitiator: Bool
     /// The responder's welcome; nil at the responder.
-    public var welcome: Welcome?
+    package var welcome: Welcome?
     /// The peer's. A responder knows only those that the hello implies: a client names its own in its next frame.
     package var features: Features = []
 
-    public init(peer: Peer, clusterID: Hash256, isInitiator: Bool, welcome: Welcome?) {
+    package init(peer: Peer, clusterID: Hash256, isInitiator: Bool, welcome: Welcome?) {
       self.peer = peer
       self.clusterID = clusterID
       self.isInitiator = isInitiator
@@ -59,9 +56,9 @@ public struct Handshake: Sendable {
     }
 
     /// The peer's role.
-    public var role: PeerRole { peer.role }
+    package var role: PeerRole { peer.role }
 
-    public var publicKey: PublicKey? {
+    package var publicKey: PublicKey? {
       if case .member(let key, _, _) = peer { key } else { nil }
     }
   }
@@ -120,7 +117,7 @@ extension Handshake {
   ///   - nonce: 32 fresh random bytes.
   ///   - signatures: the node's key.
   ///   - admits: whether a node with this key may be linked to.
-  public static func member(
+  package static func member(
     clusterID: Hash256, boot: UInt64, listenAddress: Address?, nonce: [UInt8], signatures: any Signatures,
     admits: @escaping @Sendable (PublicKey) -> Bool
   ) -> Handshake {
@@ -137,7 +134,7 @@ extension Handshake {
   ///   - name: cut to `Limits.nameBytesMax` bytes.
   ///   - nonce: 32 fresh random bytes.
   ///   - signatures: used to check, never to sign; any key will do.
-  public static func client(
+  package static func client(
     clusterID: Hash256?, account: UInt64, name: String, nonce: [UInt8], signatures: any Signatures
   ) -> Handshake {
     let sender = Hello.Sender.client(account: account, name: name.clipped(utf8Max: Limits.nameBytesMax))
@@ -151,7 +148,7 @@ extension Handshake {
   ///   - admits: whether a node with this key may be linked to.
   ///   - admission: the last word, asked once, after the proof and before the welcome: `busy`, `duplicate`, `notReady`,
   ///     or nil to let it in.
-  public static func responder(
+  package static func responder(
     clusterID: Hash256, boot: UInt64, listenAddress: Address?, welcome: Welcome, nonce: [UInt8],
     signatures: any Signatures, admits: @escaping @Sendable (PublicKey) -> Bool,
     admission: @escaping @Sendable (Hello) -> Refusal? = { _ in nil }
@@ -170,7 +167,7 @@ extension Handshake {
 extension Handshake {
   /// Begins, once the connection stands.
   /// - Precondition: called once.
-  public mutating func start() -> [Action] {
+  package mutating func start() -> [Action] {
     precondition(state == .idle, "a handshake starts once")
     guard responder == nil else {
       state = .responderAwaitsHello
@@ -183,7 +180,7 @@ extension Handshake {
   /// Takes one frame.
   /// - Precondition: `start` was called.
   /// - Returns: what to do; nothing after the end of a handshake that failed.
-  public mutating func receive(type: UInt8, body: UnsafeRawBufferPointer) -> [Action] {
+  package mutating func receive(type: UInt8, body: UnsafeRawBufferPointer) -> [Action] {
     precondition(state != .idle, "a handshake starts before it receives")
     if state == .closed { return [] }
     if case .clientAwaitsFeatures(let established) = state, type == Features.frameType {

@@ -1,7 +1,7 @@
 import Primitives
 
 /// Frame types of the handshake.
-public enum HandshakeFrame: UInt8, Sendable, CaseIterable {
+package enum HandshakeFrame: UInt8, Sendable, CaseIterable {
   case hello = 0x01
   case proof = 0x02
   case welcome = 0x03
@@ -9,12 +9,12 @@ public enum HandshakeFrame: UInt8, Sendable, CaseIterable {
 }
 
 /// The role of one side of a connection.
-public enum PeerRole: UInt8, Hashable, Sendable, CaseIterable {
+package enum PeerRole: UInt8, Hashable, Sendable, CaseIterable {
   case member = 1
   case client = 2
 
   /// Longest frame, of type and body, on a connection of which one side has this role and the other is a member.
-  public var frameBytesMax: Int {
+  package var frameBytesMax: Int {
     switch self {
     case .member: Limits.peerFrameBytesMax
     case .client: Limits.clientFrameBytesMax
@@ -29,16 +29,13 @@ public enum PeerRole: UInt8, Hashable, Sendable, CaseIterable {
 /// member: public key 32 bytes · boot number u64 · listen address prefixed
 /// client: account varint · name prefixed
 /// ```
-#if RIALTO_DEPENDENCY
-  @available(*, deprecated, message: "internal to Rialto; use RialtoClient")
-#endif
-public struct Hello: Equatable, Sendable {
-  public static let magic: [UInt8] = Array("RLTO".utf8)
-  public static let formatVersion: UInt16 = 1
-  public static let nonceByteCount = 32
+package struct Hello: Equatable, Sendable {
+  package static let magic: [UInt8] = Array("RLTO".utf8)
+  package static let formatVersion: UInt16 = 1
+  package static let nonceByteCount = 32
 
   /// The identity of a hello's sender: a node or a client.
-  public enum Sender: Equatable, Sendable {
+  package enum Sender: Equatable, Sendable {
     /// A node of the cluster, whether or not it is a member of the current view.
     /// - `boot`: random per process start, to distinguish a restart from a second connection.
     /// - `listenAddress`: `host:port` where others reach this node; empty if nowhere.
@@ -46,7 +43,7 @@ public struct Hello: Equatable, Sendable {
     /// - `name`: for logs only, at most `Limits.nameBytesMax` bytes.
     case client(account: UInt64, name: String)
 
-    public var role: PeerRole {
+    package var role: PeerRole {
       switch self {
       case .member: .member
       case .client: .client
@@ -55,12 +52,12 @@ public struct Hello: Equatable, Sendable {
   }
 
   /// Zero from a client that takes any cluster.
-  public var clusterID: Hash256
+  package var clusterID: Hash256
   /// 32 bytes that were never used before: what the other side has to sign.
-  public var nonce: [UInt8]
-  public var sender: Sender
+  package var nonce: [UInt8]
+  package var sender: Sender
 
-  public init(clusterID: Hash256, nonce: [UInt8], sender: Sender) {
+  package init(clusterID: Hash256, nonce: [UInt8], sender: Sender) {
     precondition(nonce.count == Self.nonceByteCount, "a nonce has 32 bytes")
     self.clusterID = clusterID
     self.nonce = nonce
@@ -68,7 +65,7 @@ public struct Hello: Equatable, Sendable {
   }
 
   /// The body of the frame.
-  public var body: [UInt8] {
+  package var body: [UInt8] {
     var writer = ByteWriter(reserving: 192)
     writer.write(Self.magic)
     writer.writeFixed(Self.formatVersion)
@@ -88,7 +85,7 @@ public struct Hello: Equatable, Sendable {
   /// Reads the body of the frame.
   /// - Throws: `Refusal`, ready to be sent: `malformed`, or `version` as soon as the version is read, since nothing
   ///   after it can be relied upon.
-  public static func decode(_ body: UnsafeRawBufferPointer) throws(Refusal) -> Hello {
+  package static func decode(_ body: UnsafeRawBufferPointer) throws(Refusal) -> Hello {
     var reader = ByteReader(body)
     guard (try? reader.readBytes(magic.count, "magic")) == magic else {
       throw Refusal(.malformed, "this is not Rialto's protocol: check host and port")

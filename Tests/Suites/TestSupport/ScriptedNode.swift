@@ -4,34 +4,34 @@ import RialtoClient
 import Synchronization
 
 /// A minimal fake node. It completes the handshake on loopback, and answers as a test's script says.
-public final class ScriptedNode: Sendable {
+package final class ScriptedNode: Sendable {
   /// One connection, as a script sees it. Use it only on its event loop.
-  public final class Connection {
+  package final class Connection {
     private let channel: any Channel
     /// What a script wants to remember.
-    public var counter = 0
-    public var held: [ClientRequest] = []
+    package var counter = 0
+    package var held: [ClientRequest] = []
 
     fileprivate init(channel: any Channel) { self.channel = channel }
 
-    public func send(_ message: NodeMessage) {
+    package func send(_ message: NodeMessage) {
       var writer = ByteWriter()
       message.write(to: &writer)
       send(bytes: writer.bytes)
     }
 
-    public func send(bytes: [UInt8]) { channel.writeAndFlush(ByteBuffer(bytes: bytes), promise: nil) }
-    public func close() { channel.close(promise: nil) }
+    package func send(bytes: [UInt8]) { channel.writeAndFlush(ByteBuffer(bytes: bytes), promise: nil) }
+    package func close() { channel.close(promise: nil) }
 
     /// Accepts every command of a frame, under the dot `1-request`, with the stamp `1,000 + request`.
-    public func accept(_ submit: SubmitRequest) {
+    package func accept(_ submit: SubmitRequest) {
       let stamps = submit.engineCommands.indices.map { Stamp(1_000 + submit.firstRequest + UInt64($0)) }
       let dot = Dot(origin: OriginIndex(1), sequence: submit.firstRequest)
       send(.accepted([AcceptedRun(firstRequest: submit.firstRequest, firstDot: dot, stamps: stamps)]))
     }
   }
 
-  public typealias Script = @Sendable (ClientRequest, Connection) -> Void
+  package typealias Script = @Sendable (ClientRequest, Connection) -> Void
 
   /// What the connections have seen so far.
   fileprivate final class Record: Sendable {
@@ -39,19 +39,19 @@ public final class ScriptedNode: Sendable {
     let closed = Atomic<Int>(0)
   }
 
-  public static let clusterID = SHA256().hash(Array("scripted".utf8))
-  public static let key = Ed25519(seed: Array(repeating: 9, count: 32))!
-  public static let welcome = Welcome(nodeName: "scripted", origin: OriginIndex(1), stamp: Stamp(5))
+  package static let clusterID = SHA256().hash(Array("scripted".utf8))
+  package static let key = Ed25519(seed: Array(repeating: 9, count: 32))!
+  package static let welcome = Welcome(nodeName: "scripted", origin: OriginIndex(1), stamp: Stamp(5))
 
   private let server: any Channel
   private let record: Record
-  public let address: Address
+  package let address: Address
 
   /// Every request, in order, except pings: the library sends those when it has had nothing else to say for long.
-  public var asked: [ClientRequest] {
+  package var asked: [ClientRequest] {
     record.requests.withLock { $0.filter { if case .ping = $0 { false } else { true } } }
   }
-  public var connectionsClosed: Int { record.closed.load(ordering: .relaxed) }
+  package var connectionsClosed: Int { record.closed.load(ordering: .relaxed) }
 
   private init(server: any Channel, record: Record) {
     self.server = server
@@ -64,7 +64,7 @@ public final class ScriptedNode: Sendable {
   ///   - isSilent: takes connections and never says a word.
   ///   - keepsMoney: if not, clients take it for a node of 0.1.0.
   ///   - isReleased: clients take it for a node of 0.3.0, if it keeps money.
-  public static func start(
+  package static func start(
     admission: @escaping @Sendable (Hello) -> Refusal? = { _ in nil }, isSilent: Bool = false, keepsMoney: Bool = false,
     isReleased: Bool = false, clusterID: Hash256 = clusterID, script: @escaping Script = { _, _ in }
   ) async throws -> ScriptedNode {
@@ -87,7 +87,7 @@ public final class ScriptedNode: Sendable {
     return ScriptedNode(server: server, record: record)
   }
 
-  public func stop() async { try? await server.close() }
+  package func stop() async { try? await server.close() }
 }
 
 private final class ScriptedNodeHandler: ChannelInboundHandler {

@@ -35,10 +35,7 @@ import Primitives
 /// `docs/internals/formats.md` says every byte of format 1. Canonical: there is one encoding of a run of commands, and
 /// the decoder refuses any other. Both move through the same states, so a context belongs to one run in one direction.
 /// "Same" must be used where it applies. `EngineCommand.canonical` clears fields that the format cannot hold.
-#if RIALTO_DEPENDENCY
-  @available(*, deprecated, message: "internal to Rialto; use RialtoClient")
-#endif
-public struct CommandContext: Sendable {
+@usableFromInline package struct CommandContext: Sendable {
   public var instrument = Dot.none
   public var account = AccountID(0)
   public var priceTicks: Int64 = 0
@@ -175,7 +172,9 @@ extension ByteWriter {
 
   /// Writes what is packed whole, as `write(command:_:)` does.
   /// - Precondition: it is a command.
-  public mutating func write(packed entry: UnsafePointer<PackedEntry>, _ context: inout CommandContext) {
+  @usableFromInline package mutating func write(
+    packed entry: UnsafePointer<PackedEntry>, _ context: inout CommandContext
+  ) {
     write(atMost: ByteCursor.orderBytesMax) { $0.write(packed: entry, &context) }
   }
 

@@ -6,10 +6,7 @@ import Primitives
 ///
 /// Most entries fit: every cancel, every amend without a new id, and every limit or market order that has no expiry,
 /// display, list or `firstDot`. Any other data is stored separately (`EntryBatch`).
-#if RIALTO_DEPENDENCY
-  @available(*, deprecated, message: "internal to Rialto; use RialtoClient")
-#endif
-public struct PackedEntry: Sendable {
+@usableFromInline package struct PackedEntry: Sendable {
   @usableFromInline enum Kind: UInt8, Sendable {
     case order = 0
     case cancel = 1
@@ -244,10 +241,7 @@ extension OrderReference {
 }
 
 /// Entries that lie ready to be applied one after another.
-#if RIALTO_DEPENDENCY
-  @available(*, deprecated, message: "internal to Rialto; use RialtoClient")
-#endif
-public struct EntryBatch: ~Copyable {
+@usableFromInline package struct EntryBatch: ~Copyable {
   @usableFromInline let entries: UnsafeMutablePointer<PackedEntry>
   public let capacity: Int
   @usableFromInline var used = 0

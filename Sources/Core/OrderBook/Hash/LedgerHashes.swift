@@ -2,16 +2,16 @@ import Primitives
 
 /// The hashes of the ledger's three parts: balances, transfers, and the deadlines of cancel-afters (dead man's switches
 /// that cancel an account's orders).
-public struct LedgerHashes: Hashable, Sendable, ByteRecord {
-  public var balances: Hash256
-  public var transfers: Hash256
-  public var deadlines: Hash256
+package struct LedgerHashes: Hashable, Sendable, ByteRecord {
+  package var balances: Hash256
+  package var transfers: Hash256
+  package var deadlines: Hash256
 
-  public init(balances: Hash256, transfers: Hash256, deadlines: Hash256) {
+  package init(balances: Hash256, transfers: Hash256, deadlines: Hash256) {
     (self.balances, self.transfers, self.deadlines) = (balances, transfers, deadlines)
   }
 
-  public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
+  package init(coding field: inout FieldCoder<Self>) throws(CodecError) {
     try self.init(balances: field(\.balances), transfers: field(\.transfers), deadlines: field(\.deadlines))
   }
 }

@@ -1,8 +1,8 @@
 import Primitives
 
 /// Corruption in a book's memory: data that differs from what was hashed, or that is inconsistent with related data.
-public struct BookDamage: Hashable, Sendable {
-  public enum Kind: UInt8, Hashable, Sendable, CaseIterable {
+package struct BookDamage: Hashable, Sendable {
+  package enum Kind: UInt8, Hashable, Sendable, CaseIterable {
     /// Orders are not those whose hash is kept.
     case orders = 1
     /// A level's count or sum is not that of its orders.
@@ -29,15 +29,15 @@ public struct BookDamage: Hashable, Sendable {
     case transfers = 12
   }
 
-  public var kind: Kind
+  package var kind: Kind
   /// Dot of the instrument's definition; none if it is of all.
-  public var instrument: Dot
+  package var instrument: Dot
   /// The side of the orders; nil if no side is meant.
-  public var side: Side?
+  package var side: Side?
   /// For a stop, the trigger price; 0 if no level is meant.
-  public var priceTicks: Int64
+  package var priceTicks: Int64
   /// The orders of the damaged block, or the single damaged order; at most 64. The ids themselves may be corrupted.
-  public var orders: [Dot]
+  package var orders: [Dot]
   /// Names the item if `kind` does not, since that enum cannot grow.
   package var item = ""
 
@@ -46,7 +46,7 @@ public struct BookDamage: Hashable, Sendable {
     self.item = item
   }
 
-  public init(
+  package init(
     _ kind: Kind, instrument: Dot = .none, side: Side? = nil, priceTicks: Int64 = 0, orders: [Dot] = []
   ) {
     self.kind = kind
@@ -58,7 +58,7 @@ public struct BookDamage: Hashable, Sendable {
 }
 
 /// The position and progress of a scrub, the incremental self-check of a book's memory.
-public struct ScrubCursor: Hashable, Sendable {
+package struct ScrubCursor: Hashable, Sendable {
   /// A place in `StateParts.all`, and a stage of that part's check.
   var part = 0
   var stage = 0
@@ -72,20 +72,20 @@ public struct ScrubCursor: Hashable, Sendable {
   var steps: UInt32 = 0
   /// The check of a long level's links and sums, while it is in progress.
   var walk: LevelWalk?
-  public internal(set) var units = 0
-  public internal(set) var passes: UInt64 = 0
+  package internal(set) var units = 0
+  package internal(set) var passes: UInt64 = 0
 
-  public init() {}
+  package init() {}
 
   /// Begins a new pass, and discards the progress of the current one.
-  public mutating func restart() {
+  package mutating func restart() {
     part = 0
     enter(stage: 0)
     units = 0
   }
 
   /// Counts a pass over nothing.
-  public mutating func skip() {
+  package mutating func skip() {
     restart()
     passes += 1
   }

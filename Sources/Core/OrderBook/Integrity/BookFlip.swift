@@ -32,12 +32,12 @@ public struct BookFlip: Hashable, Sendable, CustomStringConvertible {
 }
 
 /// A bit that was deliberately flipped in the free amount of a balance. See `BookFlip`.
-public struct BalanceFlip: Hashable, Sendable, CustomStringConvertible {
-  public var bit: UInt8
-  public var before: Balance
-  public var after: Balance
+package struct BalanceFlip: Hashable, Sendable, CustomStringConvertible {
+  package var bit: UInt8
+  package var before: Balance
+  package var after: Balance
 
-  public var description: String {
+  package var description: String {
     "bit \(bit) of the free \(before.asset) of account \(before.account): \(before.free) is now \(after.free)"
   }
 }

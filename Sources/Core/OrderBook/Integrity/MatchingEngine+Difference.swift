@@ -1,11 +1,11 @@
 import Primitives
 
 /// An order that differs between two books. A side is nil if that book does not have the order.
-public struct OrderDifference: Hashable, Sendable {
-  public var dot: Dot
-  public var here: RestingOrder?
-  public var other: RestingOrder?
-  public init(dot: Dot, here: RestingOrder?, other: RestingOrder?) {
+package struct OrderDifference: Hashable, Sendable {
+  package var dot: Dot
+  package var here: RestingOrder?
+  package var other: RestingOrder?
+  package init(dot: Dot, here: RestingOrder?, other: RestingOrder?) {
     self.dot = dot
     self.here = here
     self.other = other
@@ -13,28 +13,28 @@ public struct OrderDifference: Hashable, Sendable {
 }
 
 /// A balance that differs between two books. A side is zero if that book does not have the balance.
-public struct BalanceDifference: Hashable, Sendable, ByteRecord {
-  public var here: Balance
-  public var other: Balance
+package struct BalanceDifference: Hashable, Sendable, ByteRecord {
+  package var here: Balance
+  package var other: Balance
 
-  public init(here: Balance, other: Balance) { (self.here, self.other) = (here, other) }
+  package init(here: Balance, other: Balance) { (self.here, self.other) = (here, other) }
 
-  public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
+  package init(coding field: inout FieldCoder<Self>) throws(CodecError) {
     try self.init(here: field(\.here), other: field(\.other))
   }
 }
 
 /// The differences between two books: the first few, and their total number.
-public struct BookDifference: Hashable, Sendable {
+package struct BookDifference: Hashable, Sendable {
   /// Orders that are kept; the rest are counted.
-  public static let ordersMax = 32
-  public var orders: [OrderDifference] = []
-  public var total: UInt64 = 0
+  package static let ordersMax = 32
+  package var orders: [OrderDifference] = []
+  package var total: UInt64 = 0
   /// Balances that are kept; the rest are counted.
-  public static let balancesMax = 4
-  public var balances: [BalanceDifference] = []
-  public var balancesTotal: UInt64 = 0
-  public init() {}
+  package static let balancesMax = 4
+  package var balances: [BalanceDifference] = []
+  package var balancesTotal: UInt64 = 0
+  package init() {}
 
   mutating func add(_ difference: BalanceDifference) {
     balancesTotal += 1

@@ -6,10 +6,7 @@ import Primitives
 /// 80. Positions count from the tape's beginning and stay valid while earlier events are let go.
 ///
 /// Checkpoints hash these words, so their layout is part of the rules.
-#if RIALTO_DEPENDENCY
-  @available(*, deprecated, message: "internal to Rialto; use RialtoClient")
-#endif
-public struct EventTape: ~Copyable {
+@usableFromInline package struct EventTape: ~Copyable {
   @usableFromInline var words: UnsafeMutablePointer<UInt64>
   private(set) var capacity: Int
   @usableFromInline var used = 0
@@ -181,7 +178,7 @@ extension EngineEvent {
   }
 }
 
-public enum EntryOutcome: UInt8, Sendable {
+@usableFromInline package enum EntryOutcome: UInt8, Sendable {
   /// The order rests, or is cancelled: what the entry asked for.
   case plain = 0
   case rejected = 1

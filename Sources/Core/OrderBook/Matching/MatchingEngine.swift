@@ -12,10 +12,7 @@ import Primitives
 /// ```
 ///
 /// - Source: Docs, "Orders and matching".
-#if RIALTO_DEPENDENCY
-  @available(*, deprecated, message: "internal to Rialto; use RialtoClient")
-#endif
-public struct MatchingEngine: ~Copyable {
+@usableFromInline package struct MatchingEngine: ~Copyable {
   var books = BookTable()
   var ladder = PriceLadder()
   /// Orders that wait for a trigger or a release: a row for each such `Queue` of each book.

@@ -1,17 +1,17 @@
 import Primitives
 
 /// The time at which an account's cancel-after expires.
-public struct Deadline: Hashable, Sendable, ByteRecord {
-  public var account: AccountID
-  public var stamp: Stamp
+package struct Deadline: Hashable, Sendable, ByteRecord {
+  package var account: AccountID
+  package var stamp: Stamp
   /// The cancel-after that set it.
-  public var entry: Dot
+  package var entry: Dot
 
-  public init(account: AccountID, stamp: Stamp, entry: Dot) {
+  package init(account: AccountID, stamp: Stamp, entry: Dot) {
     (self.account, self.stamp, self.entry) = (account, stamp, entry)
   }
 
-  public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
+  package init(coding field: inout FieldCoder<Self>) throws(CodecError) {
     try self.init(account: field(\.account), stamp: field(\.stamp), entry: field(\.entry))
   }
 

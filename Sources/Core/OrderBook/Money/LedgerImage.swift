@@ -1,7 +1,7 @@
 import Primitives
 
 /// One item of a ledger that may differ between two books.
-public enum LedgerItem: Hashable, Sendable {
+package enum LedgerItem: Hashable, Sendable {
   case listing(Listing)
   /// The record is nil if its memory is damaged.
   case transfer(number: UInt64, TransferRecord?)
@@ -12,13 +12,10 @@ public enum LedgerItem: Hashable, Sendable {
 }
 
 /// A frozen copy of a book's ledger, its terms and its other items, for comparison with another copy.
-#if RIALTO_DEPENDENCY
-  @available(*, deprecated, message: "internal to Rialto; use RialtoClient")
-#endif
-public struct LedgerImage: Sendable {
+package struct LedgerImage: Sendable {
   /// A section of the ledger. A section is listed before those that it affects. The raw value is part of the wire
   /// format.
-  public enum Part: UInt8, Hashable, Sendable, CaseIterable, ByteCodable {
+  package enum Part: UInt8, Hashable, Sendable, CaseIterable, ByteCodable {
     case listings = 0
     case transfers = 1
     case balances = 2
@@ -27,11 +24,11 @@ public struct LedgerImage: Sendable {
   }
 
   /// An item's key and digest, 64 bits each. Neither is cryptographic: they locate corruption, but prove nothing.
-  public struct Mark: Hashable, Sendable {
+  package struct Mark: Hashable, Sendable {
     /// The same for the same item in any copy. Transfers' keys ascend; the others' are spread evenly.
-    public let key: UInt64
+    package let key: UInt64
     /// A mix of the key and the item's content.
-    public let digest: UInt64
+    package let digest: UInt64
   }
 
   var listings: [Listing] = []
@@ -72,7 +69,7 @@ public struct LedgerImage: Sendable {
 
   /// A ledger as tables have it.
   /// - Parameter transfers: in the order of their entries.
-  public init(listings: [Listing], balances: [Balance], transfers: [TransferRecord]) {
+  package init(listings: [Listing], balances: [Balance], transfers: [TransferRecord]) {
     (self.listings, self.balances) = (listings, balances)
     var writer = ByteWriter()
     var ends: [UInt32] = []
@@ -83,7 +80,7 @@ public struct LedgerImage: Sendable {
     (transferBytes, transferEnds) = (writer.bytes, ends)
   }
 
-  public func count(of part: Part) -> Int {
+  package func count(of part: Part) -> Int {
     switch part {
     case .listings: listings.count
     case .transfers: transferEnds.count
@@ -94,7 +91,7 @@ public struct LedgerImage: Sendable {
   }
 
   /// - Precondition: `place < count(of: part)`.
-  public func item(of part: Part, at place: Int) -> LedgerItem {
+  package func item(of part: Part, at place: Int) -> LedgerItem {
     switch part {
     case .listings: return .listing(listings[place])
     case .transfers:
@@ -108,7 +105,7 @@ public struct LedgerImage: Sendable {
 
   /// The marks of a part's items, by place.
   /// - Complexity: O(items).
-  public func marks(of part: Part) -> [Mark] {
+  package func marks(of part: Part) -> [Mark] {
     switch part {
     case .listings: listings.map { Self.mark(key: $0.dot.mix, record: $0) }
     // The low 24 bits of their numbers tell `Limits.transfersForWithdrawalsMax` transfers apart.

@@ -1,31 +1,28 @@
 import Primitives
 
 /// A frozen copy of the books' contents, as the book hash sees them, for comparison with another copy.
-#if RIALTO_DEPENDENCY
-  @available(*, deprecated, message: "internal to Rialto; use RialtoClient")
-#endif
-public struct BookImage: Sendable {
-  public let root: Hash256
-  public let books: [(instrument: Dot, lastTradeTicks: Int64)]
+package struct BookImage: Sendable {
+  package let root: Hash256
+  package let books: [(instrument: Dot, lastTradeTicks: Int64)]
   /// The hash of the remembered client order ids and of the cancels that wait for their orders.
-  public let ids: Hash256
-  public let stones: Hash256
+  package let ids: Hash256
+  package let stones: Hash256
   /// By rising price; those without levels are left out.
-  public let queues: [QueueName: [HashedLevel]]
+  package let queues: [QueueName: [HashedLevel]]
   /// The orders of all levels, or of the requested ones.
-  public let orders: [LevelName: [RestingOrder]]
-  public let hasAllOrders: Bool
+  package let orders: [LevelName: [RestingOrder]]
+  package let hasAllOrders: Bool
   /// The kept hashes; nil without a ledger.
-  public let ledgerHashes: LedgerHashes?
-  public let ledger: LedgerImage
+  package let ledgerHashes: LedgerHashes?
+  package let ledger: LedgerImage
   /// Whether `ledger` has the balances and transfers: if the image is raw, or keeps all orders.
-  public let isLedgerWhole: Bool
+  package let isLedgerWhole: Bool
 
   /// - Parameters:
   ///   - isRaw: hashes every order again instead of using the cached hashes.
   ///   - levels: whose orders are kept; nil for all.
   /// - Complexity: O(levels); O(orders + balances + transfers) if raw or all are kept.
-  public init(_ engine: inout MatchingEngine, isRaw: Bool = false, levels: [LevelName]? = nil) {
+  package init(_ engine: inout MatchingEngine, isRaw: Bool = false, levels: [LevelName]? = nil) {
     var builder = Builder(isRaw: isRaw, levels: levels, namesMax: isRaw || levels == nil ? .max : 0)
     guard let image = builder.build(&engine, unitsMax: .max) else { preconditionFailure("one slice was not enough") }
     self = image

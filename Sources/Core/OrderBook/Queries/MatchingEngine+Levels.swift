@@ -4,26 +4,26 @@ import Primitives
 ///
 /// A take-profit is listed with the stops that trigger on the same price movement, which are the stops of the opposite
 /// side. Held, tracking and queued orders are listed with the stops of their own side, as one level at price 0.
-public enum BookQueue: UInt8, Hashable, Sendable, CaseIterable {
+package enum BookQueue: UInt8, Hashable, Sendable, CaseIterable {
   case bids = 0
   case asks = 1
   case buyStops = 2
   case sellStops = 3
   /// The side of its orders, apart from take-profits.
-  public var side: Side { self == .bids || self == .buyStops ? .buy : .sell }
-  public var isOfStops: Bool { self == .buyStops || self == .sellStops }
+  package var side: Side { self == .bids || self == .buyStops ? .buy : .sell }
+  package var isOfStops: Bool { self == .buyStops || self == .sellStops }
 }
 
 /// A price level for comparison: the hash of its orders, and the cached totals that are derived from those orders.
-public struct HashedLevel: Hashable, Sendable {
-  public var priceTicks: Int64
+package struct HashedLevel: Hashable, Sendable {
+  package var priceTicks: Int64
   /// As they are counted there.
-  public var orders: Int
+  package var orders: Int
   /// The cached sum of the orders' open quantities, which is the value that queries return.
-  public var sumLots: UInt128
+  package var sumLots: UInt128
   /// Over the orders.
-  public var hash: Hash256
-  public init(priceTicks: Int64, orders: Int, sumLots: UInt128, hash: Hash256) {
+  package var hash: Hash256
+  package init(priceTicks: Int64, orders: Int, sumLots: UInt128, hash: Hash256) {
     self.priceTicks = priceTicks
     self.orders = orders
     self.sumLots = sumLots
@@ -32,28 +32,28 @@ public struct HashedLevel: Hashable, Sendable {
 }
 
 /// Identifies a queue of price levels in any instrument.
-public struct QueueName: Hashable, Comparable, Sendable {
-  public let instrument: Dot
-  public let kind: BookQueue
-  public init(_ instrument: Dot, _ kind: BookQueue) {
+package struct QueueName: Hashable, Comparable, Sendable {
+  package let instrument: Dot
+  package let kind: BookQueue
+  package init(_ instrument: Dot, _ kind: BookQueue) {
     self.instrument = instrument
     self.kind = kind
   }
 
-  public static func < (left: QueueName, right: QueueName) -> Bool {
+  package static func < (left: QueueName, right: QueueName) -> Bool {
     left.instrument == right.instrument ? left.kind.rawValue < right.kind.rawValue : left.instrument < right.instrument
   }
 }
 
-public struct LevelName: Hashable, Comparable, Sendable {
-  public let queue: QueueName
-  public let priceTicks: Int64
-  public init(_ queue: QueueName, priceTicks: Int64) {
+package struct LevelName: Hashable, Comparable, Sendable {
+  package let queue: QueueName
+  package let priceTicks: Int64
+  package init(_ queue: QueueName, priceTicks: Int64) {
     self.queue = queue
     self.priceTicks = priceTicks
   }
 
-  public static func < (left: LevelName, right: LevelName) -> Bool {
+  package static func < (left: LevelName, right: LevelName) -> Bool {
     left.queue == right.queue ? left.priceTicks < right.priceTicks : left.queue < right.queue
   }
 }

@@ -1,7 +1,7 @@
 import Primitives
 
 /// The totals of all orders at one price.
-public struct LevelSummary: Hashable, Sendable {
+@usableFromInline package struct LevelSummary: Hashable, Sendable {
   public var priceTicks: Int64
   /// Open lots that the orders show. More than 64 bits: a level may hold any number of orders of 2^62 lots.
   public var quantityLots: UInt128
@@ -14,7 +14,7 @@ public struct LevelSummary: Hashable, Sendable {
 }
 
 /// The new state of one price level. An order count of zero means that the level has been removed.
-public struct LevelChange: Hashable, Sendable {
+@usableFromInline package struct LevelChange: Hashable, Sendable {
   public var instrument: Dot
   public var side: Side
   public var priceTicks: Int64
@@ -30,7 +30,7 @@ public struct LevelChange: Hashable, Sendable {
 }
 
 /// An open order: an order that rests in the book, an untriggered stop, or a held order of an order list.
-public struct RestingOrder: Hashable, Sendable {
+@usableFromInline package struct RestingOrder: Hashable, Sendable {
   public var dot: Dot
   public var instrument: Dot
   public var account: AccountID

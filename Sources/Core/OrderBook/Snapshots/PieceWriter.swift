@@ -1,28 +1,25 @@
 import Primitives
 
 /// Canonical bytes in pieces of one size, so that nothing large is ever copied to make room for more.
-#if RIALTO_DEPENDENCY
-  @available(*, deprecated, message: "internal to Rialto; use RialtoClient")
-#endif
-public struct PieceWriter: Sendable {
+package struct PieceWriter: Sendable {
   /// Bytes of every piece but the last, unless `share` has added some.
-  public let pieceBytes: Int
-  public private(set) var pieces: [[UInt8]] = []
+  package let pieceBytes: Int
+  package private(set) var pieces: [[UInt8]] = []
   /// The bytes after them; `cut` keeps it below a piece and a record.
-  public var open: ByteWriter
+  package var open: ByteWriter
   /// The bytes in `pieces`.
   private var closedCount = 0
 
   /// - Precondition: `pieceBytes` is positive.
-  public init(pieceBytes: Int) {
+  package init(pieceBytes: Int) {
     precondition(pieceBytes > 0, "a piece has bytes")
     self.pieceBytes = pieceBytes
     open = ByteWriter(reserving: pieceBytes + 512)
   }
 
-  public var count: Int { closedCount + open.count }
+  package var count: Int { closedCount + open.count }
 
-  @inline(__always) public mutating func cut() { if open.count >= pieceBytes { cutFull() } }
+  @inline(__always) package mutating func cut() { if open.count >= pieceBytes { cutFull() } }
 
   @inline(never) private mutating func cutFull() {
     var next = ByteWriter(reserving: pieceBytes + 512)
@@ -49,7 +46,7 @@ public struct PieceWriter: Sendable {
   }
 
   /// All pieces; the last one may be short, and is left out if it is empty.
-  public consuming func finish() -> [[UInt8]] {
+  package consuming func finish() -> [[UInt8]] {
     cut()
     return open.count == 0 ? pieces : pieces + [open.bytes]
   }

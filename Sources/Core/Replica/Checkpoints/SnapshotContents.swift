@@ -44,7 +44,7 @@ public struct SnapshotContents: ~Copyable {
   public var instruments: [(dot: Dot, instrument: Instrument)] { engine.instruments }
   /// Every order that is open, stops that wait included.
   /// - Complexity: O(n log n) for n orders.
-  public var openOrders: [RestingOrder] { engine.openOrders }
+  package var openOrders: [RestingOrder] { engine.openOrders }
 
   package static let tag = Array("rialto.snapshot.1".utf8)
 

@@ -217,7 +217,7 @@ extension Replica {
   }
 
   /// Changes of levels since the last call, as views show them; tracked once asked for.
-  public mutating func takeChangedLevels() -> [LevelChange] {
+  @usableFromInline package mutating func takeChangedLevels() -> [LevelChange] {
     clients.takeChangedLevels(asOf: viewStamp, in: &orderedLog)
   }
 }

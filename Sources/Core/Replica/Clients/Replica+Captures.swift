@@ -20,7 +20,7 @@ extension Replica {
     public let stamp: Stamp
     /// Hash of the vector of the entries that it has applied.
     public let finalVector: Hash256
-    public let image: BookImage
+    package let image: BookImage
   }
 
   public enum CaptureOutcome: Sendable {
@@ -50,7 +50,7 @@ extension Replica {
   ///   - id: identifies the capture; must differ from those of pending captures.
   ///   - stamp: nil for the book that is final now.
   /// - Complexity: a slice of `BookImage`, and O(tentative entries).
-  public mutating func capture(
+  package mutating func capture(
     _ id: UInt64, at stamp: Stamp?, isRaw: Bool, levels: [LevelName]?, namesMax: Int = 0
   ) -> CaptureOutcome {
     if let stamp, newestFinalStamp > stamp { return .passed(newestFinalStamp) }

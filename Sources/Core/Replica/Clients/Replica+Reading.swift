@@ -119,7 +119,9 @@ extension Replica {
   package var finalRunWords: Int { orderedLog.finalRun.items.last?.eventsEnd ?? 0 }
 
   /// Reads the book as applied now. For views, ask it as of `viewStamp`.
-  public func withBook<Result>(_ body: (borrowing MatchingEngine) -> Result) -> Result { body(orderedLog.engine) }
+  @usableFromInline package func withBook<Result>(_ body: (borrowing MatchingEngine) -> Result) -> Result {
+    body(orderedLog.engine)
+  }
 
   /// Previews an order against the currently applied book, without changing the book.
   package mutating func preview(_ order: Order, replacing replaced: Dot, _ clocks: LogicalTime) -> OrderVerdict {
@@ -142,7 +144,7 @@ extension Replica {
 
   /// Reads the book without what is tentative; ask it as of `viewStamp`, too.
   /// - Complexity: O(tentative entries) besides `body`: they are rolled back and applied again.
-  public mutating func withFinalBook<Result>(_ body: (inout MatchingEngine) -> Result) -> Result {
+  @usableFromInline package mutating func withFinalBook<Result>(_ body: (inout MatchingEngine) -> Result) -> Result {
     orderedLog.withFinalBook(body)
   }
 

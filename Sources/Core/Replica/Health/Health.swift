@@ -76,7 +76,7 @@ public struct Finding: Equatable, Sendable {
   public var mine = Hash256.zero
   public var theirs = Hash256.zero
   /// The damaged part of the book; nil if the scrubber did not find it.
-  public var damage: BookDamage.Kind?
+  package var damage: BookDamage.Kind?
   /// Names the damaged item if `damage` does not.
   public var item = ""
   /// The location in the book: the instrument's id, side and price; none, nil and 0 if no location is known.
@@ -92,10 +92,10 @@ public struct Finding: Equatable, Sendable {
   /// How often the book was rebuilt.
   public var attempts: UInt64 = 0
   /// Orders of the damaged book that are not those of the rebuilt one, and how many there are.
-  public var differences: [OrderDifference] = []
+  package var differences: [OrderDifference] = []
   public var differencesTotal: UInt64 = 0
   /// The same for balances.
-  public var balances: [BalanceDifference] = []
+  package var balances: [BalanceDifference] = []
   public var balancesTotal: UInt64 = 0
   /// A fill that had not been derived here and is one, as the rebuilt book shows; nil if none is known.
   public var fill: FillAttestation?

@@ -280,7 +280,7 @@ extension Replica {
 
   /// Flips a bit of a balance in memory, for the scrubber to find.
   /// - Returns: nil if nobody has money.
-  public mutating func flipBalanceBit(seed: UInt64) -> BalanceFlip? { orderedLog.engine.flipBalanceBit(seed: seed) }
+  package mutating func flipBalanceBit(seed: UInt64) -> BalanceFlip? { orderedLog.engine.flipBalanceBit(seed: seed) }
 
   /// Likewise in another part of the state.
   package mutating func flip(_ kind: StateFlip, seed: UInt64) -> String? { orderedLog.engine.flip(kind, seed: seed) }

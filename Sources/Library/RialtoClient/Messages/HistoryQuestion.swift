@@ -9,7 +9,7 @@
 /// | 5 | the account's traded totals | |
 /// | 6 | the newest checkpoints up to a given one | its number, varint |
 /// | 7 | orders of the account by time, from a timestamp | instrument · `HistoryWindow` · timestamp |
-public enum HistoryQuestion: Hashable, Sendable, ByteMessage {
+package enum HistoryQuestion: Hashable, Sendable, ByteMessage {
   case order(OrderReference)
   case orders(instrument: Dot, HistoryWindow)
   case accountTrades(instrument: Dot, order: Dot, HistoryWindow)
@@ -19,7 +19,7 @@ public enum HistoryQuestion: Hashable, Sendable, ByteMessage {
 
   static let mark: UInt8 = 255
 
-  public func write(to writer: inout ByteWriter) {
+  package func write(to writer: inout ByteWriter) {
     writer.write(Self.mark)
     switch self {
     case .order(.dot(let dot)): writer.writeKind(1, 1 as UInt8, dot)
@@ -34,7 +34,7 @@ public enum HistoryQuestion: Hashable, Sendable, ByteMessage {
     }
   }
 
-  public init(from reader: inout ByteReader) throws(CodecError) {
+  package init(from reader: inout ByteReader) throws(CodecError) {
     guard try reader.readByte("mark") == Self.mark else { throw .invalid(field: "mark") }
     let kind = try reader.readByte("history question")
     switch kind {

@@ -197,37 +197,37 @@ package indirect enum Query: Equatable, Sendable, ByteMessage {
 /// Each bit other than `levels` and `trades` must be set alone, and without a symbol. The node sends a `subscribed`
 /// answer for these too. It then sends `OrderUpdate`s for `ownRejections`, and `record` answers with the same request
 /// number for the other bits.
-public struct SubscribeRequest: Equatable, Sendable, ByteRecord {
-  public struct Content: OptionSet, Hashable, Sendable {
-    public let rawValue: UInt8
-    public init(rawValue: UInt8) { self.rawValue = rawValue }
-    public static let levels = Content(rawValue: 1)
-    public static let trades = Content(rawValue: 2)
+package struct SubscribeRequest: Equatable, Sendable, ByteRecord {
+  package struct Content: OptionSet, Hashable, Sendable {
+    package let rawValue: UInt8
+    package init(rawValue: UInt8) { self.rawValue = rawValue }
+    package static let levels = Content(rawValue: 1)
+    package static let trades = Content(rawValue: 2)
     /// All final events of the account's orders, whichever node received the orders: see `AccountUpdate`.
-    public static let accountOrders = Content(rawValue: 4)
+    package static let accountOrders = Content(rawValue: 4)
     /// Only the final rejections of the commands that this connection submits from now on while its own updates are
     /// off. Requires `NodeStatus.tellsRejections`.
-    public static let ownRejections = Content(rawValue: 8)
+    package static let ownRejections = Content(rawValue: 8)
     /// All trades as they become final, with their numbers: see `TapeUpdate`. Needs `NodeStatus.tellsAccounts`.
-    public static let tape = Content(rawValue: 16)
+    package static let tape = Content(rawValue: 16)
     /// The account's final balances and transfers: see `FundsUpdate`. This and `catalog` require a node that supports
     /// funds.
-    public static let funds = Content(rawValue: 32)
+    package static let funds = Content(rawValue: 32)
     /// Final instruments and assets: see `RialtoClient.catalogUpdates`.
-    public static let catalog = Content(rawValue: 64)
+    package static let catalog = Content(rawValue: 64)
   }
-  public var request: UInt64
+  package var request: UInt64
   /// The instrument to follow; nil follows every instrument.
-  public var symbol: Symbol?
-  public var content: Content
+  package var symbol: Symbol?
+  package var content: Content
 
-  public init(request: UInt64, symbol: Symbol?, content: Content) {
+  package init(request: UInt64, symbol: Symbol?, content: Content) {
     self.request = request
     self.symbol = symbol
     self.content = content
   }
 
-  public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
+  package init(coding field: inout FieldCoder<Self>) throws(CodecError) {
     request = try field.varint(\.request, "request number")
     symbol =
       try field.isReading ? field.reader.readSymbolIfAny() : field.write(\.symbol) { $0.writePrefixed($1?.utf8 ?? []) }

@@ -15,9 +15,9 @@
 /// An accepted command is durable on the node's disk, under an order id that does not change. An `OrderUpdate` then
 /// reports its outcome in the book. A refused command is in no log. If the connection is lost before the answer, the
 /// outcome is unknown: submit the command again, to any node, with the same client order id.
-public struct SubmitRequest: Equatable, Sendable {
-  public var firstRequest: UInt64
-  public var after: Stamp
+package struct SubmitRequest: Equatable, Sendable {
+  package var firstRequest: UInt64
+  package var after: Stamp
   package var engineCommands: [EngineCommand]
   /// The admin for whom a gateway sends the commands. Only a node with `Features.shares` can read it.
   package var caller: KeyName?
@@ -116,7 +116,7 @@ struct SubmitFrameBuilder {
 /// The node sends it once the entries are on its disk. Request `first + n` has the entry id `first entry id + n`, which
 /// is also the order id of an order, and the n-th timestamp. The entries are tentative until the node reports
 /// otherwise.
-public struct AcceptedRun: Equatable, Sendable {
+@usableFromInline package struct AcceptedRun: Equatable, Sendable {
   public var firstRequest: UInt64
   public var firstDot: Dot
   /// One timestamp per request, ascending.
@@ -238,18 +238,18 @@ public struct RequestRefusal: Error, Hashable, Sendable, CustomStringConvertible
 /// ```
 /// first request number · count (≥ 1) · code u8 · text
 /// ```
-public struct RefusedRun: Equatable, Sendable, ByteRecord {
-  public var firstRequest: UInt64
-  public var count: Int
-  public var refusal: RequestRefusal
+package struct RefusedRun: Equatable, Sendable, ByteRecord {
+  package var firstRequest: UInt64
+  package var count: Int
+  package var refusal: RequestRefusal
 
-  public init(firstRequest: UInt64, count: Int = 1, refusal: RequestRefusal) {
+  package init(firstRequest: UInt64, count: Int = 1, refusal: RequestRefusal) {
     self.firstRequest = firstRequest
     self.count = count
     self.refusal = refusal
   }
 
-  public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
+  package init(coding field: inout FieldCoder<Self>) throws(CodecError) {
     firstRequest = try field(\.firstRequest)
     count = try field.varint(\.count, "refused count", in: 1...Limits.clientRequestsInFlightMax)
     refusal = try RequestRefusal(

@@ -10,7 +10,7 @@ import Primitives
 /// ```
 /// Kind 0 is followed by a text that says why the replica cannot answer. `Records.swift` lists the fields in their
 /// order.
-public enum Answer: Hashable, Sendable {
+package enum Answer: Hashable, Sendable {
   case unavailable(String)
   case overview(Overview)
   /// By rising number.
@@ -47,14 +47,14 @@ public enum Answer: Hashable, Sendable {
   case items([KeyedItem])
   case effect(EntryEffect)
 
-  public static let headsMax = 1_024
-  public static let ordersMax = 256
-  public static let itemsMax = 32
+  package static let headsMax = 1_024
+  package static let ordersMax = 256
+  package static let itemsMax = 32
   static let textBytesMax = 1_024
 }
 
 extension Answer: ByteMessage {
-  public func write(to writer: inout ByteWriter) {
+  package func write(to writer: inout ByteWriter) {
     switch self {
     case .unavailable(let reason): writer.writeKind(0, reason.clipped(utf8Max: Self.textBytesMax))
     case .overview(let overview): writer.writeKind(1, overview)
@@ -86,7 +86,7 @@ extension Answer: ByteMessage {
     }
   }
 
-  public init(from reader: inout ByteReader) throws(CodecError) {
+  package init(from reader: inout ByteReader) throws(CodecError) {
     let kind = try reader.readByte("answer")
     self =
       switch kind {
@@ -127,33 +127,33 @@ extension Answer: ByteMessage {
 }
 
 /// A replica's summary of its own state.
-public struct Overview: Hashable, Sendable {
-  public var name: String
-  public var node: NodeID
-  public var cluster: Hash256
+package struct Overview: Hashable, Sendable {
+  package var name: String
+  package var node: NodeID
+  package var cluster: Hash256
   /// Else it is a directory.
-  public var isRunning: Bool
-  public var view: UInt64
-  public var members: Int
+  package var isRunning: Bool
+  package var view: UInt64
+  package var members: Int
   /// Everything up to here is final, and applied.
-  public var finalStamp: Stamp
-  public var finalEntries: UInt64
+  package var finalStamp: Stamp
+  package var finalEntries: UInt64
   /// Hash of the vector of final entries: equal hashes mean the same prefix of every log.
-  public var finalVector: Hash256
-  public var checkpoint: Checkpoint?
+  package var finalVector: Hash256
+  package var checkpoint: Checkpoint?
   /// 0 if there is none.
-  public var attestedByMajority: UInt64
+  package var attestedByMajority: UInt64
   /// Entries with earlier timestamps may have been dropped; zero if all entries are kept.
-  public var logBegins: Stamp
-  public var fills: UInt64
+  package var logBegins: Stamp
+  package var fills: UInt64
   /// Numbers of the snapshots that are kept, oldest first.
-  public var snapshots: [UInt64]
+  package var snapshots: [UInt64]
   /// The newest entry whose effects are in the history tables.
-  public var tables: OrderKey
+  package var tables: OrderKey
   /// Empty if all is well.
-  public var health: String
+  package var health: String
 
-  public init(
+  package init(
     name: String, node: NodeID, cluster: Hash256, isRunning: Bool, view: UInt64, members: Int, finalStamp: Stamp,
     finalEntries: UInt64, finalVector: Hash256, checkpoint: Checkpoint?, attestedByMajority: UInt64,
     logBegins: Stamp, fills: UInt64, snapshots: [UInt64], tables: OrderKey, health: String
@@ -178,16 +178,16 @@ public struct Overview: Hashable, Sendable {
 }
 
 /// A checkpoint's number and hash.
-public struct CheckpointName: Hashable, Sendable {
-  public var number: UInt64
-  public var hash: Hash256
-  public init(number: UInt64, hash: Hash256) {
+package struct CheckpointName: Hashable, Sendable {
+  package var number: UInt64
+  package var hash: Hash256
+  package init(number: UInt64, hash: Hash256) {
     self.number = number
     self.hash = hash
   }
 
   /// At most `Question.partsMax` of those that are kept, evenly spread, the last one too.
-  public static func spread<Kept>(_ kept: [Kept]) -> [Kept] {
+  package static func spread<Kept>(_ kept: [Kept]) -> [Kept] {
     let parts = Question.partsMax
     guard kept.count > parts else { return kept }
     return (1...parts).map { kept[$0 * kept.count / parts - 1] }
@@ -195,28 +195,28 @@ public struct CheckpointName: Hashable, Sendable {
 }
 
 /// A batch as a node stores it, with the hashes and the public key that are needed to verify it.
-public struct StoredBatch: Hashable, Sendable {
-  public var origin: Origin
-  public var name: String
-  public var publicKey: PublicKey
-  public var firstSequence: UInt64
-  public var lastSequence: UInt64
+package struct StoredBatch: Hashable, Sendable {
+  package var origin: Origin
+  package var name: String
+  package var publicKey: PublicKey
+  package var firstSequence: UInt64
+  package var lastSequence: UInt64
   /// The stored chain hash before this batch.
-  public var previous: Hash256
+  package var previous: Hash256
   /// The stored chain hash including this batch.
-  public var hash: Hash256
-  public var sealed: SealedBatch
+  package var hash: Hash256
+  package var sealed: SealedBatch
 }
 
 /// The timestamp columns of a stored batch. They must match the timestamps in the batch's bytes.
-public struct RowStamps: Hashable, Sendable {
-  public var first: Stamp
-  public var last: Stamp
+package struct RowStamps: Hashable, Sendable {
+  package var first: Stamp
+  package var last: Stamp
 }
 
 extension StoredFill {
   /// The fields by which two replicas' fills are compared: all but its number, and its fees, which no answer carries.
-  public var content: StoredFill {
+  package var content: StoredFill {
     var fill = self
     fill.number = 0
     fill.fees = .none
@@ -224,10 +224,10 @@ extension StoredFill {
   }
 }
 
-public struct NamedInstrument: Hashable, Sendable {
-  public var dot: Dot
-  public var instrument: Instrument
-  public init(dot: Dot, instrument: Instrument) {
+package struct NamedInstrument: Hashable, Sendable {
+  package var dot: Dot
+  package var instrument: Instrument
+  package init(dot: Dot, instrument: Instrument) {
     self.dot = dot
     self.instrument = instrument
   }

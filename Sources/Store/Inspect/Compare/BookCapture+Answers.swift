@@ -1,7 +1,7 @@
 import Captures
 
 extension BookCapture {
-  public func answer(_ question: Question) -> Answer {
+  package func answer(_ question: Question) -> Answer {
     switch question {
     case .queues(_, let instrument): return .queues(outlines(of: instrument))
     case .levels(_, let queue, let prices): return .levels(ranges(in: queue, between: prices))

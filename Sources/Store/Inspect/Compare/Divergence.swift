@@ -4,15 +4,15 @@ import OrderBook
 import Primitives
 
 /// The result of comparing two replicas.
-public struct Divergence: Sendable {
-  public enum Verdict: String, Sendable {
+package struct Divergence: Sendable {
+  package enum Verdict: String, Sendable {
     case equal
     case divergent
     case undetermined
   }
 
   /// The reason why two replicas differ.
-  public enum Cause: String, Sendable {
+  package enum Cause: String, Sendable {
     /// One lacks what the other has.
     case missing
     /// One has what it should not have: its author's signature does not stand for it.
@@ -27,52 +27,52 @@ public struct Divergence: Sendable {
     case onlyLag = "only lag: no divergence"
   }
 
-  public enum Culprit: Hashable, Sendable {
+  package enum Culprit: Hashable, Sendable {
     case left
     case right
     /// An origin, which signed both.
     case author
   }
 
-  public var verdict = Verdict.equal
-  public var cause: Cause?
-  public var left: Overview
-  public var right: Overview
+  package var verdict = Verdict.equal
+  package var cause: Cause?
+  package var left: Overview
+  package var right: Overview
   /// Newest checkpoint that both have and have alike, before the first entry or fill that differs.
-  public var agreed: CheckpointName?
+  package var agreed: CheckpointName?
   /// First kept checkpoint that both have and that differs.
-  public var differing: Pair<Checkpoint>?
+  package var differing: Pair<Checkpoint>?
   /// The checkpoint interval of the first difference, by its entry's timestamp; otherwise the interval of `differing`.
-  public var checkpoint: UInt64?
-  public var entry: EntryDifference?
-  public var fill: FillDifference?
-  public var book: BookDifference?
+  package var checkpoint: UInt64?
+  package var entry: EntryDifference?
+  package var fill: FillDifference?
+  package var book: BookDifference?
   /// By rising origin: logs that were signed twice, as either side can prove; that alone is no divergence.
-  public var forks: [Fork] = []
+  package var forks: [Fork] = []
   /// Which side is at fault, if that can be determined.
-  public var culprit: Culprit?
+  package var culprit: Culprit?
   /// The evidence for `culprit`; also anything that could not be compared, and why.
-  public var remarks: [String] = []
-  public var cost = SearchCost()
+  package var remarks: [String] = []
+  package var cost = SearchCost()
 
-  public struct Pair<Value: Sendable>: Sendable {
-    public var left: Value?
-    public var right: Value?
-    public init(_ left: Value?, _ right: Value?) {
+  package struct Pair<Value: Sendable>: Sendable {
+    package var left: Value?
+    package var right: Value?
+    package init(_ left: Value?, _ right: Value?) {
       self.left = left
       self.right = right
     }
   }
 
   /// An entry that differs between the two replicas, or that only one of them has.
-  public struct EntryDifference: Sendable {
-    public var dot: Dot
+  package struct EntryDifference: Sendable {
+    package var dot: Dot
     /// Name of its author.
-    public var author: String
-    public var entries: Pair<Entry>
-    public var batches: Pair<CheckedBatch>
+    package var author: String
+    package var entries: Pair<Entry>
+    package var batches: Pair<CheckedBatch>
     /// Origins in whose logs something else differs as well.
-    public var otherOrigins: [OriginIndex] = []
+    package var otherOrigins: [OriginIndex] = []
 
     /// The entry's key, from whichever side can be read.
     var key: OrderKey {
@@ -81,17 +81,17 @@ public struct Divergence: Sendable {
   }
 
   /// A stored batch, with the results of verifying its stored hash and its author's signature.
-  public struct CheckedBatch: Sendable {
-    public var batch: StoredBatch
-    public var entries = EntryList()
+  package struct CheckedBatch: Sendable {
+    package var batch: StoredBatch
+    package var entries = EntryList()
     /// Why its bytes cannot be read.
-    public var unreadable: CodecError?
+    package var unreadable: CodecError?
     /// The stored hash follows from the bytes.
-    public var isLinked = false
+    package var isLinked = false
     /// The author has signed exactly these bytes after exactly this history.
-    public var isSigned = false
+    package var isSigned = false
     /// The timestamp columns of its row; nil if they were not requested.
-    public var stamps: RowStamps?
+    package var stamps: RowStamps?
 
     /// Columns of its row that say otherwise than its bytes, as far as they can be read.
     /// - Parameter isOtherSigned: the same bytes are signed elsewhere.
@@ -109,43 +109,43 @@ public struct Divergence: Sendable {
     }
   }
 
-  public struct FillDifference: Sendable {
+  package struct FillDifference: Sendable {
     /// From 1, in the order of execution.
-    public var number: UInt64
-    public var fills: Pair<StoredFill>
+    package var number: UInt64
+    package var fills: Pair<StoredFill>
   }
 
   /// The first difference between two books.
-  public struct BookDifference: Sendable {
-    public var point: BookPoint
-    public var roots: Pair<Hash256>
-    public var level: LevelName?
-    public var levels = Pair<HashedLevel>(nil, nil)
-    public var orders = Pair<ComparedOrder>(nil, nil)
+  package struct BookDifference: Sendable {
+    package var point: BookPoint
+    package var roots: Pair<Hash256>
+    package var level: LevelName?
+    package var levels = Pair<HashedLevel>(nil, nil)
+    package var orders = Pair<ComparedOrder>(nil, nil)
     /// Levels and orders that differ besides the first.
-    public var otherLevels = 0
-    public var otherOrders = 0
+    package var otherLevels = 0
+    package var otherOrders = 0
     /// A difference outside the levels: last trade price, client order ids, instruments.
-    public var other: String?
+    package var other: String?
     /// One for each part of the ledger that differs, causes before effects.
-    public var ledger: [LedgerDifference] = []
+    package var ledger: [LedgerDifference] = []
     /// Likewise for the rest of the state, and for the copies that matching reads.
-    public var state: [LedgerDifference] = []
+    package var state: [LedgerDifference] = []
   }
 
   /// The first item that differs in one part of two ledgers, such as their transfers or their balances.
-  public struct LedgerDifference: Sendable {
-    public var part: LedgerPart
+  package struct LedgerDifference: Sendable {
+    package var part: LedgerPart
     /// Nil on a side that lacks it; on both if the search did not reach it.
-    public var items = Pair<LedgerFact>(nil, nil)
+    package var items = Pair<LedgerFact>(nil, nil)
     /// At least this many more items differ.
-    public var others = 0
+    package var others = 0
   }
 }
 
 extension Divergence {
   /// The id of the order that is worth inspecting, if there is one.
-  public var order: Dot? {
+  package var order: Dot? {
     if let order = book?.orders.left ?? book?.orders.right { return order.resting.dot }
     // Where both have one, that of the side which is right.
     let fills = fill?.fills

@@ -3,33 +3,33 @@ import Primitives
 
 extension Divergence {
   /// A log whose author has signed two conflicting versions, and the version that each replica now keeps.
-  public struct Fork: Sendable {
+  package struct Fork: Sendable {
     /// Which of the two conflicting batches a replica has in its log.
-    public enum Kept: Hashable, Sendable {
+    package enum Kept: Hashable, Sendable {
       case first
       case second
       /// The log ends before it there, or has not come so far.
       case neither
     }
 
-    public var log: ForkedLog
-    public var first: CheckedBatch
-    public var second: CheckedBatch
+    package var log: ForkedLog
+    package var first: CheckedBatch
+    package var second: CheckedBatch
     /// The first entry that is not the same in both, and what it is in either.
-    public var dot: Dot
-    public var entries: Pair<Entry>
-    public var left: Kept
-    public var right: Kept
+    package var dot: Dot
+    package var entries: Pair<Entry>
+    package var left: Kept
+    package var right: Kept
 
     package var versions: [(Kept, CheckedBatch)] { [(.first, first), (.second, second)] }
 
     /// The author has signed two different batches. Checking this requires no trust in either side.
-    public var isProven: Bool { first.isSigned && second.isSigned && first.batch.hash != second.batch.hash }
+    package var isProven: Bool { first.isSigned && second.isSigned && first.batch.hash != second.batch.hash }
 
     /// - Parameters:
     ///   - left: hash of the batch that the left side has there; nil if it has none.
     ///   - right: the same of the right side.
-    public init(_ log: ForkedLog, left: Hash256?, right: Hash256?, cluster: Hash256, _ signatures: any Signatures) {
+    package init(_ log: ForkedLog, left: Hash256?, right: Hash256?, cluster: Hash256, _ signatures: any Signatures) {
       self.log = log
       first = CheckedBatch(checking: log.first, of: log.origin, cluster: cluster, signatures)
       second = CheckedBatch(checking: log.second, of: log.origin, cluster: cluster, signatures)
@@ -47,14 +47,14 @@ extension Divergence {
 
 extension Divergence.CheckedBatch {
   /// Nil if it has none with that sequence, or cannot be read.
-  public func entry(at sequence: UInt64) -> Entry? {
+  package func entry(at sequence: UInt64) -> Entry? {
     guard sequence >= batch.firstSequence else { return nil }
     let place = sequence - batch.firstSequence
     return place < UInt64(entries.count) ? entries[Int(place)] : nil
   }
 
   /// The first sequence at which the two have not the same entry; where they begin, if there is none.
-  public func firstDifference(from other: Divergence.CheckedBatch) -> UInt64 {
+  package func firstDifference(from other: Divergence.CheckedBatch) -> UInt64 {
     let start = min(batch.firstSequence, other.batch.firstSequence)
     // A row's last sequence may be damaged, so count its entries.
     let last = [self, other].map { $0.batch.firstSequence &+ UInt64($0.entries.count) }.max() ?? start

@@ -215,7 +215,7 @@ extension DivergenceSearch {
 }
 
 extension Divergence.CheckedBatch {
-  public init(checking batch: StoredBatch, of origin: OriginIndex, cluster: Hash256, _ signatures: any Signatures) {
+  package init(checking batch: StoredBatch, of origin: OriginIndex, cluster: Hash256, _ signatures: any Signatures) {
     self.batch = batch
     let sha = SHA256()
     do throws(CodecError) {

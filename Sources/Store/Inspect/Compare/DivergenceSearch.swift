@@ -17,7 +17,7 @@ import Primitives
 /// book          if the fills are equal too: instrument, queue, level and order, at one point of both histories
 /// ledger        at the same point: instruments' terms, transfers, balances, cancel-afters, supplies
 /// ```
-public struct DivergenceSearch: Sendable {
+package struct DivergenceSearch: Sendable {
   let left: any ReplicaSource
   let right: any ReplicaSource
   let options: Options
@@ -28,16 +28,16 @@ public struct DivergenceSearch: Sendable {
   /// Set once running nodes must copy more of their large books than they did at first.
   var closerHashing: BookHashing?
 
-  public struct Options: Sendable {
+  package struct Options: Sendable {
     /// Recomputes the hashes of logs and books from the data, instead of trusting the stored hashes. This finds at once
     /// the damage that a running node's scrubber would find later. The cost grows with the history.
-    public var isDeep = false
+    package var isDeep = false
     /// Running nodes compare their books at a future timestamp. The first attempt chooses one this far ahead.
-    public var leadMilliseconds: UInt64 = 40
-    public var attemptsMax = 6
+    package var leadMilliseconds: UInt64 = 40
+    package var attemptsMax = 6
     /// Entries that a node has found to be damaged in its log: they are compared first.
-    public var suspects: [Dot] = []
-    public init() {}
+    package var suspects: [Dot] = []
+    package init() {}
   }
 
   var isDeep: Bool { options.isDeep || hasStored }
@@ -45,7 +45,7 @@ public struct DivergenceSearch: Sendable {
 
   /// - Parameter signatures: checks authors' signatures.
   /// - Throws: any error of a source; `SearchError` if an answer does not match its query.
-  public static func run(
+  package static func run(
     _ left: any ReplicaSource, _ right: any ReplicaSource, signatures: any Signatures, options: Options = Options()
   ) async throws -> Divergence {
     var cost = SearchCost()

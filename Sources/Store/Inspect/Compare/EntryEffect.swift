@@ -2,37 +2,37 @@ import OrderBook
 import Primitives
 
 /// The part of an entry's outcome that `OrderOutcome` does not cover, according to one node's history tables.
-public struct EntryEffect: Hashable, Sendable, ByteRecord {
+package struct EntryEffect: Hashable, Sendable, ByteRecord {
   /// Whether it is a definition, transfer, change or cancel-after that took effect.
-  public var isDone = false
+  package var isDone = false
   /// Set for a rejected command that is no order.
-  public var rejection: RejectCause?
+  package var rejection: RejectCause?
   /// With `rejection`: the order, instrument or first transfer concerned, if one is known.
-  public var target = Dot.none
+  package var target = Dot.none
   /// The instrument of an order, or of an amend outside its band, with its present terms.
-  public var listing: Listing?
+  package var listing: Listing?
   /// The money that an order locks now, together with the other leg of its OCO; nil if its instrument is not funded.
-  public var locked: Amount?
+  package var locked: Amount?
   /// The order's own fee rate in each of its oldest fills.
-  public var rates: [FeeRate] = []
+  package var rates: [FeeRate] = []
   /// Its fees in all its fills; nil if its instrument is not funded.
-  public var fees: Amount?
+  package var fees: Amount?
   /// Nil if it would be empty. Version 0.3.0 neither sends nor reads it.
-  public var controls: Controls?
+  package var controls: Controls?
 
   /// How an operator's controls affected the entry: its rebates, and the changes of terms that rejected or cancelled
   /// it.
-  public struct Controls: Hashable, Sendable, ByteRecord {
+  package struct Controls: Hashable, Sendable, ByteRecord {
     /// An order's rebates in all its fills.
-    public var rebates: Amount?
+    package var rebates: Amount?
     /// The changes whose terms rejected or cancelled it, oldest first. A band may have one for each end.
-    public var changes: [AdminEntry] = []
+    package var changes: [AdminEntry] = []
     /// The price around which that band lay.
-    public var lastTradeTicks: Int64?
+    package var lastTradeTicks: Int64?
 
     init() {}
 
-    public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
+    package init(coding field: inout FieldCoder<Self>) throws(CodecError) {
       (rebates, lastTradeTicks) = try (field(\.rebates), field(\.lastTradeTicks))
       changes = try field.list(\.changes, "changes", max: Question.partsMax)
     }
@@ -40,7 +40,7 @@ public struct EntryEffect: Hashable, Sendable, ByteRecord {
 
   init() {}
 
-  public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
+  package init(coding field: inout FieldCoder<Self>) throws(CodecError) {
     (isDone, rejection, target) = try (field(\.isDone), field(\.rejection), field(\.target))
     (listing, locked, fees) = try (field(\.listing), field(\.locked), field(\.fees))
     rates = try field.list(\.rates, "rates", max: OrderOutcome.fillsMax)

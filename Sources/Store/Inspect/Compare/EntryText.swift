@@ -4,37 +4,37 @@ import Primitives
 
 /// Formats entries as readable text. It prints node names instead of origin indexes, and decimals instead of ticks and
 /// lots.
-public struct EntryText: Sendable {
+package struct EntryText: Sendable {
   /// By place in the register; an origin without a name is shown by its place.
-  public var names: [String]
+  package var names: [String]
   /// Looked up only.
   private var instruments: [Dot: Instrument] = [:]
 
-  public init(names: [String], instruments defined: [(dot: Dot, instrument: Instrument)] = []) {
+  package init(names: [String], instruments defined: [(dot: Dot, instrument: Instrument)] = []) {
     self.names = names
     for (dot, instrument) in defined { self.instruments[dot] = instrument }
   }
 
   /// Takes note of what an instrument's definition says. A definition that was rejected does no harm: no order that
   /// names it is ever accepted.
-  public mutating func learn(_ dot: Dot, _ entry: Entry) {
+  package mutating func learn(_ dot: Dot, _ entry: Entry) {
     if case .command(.instrument(let instrument)) = entry.payload { instruments[dot] = instrument }
   }
 
-  public func name(_ origin: OriginIndex) -> String {
+  package func name(_ origin: OriginIndex) -> String {
     origin.int < names.count && !names[origin.int].isEmpty ? names[origin.int] : "origin \(origin)"
   }
 
-  public func symbol(_ instrument: Dot) -> String {
+  package func symbol(_ instrument: Dot) -> String {
     instruments[instrument]?.symbol.description ?? "instrument \(instrument)"
   }
 
-  public func price(_ ticks: Int64, of dot: Dot?) -> String { dot.flatMap { instruments[$0] }.price(ticks) }
+  package func price(_ ticks: Int64, of dot: Dot?) -> String { dot.flatMap { instruments[$0] }.price(ticks) }
 
-  public func quantity(_ lots: Int64, of dot: Dot?) -> String { dot.flatMap { instruments[$0] }.quantity(lots) }
+  package func quantity(_ lots: Int64, of dot: Dot?) -> String { dot.flatMap { instruments[$0] }.quantity(lots) }
 
   /// A value in ticks × lots, as an amount of the quote asset.
-  public func value(_ value: Int64, of instrument: Dot) -> String {
+  package func value(_ value: Int64, of instrument: Dot) -> String {
     let amount = UInt128(exactly: value).flatMap { instruments[instrument]?.amount(ofValue: $0) }
     return amount?.description ?? "\(value) ticks × lots"
   }
@@ -78,7 +78,7 @@ public struct EntryText: Sendable {
 
   /// For two entries with the same description, names the first differing field that `describe` omits.
   /// - Returns: nil if nothing does.
-  public static func unwrittenDifference(_ one: Entry, _ other: Entry) -> (one: String, other: String)? {
+  package static func unwrittenDifference(_ one: Entry, _ other: Entry) -> (one: String, other: String)? {
     zip(unwritten(one), unwritten(other)).first { $0 != $1 }.map { ($0, $1) }
   }
 
@@ -157,7 +157,7 @@ public struct EntryText: Sendable {
     return (["terms of account \(change.account)"] + parts).joined(separator: ", ")
   }
 
-  public func describe(_ instrument: Instrument) -> String {
+  package func describe(_ instrument: Instrument) -> String {
     let (tick, lot) = (instrument.tick.decimal(Int64(1)), instrument.lot.decimal(Int64(1)))
     let text = "\(instrument.symbol), tick \(tick), lot \(lot)"
     guard let funding = instrument.funding else { return text }
@@ -165,7 +165,7 @@ public struct EntryText: Sendable {
       + "taker fee \(funding.takerFee), minimum \(funding.minNotional)" + (funding.hasExactFees ? ", exact fees" : "")
   }
 
-  public func describe(_ transfer: Transfer) -> String { "\(transfer.text), id \(transfer.id)" }
+  package func describe(_ transfer: Transfer) -> String { "\(transfer.text), id \(transfer.id)" }
 
   private func describe(_ change: InstrumentChange) -> String {
     let parts: [String?] = [
@@ -180,7 +180,7 @@ public struct EntryText: Sendable {
     return "change \(symbol(change.instrument)): " + (named.isEmpty ? "nothing" : named.joined(separator: ", "))
   }
 
-  public func describe(_ order: Order) -> String {
+  package func describe(_ order: Order) -> String {
     var text = terms(of: order)
     if let role = order.protection.role { text += ", \(role.words)" }
     text += ", account \(order.account)"

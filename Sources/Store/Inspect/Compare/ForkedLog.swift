@@ -3,14 +3,14 @@ import Primitives
 
 /// A log whose author has signed two conflicting versions. It holds both batches as proof, and the point at which a
 /// view change has ended the log.
-public struct ForkedLog: Hashable, Sendable {
-  public var origin: OriginIndex
+package struct ForkedLog: Hashable, Sendable {
+  package var origin: OriginIndex
   /// The first one of which there are two.
-  public var sequence: UInt64
-  public var first: StoredBatch
-  public var second: StoredBatch
+  package var sequence: UInt64
+  package var first: StoredBatch
+  package var second: StoredBatch
   /// Where a view has ended the log; nil if none has yet.
-  public var end: UInt64?
+  package var end: UInt64?
 }
 
 extension ForkedLog {
@@ -18,7 +18,7 @@ extension ForkedLog {
   ///   - author: as the register has it.
   ///   - end: where a view has ended the log.
   /// - Returns: nil if the proof's batches cannot be read, as of one that was checked they can.
-  public init?(_ proof: Equivocation, author: Origin, name: String, publicKey: PublicKey, end: UInt64?) {
+  package init?(_ proof: Equivocation, author: Origin, name: String, publicKey: PublicKey, end: UInt64?) {
     let hashes = proof.branches(SHA256())
     func stored(_ sealed: SealedBatch, _ hash: Hash256) -> StoredBatch? {
       guard let header = try? BatchHeader(canonicalBytes: sealed.bytes) else { return nil }

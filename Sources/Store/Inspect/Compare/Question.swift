@@ -10,7 +10,7 @@ import Primitives
 /// question  kind u8, its fields
 /// ```
 /// A range excludes `after` and includes `through`.
-public enum Question: Hashable, Sendable {
+package enum Question: Hashable, Sendable {
   case overview
   /// Numbers and hashes of kept checkpoints in a range, evenly spread, the last of them too.
   case checkpoints(after: UInt64, through: UInt64)
@@ -57,18 +57,18 @@ public enum Question: Hashable, Sendable {
   case effect(Dot)
 
   /// The most sequence numbers, other numbers or prices in one query.
-  public static let partsMax = 16
-  public static let fillsMax = 256
-  public static let namedLevelsMax = 4
-  public static let ordersHashedMax = 250_000
+  package static let partsMax = 16
+  package static let fillsMax = 256
+  package static let namedLevelsMax = 4
+  package static let ordersHashedMax = 250_000
   /// Balances and transfers that a running node copies for `BookHashing.rawIfSmall`.
-  public static let ledgerCopiedMax = 250_000
+  package static let ledgerCopiedMax = 250_000
   /// Client order ids and waiting cancels that it copies without `BookHashing.rawWithNames`.
-  public static let namesCopiedMax = 100_000
+  package static let namesCopiedMax = 100_000
 }
 
 extension Question: ByteMessage {
-  public func write(to writer: inout ByteWriter) {
+  package func write(to writer: inout ByteWriter) {
     switch self {
     case .overview: writer.write(1)
     case .checkpoints(let after, let through): writer.writeKind(2, after, through)
@@ -100,7 +100,7 @@ extension Question: ByteMessage {
     }
   }
 
-  public init(from reader: inout ByteReader) throws(CodecError) {
+  package init(from reader: inout ByteReader) throws(CodecError) {
     let kind = try reader.readByte("question")
     switch kind {
     case 1: self = .overview
@@ -151,7 +151,7 @@ extension ByteReader {
 }
 
 /// The point in the history at which a query wants to see the book.
-public enum BookPoint: Hashable, Sendable, ByteCodable {
+package enum BookPoint: Hashable, Sendable, ByteCodable {
   /// 0: what is final at the moment; a node that is asked twice may answer with two books.
   case now
   /// 1: with everything up to this timestamp final, and nothing later applied. A node that is past it cannot answer.
@@ -165,7 +165,7 @@ public enum BookPoint: Hashable, Sendable, ByteCodable {
   /// 5: as the snapshot of this number should have it: worked out from the log.
   case derivedSnapshot(UInt64)
 
-  public func write(to writer: inout ByteWriter) {
+  package func write(to writer: inout ByteWriter) {
     switch self {
     case .now: writer.write(0)
     case .at(let stamp): writer.writeKind(1, stamp)
@@ -176,7 +176,7 @@ public enum BookPoint: Hashable, Sendable, ByteCodable {
     }
   }
 
-  public init(from reader: inout ByteReader) throws(CodecError) {
+  package init(from reader: inout ByteReader) throws(CodecError) {
     let kind = try reader.readByte("book point")
     switch kind {
     case 0: self = .now
@@ -191,7 +191,7 @@ public enum BookPoint: Hashable, Sendable, ByteCodable {
 }
 
 /// Whether a query wants the cached hashes of price levels, or hashes that are recomputed from the orders.
-public enum BookHashing: UInt8, Hashable, Sendable, CaseIterable, ByteCodable {
+package enum BookHashing: UInt8, Hashable, Sendable, CaseIterable, ByteCodable {
   /// The hashes that a replica caches. They do not reveal memory corruption.
   case kept = 0
   /// As `raw`, unless the book exceeds `Question.ordersHashedMax` or `ledgerCopiedMax`: that would hold a node up.
@@ -205,7 +205,7 @@ public enum BookHashing: UInt8, Hashable, Sendable, CaseIterable, ByteCodable {
 /// Whether a query wants a log's stored chain hashes, or hashes that are recomputed from the stored rows.
 ///
 /// The encoding is a u8, followed by a hash if the u8 is 2.
-public enum Chain: Hashable, Sendable, ByteCodable {
+package enum Chain: Hashable, Sendable, ByteCodable {
   /// 0: those that are stored.
   case stored
   /// 1: worked out from the stored rows, bytes and all that stands beside them, after what is stored of the place where
@@ -214,7 +214,7 @@ public enum Chain: Hashable, Sendable, ByteCodable {
   /// 2: the same after this hash.
   case derivedAfter(Hash256)
 
-  public func write(to writer: inout ByteWriter) {
+  package func write(to writer: inout ByteWriter) {
     switch self {
     case .stored: writer.write(0)
     case .derived: writer.write(1)
@@ -222,7 +222,7 @@ public enum Chain: Hashable, Sendable, ByteCodable {
     }
   }
 
-  public init(from reader: inout ByteReader) throws(CodecError) {
+  package init(from reader: inout ByteReader) throws(CodecError) {
     switch try reader.readByte("chain") {
     case 0: self = .stored
     case 1: self = .derived

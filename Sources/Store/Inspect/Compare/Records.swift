@@ -18,23 +18,23 @@ extension FieldCoder {
 // MARK: Logs
 
 extension Checkpoint: ByteCodable {
-  public init(from reader: inout ByteReader) throws(CodecError) { try self.init(from: &reader, SHA256()) }
+  package init(from reader: inout ByteReader) throws(CodecError) { try self.init(from: &reader, SHA256()) }
 }
 
 extension Origin: ByteRecord {
-  public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
+  package init(coding field: inout FieldCoder<Self>) throws(CodecError) {
     try self.init(node: field(\.node), incarnation: field.varint(\.incarnation, "incarnation"))
   }
 }
 
 extension OrderKey: ByteRecord {
-  public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
+  package init(coding field: inout FieldCoder<Self>) throws(CodecError) {
     try self.init(stamp: field(\.stamp), origin: field(\.origin))
   }
 }
 
 extension Overview: ByteRecord {
-  public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
+  package init(coding field: inout FieldCoder<Self>) throws(CodecError) {
     try self.init(
       name: field.text(\.name), node: field(\.node), cluster: field(\.cluster), isRunning: field(\.isRunning),
       view: field(\.view), members: field.count(\.members), finalStamp: field(\.finalStamp),
@@ -46,13 +46,13 @@ extension Overview: ByteRecord {
 }
 
 extension CheckpointName: ByteRecord {
-  public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
+  package init(coding field: inout FieldCoder<Self>) throws(CodecError) {
     try self.init(number: field(\.number), hash: field(\.hash))
   }
 }
 
 extension StoredBatch: ByteRecord {
-  public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
+  package init(coding field: inout FieldCoder<Self>) throws(CodecError) {
     try self.init(
       origin: field(\.origin), name: field.text(\.name), publicKey: field(\.publicKey),
       firstSequence: field(\.firstSequence), lastSequence: field(\.lastSequence), previous: field(\.previous),
@@ -61,13 +61,13 @@ extension StoredBatch: ByteRecord {
 }
 
 extension RowStamps: ByteRecord {
-  public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
+  package init(coding field: inout FieldCoder<Self>) throws(CodecError) {
     try self.init(first: field(\.first), last: field(\.last))
   }
 }
 
 extension ForkedLog: ByteRecord {
-  public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
+  package init(coding field: inout FieldCoder<Self>) throws(CodecError) {
     try self.init(
       origin: field(\.origin), sequence: field(\.sequence), first: field(\.first), second: field(\.second),
       end: field(\.end))
@@ -75,13 +75,13 @@ extension ForkedLog: ByteRecord {
 }
 
 extension VoidEntry: ByteRecord {
-  public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
+  package init(coding field: inout FieldCoder<Self>) throws(CodecError) {
     try self.init(end: field(\.end), view: field(\.view), batch: field(\.batch), again: field(\.again))
   }
 }
 
 extension NamedInstrument: ByteRecord {
-  public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
+  package init(coding field: inout FieldCoder<Self>) throws(CodecError) {
     try self.init(dot: field(\.dot), instrument: field(\.instrument))
   }
 }
@@ -105,7 +105,7 @@ extension ComparedFill: ByteRecord {
 // MARK: Traces
 
 extension EntryTrace: ByteRecord {
-  public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
+  package init(coding field: inout FieldCoder<Self>) throws(CodecError) {
     try self.init(
       name: field.text(\.name), arrivedMilliseconds: field(\.arrivedMilliseconds), source: field.text(\.source),
       isHeld: field(\.isHeld), isFinal: field(\.isFinal), finalMilliseconds: field(\.finalMilliseconds),
@@ -114,13 +114,13 @@ extension EntryTrace: ByteRecord {
 }
 
 extension EntryTrace.Rollback: ByteRecord {
-  public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
+  package init(coding field: inout FieldCoder<Self>) throws(CodecError) {
     try self.init(milliseconds: field(\.milliseconds), entries: field(\.entries))
   }
 }
 
 extension OrderOutcome: ByteRecord {
-  public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
+  package init(coding field: inout FieldCoder<Self>) throws(CodecError) {
     try self.init(
       status: field(\.status), reason: field(\.reason), openLots: field(\.openLots), filledLots: field(\.filledLots),
       changedBy: field(\.changedBy), changedStamp: field(\.changedStamp), triggeredStamp: field(\.triggeredStamp),
@@ -137,7 +137,7 @@ extension OrderOutcome.Wait: ByteRecord {
 }
 
 extension OrderOutcome.AttestedFill: ByteRecord {
-  public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
+  package init(coding field: inout FieldCoder<Self>) throws(CodecError) {
     try self.init(
       fill: field { ComparedFill(fill: $0.fill) }.fill, attestation: field(\.attestation),
       attestedStamp: field(\.attestedStamp))
@@ -147,7 +147,7 @@ extension OrderOutcome.AttestedFill: ByteRecord {
 // MARK: Books
 
 extension HashedLevel: ByteRecord {
-  public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
+  package init(coding field: inout FieldCoder<Self>) throws(CodecError) {
     let (price, orders) = try (field(\.priceTicks), field.count(\.orders))
     let high = try field.fixed({ UInt64(truncatingIfNeeded: $0.sumLots >> 64) }, "sum")
     let low = try field.fixed({ UInt64(truncatingIfNeeded: $0.sumLots) }, "sum")

@@ -1,5 +1,5 @@
 /// One side of a comparison of replicas: a running node, or a node's data directory.
-public protocol ReplicaSource: Sendable {
+package protocol ReplicaSource: Sendable {
   /// As people know it.
   var label: String { get }
   /// Its bytes are not what a node keeps in memory: hashes that are stored beside them prove nothing.
@@ -9,15 +9,15 @@ public protocol ReplicaSource: Sendable {
 }
 
 /// The number of queries that a `DivergenceSearch` has sent, and the bytes that it has exchanged.
-public struct SearchCost: Hashable, Sendable {
+package struct SearchCost: Hashable, Sendable {
   /// The number of queries that were sent to either side.
-  public var exchanges = 0
+  package var exchanges = 0
   /// The size of all queries and answers, without frame headers.
-  public var bytes = 0
+  package var bytes = 0
 }
 
 /// Why a search could not continue.
-public struct SearchError: Error, Sendable, CustomStringConvertible {
-  public let description: String
-  public init(_ description: String) { self.description = description }
+package struct SearchError: Error, Sendable, CustomStringConvertible {
+  package let description: String
+  package init(_ description: String) { self.description = description }
 }

@@ -2,29 +2,29 @@ import OrderBook
 import Primitives
 
 /// How an entry reached one node.
-public struct EntryTrace: Hashable, Sendable {
-  public struct Rollback: Hashable, Sendable {
-    public var milliseconds: UInt64
-    public var entries: UInt64
-    public init(milliseconds: UInt64, entries: UInt64) {
+package struct EntryTrace: Hashable, Sendable {
+  package struct Rollback: Hashable, Sendable {
+    package var milliseconds: UInt64
+    package var entries: UInt64
+    package init(milliseconds: UInt64, entries: UInt64) {
       self.milliseconds = milliseconds
       self.entries = entries
     }
   }
 
-  public static let rollbacksMax = 16
+  package static let rollbacksMax = 16
 
-  public var name: String
+  package var name: String
   /// By that node's clock, since 1970; nil if it is not known any more.
-  public var arrivedMilliseconds: UInt64?
+  package var arrivedMilliseconds: UInt64?
   /// The peer that delivered it; empty at the entry's own node.
-  public var source: String
-  public var isHeld: Bool
-  public var isFinal: Bool
-  public var finalMilliseconds: UInt64?
-  public var rollbacks: [Rollback]
+  package var source: String
+  package var isHeld: Bool
+  package var isFinal: Bool
+  package var finalMilliseconds: UInt64?
+  package var rollbacks: [Rollback]
 
-  public init(
+  package init(
     name: String, arrivedMilliseconds: UInt64?, source: String, isHeld: Bool, isFinal: Bool,
     finalMilliseconds: UInt64?, rollbacks: [Rollback]
   ) {
@@ -39,12 +39,12 @@ public struct EntryTrace: Hashable, Sendable {
 }
 
 /// The outcome of an order, according to one node's history tables.
-public struct OrderOutcome: Hashable, Sendable {
+package struct OrderOutcome: Hashable, Sendable {
   /// A fill, and the log entry that published it. The node that received the taker order writes that entry.
-  public struct AttestedFill: Hashable, Sendable {
-    public var fill: StoredFill
-    public var attestation: Dot?
-    public var attestedStamp: Stamp
+  package struct AttestedFill: Hashable, Sendable {
+    package var fill: StoredFill
+    package var attestation: Dot?
+    package var attestedStamp: Stamp
   }
 
   /// The waiting state of an order, other than waiting for a stop price. The order is held by its order list, or is a
@@ -62,35 +62,35 @@ public struct OrderOutcome: Hashable, Sendable {
     }
   }
 
-  public static let fillsMax = 64
+  package static let fillsMax = 64
 
-  public var status: OrderStatus
+  package var status: OrderStatus
   /// The reason for status `cancelled` or `rejected`; otherwise 0.
-  public var reason: UInt8
-  public var openLots: Int64
-  public var filledLots: Int64
-  public var changedBy: Dot
-  public var changedStamp: Stamp
+  package var reason: UInt8
+  package var openLots: Int64
+  package var filledLots: Int64
+  package var changedBy: Dot
+  package var changedStamp: Stamp
   /// When a stop was triggered, or a held order of another type was released; zero if it was not.
-  public var triggeredStamp: Stamp
+  package var triggeredStamp: Stamp
   /// The oldest ones.
-  public var fills: [AttestedFill]
-  public var fillsTotal: UInt64
+  package var fills: [AttestedFill]
+  package var fillsTotal: UInt64
   /// Released programs neither send nor read it.
   package var wait: Wait?
 }
 
 /// What happened to a void entry: an entry that has no effect because its log was sealed before it.
-public struct VoidEntry: Hashable, Sendable {
-  public var end: UInt64
+package struct VoidEntry: Hashable, Sendable {
+  package var end: UInt64
   /// Nil if that was more than an hour ago, or before this node was started.
-  public var view: UInt64?
+  package var view: UInt64?
   /// Nil if this node never had it, or does not keep it any more.
-  public var batch: StoredBatch?
+  package var batch: StoredBatch?
   /// Where the order stands now.
-  public var again: Dot?
+  package var again: Dot?
 
-  public init(end: UInt64, view: UInt64?, batch: StoredBatch?, again: Dot?) {
+  package init(end: UInt64, view: UInt64?, batch: StoredBatch?, again: Dot?) {
     self.end = end
     self.view = view
     self.batch = batch

@@ -4,8 +4,8 @@ import Primitives
 import Storage
 
 /// One inconsistency in a node's file.
-public struct Damage: Hashable, Sendable {
-  public enum Kind: String, Hashable, Sendable, CaseIterable {
+package struct Damage: Hashable, Sendable {
+  package enum Kind: String, Hashable, Sendable, CaseIterable {
     /// Damaged pages, or an index that disagrees with its table.
     case pages = "pages"
     /// A damaged commit precedes intact ones. The file was checked without them.
@@ -41,37 +41,37 @@ public struct Damage: Hashable, Sendable {
     case accountKeys = "account keys"
   }
 
-  public var kind: Kind
-  public var origin: OriginIndex?
+  package var kind: Kind
+  package var origin: OriginIndex?
   /// First and last sequence concerned.
-  public var first: UInt64?
-  public var last: UInt64?
+  package var first: UInt64?
+  package var last: UInt64?
   /// The number of a checkpoint or snapshot.
-  public var number: UInt64?
-  public var order: Dot?
-  public var fill: UInt64?
-  public var table: String?
-  public var found: String?
-  public var expected: String?
+  package var number: UInt64?
+  package var order: Dot?
+  package var fill: UInt64?
+  package var table: String?
+  package var found: String?
+  package var expected: String?
   /// For a person: what is wrong, in one sentence.
-  public var text: String
+  package var text: String
 }
 
 /// The result of a verification.
-public struct VerificationReport: Sendable {
-  public struct Counts: Hashable, Sendable {
-    public var batches: UInt64 = 0
-    public var entries: UInt64 = 0
-    public var bytes: UInt64 = 0
-    public var signatures: UInt64 = 0
-    public var setAside: UInt64 = 0
+package struct VerificationReport: Sendable {
+  package struct Counts: Hashable, Sendable {
+    package var batches: UInt64 = 0
+    package var entries: UInt64 = 0
+    package var bytes: UInt64 = 0
+    package var signatures: UInt64 = 0
+    package var setAside: UInt64 = 0
     /// Entries that were applied again, and fills that came of it.
-    public var replayed: UInt64 = 0
-    public var fills: UInt64 = 0
-    public var checkpoints: UInt64 = 0
-    public var attestations: UInt64 = 0
-    public var snapshots: UInt64 = 0
-    public var rows: UInt64 = 0
+    package var replayed: UInt64 = 0
+    package var fills: UInt64 = 0
+    package var checkpoints: UInt64 = 0
+    package var attestations: UInt64 = 0
+    package var snapshots: UInt64 = 0
+    package var rows: UInt64 = 0
 
     mutating func add(_ row: LogRow) {
       batches += 1
@@ -80,37 +80,37 @@ public struct VerificationReport: Sendable {
     }
   }
 
-  public internal(set) var counts = Counts()
+  package internal(set) var counts = Counts()
   /// The first ones of each kind, the first cause first.
-  public private(set) var damages: [Damage] = []
+  package private(set) var damages: [Damage] = []
   private var counted: [Damage.Kind: UInt64] = [:]
-  public var damageCount: UInt64 { counted.values.reduce(0, +) }
+  package var damageCount: UInt64 { counted.values.reduce(0, +) }
   /// Observations that are not damage.
-  public internal(set) var notes: [String] = []
+  package internal(set) var notes: [String] = []
   /// The sums of each asset at the end of the replay.
-  public internal(set) var assets: [AssetAudit] = []
+  package internal(set) var assets: [AssetAudit] = []
   /// The checkpoints derived from the log; nil if there was no replay.
   var derivedCheckpoints: CheckpointList?
   /// False if a majority attests a checkpoint that the log does not lead to.
   var isAttested = true
   /// Entries that the derived tables have but an otherwise intact log lacks: the end of the log is lost.
-  public internal(set) var entriesLost: UInt64 = 0
+  package internal(set) var entriesLost: UInt64 = 0
   /// The error, if pages of the file or the journal are damaged.
-  public internal(set) var damagedPages: StoreError?
+  package internal(set) var damagedPages: StoreError?
   let damagesMax: Int
 
   init(damagesMax: Int) { self.damagesMax = damagesMax }
 
   /// The report for a file with damaged pages.
-  public init(_ damagedPages: StoreError) {
+  package init(_ damagedPages: StoreError) {
     self.init(damagesMax: 1)
     self.damagedPages = damagedPages
     add(Damage(kind: .pages, text: "\(damagedPages)"))
   }
 
-  public var isSound: Bool { damageCount == 0 }
+  package var isSound: Bool { damageCount == 0 }
 
-  public func count(_ kind: Damage.Kind) -> UInt64 { counted[kind, default: 0] }
+  package func count(_ kind: Damage.Kind) -> UInt64 { counted[kind, default: 0] }
 
   package mutating func addDamagedKeys(_ text: String) { add(Damage(kind: .accountKeys, text: text)) }
 
@@ -134,13 +134,13 @@ public struct VerificationReport: Sendable {
 }
 
 /// The progress of a verification.
-public struct VerificationProgress: Sendable {
-  public enum Phase: String, Sendable {
+package struct VerificationProgress: Sendable {
+  package enum Phase: String, Sendable {
     case log = "checking the log"
     case replay = "replaying the log"
     case tables = "comparing tables"
   }
-  public var phase: Phase
-  public var done: UInt64
-  public var total: UInt64
+  package var phase: Phase
+  package var done: UInt64
+  package var total: UInt64
 }

@@ -7,12 +7,12 @@ import Replica
 import Storage
 
 /// One side of a comparison of replicas, which answers queries from a node's data directory.
-public actor DirectorySource: ReplicaSource {
-  public nonisolated let label: String
+package actor DirectorySource: ReplicaSource {
+  package nonisolated let label: String
   /// See `NodeFile.clusterID`.
   package nonisolated let clusterID: Hash256
   package nonisolated let directory: String
-  public nonisolated var isStored: Bool { true }
+  package nonisolated var isStored: Bool { true }
   private let file: NodeFile
   private let inspector: StoreInspector
   private let checkpoints: [CheckpointRow]
@@ -25,11 +25,11 @@ public actor DirectorySource: ReplicaSource {
   private var newestFollowing: BookCapture?
 
   /// Fetches the batches that another node has beyond `held`. Each origin's batches are in log order.
-  public typealias Later = @Sendable (_ held: VersionVector) async throws -> [SealedBatch]
+  package typealias Later = @Sendable (_ held: VersionVector) async throws -> [SealedBatch]
 
   /// - Parameter label: as people know it.
   /// - Throws: `Inconclusive`.
-  public init(_ file: sending NodeFile, label: String) throws(Inconclusive) {
+  package init(_ file: sending NodeFile, label: String) throws(Inconclusive) {
     self.label = label
     self.file = file
     clusterID = file.clusterID
@@ -48,7 +48,7 @@ public actor DirectorySource: ReplicaSource {
     history = DerivedHistory(file, through: finalStamp)
   }
 
-  public func ask(_ question: Question) async throws -> Answer {
+  package func ask(_ question: Question) async throws -> Answer {
     do {
       return try await answer(question)
     } catch let reason as SearchError {
@@ -186,7 +186,7 @@ public actor DirectorySource: ReplicaSource {
   // MARK: Beyond its end
 
   /// Lets book comparisons continue beyond this directory's end, with the log of a running node.
-  public func follow(_ source: @escaping Later) { later = source }
+  package func follow(_ source: @escaping Later) { later = source }
 
   private func followOn() async throws {
     guard let later else { throw SearchError("\(label) ends at \(finalStamp)") }

@@ -6,7 +6,7 @@ import Storage
 import StoredReplica
 
 /// Rebuilds a node's SQLite file that has corrupted pages, from the parts that are still readable.
-public enum FileSalvage {
+package enum FileSalvage {
   /// - Parameters:
   ///   - directory: of a node that does not run, or has let its file go.
   ///   - identity: whose file it is; nil if only the file can say.
@@ -14,7 +14,7 @@ public enum FileSalvage {
   ///   - error: what SQLite said.
   ///   - isAsked: an operator has agreed that a node without peers discards the damaged end of its journal.
   /// - Throws: `error` if no peer can supply the lost data; the file then stays unchanged.
-  public static func run(
+  package static func run(
     _ directory: String, identity: StoreIdentity? = nil, genesis: Genesis?, after error: StoreError,
     isAsked: Bool = false
   ) throws -> Salvage {

@@ -6,12 +6,12 @@ import Storage
 import StoredReplica
 
 /// An error that prevented the check of a data directory. It does not say whether the directory's contents are intact.
-public struct Inconclusive: Error, Equatable, Sendable, CustomStringConvertible {
-  public let description: String
+package struct Inconclusive: Error, Equatable, Sendable, CustomStringConvertible {
+  package let description: String
   /// SQLite cannot read past damaged pages of the file.
-  public private(set) var damagedPages: StoreError?
+  package private(set) var damagedPages: StoreError?
 
-  public init(_ description: String) { self.description = description }
+  package init(_ description: String) { self.description = description }
 
   /// The same if it is one already.
   package init(_ error: any Error) {
@@ -27,10 +27,10 @@ public struct Inconclusive: Error, Equatable, Sendable, CustomStringConvertible 
 /// A node's SQLite file, opened read-only, together with the origins that the file records.
 ///
 /// It shows the file at one point in time, whether or not the node is running, and never changes the file.
-public final class NodeFile {
-  public let store: StoreReader
+package final class NodeFile {
+  package let store: StoreReader
   /// The newest view that the file knows; nil if it knows none and no member list was given.
-  public let decision: Decision?
+  package let decision: Decision?
   let genesis: Genesis?
 
   /// - Parameters:
@@ -38,7 +38,7 @@ public final class NodeFile {
   ///   - genesis: the cluster's member list, if available; a file of view 0 may lack it.
   ///   - holdingStill: false sees what a running node writes from one reading to the next.
   /// - Throws: `Inconclusive`.
-  public init(_ directory: String, genesis: Genesis? = nil, holdingStill: Bool = true) throws(Inconclusive) {
+  package init(_ directory: String, genesis: Genesis? = nil, holdingStill: Bool = true) throws(Inconclusive) {
     do throws(StoreError) {
       store = try Store.openReadOnly(directory: directory, holdingStill: holdingStill)
     } catch {
@@ -60,35 +60,35 @@ public final class NodeFile {
   }
 
   /// The root of the log's chains and signatures.
-  public var cluster: Hash256 { store.identity.cluster }
+  package var cluster: Hash256 { store.identity.cluster }
   /// The id that the cluster's nodes show. It differs from `cluster` after a restore.
-  public var clusterID: Hash256 { genesis?.clusterID ?? cluster }
+  package var clusterID: Hash256 { genesis?.clusterID ?? cluster }
 
   /// Origins by place; what the file's logs name beyond them is not known.
-  public var origins: PagedList<RegisteredOrigin> { decision?.value.origins ?? [] }
+  package var origins: PagedList<RegisteredOrigin> { decision?.value.origins ?? [] }
 
   /// Origins that have batches here and that the stored view does not admit: the node was catching up.
-  public var earlyOrigins: [OriginIndex] { store.heads.keys.filter { $0.int >= origins.count }.sorted() }
+  package var earlyOrigins: [OriginIndex] { store.heads.keys.filter { $0.int >= origins.count }.sorted() }
 
-  public func name(_ origin: OriginIndex) -> String {
+  package func name(_ origin: OriginIndex) -> String {
     origin.int < origins.count && !origins[origin.int].name.isEmpty ? origins[origin.int].name : "origin \(origin)"
   }
 
   /// The newest origin of a name, or the one at a place.
-  public func origin(_ text: String) -> OriginIndex? {
+  package func origin(_ text: String) -> OriginIndex? {
     if let place = UInt32(text), Int(place) < Limits.originsMax { return OriginIndex(place) }
     return decision?.value.register.index(named: text)
   }
 
   /// The name of the file's node in the register.
-  public var nodeName: String? { origins.last { $0.origin.node == store.identity.node }?.name }
+  package var nodeName: String? { origins.last { $0.origin.node == store.identity.node }?.name }
 
-  public func chainStarts() -> [Hash256] {
+  package func chainStarts() -> [Hash256] {
     origins.map { HashChain.start(cluster: cluster, origin: $0.origin, SHA256()) }
   }
 
   /// Whether an author has signed a stored batch, as far as its hash column is right.
-  public func isSigned(_ row: LogRow, by origin: OriginIndex) -> Bool {
+  package func isSigned(_ row: LogRow, by origin: OriginIndex) -> Bool {
     guard row.hash != nil, let signature = row.signature, origin.int < origins.count else { return false }
     let author = origins[origin.int]
     let message = HashChain.signedHead(cluster: cluster, origin: author.origin, view: row.view, head: row.head)
@@ -104,7 +104,7 @@ public final class NodeFile {
   }()
 
   /// Everything at or before it is final, as far as the file says.
-  public func finalStamp() throws -> Stamp {
+  package func finalStamp() throws -> Stamp {
     let position = store.auditPosition.stamp
     let audited = position > .zero ? Stamp(position.value - 1) : .zero
     guard let newest = try store.checkpoints().last, newest.number > 0 else { return audited }
@@ -112,20 +112,20 @@ public final class NodeFile {
   }
 
   /// An entry of the log; nil if it is not there.
-  public func entry(_ dot: Dot) throws -> Entry? {
+  package func entry(_ dot: Dot) throws -> Entry? {
     let found = try store.batches(of: dot.origin, from: dot.sequence, through: dot.sequence, bytesMax: 1)
     return found.first.flatMap { try? Batch.decode($0, previous: .zero, SHA256()) }?.entry(at: dot.sequence)
   }
 
   /// Where the logs begin to be kept, by place.
-  public var bases: [LogBase] { store.logBase.indices.map { store.base(of: OriginIndex(UInt32($0))) ?? .start } }
+  package var bases: [LogBase] { store.logBase.indices.map { store.base(of: OriginIndex(UInt32($0))) ?? .start } }
 
   /// Reads the log in key order, batch by batch as `LogRecovery` gives them; entries by `EntryMerge`.
   /// - Parameters:
   ///   - bases: by place, from where on.
   ///   - body: returns false to end it.
   /// - Returns: what was damaged; the rest of those logs was left out. So were the logs of `earlyOrigins`.
-  public func readLog(from bases: [LogBase], _ body: (Batch) throws -> Bool) throws -> [LogDamage] {
+  package func readLog(from bases: [LogBase], _ body: (Batch) throws -> Bool) throws -> [LogDamage] {
     let starts = chainStarts()
     let report = try store.readLog(chainStart: { $0.int < starts.count ? starts[$0.int] : .zero }, base: bases, body)
     return report.damages.filter { $0.origin.int < starts.count || !$0.isAtChainStart }
@@ -145,7 +145,7 @@ public final class NodeFile {
 
   /// The oldest intact snapshot that covers the compacted part of the log; nil if nothing is compacted.
   /// - Throws: `Inconclusive` if there is none.
-  public func start() throws -> Snapshot? {
+  package func start() throws -> Snapshot? {
     if store.logBase.isEmpty { return nil }
     for info in store.snapshots {
       let snapshot = try store.snapshot(info)

@@ -8,9 +8,9 @@ import Storage
 /// It first repairs the log with batches from peers. It finds gaps in the same way as a running node. It stores a batch
 /// only if the batch links to the hash chain at both ends and has its author's signature. It then derives the rest of
 /// the file from the log again.
-public struct Repair {
+package struct Repair {
   /// Fetches a range of one log from peers. It returns each peer's batches together with that peer's name.
-  public typealias Fetch = (OriginIndex, _ first: UInt64, _ last: UInt64) async throws -> [(String, [SealedBatch])]
+  package typealias Fetch = (OriginIndex, _ first: UInt64, _ last: UInt64) async throws -> [(String, [SealedBatch])]
 
   private let directory: String
   private let genesis: Genesis?
@@ -18,10 +18,10 @@ public struct Repair {
   private let file: NodeFile
   private let sha = SHA256()
   /// The repairs that were made, and those that could not be.
-  public private(set) var done: [String] = []
+  package private(set) var done: [String] = []
 
   /// - Throws: `Inconclusive` if the node runs.
-  public init(_ directory: String, genesis: Genesis? = nil) throws(Inconclusive) {
+  package init(_ directory: String, genesis: Genesis? = nil) throws(Inconclusive) {
     self.directory = directory
     self.genesis = genesis
     file = try NodeFile(directory, genesis: genesis, holdingStill: false)
@@ -35,7 +35,7 @@ public struct Repair {
   // MARK: The log
 
   /// Fetches and stores all damaged or missing batches.
-  public mutating func repairLog(_ report: VerificationReport, _ fetch: Fetch) async throws {
+  package mutating func repairLog(_ report: VerificationReport, _ fetch: Fetch) async throws {
     for hole in try holes(report) {
       var filler = HoleFiller(hole)
       var sources: [String] = []
@@ -115,7 +115,7 @@ public struct Repair {
   // MARK: Derived data
 
   /// Drops damaged snapshots, and rewrites derived tables and checkpoints that are wrong.
-  public mutating func repairDerivedData(_ options: Verification.Options) throws(Inconclusive) {
+  package mutating func repairDerivedData(_ options: Verification.Options) throws(Inconclusive) {
     let now = try NodeFile(directory, genesis: genesis)
     let report = try Verification.run(now, options)
     do {
@@ -184,7 +184,7 @@ public struct Repair {
   }
 
   /// Releases the directory.
-  public func close() {
+  package func close() {
     store.close()
     file.store.close()
   }

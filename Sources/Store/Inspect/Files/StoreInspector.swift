@@ -6,12 +6,12 @@ import Primitives
 import Storage
 
 /// Answers the queries about a node's history that need only the node's file.
-public struct StoreInspector {
+package struct StoreInspector {
   let store: StoreReader
   /// The authors of the logs.
   let register: Register
 
-  public init(_ store: StoreReader, register: Register, cluster: Hash256) {
+  package init(_ store: StoreReader, register: Register, cluster: Hash256) {
     self.store = store
     self.register = register
     let sha = SHA256()
@@ -21,7 +21,7 @@ public struct StoreInspector {
   /// - Parameter through: entries with later timestamps are ignored, because they may not be final.
   /// - Returns: nil for a query that cannot be answered from a file alone.
   /// - Throws: `StoreError` if the file cannot be read.
-  public func answer(_ question: Question, through final: Stamp) throws(StoreError) -> Answer? {
+  package func answer(_ question: Question, through final: Stamp) throws(StoreError) -> Answer? {
     switch question {
     case .heads(let after, let through, let isDeep):
       let end = min(through, final)
@@ -137,7 +137,7 @@ public struct StoreInspector {
   }
 
   /// The batch with an entry that was cut off with the end of its log; nil if it is not kept.
-  public func voidBatch(with dot: Dot) throws(StoreError) -> StoredBatch? {
+  package func voidBatch(with dot: Dot) throws(StoreError) -> StoredBatch? {
     guard let (row, previous) = try store.voidBatch(of: dot.origin, at: dot.sequence) else { return nil }
     return try? stored(row, of: dot.origin, previous)
   }
@@ -155,7 +155,7 @@ public struct StoreInspector {
   }
 
   /// The open orders and the ledger as stored in the history tables.
-  public func tablesCapture(id: UInt64) throws(StoreError) -> BookCapture {
+  package func tablesCapture(id: UInt64) throws(StoreError) -> BookCapture {
     let transfers = try store.recentTransfers()
     var ledger = try LedgerImage(listings: store.listings(), balances: store.balances(), transfers: transfers.records)
     (ledger.accounts, ledger.firstTransfer) = (try store.accountTerms(), transfers.start)

@@ -11,11 +11,11 @@ import StoredReplica
 /// It first verifies each batch, by itself and as a link of its hash chain. It then replays the log, and compares the
 /// result with the checkpoints, the snapshots and the history tables. The replay stops before any corruption in the
 /// log.
-public struct Verification {
-  public struct Options: Sendable {
-    public var damagesMax = 20
-    public var threads = 1
-    public init() {}
+package struct Verification {
+  package struct Options: Sendable {
+    package var damagesMax = 20
+    package var threads = 1
+    package init() {}
   }
 
   private let file: NodeFile
@@ -24,7 +24,7 @@ public struct Verification {
   private var report: VerificationReport
 
   /// - Throws: `Inconclusive` if the check could not run, for example because pages of the file are damaged.
-  public static func run(
+  package static func run(
     _ file: NodeFile, _ options: Options = Options(), _ progress: @escaping (VerificationProgress) -> Void = { _ in }
   ) throws(Inconclusive) -> VerificationReport {
     var verification = Verification(

@@ -93,7 +93,7 @@ public struct AuditSeed: Sendable {
     (money.balances, money.deadlines) = (book.allBalances, book.allDeadlines)
   }
 
-  public init(
+  package init(
     bases: [LogBase], counts: AuditCounts, instruments: [(dot: Dot, instrument: Instrument)], open: [RestingOrder]
   ) {
     (self.bases, self.counts, self.instruments, self.open) = (bases, counts, instruments, open)
