@@ -24,7 +24,7 @@ package struct BenchOutput: ParsableArguments {
     seed: UInt64, isStrict: Bool = false, inputs: [String] = [], _ measure: () async throws -> Report
   ) async throws {
     try OutputPaths.check(["--csv": csv, "--svg": svg], inputs: inputs)
-    let (table, picture) = (try csv.map { try AtomicFile($0) }, try svg.map { try AtomicFile($0) })
+    let (table, picture) = (try csv.map { try OutputFile($0) }, try svg.map { try OutputFile($0) })
     var step = BenchStepResult(name: "", command: Program.commandLine, loadHundredths: Machine.loadHundredths())
     if !Machine.here().isOptimised { Output.note("this is a debug build: its figures say nothing") }
     var hasFailed = true
@@ -56,7 +56,7 @@ package struct BenchOutput: ParsableArguments {
   }
 }
 
-extension AtomicFile {
+extension OutputFile {
   package func commit(_ text: String) throws {
     try write(Array(text.utf8))
     try commit()

@@ -108,7 +108,7 @@ extension BenchCommand {
         throw CommandError("\(out) cannot be created", advice: "Give --out a writable directory.")
       }
       // Fails here rather than after the work.
-      let readme = try AtomicFile(out + "/README.md")
+      let readme = try OutputFile(out + "/README.md")
       let measured: AllReport
       var report: AllReport
       if let from {
@@ -123,12 +123,12 @@ extension BenchCommand {
           return report
         }
         // If this fails, so does the writing at the end, which reports it.
-        measured = await measure(new) { try? AtomicFile(out + "/results.json").commit(merged($0).resultsText) }
+        measured = await measure(new) { try? OutputFile(out + "/results.json").commit(merged($0).resultsText) }
         report = merged(measured)
       }
       try bringPictures(&report)
       for file in report.files() {
-        try (file.name == "README.md" ? readme : AtomicFile(out + "/" + file.name)).commit(file.text)
+        try (file.name == "README.md" ? readme : OutputFile(out + "/" + file.name)).commit(file.text)
       }
       if json { Output.result(report.json(path: out + "/README.md").text) } else { Output.result(out + "/README.md") }
       for step in measured.steps { if let error = step.error { Output.errorLine("\(step.name): \(error)") } }
@@ -153,7 +153,7 @@ extension BenchCommand {
       let source = from.map { URL(fileURLWithPath: $0).deletingLastPathComponent().path } ?? out
       for name in report.steps.compactMap(\.picture) {
         guard let bytes = try? Files.read(source + "/" + name) else { continue }
-        try AtomicFile(out + "/" + name).commit(String(decoding: bytes, as: UTF8.self))
+        try OutputFile(out + "/" + name).commit(String(decoding: bytes, as: UTF8.self))
         report.pictures.insert(name)
       }
     }

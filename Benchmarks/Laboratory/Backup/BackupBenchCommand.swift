@@ -103,7 +103,7 @@ extension BenchCommand {
       // Both outlast the ten minutes for which the book remembers client order ids, so only their history differs.
       let shape = BuiltHistory.Shape(entries: count, entriesPerSecond: max(250, entries / 6_000), seed: seed)
       try await onThread {
-        try AtomicFile.write(GenesisFile.encode(BuiltHistory(shape, in: node).genesis), to: node + "/genesis.json")
+        try OutputFile.write(GenesisFile.encode(BuiltHistory(shape, in: node).genesis), to: node + "/genesis.json")
       }
       let backup = try await TimedCommand(["backup", file, "--data", node, "--json"])
       return try await BackupBenchReport.Size(

@@ -49,6 +49,7 @@ public final class Store {
   /// runs more than they save on batches of 8 to 35 kB. Measured from 4 to 32 kB, this size is best or nearly best for
   /// all three.
   static let pageBytes = 8_192
+  private static let lockAttemptsMax = 11
   static let cacheKilobytes = ControlGroup.own.fit(65_536, unitBytes: 1_024, parts: 32)
 
   public let file: StoreFile
@@ -99,7 +100,7 @@ public final class Store {
       if SQLiteFailure.isFull(systemError: Int32(clamping: number)) { throw .full(path: directory) }
       throw .notWritable(path: directory, reason: "it could not be created")
     }
-    let lock = try StoreLock(path: directory + "/" + lockFileName, protecting: path)
+    let lock = try Self.lock(directory: directory)
     guard access(directory, W_OK) == 0, access(path, F_OK) != 0 || access(path, R_OK | W_OK) == 0 else {
       throw .notWritable(path: path, reason: "permission denied")
     }
@@ -155,7 +156,7 @@ public final class Store {
   }
 
   /// Whether a store has the directory open for writing.
-  package static func isInUse(directory: String) -> Bool { StoreLock.isHeld(directory + "/" + lockFileName) }
+  package static func isInUse(directory: String) -> Bool { FileLock.isHeld(directory + "/" + lockFileName) }
 
   /// Whose file a directory has, if its first pages can be read.
   public static func identity(of directory: String) throws(StoreError) -> StoreIdentity {
@@ -185,11 +186,26 @@ public final class Store {
   }
 
   package static func syncDirectory(_ path: String) throws(StoreError) {
-    let descriptor = Foundation.open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
-    // A directory that we may not read, such as another user's parent directory, cannot be synced.
-    guard descriptor >= 0 else { return }
-    defer { _ = Foundation.close(descriptor) }
-    guard fsync(descriptor) != 0, errno != EINVAL else { return }
-    throw .system(path)
+    do throws(FileError) { try AtomicFile.sync(directory: path) } catch { throw .system(path, error.code) }
+  }
+
+  /// Keeps other stores out of a directory. The lock file is never deleted.
+  ///
+  /// SQLite's exclusive locking mode is not used, because it would also lock out a user of `sqlite3`.
+  /// - Throws: `inUse` if the lock is held; `notWritable` or `full` if there can be no lock file.
+  static func lock(directory: String) throws(StoreError) -> FileLock {
+    let path = directory + "/" + lockFileName
+    do throws(FileError) {
+      let lock = try FileLock(opening: path)
+      // `isInUse` takes the lock for a moment.
+      for _ in 0..<lockAttemptsMax {
+        if try lock.tryLock() { return lock }
+        usleep(2_000)
+      }
+    } catch {
+      if SQLiteFailure.isFull(systemError: error.code) { throw .full(path: path) }
+      throw .notWritable(path: path, reason: error.description)
+    }
+    throw .inUse(path: directory + "/" + fileName)
   }
 }

@@ -2,7 +2,7 @@
 public final class StoreFile {
   let database: SQLiteConnection
   let checkpointer: WALCheckpointer?
-  private let lock: StoreLock?
+  private let lock: FileLock?
   /// Set by a failed write, after which the state of the disk is unknown.
   private(set) var isStopped: Bool
   /// Whether a write waits some seconds while another program holds the lock.
@@ -11,7 +11,7 @@ public final class StoreFile {
   }
 
   /// - Parameter lock: nil borrows a reader's connection, and refuses every transaction.
-  init(_ database: SQLiteConnection, lock: StoreLock?) {
+  init(_ database: SQLiteConnection, lock: FileLock?) {
     (self.database, self.lock, isStopped) = (database, lock, lock == nil)
     checkpointer = lock == nil ? nil : WALCheckpointer(database)
   }

@@ -1,5 +1,6 @@
 import Foundation
 import Server
+import Storage
 import TestSupport
 import Testing
 
@@ -130,7 +131,7 @@ import Testing
     try FileManager.default.createDirectory(atPath: node.path, withIntermediateDirectories: true)
     try node.writeRunning(RunningNode(name: "n1", address: "127.0.0.1:1", pid: getpid()))
     #expect(node.running == nil, "this process lives, and is no node")
-    let lock = try FileLock(node.path + "/node.lock")
+    let lock = try FileLock.acquire(node.path + "/node.lock")
     #expect(node.running?.pid == getpid() && node.isInUse)
     let copy = directory.node("copy")
     try FileManager.default.copyItem(atPath: node.path, toPath: copy.path)

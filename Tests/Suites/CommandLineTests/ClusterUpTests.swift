@@ -1,4 +1,5 @@
 import Foundation
+import Storage
 import TestSupport
 import Testing
 
@@ -23,7 +24,7 @@ import Testing
     try await BackgroundCluster.with { background in
       // Neither may be done before the other has begun.
       try background.directory.make(background.path)
-      let lock = try FileLock(background.directory.lockPath)
+      let lock = try FileLock.acquire(background.directory.lockPath)
       let both = try (0..<2).map { _ in try background.start("up", "--nodes", "2") }
       block { both.allSatisfy { !$0.isRunning || $0.errors.contains("waiting for it") } }
       lock.release()

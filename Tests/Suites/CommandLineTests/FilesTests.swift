@@ -16,12 +16,12 @@ struct FilesTests {
   @Test func aFileAppearsWhenCommittedAndNotBefore() throws {
     let path = "\(folder)/out.csv"
     do {
-      let file = try AtomicFile(path)
+      let file = try OutputFile(path)
       try file.write(Array("half".utf8))
       #expect(entries.isEmpty, "a process that is killed now leaves something behind")
     }
     #expect(entries.isEmpty)
-    let file = try AtomicFile(path)
+    let file = try OutputFile(path)
     try file.write(Array("whole".utf8))
     try file.commit()
     #expect(entries == ["out.csv"])
@@ -30,13 +30,13 @@ struct FilesTests {
 
   @Test func anOldFileStaysUntilTheNewOneIsWhole() throws {
     let path = "\(folder)/out.csv"
-    let first = try AtomicFile(path)
+    let first = try OutputFile(path)
     try first.write(Array("old".utf8))
     try first.commit()
     chmod(path, 0o600)
     let link = "\(folder)/link.csv"
     #expect(symlink("out.csv", link) == 0)
-    let second = try AtomicFile(link)
+    let second = try OutputFile(link)
     try second.write(Array("new".utf8))
     #expect(try Files.read(path) == Array("old".utf8))
     try second.commit()
@@ -48,7 +48,7 @@ struct FilesTests {
   }
 
   @Test func aDeviceIsWrittenAndNotReplaced() throws {
-    let file = try AtomicFile("/dev/null")
+    let file = try OutputFile("/dev/null")
     try file.write([1, 2, 3])
     try file.commit()
     var status = stat()
@@ -57,14 +57,14 @@ struct FilesTests {
 
   @Test func aHyphenIsStdout() async throws {
     let orders = "\(folder)/orders.csv"
-    try AtomicFile.write(Array("op,id,side,price,qty\nL,1,B,99,20\n".utf8), to: orders)
+    try OutputFile.write(Array("op,id,side,price,qty\nL,1,B,99,20\n".utf8), to: orders)
     let run = try await rialto("replay", orders, "--book", "-")
     #expect(run.code == 0 && run.output == "side,price,orders,qty\nB,99,1,20\n", "\(run)")
   }
 
   @Test func failuresNameTheFile() {
     #expect {
-      try AtomicFile("\(self.folder)/none/out.csv")
+      try OutputFile("\(self.folder)/none/out.csv")
     } throws: { error in
       "\(error)".hasPrefix("cannot write \(self.folder)/none/out.csv: No such file or directory")
     }
@@ -80,18 +80,18 @@ struct FilesTests {
   func aRegularFileUnderDevOrProcIsReplaced() throws {
     for path in ["/dev/shm/rialto-\(UUID())", "/proc/self/root\(folder)/out"] {
       defer { unlink(path) }
-      for text in ["old", "new"] { try AtomicFile.write(Array(text.utf8), to: path) }
+      for text in ["old", "new"] { try OutputFile.write(Array(text.utf8), to: path) }
       #expect(try Files.read(path) == Array("new".utf8), "\(path)")
     }
   }
 
   @Test func aLinkToAnOpenFileIsWrittenAndNotReplaced() throws {
     let (path, link) = ("\(folder)/log", "\(folder)/link")
-    try AtomicFile.write([1], to: path)
+    try OutputFile.write([1], to: path)
     let descriptor = open(path, O_WRONLY | O_APPEND)
     defer { close(descriptor) }
     #expect(symlink("/dev/fd/\(descriptor)", link) == 0)
-    try AtomicFile.write([2], to: link)
+    try OutputFile.write([2], to: link)
     #expect(try Files.read(path) == [1, 2])
   }
 
@@ -101,7 +101,7 @@ struct FilesTests {
   }
 
   @Test func aBackupIsNotAppendedToAnOpenFile() async throws {
-    try AtomicFile.write([1], to: "\(folder)/old")
+    try OutputFile.write([1], to: "\(folder)/old")
     let run = try await shell(#""$0" backup --force /dev/fd/3 --data "$1" 3>>"$1/old""#, [folder])
     #expect(run.code == 2 && run.errors.contains("an open file that is not empty"), "\(run)")
   }

@@ -1,4 +1,5 @@
 import Foundation
+import Storage
 import TestSupport
 import Testing
 
@@ -104,7 +105,7 @@ import Testing
     try await BackgroundCluster.with(nodes: 1) { cluster in
       let peer = try cluster.peer()
       try await peer.trades()
-      let lock = try FileLock(cluster.directory.lockPath)
+      let lock = try FileLock.acquire(cluster.directory.lockPath)
       peer.signal(SIGHUP)
       try await peer.prints("waiting for it")
       peer.signal(SIGHUP)

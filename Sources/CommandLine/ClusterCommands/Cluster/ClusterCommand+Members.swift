@@ -3,6 +3,7 @@ import CommandSupport
 import Foundation
 import OperatorCommands
 import RialtoClient
+import Storage
 import Workloads
 
 extension ClusterCommand {
@@ -56,7 +57,7 @@ extension ClusterCommand {
       let directory = try place.directory
       try directory.knows(name)
       // One after the other: of the last two, each would rely on the other.
-      let lock = try FileLock(directory.path + "/remove.lock")
+      let lock = try FileLock.acquire(directory.path + "/remove.lock")
       defer { lock.release() }
       try directory.knows(name)
       try directory.mayRemove(name)

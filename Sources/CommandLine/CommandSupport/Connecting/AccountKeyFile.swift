@@ -1,6 +1,7 @@
 import Glibc
 import Provisioning
 import RialtoClient
+import Storage
 
 /// Reads and edits a file of account keys, with which clients connect and sign requests. Each line has a key, its
 /// secret, an account, scopes and limits.
@@ -134,7 +135,7 @@ package enum AccountKeyFile {
 
   /// Changes the file's lines, and creates it if there is none. Readers see either the old or the new file.
   package static func edit(_ path: String, _ change: (inout [String], _ keys: [AccountKey]) throws -> Void) throws {
-    let lock = try FileLock(path + ".lock", secondsMax: 10)
+    let lock = try FileLock.acquire(path + ".lock", secondsMax: 10)
     defer { lock.release() }
     _ = try SecretFile.create(path, "# key, secret, account, scopes, limits: see `rialto account --help`\n")
     let keys = try load(path)
@@ -143,7 +144,7 @@ package enum AccountKeyFile {
     try change(&lines, keys)
     var before = stat()
     guard stat(path, &before) == 0 else { throw Files.failure("cannot read \(path)") }
-    try AtomicFile.write(Array(lines.map { $0 + "\n" }.joined().utf8), to: path)
+    try OutputFile.write(Array(lines.map { $0 + "\n" }.joined().utf8), to: path)
     // Root may change the file of a service.
     guard (before.st_uid, before.st_gid) == (geteuid(), getegid()) || chown(path, before.st_uid, before.st_gid) == 0
     else {

@@ -24,7 +24,7 @@ extension ClusterDirectory {
             publicKey: try KeyFile.loadOrCreate(node(name).keyPath).publicKey, name: name,
             token: try TokenFile.loadOrCreate(node(name).path)))
       }
-      try AtomicFile.write(GenesisFile.encode(Genesis(members: members)), to: genesisPath)
+      try OutputFile.write(GenesisFile.encode(Genesis(members: members)), to: genesisPath)
       // The settings come last, so their presence shows that the directory is complete.
       try write(settings)
     }
@@ -102,7 +102,7 @@ extension ClusterDirectory {
   /// Adds the files needed to start an existing member directory, as a cluster that lists only this node.
   package func adopt(_ name: String, key seed: [UInt8], genesis: Genesis) throws {
     try KeyFile.create(node(name).keyPath, seed: seed)
-    try AtomicFile.write(GenesisFile.encode(genesis), to: genesisPath)
+    try OutputFile.write(GenesisFile.encode(genesis), to: genesisPath)
     var settings = Settings(nodes: genesis.members.count, fanout: 3, seed: 1, logLevel: "info")
     settings.names = [name]
     try write(settings)

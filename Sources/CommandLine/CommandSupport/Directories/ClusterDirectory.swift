@@ -1,6 +1,7 @@
 import Foundation
 import Primitives
 import Provisioning
+import Storage
 import Synchronization
 
 /// The directory of a cluster of local processes, with a lock that lets only one command at a time change it.
@@ -92,7 +93,7 @@ package struct ClusterDirectory {
   }
 
   private func lock(making: Bool, secondsMax: Int? = nil) throws -> FileLock {
-    try FileLock(lockPath, secondsMax: secondsMax ?? Self.waitSeconds) {
+    try FileLock.acquire(lockPath, secondsMax: secondsMax ?? Self.waitSeconds) {
       if making {
         try make(path)
       } else if !exists(settingsPath), !exists(lockPath) {
@@ -124,7 +125,7 @@ package struct ClusterDirectory {
   }
 
   func write(_ settings: Settings) throws {
-    try AtomicFile.write([UInt8](JSONEncoder().encode(settings)), to: settingsPath)
+    try OutputFile.write([UInt8](JSONEncoder().encode(settings)), to: settingsPath)
   }
 
   /// Takes note of a node that is to join, and keeps other commands out until it has.

@@ -8,7 +8,7 @@ import Storage
 /// so an unlocked directory is left over from a demo that has ended.
 package final class DemoDirectory: @unchecked Sendable {
   package let cluster: ClusterDirectory
-  private let lock: Int32
+  private let lock: FileLock
   /// A shell that waits for the end of its input. It cleans up after a demo that was killed.
   private let janitor = Process()
   private let janitorInput = Pipe()
@@ -28,9 +28,9 @@ package final class DemoDirectory: @unchecked Sendable {
         "\(parent) is not a directory that only you can write", advice: "Remove it, or set TMPDIR to another place.")
     }
     // Another demo must not take the new directory for a leftover before it is locked.
-    let turn = try FileLock(parent + "/lock")
+    let turn = try FileLock.acquire(parent + "/lock")
     defer { turn.release() }
-    for leftover in Self.all() where !StoreLock.isHeld(leftover.path) {
+    for leftover in Self.all() where !FileLock.isHeld(leftover.path) {
       _ = try await leftover.stop(leftover.nodesOnDisk())
       try? FileManager.default.removeItem(atPath: leftover.path)
     }
@@ -41,8 +41,13 @@ package final class DemoDirectory: @unchecked Sendable {
       path += "0"
     }
     cluster = ClusterDirectory(path: path)
-    lock = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
-    guard lock >= 0, flock(lock, LOCK_EX) == 0 else { throw Files.failure("\(path) cannot be locked") }
+    do throws(FileError) {
+      let lock = try FileLock(opening: path, flags: O_RDONLY | O_DIRECTORY)
+      try lock.lock()
+      self.lock = lock
+    } catch {
+      throw CommandError("\(path) cannot be locked: \(error)")
+    }
     try startJanitor()
   }
 
@@ -64,7 +69,7 @@ package final class DemoDirectory: @unchecked Sendable {
 
   /// The clusters of this user's running demos, the oldest first.
   static func running() -> [ClusterDirectory] {
-    all().filter { StoreLock.isHeld($0.path) }
+    all().filter { FileLock.isHeld($0.path) }
       .compactMap { cluster in
         let attributes = try? FileManager.default.attributesOfItem(atPath: cluster.genesisPath)
         return (attributes?[.modificationDate] as? Date).map { (cluster: cluster, created: $0) }

@@ -37,7 +37,7 @@ package struct InitiatorSettings {
 
   package func write() throws {
     guard SecretFile.makeDirectory(folder) else { throw Files.failure("cannot create \(folder)") }
-    try AtomicFile.write(Array(text.utf8), to: path)
+    try OutputFile.write(Array(text.utf8), to: path)
   }
 
   var text: String {

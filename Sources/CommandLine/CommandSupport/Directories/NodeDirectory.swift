@@ -56,7 +56,7 @@ package struct NodeDirectory {
   /// Keeps other nodes out of the directory, as an open store does. Makes the directory if there is none.
   package func lock() throws -> FileLock {
     try create()
-    return try FileLock(lockPath, secondsMax: 1)
+    return try FileLock.acquire(lockPath, secondsMax: 1)
   }
 
   /// Makes the directory if there is none, and takes other users' access off it.

@@ -2,7 +2,6 @@ import Flow
 import Glibc
 import Primitives
 import Provisioning
-import Storage
 
 package enum Files {
   private static let chunkBytes = 1 << 20
@@ -125,111 +124,5 @@ package enum Files {
   /// The last system call's error in words, after `what`.
   package static func failure(_ what: String, advice: String? = nil) -> CommandError {
     CommandError("\(what): \(String(cString: strerror(errno)))", advice: advice)
-  }
-}
-
-/// A file that is written atomically: the data goes to an unnamed temporary file, which `commit` moves to the target
-/// path. A killed process leaves nothing behind.
-///
-/// A path that is not a regular file (a pipe), or that names an open file (`/dev/stdout`), is written directly;
-/// `-` is stdout.
-package final class AtomicFile {
-  /// Linux's `O_TMPFILE`, which Swift does not see.
-  private static let unnamed: Int32 = 0o20_000_000 | O_DIRECTORY
-
-  private let path: String
-  /// The name that it has for a moment, or until the end where a file system knows no files without names; nil if it is
-  /// written directly.
-  private let temporary: String?
-  private var isNamed = true
-  private var descriptor: Int32
-
-  /// Fails here rather than after the work, if the file cannot be written.
-  package convenience init(_ path: String) throws { try self.init(path, isSecret: false) }
-
-  /// - Parameter isSecret: only its owner may read it.
-  package init(_ path: String, isSecret: Bool) throws {
-    let mode: mode_t = isSecret ? 0o600 : 0o666
-    var status = stat()
-    let exists = stat(path, &status) == 0
-    // `/dev/stdout` may lead to a regular file, which somebody else holds open: never put another in its place.
-    let borrowed = Files.descriptor(at: path)
-    if borrowed != nil || exists && status.st_mode & S_IFMT != S_IFREG {
-      self.path = path == "-" ? "stdout" : path
-      temporary = nil
-      if let borrowed, borrowed.isOwn, [STDOUT_FILENO, STDERR_FILENO].contains(borrowed.number) {
-        // Opened again, it would be written from its start.
-        descriptor = dup(borrowed.number)
-      } else {
-        descriptor = open(path, O_WRONLY | O_APPEND | O_CLOEXEC)
-      }
-    } else {
-      // A link stays a link, to the new content.
-      let target = exists ? Files.resolved(path) : path
-      let temporary = "\(target).\(getpid()).partial"
-      self.path = target
-      self.temporary = temporary
-      let directory = target.lastIndex(of: "/").map { String(target[...$0]) } ?? "."
-      // By that place it gets its name.
-      let canBeNamed = access("/proc/self/fd", F_OK) == 0
-      descriptor = canBeNamed ? open(directory, O_WRONLY | Self.unnamed | O_CLOEXEC, mode) : -1
-      isNamed = descriptor < 0
-      if isNamed { descriptor = open(temporary, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, mode) }
-      if exists, !isSecret, descriptor >= 0 { fchmod(descriptor, status.st_mode & 0o777) }
-    }
-    guard descriptor >= 0 else {
-      throw Files.failure("cannot write \(path)", advice: "give a path in an existing, writable folder")
-    }
-  }
-
-  deinit {
-    if descriptor >= 0 { close(descriptor) }
-    if let temporary, isNamed { unlink(temporary) }
-  }
-
-  package static func write(_ bytes: [UInt8], to path: String) throws {
-    let file = try AtomicFile(path)
-    try file.write(bytes)
-    try file.commit()
-  }
-
-  package func write(_ bytes: [UInt8]) throws {
-    guard Files.write(bytes, to: descriptor) == 0 else { throw Files.failure("cannot write \(path)") }
-  }
-
-  /// Where the bytes so far can be read before `commit`; nil if it is written directly.
-  package var draftPath: String? { temporary.map { isNamed ? $0 : "/proc/self/fd/\(descriptor)" } }
-
-  /// Writes the bytes so far to the disk.
-  package func sync() throws {
-    guard temporary == nil || fdatasync(descriptor) == 0 else { throw Files.failure("cannot write \(path)") }
-  }
-
-  /// After `commit`: makes the file's name survive a power cut.
-  package func syncDirectory() {
-    if temporary != nil { try? Store.syncDirectory(path.lastIndex(of: "/").map { String(path[...$0]) } ?? ".") }
-  }
-
-  /// Puts the file in its place; nothing may be written after it.
-  /// - Parameter replacing: false fails if a file has the name by now.
-  package func commit(replacing: Bool = true) throws {
-    guard let temporary else { return }
-    guard fsync(descriptor) == 0, isNamed || name(temporary), close(descriptor) == 0 else {
-      throw Files.failure("cannot write \(path)")
-    }
-    descriptor = -1
-    if !replacing {
-      // Some file systems have no hard links.
-      if link(temporary, path) == 0 { return }
-      guard errno != EEXIST else { throw Files.failure("cannot write \(path)") }
-    }
-    guard rename(temporary, path) == 0 else { throw Files.failure("cannot write \(path)") }
-  }
-
-  private func name(_ temporary: String) -> Bool {
-    // One of an earlier process with this number.
-    unlink(temporary)
-    isNamed = linkat(AT_FDCWD, "/proc/self/fd/\(descriptor)", AT_FDCWD, temporary, AT_SYMLINK_FOLLOW) == 0
-    return isNamed
   }
 }

@@ -141,33 +141,23 @@ package struct TextTable {
   package enum Alignment { case left, right }
 
   private let alignments: [Alignment]
-  private var rows: [[String]]
+  private var rows: [[StyledText]]
 
   /// - Parameter columns: heading and alignment of each; numbers are best aligned right.
   package init(_ columns: [(heading: String, alignment: Alignment)]) {
     alignments = columns.map(\.alignment)
-    rows = [columns.map(\.heading.printable)]
+    rows = [columns.map { StyledText($0.heading.printable) }]
   }
 
   /// - Precondition: one cell a column.
   package mutating func add(_ cells: [String]) {
     precondition(cells.count == alignments.count)
-    rows.append(cells.map(\.printable))
+    rows.append(cells.map { StyledText($0.printable) })
   }
 
   /// The heading and the rows, without spaces at the ends.
   package var lines: [String] {
-    let widths = alignments.indices.map { column in rows.map { $0[column].count }.max() ?? 0 }
-    return rows.map { row in
-      var line = ""
-      for (column, cell) in row.enumerated() {
-        let padding = String(repeating: " ", count: widths[column] - cell.count)
-        if column > 0 { line += "  " }
-        line += alignments[column] == .left ? cell + padding : padding + cell
-      }
-      while line.last == " " { line.removeLast() }
-      return line
-    }
+    StyledText.table(rows, alignments).map { $0.text(hasColours: false) }
   }
 
   package func note() { lines.forEach(Output.note) }

@@ -22,10 +22,12 @@ package struct StyledText: ExpressibleByStringInterpolation {
   private var runs: [(text: String, style: Style)] = []
 
   package init(_ text: String, _ style: Style = .plain) {
+    runs = [(text, style)]
+    if text.isPlainASCII { return }
     let scalars = text.unicodeScalars.map {
       $0.properties.generalCategory == .control || $0.properties.isBidiControl ? "\u{fffd}" : $0
     }
-    runs = [(String(String.UnicodeScalarView(scalars)), style)]
+    runs[0].text = String(String.UnicodeScalarView(scalars))
   }
 
   package init(stringLiteral text: String) { self.init(text) }
@@ -36,7 +38,11 @@ package struct StyledText: ExpressibleByStringInterpolation {
     return sum
   }
 
-  package var columns: Int { runs.reduce(0) { sum, run in run.text.reduce(sum) { $0 + $1.columns } } }
+  package var columns: Int {
+    runs.reduce(0) { sum, run in
+      run.text.isPlainASCII ? sum + run.text.utf8.count : run.text.reduce(sum) { $0 + $1.columns }
+    }
+  }
 
   /// The text, padded with spaces to this many columns.
   package func padded(to columns: Int, _ alignment: TextTable.Alignment = .left) -> StyledText {
@@ -70,6 +76,11 @@ package struct StyledText: ExpressibleByStringInterpolation {
       alignments.indices.reduce("") { $0 + ($1 == 0 ? "" : "  ") + row[$1].padded(to: widths[$1], alignments[$1]) }
     }
   }
+}
+
+extension String {
+  /// Such text needs no lookup of Unicode properties, which would slow down a long table.
+  fileprivate var isPlainASCII: Bool { utf8.allSatisfy { $0 >= 0x20 && $0 < 0x7f } }
 }
 
 extension Character {

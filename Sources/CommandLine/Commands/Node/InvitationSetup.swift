@@ -39,7 +39,7 @@ enum InvitationSetup {
   static func keep(_ invitation: Invitation, key: PublicKey, in files: NodeDirectory) throws {
     let genesis = invitation.introduction.genesis
     if !FileManager.default.fileExists(atPath: files.genesisPath) {
-      try AtomicFile.write(GenesisFile.encode(genesis), to: files.genesisPath)
+      try OutputFile.write(GenesisFile.encode(genesis), to: files.genesisPath)
     } else if try GenesisFile.load(files.genesisPath) != genesis {
       throw CommandError(
         "\(files.path) belongs to another cluster than the invitation", advice: "Choose another --data.")

@@ -80,7 +80,7 @@ extension NodeCommand {
     } keep: { outcome in
       switch outcome {
       case .founded(let genesis):
-        try AtomicFile.write(GenesisFile.encode(genesis), to: files.genesisPath)
+        try OutputFile.write(GenesisFile.encode(genesis), to: files.genesisPath)
         Output.note("founded a cluster of \(genesis.members.map(\.name).sorted().joined(separator: ", "))")
       case .invited(let invitation): try InvitationSetup.keep(invitation, key: secret.publicKey, in: files)
       }
@@ -103,7 +103,7 @@ extension NodeCommand {
       manager?.ready("waiting for a cluster: \(reason)")
       await onWait("this node has no cluster yet: \(reason)")
     }
-    try AtomicFile.write(GenesisFile.encode(genesis), to: files.genesisPath)
+    try OutputFile.write(GenesisFile.encode(genesis), to: files.genesisPath)
     return stop
   }
 

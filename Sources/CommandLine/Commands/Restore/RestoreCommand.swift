@@ -95,7 +95,7 @@ struct RestoreCommand: ParsableCommand, ReviewsOptions {
       now: Stamp(milliseconds: UInt64(Date().timeIntervalSince1970 * 1_000)))
     file.store.close()
     try founding.rewrite(work, founder: key, token: .random())
-    try AtomicFile.write(GenesisFile.encode(founding.genesis), to: work + "/genesis.json")
+    try OutputFile.write(GenesisFile.encode(founding.genesis), to: work + "/genesis.json")
     if let warning { Output.note(warning) }
     return (summary, founding)
   }

@@ -27,7 +27,7 @@ struct RestoreTarget {
     let manager = FileManager.default
     try check()
     try NodeDirectory(path: path).create()
-    let lock = try FileLock(path + "/" + Store.lockFileName, secondsMax: 2)
+    let lock = try FileLock.acquire(path + "/" + Store.lockFileName, secondsMax: 2)
     try check()
     if mkdir(work, 0o700) != 0 {
       guard errno == EEXIST else { throw Files.failure("cannot write to \(path)", advice: "Choose another --data.") }

@@ -65,7 +65,7 @@ package struct GenesisCommand: ParsableCommand {
     }
     let genesis = try Genesis(members: parsed)
     try OutputPaths.check(["--out": out], writesMemberList: true)
-    try AtomicFile.write(GenesisFile.encode(genesis), to: out)
+    try OutputFile.write(GenesisFile.encode(genesis), to: out)
     let id = genesis.clusterID.description
     if out == "-" { return Output.note("cluster \(id)") }
     Output.note("\(out): \(genesis.members.count.counted("member"))")

@@ -140,7 +140,7 @@ private struct BackupOutputFile {
 
   let isStdout: Bool
   private(set) var byteCount = 0
-  private let file: AtomicFile
+  private let file: OutputFile
   private let replaces: Bool
   private var syncedBytes = 0
   private var progress = ProgressLine()
@@ -160,7 +160,7 @@ private struct BackupOutputFile {
         throw CommandError("\(path) exists", advice: "Give another name, or --force to replace it.")
       }
     }
-    file = try AtomicFile(path, isSecret: true)
+    file = try OutputFile(path, isSecret: true)
   }
 
   var draftPath: String? { file.draftPath }
@@ -177,6 +177,5 @@ private struct BackupOutputFile {
   func commit() throws {
     progress.clear()
     try file.commit(replacing: replaces)
-    file.syncDirectory()
   }
 }

@@ -177,7 +177,7 @@ package struct FlowCommand: AsyncParsableCommand, ReviewsOptions {
     if units.funding != nil { columns.insert(.ledger) }
     // Only money needs to know what a tick and a lot are worth.
     if !columns.contains(.ledger) { units = FlowUnits() }
-    let file = try AtomicFile(path)
+    let file = try OutputFile(path)
     var written = 0
     var bytes = Array((FlowFile.header(columns, units: units) + "\n").utf8)
     while let operation = source.next() {

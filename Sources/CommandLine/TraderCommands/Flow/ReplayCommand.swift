@@ -272,7 +272,7 @@ struct ReplayOutputs: ParsableArguments {
   }
 
   struct Opened {
-    let trades, book, stops, events: AtomicFile?
+    let trades, book, stops, events: OutputFile?
 
     func commit() throws { for file in [trades, book, stops, events] { try file?.commit() } }
   }
@@ -280,8 +280,8 @@ struct ReplayOutputs: ParsableArguments {
   /// Before the work: what cannot be written fails here rather than after it.
   func opened() throws -> Opened {
     Opened(
-      trades: try trades.map(AtomicFile.init), book: try book.map(AtomicFile.init),
-      stops: try stops.map(AtomicFile.init), events: try events.map(AtomicFile.init))
+      trades: try trades.map(OutputFile.init), book: try book.map(OutputFile.init),
+      stops: try stops.map(OutputFile.init), events: try events.map(OutputFile.init))
   }
 
   /// A summary for people: on stdout, unless a file is written there.

@@ -27,25 +27,16 @@ public enum SecretFile {
 
   private static func write(_ path: String, _ bytes: [UInt8], replaces: Bool) throws(StartError) -> Bool {
     let directory = path.lastIndex(of: "/").map { String(path[...$0]) } ?? "."
-    guard makeDirectory(directory) else { throw cannotWrite(path) }
-    let temporary = "\(path).\(String(UInt64.random(in: 0 ... .max), radix: 16)).partial"
-    let descriptor = open(temporary, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0o600)
-    guard descriptor >= 0 else { throw cannotWrite(path) }
-    defer { unlink(temporary) }
-    let isWritten = write(bytes, to: descriptor) && fsync(descriptor) == 0
-    let reason = errno
-    close(descriptor)
-    errno = reason
-    guard isWritten else { throw cannotWrite(path) }
-    if replaces {
-      guard rename(temporary, path) == 0 else { throw cannotWrite(path) }
-    } else if link(temporary, path) != 0 {
-      guard errno != EEXIST else { return false }
-      // Some file systems have no hard links.
-      guard access(path, F_OK) != 0, rename(temporary, path) == 0 else { throw cannotWrite(path) }
+    guard makeDirectory(directory) else { throw cannotWrite(path, .last) }
+    do throws(FileError) {
+      let file = try AtomicFile(path, mode: 0o600)
+      guard write(bytes, to: file.descriptor) else { throw .last }
+      try file.commit(replacing: replaces)
+      return true
+    } catch {
+      guard error.code == EEXIST, !replaces else { throw cannotWrite(path, error) }
+      return false
     }
-    try? Store.syncDirectory(directory)
-    return true
   }
 
   /// Appends to a file, and then commits the new bytes by overwriting its header. Both are durable on return.
@@ -54,27 +45,32 @@ public enum SecretFile {
   package static func append(
     _ bytes: [UInt8], to path: String, ofSize size: Int, header: (old: [UInt8], new: [UInt8])
   ) throws(StartError) -> Bool {
-    let descriptor = open(path, O_RDWR | O_CLOEXEC)
-    guard descriptor >= 0 else { return false }
-    defer { close(descriptor) }
+    guard let file = try? FileLock(opening: path, flags: O_RDWR) else { return false }
+    defer { file.release() }
+    let descriptor = file.descriptor
     var found = [UInt8](repeating: 0, count: header.old.count)
     guard pread(descriptor, &found, header.old.count, 0) == header.old.count, found == header.old,
       lseek(descriptor, 0, SEEK_END) == size
     else { return false }
-    flock(descriptor, LOCK_EX)
-    // A child process may share the descriptor for a moment, and would keep the lock.
-    defer { flock(descriptor, LOCK_UN) }
+    do throws(FileError) { try file.lock() } catch { throw cannotWrite(path, error) }
     guard write(bytes, to: descriptor), fsync(descriptor) == 0,
       pwrite(descriptor, header.new, header.new.count, 0) == header.new.count, fsync(descriptor) == 0
-    else { throw cannotWrite(path) }
+    else { throw cannotWrite(path, .last) }
     return true
   }
 
   /// Reads a file between two calls of `append`. A device such as `/dev/zero` counts as empty.
   package static func read(_ path: String) throws -> Data {
-    let file = try FileHandle(forReadingFrom: URL(fileURLWithPath: path))
-    flock(file.fileDescriptor, LOCK_SH)
-    defer { flock(file.fileDescriptor, LOCK_UN) }
+    let lock: FileLock
+    do throws(FileError) {
+      lock = try FileLock(opening: path, flags: O_RDONLY)
+    } catch {
+      throw StartError("cannot read \(path): \(error)")
+    }
+    defer { lock.release() }
+    // A file system without locks has no running node, so nothing is appended there.
+    try? lock.lock(isShared: true)
+    let file = FileHandle(fileDescriptor: lock.descriptor)
     let size = try file.seekToEnd()
     guard size <= accountsBytesMax else {
       throw StartError("\(path) has more than \(accountsBytesMax >> 20) MiB, the limit for a file of this kind")
@@ -105,8 +101,8 @@ public enum SecretFile {
     return true
   }
 
-  private static func cannotWrite(_ path: String) -> StartError {
-    StartError("cannot write \(path): \(String(cString: strerror(errno))); choose another directory")
+  private static func cannotWrite(_ path: String, _ error: FileError) -> StartError {
+    StartError("cannot write \(path): \(error); choose another directory")
   }
 
   /// Whether other users can read a file, apart from a group that was deliberately given access.

@@ -42,7 +42,7 @@ public struct Salvager {
   ) throws -> Salvage {
     let path = directory + "/" + Store.fileName
     let scratch = directory + "/" + salvageDirectory
-    let lock = try StoreLock(path: directory + "/" + Store.lockFileName, protecting: path)
+    let lock = try Store.lock(directory: directory)
     defer { lock.release() }
     try? FileManager.default.removeItem(atPath: scratch)
     defer { try? FileManager.default.removeItem(atPath: scratch) }

@@ -11,7 +11,7 @@ final class ScratchDirectory: Sendable {
   private static let attemptsMax = 10
 
   let path: String
-  private let lock: Int32
+  private let lock: FileLock
 
   /// Removes this user's leftovers in `parent`, and creates a directory there.
   /// - Returns: nil if `parent` cannot be written, or has no locks.
@@ -34,16 +34,12 @@ final class ScratchDirectory: Sendable {
   private init?(locking path: String) {
     var status = stat()
     guard lstat(path, &status) == 0, status.st_mode & S_IFMT == S_IFDIR, status.st_uid == geteuid() else { return nil }
-    let lock = open("\(path)/\(Self.lockName)", O_RDWR | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0o600)
-    guard lock >= 0 else { return nil }
-    guard flock(lock, LOCK_EX | LOCK_NB) == 0, fstat(lock, &status) == 0, status.st_nlink > 0 else {
-      close(lock)
-      return nil
-    }
+    let lockPath = "\(path)/\(Self.lockName)"
+    guard let lock = try? FileLock(opening: lockPath, flags: O_RDWR | O_CREAT | O_NOFOLLOW, mode: 0o600),
+      (try? lock.tryLock()) == true, lock.isAt(lockPath)
+    else { return nil }
     (self.path, self.lock) = (path, lock)
   }
-
-  deinit { close(lock) }
 
   /// The lock goes last, so that no other process can own the directory while its files are removed.
   func remove() {
