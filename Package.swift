@@ -41,7 +41,6 @@ let store = modules(
 let library = modules(
   in: "Sources/Library",
   cold("Reports", on: "RialtoClient", "Formats", "Resources"),
-  hot("Client", on: "RialtoClient"),
   hot("RialtoClient", on: "OrderBook", "Wire", "DequeModule", "NIOPosix"))
 
 let protocols = modules(
@@ -137,8 +136,8 @@ let package = Package(
     .executable(name: "rialto-lab", targets: ["rialto-lab"]),
     // Only `bench converge`, for a checkout that has not built the laboratory.
     .executable(name: "rialto-converge", targets: ["rialto-converge"]),
-    // Trades with a node from another program: `import RialtoClient`. The rest is for programs that name those modules.
-    .library(name: "RialtoClient", targets: ["RialtoClient", "Client", "OrderBook", "Primitives", "Wire"]),
+    // Trades with a node from another program: `import RialtoClient`.
+    .library(name: "RialtoClient", targets: ["RialtoClient"]),
     // The engine as a shared library for flash1-dev/matching-engine-benchmark.
     .library(name: "RialtoEngine", type: .dynamic, targets: ["EngineABI"]),
   ],
@@ -167,7 +166,7 @@ enum Build {
   /// If it is set, warnings are errors. With `optimised`, all modules of `rialto` are compiled as they ship.
   static let ci = Context.environment["RIALTO_CI"]
 
-  static let hot = warnings + inCheckout("-enable-testing") + coverage + deprecations
+  static let hot = warnings + inCheckout("-enable-testing") + coverage
   static let cold = hot + (ci == "optimised" ? [] : unoptimised)
   static let tool = hot + unoptimised
   static let suite = warnings + unoptimised
@@ -176,10 +175,6 @@ enum Build {
   // A separate job for the module's interface would expand the tests' macros a second time.
   private static let unoptimised = inCheckout("-Onone", "-no-emit-module-separately-wmo")
   private static let coverage: [SwiftSetting] = tests == "fuzz" ? [.unsafeFlags(["-sanitize=fuzzer"])] : []
-  // The engine's and the wire's public types are deprecated only for a package that has fetched this one. SwiftPM shows
-  // no warnings from within such a dependency, whereas each use in a checkout of its own would give one.
-  private static let isFetched = Context.packageDirectory.split(separator: "/").dropLast().last == "checkouts"
-  private static let deprecations: [SwiftSetting] = isFetched && tests == nil ? [.define("RIALTO_DEPENDENCY")] : []
 
   private static func inCheckout(_ flags: String...) -> [SwiftSetting] {
     tests == nil ? [] : [.unsafeFlags(flags, .when(configuration: .release))]

@@ -76,7 +76,7 @@ package final class SingleOrders: Sendable {
           if let run = runs.first(where: { $0.firstRequest == request }) { accepted = (run.firstDot, took) }
         case .updates(let updates):
           for update in updates where update.flags.contains(.final) { final.insert(update.entry) }
-        case .refused(let run) where run.refusal.code == .notReady && !isLate:
+        case .refused(let run) where run.refusal.cause == .notReady && !isLate:
           // The node is no writer for now. The wait counts as this order's latency.
           usleep(Self.retryMicroseconds)
           request = try Self.submit(order, &state)

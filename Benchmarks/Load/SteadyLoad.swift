@@ -152,7 +152,7 @@ package final class SteadyLoad: Sendable {
         } else {
           state.tentative[dot] = attempt.place
         }
-      case .refused(let refusal) where refusal.code == .notReady && took / 1_000 < Self.answersMillisecondsMax:
+      case .refused(let refusal) where refusal.cause == .notReady && took / 1_000 < Self.answersMillisecondsMax:
         state.refused.append((attempt.place, attempt.node + 1))
       case .refused, .unknown: break
       }

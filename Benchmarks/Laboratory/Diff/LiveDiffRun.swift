@@ -158,7 +158,7 @@ struct LiveDiffRun {
     do {
       let status = try await cluster.ask(run.victim) { try await $0.order(.dot(dot), level: .final).status }
       return ![.pending, .open, .partiallyFilled].contains(status)
-    } catch ClientError.requestRefused(let refusal) where refusal.code == .notFound {
+    } catch ClientError.requestRefused(let refusal) where refusal.cause == .notFound {
       return true
     }
   }
@@ -198,7 +198,7 @@ struct LiveDiffRun {
   private func inject(_ name: String, _ seed: UInt64) async throws -> String? {
     do {
       return try await cluster.ask(name) { try await kind.kind.inject(into: $0, run: kind.run, seed: seed) }
-    } catch ClientError.requestRefused(let refusal) where [.notFound, .busy].contains(refusal.code) {
+    } catch ClientError.requestRefused(let refusal) where [.notFound, .busy].contains(refusal.cause) {
       try await Task.sleep(for: .milliseconds(500))
       return nil
     }

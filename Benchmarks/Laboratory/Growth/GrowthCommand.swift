@@ -105,7 +105,7 @@ extension BenchCommand {
           do {
             throw BenchFailure("wrong answer: \(try await client.order(.client(id)))")
           } catch ClientError.requestRefused(let refusal) {
-            guard refusal.code == .notFound else { throw BenchFailure("\(refusal)") }
+            guard refusal.cause == .notFound else { throw BenchFailure("\(refusal)") }
             return Timing.microseconds() - start
           }
         }

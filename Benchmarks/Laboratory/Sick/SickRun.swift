@@ -78,7 +78,7 @@ extension BenchCommand.Sick {
             do {
               if order.matches(try await client.order(.dot(order.dot), level: .final)) { return true }
             } catch ClientError.requestRefused(let refusal) {
-              if refusal.code.isPassing { return false }
+              if refusal.cause.isPassing { return false }
             }
             lost.insert(order.dot)
             return true

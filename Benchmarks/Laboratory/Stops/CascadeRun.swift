@@ -127,7 +127,7 @@ struct CascadeRun: Sendable {
         left = try zip(left, outcomes).compactMap { command, outcome in
           switch outcome {
           case .accepted(let acceptance): last = acceptance
-          case .refused(let refusal) where refusal.code.isPassing: return command
+          case .refused(let refusal) where refusal.cause.isPassing: return command
           case .refused(let refusal): throw BenchFailure("a command was refused: \(refusal.text)")
           case .unknown(let error): throw BenchFailure("a command had no answer: \(error)")
           }

@@ -26,19 +26,17 @@ extension APIError {
     if refusal.cause == .cancelAfterFired || Reconciliation.isRefusal(refusal) {
       return APIError(400, -2010, "Refused: \(refusal.text).")
     }
-    return switch refusal.code {
+    return switch refusal.cause {
     case .unknownSymbol: .symbol
     case .timedOut: .timeout
-    case .notReady, .tailFull, .stampAhead, .malformed, .busy, .shuttingDown, .notFound, .tooMany, .unsupported,
-      .wrongAccount, .storage, .notADemo, .rebuilding:
-      .unavailable(refusal.text)
+    default: .unavailable(refusal.text)
     }
   }
 
   init(executing error: ClientError) {
     switch error {
     // Unlike a limit on orders, a quota of transfer ids does not recover over time.
-    case .requestRefused(let refusal) where refusal.code == .tooMany && refusal.isOfAccountLimit:
+    case .requestRefused(let refusal) where refusal.cause == .tooMany && refusal.isOfAccountLimit:
       self = APIError(400, -2010, "Refused: \(refusal.text).")
     case .requestRefused(let refusal): self = .refused(refusal)
     case .void: self = .unavailable("The node was cut off before it had replicated the request.")
@@ -50,11 +48,11 @@ extension APIError {
   /// Reading changes nothing, so any failure allows another try.
   init(reading error: ClientError) {
     switch error {
-    case .requestRefused(let refusal) where refusal.code == .timedOut: self = .timeout
+    case .requestRefused(let refusal) where refusal.cause == .timedOut: self = .timeout
     // The text says what history the node lacks.
     case .requestRefused(let refusal):
       self = APIError(503, -1001, "The node cannot answer: \(refusal.text).")
-      isBeforeHistory = refusal.code == .notFound
+      isBeforeHistory = refusal.cause == .notFound
     case .timedOut: self = .timeout
     default: self = .unavailable("\(error)")
     }

@@ -29,11 +29,11 @@ enum APINames {
   ]
 
   static func word(_ status: TradingStatus) -> String {
-    switch status.nearest {
+    switch status {
     case .trading: "TRADING"
-    // Released clients look for this word, and older libraries cannot parse `CANCEL_ONLY`.
-    case .cancelOnly: "HALT"
     case .delisted: "BREAK"
+    // Binance's libraries cannot all parse `CANCEL_ONLY`, and have no word for post-only.
+    default: "HALT"
     }
   }
 

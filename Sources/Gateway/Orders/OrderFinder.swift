@@ -177,7 +177,7 @@ extension RialtoClient {
     do throws(ClientError) {
       if !isOpen, let final = try await finalOrder(reference) { return (final.order, nil) }
     } catch {
-      guard case .requestRefused(let refusal) = error, refusal.code == .notFound else { throw error }
+      guard case .requestRefused(let refusal) = error, refusal.cause == .notFound else { throw error }
       return (nil, refusal.text)
     }
     do throws(ClientError) {

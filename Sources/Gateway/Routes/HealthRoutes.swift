@@ -35,7 +35,7 @@ actor HealthRoutes: LoopActor {
         _ = try await client.holdings()
       }
     } catch {
-      if case .requestRefused(let refusal) = error, refusal.code == .notFound { throw .notReady(refusal.text) }
+      if case .requestRefused(let refusal) = error, refusal.cause == .notFound { throw .notReady(refusal.text) }
     }
     // A load balancer sends FIX clients as soon as it has this answer.
     await fixPort.listen()

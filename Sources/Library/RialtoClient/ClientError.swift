@@ -40,8 +40,8 @@ extension ClientError {
   }
 
   /// Nil unless the node has refused the request.
-  package var refusalCode: RequestRefusalCode? {
-    if case .requestRefused(let refusal) = self { refusal.code } else { nil }
+  package var refusalCode: RefusalCause? {
+    if case .requestRefused(let refusal) = self { refusal.cause } else { nil }
   }
 
   /// The cause without advice, for callers that retry by themselves.

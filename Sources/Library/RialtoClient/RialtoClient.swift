@@ -263,7 +263,7 @@ extension RialtoClient {
     guard keepsMoney else {
       return try await ask(.instruments) { if case .instruments(let records) = $0 { records } else { nil } }
     }
-    let live = try await listings(level: .tentative).filter { $0.status != .delisted }
+    let live = try await listings(level: .tentative).filter { $0.tradingStatus != .delisted }
     return live.map { InstrumentRecord(dot: $0.dot, instrument: $0.instrument) }
   }
 

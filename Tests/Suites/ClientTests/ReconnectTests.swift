@@ -206,7 +206,7 @@ struct ReconnectTests {
     #expect(second.node.asked.contains(.ownUpdates(false)))
     let error = await #expect(throws: ClientError.self) { try await client.leaveCluster() }
     guard case .requestRefused(let refusal)? = error else { throw ClientError.closed }
-    #expect(refusal.code == .unsupported)
+    #expect(refusal.cause == .unsupported)
   }
 
   @Test func aCommandThatNoNodeTakesInTimeIsRefusedAndNeverSent() async throws {

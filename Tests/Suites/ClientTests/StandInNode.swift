@@ -82,7 +82,7 @@ final class StandInNode: Sendable {
 }
 
 extension ScriptedNode.Connection {
-  func refuse(_ number: UInt64, count: Int = 1, _ code: RequestRefusalCode, _ text: String) {
+  func refuse(_ number: UInt64, count: Int = 1, _ code: RefusalCause, _ text: String) {
     send(.refused(RefusedRun(firstRequest: number, count: count, refusal: RequestRefusal(code, text))))
   }
 }

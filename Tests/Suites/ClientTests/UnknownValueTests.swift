@@ -66,7 +66,7 @@ import Testing
     }) { client, _ in
       let refusal = RequestRefusal(RefusalCause(rawValue: 200), "no")
       let outcomes = try await client.submit([Self.command])
-      #expect(outcomes == [.refused(refusal)] && refusal.code == .unsupported)
+      #expect(outcomes == [.refused(refusal)] && refusal.cause == .unsupported)
       let outcome = try await client.execute(Self.command)
       #expect(outcome.rejectCause?.rawValue == 201 && outcome.rejection == .unsupported)
     }

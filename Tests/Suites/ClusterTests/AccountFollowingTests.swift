@@ -109,7 +109,7 @@ private struct FollowedAccount {
           do {
             try await late.followOrders(at: client)
             return true
-          } catch ClientError.requestRefused(let refusal) where refusal.code == .busy {
+          } catch ClientError.requestRefused(let refusal) where refusal.cause == .busy {
             return false
           }
         }

@@ -33,8 +33,8 @@ import Wire
   }
 
   /// Nil for each that is taken.
-  private func refusals(_ client: RialtoClient, _ commands: [EngineCommand]) async throws -> [RequestRefusalCode?] {
-    try await client.submit(commands).map { if case .refused(let refusal) = $0 { refusal.code } else { nil } }
+  private func refusals(_ client: RialtoClient, _ commands: [EngineCommand]) async throws -> [RefusalCause?] {
+    try await client.submit(commands).map { if case .refused(let refusal) = $0 { refusal.cause } else { nil } }
   }
 
   private func isDenied(_ ask: () async throws -> Void) async throws -> Bool {
@@ -42,7 +42,7 @@ import Wire
       try await ask()
       return false
     } catch ClientError.requestRefused(let refusal) {
-      return refusal.code == .wrongAccount
+      return refusal.cause == .wrongAccount
     }
   }
 
@@ -139,13 +139,13 @@ import Wire
   @Test func aListIsWithinTheLimitsOrRefusedWhole() async throws {
     try await withMarket { cluster, instrument in
       func oco(_ account: UInt64) -> [EngineCommand] { OrderList.protecting(instrument, account: account).commands }
-      let (taken, one): ([RequestRefusalCode?], _) = (
+      let (taken, one): ([RefusalCause?], _) = (
         [nil, nil, nil], EngineCommand.limit(instrument, .buy, 1, 1, account: 3)
       )
       let limited = try await refusals(connect(cluster, Self.limited), oco(3) + oco(3) + [one])
       #expect(limited == taken + [.tooMany, .tooMany, .tooMany, nil])
       #expect(try await refusals(connect(cluster, Self.slow), oco(4) + oco(4)) == taken + [.busy, .busy, .busy])
-      let foreign = Array(repeating: RequestRefusalCode?.some(.wrongAccount), count: 3)
+      let foreign = Array(repeating: RefusalCause?.some(.wrongAccount), count: 3)
       #expect(try await refusals(connect(cluster, Self.reader), oco(1)) == foreign)
       #expect(try await refusals(connect(cluster, Self.other), oco(1).dropLast() + oco(2).suffix(1)) == foreign)
       #expect(try await refusals(connect(cluster, Self.other), oco(2).dropLast() + oco(1).suffix(1)) == foreign)

@@ -131,7 +131,7 @@ import Testing
           #expect(found.status != .pending, "it is in the book, or was")
           return found.isFinal && found.status == .filled && found.filledLots == 5
         } catch ClientError.requestRefused(let refusal) {
-          #expect(refusal.code == .busy, "it was accepted")
+          #expect(refusal.cause == .busy, "it was accepted")
           return false
         }
       }

@@ -129,7 +129,7 @@ import Testing
         Issue.record("a node that is no member took an order")
         return
       }
-      #expect(refusal.code == .notReady)
+      #expect(refusal.cause == .notReady)
     }
   }
 
@@ -225,7 +225,7 @@ import Testing
     do {
       try await body()
     } catch ClientError.requestRefused(let refusal) {
-      #expect(refusal.code == .notFound)
+      #expect(refusal.cause == .notFound)
       return refusal.text
     }
     return "found"

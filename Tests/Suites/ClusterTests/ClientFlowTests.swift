@@ -58,7 +58,7 @@ import Wire
         Issue.record("taken in another account's name")
         return
       }
-      #expect(refusal.code == .wrongAccount)
+      #expect(refusal.cause == .wrongAccount)
       let all = EngineCommand.cancelAll(CancelAll(account: AccountID(2)))
       try await told.last(of: try await other.accepted(all, after: order.stamp).dot, is: .done)
 
@@ -124,7 +124,7 @@ import Wire
         Issue.record("a stamp an hour ahead was followed")
         return
       }
-      #expect(refusal.code == .stampAhead)
+      #expect(refusal.cause == .stampAhead)
       let farTarget = Cancel(
         account: AccountID(1), target: .dot(Dot(origin: OriginIndex(0), sequence: 1)), targetStamp: far)
       #expect(try await clients[0].submit([.cancel(farTarget)])[0] == .refused(refusal))
@@ -195,12 +195,12 @@ import Wire
       try await cluster.startAll()
       let client = try await cluster.connect("n1")
       let unknown = Symbol("NO-SUCH")!
-      func code(_ body: () async throws -> Void) async throws -> RequestRefusalCode? {
+      func code(_ body: () async throws -> Void) async throws -> RefusalCause? {
         do {
           try await body()
           return nil
         } catch ClientError.requestRefused(let refusal) {
-          return refusal.code
+          return refusal.cause
         }
       }
       #expect(try await code { _ = try await client.book(symbol: unknown) } == .unknownSymbol)

@@ -314,7 +314,7 @@ import Wire
         Issue.record("a sequence that others hold was given out again: \(outcome)")
         return
       }
-      #expect(refusal.code == .notReady)
+      #expect(refusal.cause == .notReady)
     }
   }
 }

@@ -46,7 +46,7 @@ import Testing
         Issue.record("an order was taken")
         return
       }
-      #expect(refusal.code == .storage && refusal.text.contains("free space"))
+      #expect(refusal.cause == .storage && refusal.text.contains("free space"))
       try await expectWriters(cluster, ["n1", "n2"])
       #expect(try await reader.staleness()?.contains("disk is full") == true)
       let survey = try await rialto("status", "--cluster", "--to", cluster.address("n1").description)

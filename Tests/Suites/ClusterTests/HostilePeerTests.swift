@@ -69,7 +69,7 @@ import Testing
           return
         }
         #expect(run.firstRequest == UInt64(body[0]) && run.count == count)
-        #expect(run.refusal.code == .unsupported && run.refusal.text.contains(text))
+        #expect(run.refusal.cause == .unsupported && run.refusal.text.contains(text))
       }
     }
   }
@@ -88,7 +88,7 @@ import Testing
         guard case .frame(let frame) = try await raw.next() else { break }
         switch try NodeMessage.decode(frame) {
         case .accepted(let runs): answers += runs.map { "accepted \($0.firstRequest) \($0.stamps.count)" }
-        case .refused(let run): answers.append("refused \(run.firstRequest) \(run.count) \(run.refusal.code)")
+        case .refused(let run): answers.append("refused \(run.firstRequest) \(run.count) \(run.refusal.cause)")
         default: break
         }
       }

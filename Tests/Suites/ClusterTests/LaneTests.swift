@@ -20,8 +20,8 @@ import Testing
     }
   }
 
-  private func refusal(_ outcome: Outcome) -> RequestRefusalCode? {
-    if case .refused(let refusal) = outcome { refusal.code } else { nil }
+  private func refusal(_ outcome: Outcome) -> RefusalCause? {
+    if case .refused(let refusal) = outcome { refusal.cause } else { nil }
   }
 
   @Test func eachHasItsOwnAccountAndSubscriptions() async throws {

@@ -48,11 +48,11 @@ import Testing
   @Test func historyComesInPagesAndHidesRefusedPaymentsFromThePayee() async throws {
     try await withMarket { _, buyer, seller, _ in
       buyer.setUpdates(false)
-      #expect(try await buyer.outcome(of: Transfer(.payment(to: AccountID(2)), 5, of: 1, id: "p1")).rejection == nil)
+      #expect(try await buyer.outcome(of: Transfer(.payment(to: AccountID(2)), 5, of: 1, id: "p1")).rejectCause == nil)
       let large = Transfer(.payment(to: AccountID(2)), 99_999, of: 1, id: "p2")
-      #expect(try await buyer.outcome(of: large).rejection == .insufficientFunds)
+      #expect(try await buyer.outcome(of: large).rejectCause == .insufficientFunds)
       let again = try await buyer.outcome(of: large)
-      #expect(again.isRepeat && again.rejection == .insufficientFunds)
+      #expect(again.isRepeat && again.rejectCause == .insufficientFunds)
       let others = (0...100).map { Transfer(.deposit, 1, of: 9, id: "o\($0)") }
       _ = try await buyer.submit(others.map(EngineCommand.transfer))
       try await buyer.done(.transfer(Transfer(.withdrawal, 1, of: 1, id: "w1")))
@@ -266,9 +266,9 @@ import Testing
         #expect(try await refusalCode(of: call) == .wrongAccount, "\(number)")
       }
 
-      #expect(try await trader.outcome(of: payment).rejection == nil)
+      #expect(try await trader.outcome(of: payment).rejectCause == nil)
       #expect(try await blind.outcome(of: payment).isRepeat)
-      #expect(try await admin.outcome(of: others).rejection == nil)
+      #expect(try await admin.outcome(of: others).rejectCause == nil)
       #expect(try await reader.funds().balances == [Balance(1, btc, free: 1), Balance(1, usd, free: 9_999)])
       #expect(try await reader.transfer(id: TransferID("first")!, owner: nil) != nil)
       #expect(try await reader.transfer(id: TransferID("second")!, owner: nil) == nil)
@@ -276,8 +276,8 @@ import Testing
 
       let quote = EngineCommand.order(Order(instrument: instrument, account: AccountID(4), side: .buy, quoteValue: 10))
       let paid = EngineCommand.transfer(Transfer(.payment(to: AccountID(1)), 1, of: 4, id: "s"))
-      let codes = try await slow.submit([quote, paid, quote, paid]).map { outcome -> RequestRefusalCode? in
-        if case .refused(let refusal) = outcome { refusal.code } else { nil }
+      let codes = try await slow.submit([quote, paid, quote, paid]).map { outcome -> RefusalCause? in
+        if case .refused(let refusal) = outcome { refusal.cause } else { nil }
       }
       #expect(codes == [nil, nil, .busy, .busy])
     }

@@ -40,7 +40,7 @@ import Testing
       let tasks = clients.map { client in Task { try await client.outcome(of: deposit) } }
       var outcomes: [TransferOutcome] = []
       for task in tasks { outcomes.append(try await task.value) }
-      #expect(outcomes.count { !$0.isRepeat } == 1 && outcomes.allSatisfy { $0.rejection == nil })
+      #expect(outcomes.count { !$0.isRepeat } == 1 && outcomes.allSatisfy { $0.rejectCause == nil })
       #expect(Set(outcomes.map(\.record)).count == 1 && outcomes[0].record?.transfer == deposit)
 
       let other = try await clients[1].outcome(of: Transfer(.deposit, 51, of: 7, id: "d1"))
@@ -67,13 +67,13 @@ import Testing
       #expect(try await third.transfers().records.count == 1)
 
       try await expectWriters(cluster, ["n1", "n2"])
-      #expect(try await first.outcome(of: Transfer(.withdrawal, 900, of: 1, id: "majority")).rejection == nil)
+      #expect(try await first.outcome(of: Transfer(.withdrawal, 900, of: 1, id: "majority")).rejectCause == nil)
       try await cluster.partition([])
       let error = await #expect(throws: ClientError.self) { try await pending.value }
       guard case .void? = error else { throw TimedOut(description: "not void: \(String(describing: error))") }
       #expect(try await first.order(order, is: .rejected).rejectCause == .insufficientFunds)
       let again = try await first.outcome(of: lost)
-      #expect(!again.isRepeat && again.rejection == .insufficientFunds)
+      #expect(!again.isRepeat && again.rejectCause == .insufficientFunds)
       _ = try await clients.quiet()
       for client in clients { #expect(try await client.funds().balances == [Balance(1, usd, free: 100)]) }
     }

@@ -121,7 +121,7 @@ private struct MirroredBook {
         guard case .frame(let frame) = try await raw.next() else { break }
         switch try NodeMessage.decode(frame) {
         case .refused(let run):
-          #expect(run.refusal.code == .tooMany)
+          #expect(run.refusal.cause == .tooMany)
           refused.append(run.firstRequest)
         case .marketSnapshot: snapshots += 1
         default: break
@@ -177,7 +177,7 @@ private struct MirroredBook {
         Issue.record("not refused")
         return
       }
-      #expect(run.firstRequest == 3 && run.refusal.code == .unsupported)
+      #expect(run.firstRequest == 3 && run.refusal.cause == .unsupported)
     }
   }
 }

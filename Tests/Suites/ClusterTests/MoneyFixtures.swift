@@ -32,7 +32,7 @@ extension RialtoClient {
   /// Tries again while the node is not ready.
   private func onceReady<Value>(_ call: () async throws -> Value) async throws -> Value {
     try await eventually("the node takes commands") { () -> Value? in
-      do { return try await call() } catch ClientError.requestRefused(let refusal) where refusal.code == .notReady {
+      do { return try await call() } catch ClientError.requestRefused(let refusal) where refusal.cause == .notReady {
         return nil
       }
     }
@@ -75,12 +75,12 @@ extension RialtoClient {
 }
 
 /// The code with which a call was refused; nil if it was not.
-func refusalCode(of call: () async throws -> Void) async throws -> RequestRefusalCode? {
+func refusalCode(of call: () async throws -> Void) async throws -> RefusalCause? {
   do {
     try await call()
     return nil
   } catch ClientError.requestRefused(let refusal) {
-    return refusal.code
+    return refusal.cause
   }
 }
 

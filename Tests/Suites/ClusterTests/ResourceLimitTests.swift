@@ -130,8 +130,8 @@ import Testing
       _ = try await client.outcome(of: deposit)
       level.percent.store(95, ordering: .relaxed)
       try await eventually("it is not ready") { try await client.status().notReadyReason?.contains("memory") == true }
-      let codes = try await client.submit([order, .cancel(resting), order]).map { outcome -> RequestRefusalCode? in
-        if case .refused(let refusal) = outcome { refusal.code } else { nil }
+      let codes = try await client.submit([order, .cancel(resting), order]).map { outcome -> RefusalCause? in
+        if case .refused(let refusal) = outcome { refusal.cause } else { nil }
       }
       #expect(codes == [.busy, nil, .busy] && cluster.log.contains("takes no new orders"))
       for kind in [Transfer.Kind.deposit, .payment(to: AccountID(2))] {

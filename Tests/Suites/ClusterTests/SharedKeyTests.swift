@@ -20,15 +20,15 @@ import Wire
     return try await eventually("\(name) takes a change of keys") {
       do {
         return try KeyOutcome(bytes: try await client.record(.keys(request.bytes)))
-      } catch ClientError.requestRefused(let refusal) where refusal.code == .notReady {
+      } catch ClientError.requestRefused(let refusal) where refusal.cause == .notReady {
         return nil
       }
     }
   }
 
-  private func refusal(of request: KeyRequest, by client: RialtoClient) async -> RequestRefusalCode? {
+  private func refusal(of request: KeyRequest, by client: RialtoClient) async -> RefusalCause? {
     do { _ = try await client.record(.keys(request.bytes)) } catch {
-      if case .requestRefused(let refusal) = error { return refusal.code }
+      if case .requestRefused(let refusal) = error { return refusal.cause }
     }
     return nil
   }
@@ -116,7 +116,7 @@ import Wire
       let admin = try await cluster.administrator()
       #expect(await refusal(of: Self.add, by: admin) == .tooMany)
       _ = try await change(.remove(key: "k0"), at: "n1", cluster)
-      let expected: RequestRefusalCode? = rules == .version6 ? nil : .tooMany
+      let expected: RefusalCause? = rules == .version6 ? nil : .tooMany
       #expect(await refusal(of: .limit(AccountID(1), [LimitChange(.sockets, 1)]), by: admin) == expected)
       #expect(await refusal(of: Self.add, by: admin) == expected)
       #expect(await refusal(of: Self.add, by: admin) == .tooMany)

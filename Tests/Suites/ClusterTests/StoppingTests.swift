@@ -117,7 +117,7 @@ import Testing
         Issue.record("an order was taken")
         return
       }
-      #expect(refusal.code == .notReady && refusal.text.contains(awaited))
+      #expect(refusal.cause == .notReady && refusal.text.contains(awaited))
       try await cluster.start("n2", peers: ["n1"])
       _ = try await eventually("nobody is missing") { try await client.status().awaited == nil ? true : nil }
     }
@@ -147,7 +147,7 @@ import Testing
         try await client.leaveCluster()
         Issue.record("it has left")
       } catch ClientError.requestRefused(let refusal) {
-        #expect(refusal.code == .notReady)
+        #expect(refusal.cause == .notReady)
       }
       try await cluster.start("n2", peers: ["n1"])
       // It is a member as before, and takes orders.

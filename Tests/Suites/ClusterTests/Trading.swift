@@ -12,7 +12,7 @@ extension RialtoClient {
     try await eventually("the node takes orders") {
       switch try await self.submit([command], after: after)[0] {
       case .accepted(let acceptance): return acceptance
-      case .refused(let refusal) where refusal.code == .notReady: return nil
+      case .refused(let refusal) where refusal.cause == .notReady: return nil
       case .refused(let refusal): throw refusal
       case .unknown(let error): throw error
       }
@@ -24,7 +24,7 @@ extension RialtoClient {
     try await eventually("the node takes lists") {
       switch try await self.submit(list) {
       case .accepted(let acceptance): return acceptance
-      case .refused(let refusal) where refusal.code == .notReady: return nil
+      case .refused(let refusal) where refusal.cause == .notReady: return nil
       case .refused(let refusal): throw refusal
       case .unknown(let error): throw error
       }
@@ -38,7 +38,7 @@ extension RialtoClient {
       do {
         let detail = try await self.orderIfAny(.dot(dot))
         return detail?.status == status ? detail : nil
-      } catch ClientError.requestRefused(let refusal) where refusal.code == .notReady {
+      } catch ClientError.requestRefused(let refusal) where refusal.cause == .notReady {
         return nil
       }
     }
@@ -60,7 +60,7 @@ extension RialtoClient {
   func instrumentsIfReady() async throws -> [InstrumentRecord] {
     do {
       return try await instruments()
-    } catch ClientError.requestRefused(let refusal) where refusal.code == .notReady {
+    } catch ClientError.requestRefused(let refusal) where refusal.cause == .notReady {
       return []
     }
   }
@@ -69,7 +69,7 @@ extension RialtoClient {
   func orderIfAny(_ reference: OrderReference) async throws -> OrderDetail? {
     do {
       return try await order(reference)
-    } catch ClientError.requestRefused(let refusal) where refusal.code == .notFound {
+    } catch ClientError.requestRefused(let refusal) where refusal.cause == .notFound {
       return nil
     }
   }
@@ -146,7 +146,7 @@ struct TestFlow {
         switch outcome {
         case .accepted(let acceptance): acceptances.append((order.id, acceptance))
         // A node that has just started takes nothing before it has heard from the others.
-        case .refused(let refusal) where refusal.code == .notReady:
+        case .refused(let refusal) where refusal.cause == .notReady:
           acceptances.append((order.id, try await client.accepted(order.command)))
         case .refused, .unknown: Issue.record("not accepted: \(outcome)")
         }

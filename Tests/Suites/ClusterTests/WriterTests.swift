@@ -57,7 +57,7 @@ import Wire
       #expect(try await isHolding(), "the gateway has its answer first")
       for outcome in try await first + held {
         guard case .refused(let refusal) = outcome else { throw TimedOut(description: "not refused: \(outcome)") }
-        #expect(refusal.code == .notReady && refusal.text.hasSuffix("send orders to n1, n2"), "\(refusal)")
+        #expect(refusal.cause == .notReady && refusal.text.hasSuffix("send orders to n1, n2"), "\(refusal)")
       }
     }
   }

@@ -167,7 +167,7 @@ extension RandomMessages {
   }
 
   mutating func refusal() -> RequestRefusal {
-    let codes = RequestRefusalCode.allCases
+    let codes = RefusalCause.allCases
     return RequestRefusal(codes[random.pick(0...codes.count - 1)], text(max: 200))
   }
 

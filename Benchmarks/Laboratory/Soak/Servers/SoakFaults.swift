@@ -197,7 +197,7 @@ struct SoakFaults: Sendable {
     let done = try await ask(node, "flipping a bit") { client -> String in
       do {
         return try await kind.inject(into: client, run: nil, seed: seed)
-      } catch ClientError.requestRefused(let refusal) where refusal.code == .notFound {
+      } catch ClientError.requestRefused(let refusal) where refusal.cause == .notFound {
         return try await client.inject(.corrupt(.bitflipBalance, seed: seed))
       }
     }

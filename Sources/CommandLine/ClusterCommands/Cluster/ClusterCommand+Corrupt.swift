@@ -87,7 +87,7 @@ extension ClusterCommand {
         let line = JSONLine(["node": name, "kind": kind.name, "seed": seed, "done": text])
         Output.result(asJSON: json, line, ["\(name), seed \(seed): \(text)"])
       } catch {
-        guard case .requestRefused(let refusal) = error, refusal.code == .notFound else { throw error }
+        guard case .requestRefused(let refusal) = error, refusal.cause == .notFound else { throw error }
         await client.close()
         Output.note("\(name): \(refusal.text)")
         throw ExitCode.notGood

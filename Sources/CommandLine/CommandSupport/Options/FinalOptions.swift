@@ -61,6 +61,6 @@ package struct WaitOptions: ParsableArguments {
 extension ClientError {
   /// Whether the node has certainly not taken the command.
   package var isRefusal: Bool {
-    if case .requestRefused(let refusal) = self { refusal.code != .timedOut } else { false }
+    if case .requestRefused(let refusal) = self { refusal.cause != .timedOut } else { false }
   }
 }

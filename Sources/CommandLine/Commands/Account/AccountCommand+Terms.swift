@@ -97,7 +97,8 @@ extension AccountCommand {
     /// `status` does not name an instrument that rounds fees if its own rates are 0.
     private func warnOfRounding(at client: RialtoClient) async {
       let symbols = ((try? await client.listings(level: .tentative)) ?? [])
-        .filter { $0.status != .delisted && $0.instrument.funding?.hasExactFees == false }.map(\.instrument.symbol)
+        .filter { $0.tradingStatus != .delisted && $0.instrument.funding?.hasExactFees == false }.map(
+          \.instrument.symbol)
       for symbol in symbols {
         Output.warning("\(symbol) rounds these fees up; run `rialto instrument set \(symbol) --fees exact`")
       }

@@ -120,7 +120,7 @@ struct AccountCommand: ParsableCommand {
         let isListed = keys.contains { $0.key == key || $0.label == key }
         let isName = KeyRequest.remove(key: key).flaw == nil
         outcome = try await cluster.change(.remove(key: !isListed && isName ? key : find(among: keys).key))
-      } catch ClientError.requestRefused(let refusal) where refusal.code == .notFound {
+      } catch ClientError.requestRefused(let refusal) where refusal.cause == .notFound {
         throw mismatch(count: 0)
       }
       try outcome.report("removed the key", asJSON: common.json, JSONLine(["removed": true]), [])

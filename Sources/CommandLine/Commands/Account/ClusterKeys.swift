@@ -46,13 +46,13 @@ struct ClusterKeys {
         guard case ClientError.requestRefused(let given) = error else { throw error }
         refusal = given
       }
-      if refusal.code == .unsupported {
+      if refusal.cause == .unsupported {
         throw CommandError(
           client.features.contains(.sharedKeys)
             ? refusal.text : "\(name) runs an earlier version, which keeps no account keys",
           advice: "Ask a member of a secure cluster, or keep the keys in a file: --keys FILE.")
       }
-      guard refusal.code == .notReady else { throw ClientError.requestRefused(refusal) }
+      guard refusal.cause == .notReady else { throw ClientError.requestRefused(refusal) }
       guard ContinuousClock.now < deadline else {
         throw CommandError("\(name): \(refusal.text)", advice: "See the members with `rialto status --cluster`.")
       }

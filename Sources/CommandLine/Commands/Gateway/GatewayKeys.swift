@@ -59,7 +59,7 @@ actor GatewayKeys {
         isComplete = true
       } catch {
         guard case .requestRefused(let refusal) = error else { return }
-        if refusal.code == .unsupported { return await stay(with: client) }
+        if refusal.cause == .unsupported { return await stay(with: client) }
         try? await Task.sleep(for: .milliseconds(Self.retryMilliseconds))
       }
     }
@@ -80,7 +80,7 @@ actor GatewayKeys {
         let page = try await question.value
         (serial, isComplete) = (page.through, page.isLast)
         undelivered.formUnion(shared.merge(page.records).map(\.subject))
-      } catch ClientError.requestRefused(let refusal) where refusal.code == .unsupported {
+      } catch ClientError.requestRefused(let refusal) where refusal.cause == .unsupported {
         isComplete = true
       } catch {
         break

@@ -42,7 +42,7 @@ struct MemberListFetch {
       switch error {
       // A secure node refuses a connection without TLS as one of another version.
       case .refused(let refusal) where [.badProof, .version].contains(refusal.code): throw secureError(peer)
-      case .requestRefused(let refusal) where !refusal.code.isPassing:
+      case .requestRefused(let refusal) where !refusal.cause.isPassing:
         throw CommandError(
           "\(peer) does not give out its member list: \(refusal.text)", advice: "Copy it, and give it with --genesis.")
       default: return .failure(error)

@@ -116,7 +116,7 @@ package struct BackupCommand: AsyncParsableCommand {
       _ = try await client.finalStamp(level: .atLeast(now, waitMilliseconds: Self.currentMilliseconds))
       return true
     } catch {
-      guard case .requestRefused(let refusal) = error, refusal.code == .timedOut else { throw error }
+      guard case .requestRefused(let refusal) = error, refusal.cause == .timedOut else { throw error }
       return false
     }
   }
@@ -126,7 +126,7 @@ package struct BackupCommand: AsyncParsableCommand {
       return CommandError(
         "the backup from \(node) was interrupted: \(error.cause)", advice: "Retry, or name another node.")
     }
-    guard refusal.code == .unsupported else { return CommandError("the backup from \(node) failed: \(refusal.text)") }
+    guard refusal.cause == .unsupported else { return CommandError("the backup from \(node) failed: \(refusal.text)") }
     return CommandError(
       "\(node) runs a version that sends no backups",
       advice: "Upgrade it, or stop it and give its directory with --data.")

@@ -174,10 +174,10 @@ final class NodeExport {
   private static func failure(_ error: any Error, at name: String) -> Failure {
     func failure(_ kind: Failure.Kind, _ text: String) -> Failure { Failure(kind: kind, error: CommandError(text)) }
     switch error as? ClientError {
-    case .requestRefused(let refusal)? where refusal.code == .unsupported:
+    case .requestRefused(let refusal)? where refusal.cause == .unsupported:
       return failure(.lasting, "\(name) runs a version without `export`; upgrade it, or read its directory with --data")
     case .requestRefused(let refusal)?:
-      return failure(refusal.code == .wrongAccount ? .lasting : .lag, "\(name) refused: \(refusal.text)")
+      return failure(refusal.cause == .wrongAccount ? .lasting : .lag, "\(name) refused: \(refusal.text)")
     case .refused(let refusal)?: return failure(refusal.code == .badProof ? .lasting : .outage, "\(name): \(error)")
     case .connectFailed(_, let reason)?: return failure(.outage, "cannot connect to \(name): \(reason)")
     case .connectTimedOut?, .timedOut?: return failure(.outage, "\(name) does not answer")

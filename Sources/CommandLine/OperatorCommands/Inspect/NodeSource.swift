@@ -30,7 +30,7 @@ package struct NodeSource: ReplicaSource {
       return try await client.ask(replica: question)
     } catch let error as CodecError {
       throw SearchError("\(label) gave an answer that this version does not understand: \(error)")
-    } catch ClientError.requestRefused(let refusal) where refusal.code == .unsupported {
+    } catch ClientError.requestRefused(let refusal) where refusal.cause == .unsupported {
       return .unavailable("\(label) runs an older version: \(refusal.text)")
     } catch let error as ClientError {
       throw explained(error)

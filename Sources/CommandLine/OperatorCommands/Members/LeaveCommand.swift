@@ -101,8 +101,8 @@ package enum LeaveRequest {
       try await client.administer(.leave(name: name))
     } catch {
       guard case .requestRefused(let refusal) = error else { throw error }
-      if refusal.code == .notReady { return refusal }
-      guard refusal.code == .unsupported else { throw error }
+      if refusal.cause == .notReady { return refusal }
+      guard refusal.cause == .unsupported else { throw error }
       throw CommandError(
         "\(client.welcome.nodeName) runs an earlier version, which does not record that a node has left",
         advice: "Ask an upgraded member.")
@@ -117,7 +117,7 @@ package enum LeaveRequest {
   package static func leave(_ client: RialtoClient) async throws -> RequestRefusal? {
     do throws(ClientError) {
       try await client.leaveCluster()
-    } catch .requestRefused(let refusal) where refusal.code == .notReady {
+    } catch .requestRefused(let refusal) where refusal.cause == .notReady {
       await client.close()
       return refusal
     }

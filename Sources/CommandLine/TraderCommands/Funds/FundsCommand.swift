@@ -100,7 +100,7 @@ package struct FundsCommand: AsyncParsableCommand {
             if let record = found.record { page.records.append(record) }
             doubt = found.doubt ?? doubt
           } catch {
-            guard case .requestRefused(let refusal) = error, refusal.code == .notReady else { throw error }
+            guard case .requestRefused(let refusal) = error, refusal.cause == .notReady else { throw error }
             doubt = refusal
           }
         }

@@ -183,7 +183,7 @@ package struct InstrumentCommand: AsyncParsableCommand {
       let client = try await nodes.connectToRead()
       let known = try await client.listings(level: .tentative)
       await client.close()
-      let listings = known.filter { all || $0.status != .delisted }
+      let listings = known.filter { all || $0.tradingStatus != .delisted }
       Output.result(asJSON: json, JSONLine(["instruments": listings.map(\.json)]), listings.map(\.line))
       guard !json, listings.isEmpty else { return }
       Output.note(

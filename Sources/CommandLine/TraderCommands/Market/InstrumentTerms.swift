@@ -61,7 +61,7 @@ extension Instrument {
 
 extension RialtoClient {
   package func symbolsWithRoundedFees() async throws -> [String] {
-    try await listings(level: .tentative).filter { $0.status != .delisted && $0.instrument.roundsFees }
+    try await listings(level: .tentative).filter { $0.tradingStatus != .delisted && $0.instrument.roundsFees }
       .map(\.instrument.symbol.description)
   }
 }

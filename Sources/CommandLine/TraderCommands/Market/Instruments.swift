@@ -11,7 +11,7 @@ package enum Instruments {
   static func listing(_ symbol: String?, at client: RialtoClient) async throws -> Listing {
     let wanted = try symbol.map(parseSymbol)
     let all = try await client.listings(level: .tentative)
-    let listed = all.filter { $0.status != .delisted }
+    let listed = all.filter { $0.tradingStatus != .delisted }
     let records = listed.map(\.record)
     guard let wanted else {
       if listed.count == 1 { return listed[0] }
@@ -70,7 +70,7 @@ package enum Instruments {
       // A node that has just started is ready in a moment.
       _ = try await poll(seconds: 2, everyMilliseconds: 50) {
         refusal = try await define(instrument, at: first, timeout: timeout)
-        return refusal?.code.isPassing == true ? nil : true
+        return refusal?.cause.isPassing == true ? nil : true
       }
       if let refusal { throw CommandError("\(first.welcome.nodeName) refused to define \(symbol): \(refusal)") }
     }

@@ -12,7 +12,7 @@ struct Namesakes {
   init(of symbols: Set<Symbol>, at client: RialtoClient) async throws(ClientError) {
     guard !symbols.isEmpty else { return }
     let listings = try await client.listings(level: .tentative)
-    let closed = Set(try await client.listings(level: .final).filter { $0.status == .delisted }.map(\.dot))
+    let closed = Set(try await client.listings(level: .final).filter { $0.tradingStatus == .delisted }.map(\.dot))
     for symbol in symbols {
       let namesakes = listings.filter { $0.instrument.symbol == symbol }
       do {

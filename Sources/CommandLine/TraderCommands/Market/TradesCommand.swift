@@ -69,7 +69,7 @@ package struct TradesCommand: AsyncParsableCommand {
   ) async throws -> [(MarketTrade, Instrument?)] {
     var found: [(fill: StoredFill, instrument: Instrument)] = []
     for listing in try await client.listings(level: .tentative)
-    where listing.status == .delisted && listing.instrument.symbol == symbol {
+    where listing.tradingStatus == .delisted && listing.instrument.symbol == symbol {
       do throws(ClientError) {
         found += try await client.tradeHistory(of: listing.dot, HistoryWindow(count: count)).map {
           ($0, listing.instrument)
@@ -93,7 +93,7 @@ package struct TradesCommand: AsyncParsableCommand {
     do throws(ClientError) {
       return try await client.trades(symbol: symbol, count: count, level: read.level(usual: .final))
     } catch {
-      guard case .requestRefused(let refusal) = error, refusal.code == .unknownSymbol, let symbol else { throw error }
+      guard case .requestRefused(let refusal) = error, refusal.cause == .unknownSymbol, let symbol else { throw error }
       // It says whether the symbol is unknown or delisted.
       _ = try await Instruments.listing(symbol.description, at: client)
       throw error

@@ -20,7 +20,7 @@ extension Instruments {
     to client: RialtoClient, live: Symbol? = nil
   ) async throws(ClientError) -> [Symbol: Instrument] {
     let listings = try await client.listings(level: .tentative)
-      .filter { $0.status != .delisted || $0.instrument.symbol != live }
+      .filter { $0.tradingStatus != .delisted || $0.instrument.symbol != live }
     var known = [Symbol: Instrument](listings.map { ($0.instrument.symbol, $0.instrument) }) { $1 }
     for instrument in listings.map(\.instrument) {
       guard let kept = known[instrument.symbol] else { continue }

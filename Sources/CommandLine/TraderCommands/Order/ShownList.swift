@@ -95,7 +95,7 @@ func ask(
   do throws(ClientError) {
     return OrderAnswer(order: try await client.order(reference, level: level))
   } catch {
-    guard case .requestRefused(let refusal) = error, refusal.code == .notFound else { throw error }
+    guard case .requestRefused(let refusal) = error, refusal.cause == .notFound else { throw error }
     return OrderAnswer(text: refusal.text)
   }
 }

@@ -104,4 +104,11 @@ extension MatchingEngine {
   mutating func count(reduction lots: Int64, of slot: UInt32) {
     if keepsReductions(slot) { orders.terms[orders[slot].terms].reducedLots &+= lots }
   }
+
+  /// Before protocol version 5, held orders are validated like new ones on release. If one is refused, all are
+  /// cancelled.
+  private func judgeAgain(_ members: inout [ListMember], in book: UInt32, _ tape: inout EventTape) {
+    guard let cause = admit(&members[...], to: book) else { return }
+    end(exchange(&members, with: []), cause == .insufficientFunds ? .releaseUnfunded : .releaseRefused, &tape)
+  }
 }

@@ -28,7 +28,7 @@ public struct RejectCause: OpenEnum {
   public static let tooManyInstruments = Self(rawValue: 16)
   /// The entry became void, because the others continued without its node, and cannot take effect any more.
   public static let sealed = Self(rawValue: 17)
-  /// The book never gives it. As a `RejectReason` it stands for a cause that this version does not know.
+  /// The book never gives it.
   public static let unsupported = Self(rawValue: 18)
   /// The client's time is ahead of the entry's timestamp by more than the permitted clock skew.
   public static let clientTimeAhead = Self(rawValue: 19)
@@ -78,16 +78,22 @@ public struct RejectCause: OpenEnum {
   /// A cancel of a replacement's new order has arrived before the replacement.
   public static let alreadyCancelled = Self(rawValue: 43)
 
-  public static let additions: [(value: Self, name: String, nearest: RejectReason)] = [
-    (.tooManyOrders, "tooManyOrders", .insufficientFunds), (.tooManyAccounts, "tooManyAccounts", .unsupported),
-    (.frozen, "frozen", .notTrading), (.offPriceStep, "offPriceStep", .invalidPrice),
-    (.offQuantityStep, "offQuantityStep", .invalidQuantity), (.outsidePriceBand, "outsidePriceBand", .invalidPrice),
-    (.invalidTerms, "invalidTerms", .invalidInstrument), (.invalidTrail, "invalidTrail", .invalidStop),
-    (.invalidList, "invalidList", .invalidCombination), (.legPrices, "legPrices", .invalidPrice),
-    (.onlyReducible, "onlyReducible", .invalidCombination), (.wouldTrigger, "wouldTrigger", .invalidStop),
-    (.alreadyCancelled, "alreadyCancelled", .duplicateID),
+  public static let names: KeyValuePairs<Self, String> = [
+    .unknownInstrument: "unknownInstrument", .invalidPrice: "invalidPrice", .invalidQuantity: "invalidQuantity",
+    .duplicateID: "duplicateID", .repeated: "repeated", .stale: "stale", .unknownOrder: "unknownOrder",
+    .notOwner: "notOwner", .notOpen: "notOpen", .wouldTrade: "wouldTrade", .invalidExpiry: "invalidExpiry",
+    .invalidDisplay: "invalidDisplay", .invalidStop: "invalidStop", .invalidCombination: "invalidCombination",
+    .instrumentExists: "instrumentExists", .tooManyInstruments: "tooManyInstruments", .sealed: "sealed",
+    .unsupported: "unsupported", .clientTimeAhead: "clientTimeAhead", .notionalOverflow: "notionalOverflow",
+    .insufficientFunds: "insufficientFunds", .belowMinimum: "belowMinimum", .notTrading: "notTrading",
+    .invalidAmount: "invalidAmount", .invalidTransfer: "invalidTransfer", .invalidInstrument: "invalidInstrument",
+    .notFunded: "notFunded", .tooManyAssets: "tooManyAssets", .tooManyTransfers: "tooManyTransfers",
+    .tooManyCancelAfters: "tooManyCancelAfters", .tooManyOrders: "tooManyOrders", .tooManyAccounts: "tooManyAccounts",
+    .frozen: "frozen", .offPriceStep: "offPriceStep", .offQuantityStep: "offQuantityStep",
+    .outsidePriceBand: "outsidePriceBand", .invalidTerms: "invalidTerms", .invalidTrail: "invalidTrail",
+    .invalidList: "invalidList", .legPrices: "legPrices", .onlyReducible: "onlyReducible",
+    .wouldTrigger: "wouldTrigger", .alreadyCancelled: "alreadyCancelled",
   ]
-  public static let fallback = RejectReason.unsupported
 }
 
 /// Why an order left the book without being filled.
@@ -129,11 +135,11 @@ public struct CancelCause: OpenEnum {
   /// It would have traded while another account's triggered stop waited in one queue with its own account's.
   public static let stopsWaiting = Self(rawValue: 18)
 
-  public static let additions: [(value: Self, name: String, nearest: CancelReason)] = [
-    (.frozen, "frozen", .cancelAll), (.priceBand, "priceBand", .market), (.otherLeg, "otherLeg", .requested),
-    (.workingOrderEnded, "workingOrderEnded", .requested), (.releaseUnfunded, "releaseUnfunded", .insufficientFunds),
-    (.releaseRefused, "releaseRefused", .requested), (.tooManySteps, "tooManySteps", .market),
-    (.stopsWaiting, "stopsWaiting", .market),
+  public static let names: KeyValuePairs<Self, String> = [
+    .requested: "requested", .immediateOrCancel: "immediateOrCancel", .fillOrKill: "fillOrKill", .market: "market",
+    .selfTrade: "selfTrade", .cancelAll: "cancelAll", .tombstone: "tombstone", .insufficientFunds: "insufficientFunds",
+    .delisted: "delisted", .cancelAfter: "cancelAfter", .frozen: "frozen", .priceBand: "priceBand",
+    .otherLeg: "otherLeg", .workingOrderEnded: "workingOrderEnded", .releaseUnfunded: "releaseUnfunded",
+    .releaseRefused: "releaseRefused", .tooManySteps: "tooManySteps", .stopsWaiting: "stopsWaiting",
   ]
-  public static let fallback = CancelReason.cancelAll
 }

@@ -48,10 +48,9 @@ public struct TradingStatus: OpenEnum {
   /// Orders may rest, and one that would trade is rejected. So a book fills up before it reopens.
   public static let postOnly = Self(rawValue: 3)
 
-  public static let additions: [(value: Self, name: String, nearest: InstrumentStatus)] = [
-    (.postOnly, "postOnly", .cancelOnly)
+  public static let names: KeyValuePairs<Self, String> = [
+    .trading: "trading", .cancelOnly: "cancelOnly", .delisted: "delisted", .postOnly: "postOnly",
   ]
-  public static let fallback = InstrumentStatus.cancelOnly
 
   public var takesOrders: Bool { self == .trading || self == .postOnly }
 
@@ -73,11 +72,8 @@ public struct InstrumentChange: Hashable, Sendable, ByteRecord {
   public var makesFeesExact = false
   /// Steps and bands. The type's own bytes leave them out: a flag of the entry announces them.
   public var terms = TradingTermsChange()
-  /// Only for the public `Command`: a program of 0.3.0 that decodes `rememberIDs` can apply and write it again.
-  /// It comes last, so that the padding before it can hold the tag of `EngineCommand`.
-  @usableFromInline var idLimit: UInt64?
 
-  package init(
+  public init(
     instrument: Dot, status: TradingStatus? = nil, makerFee: FeeRate? = nil, takerFee: FeeRate? = nil,
     minNotional: Amount? = nil
   ) {
@@ -107,7 +103,7 @@ public struct Listing: Hashable, Sendable, ByteRecord {
   public var tradingStatus: TradingStatus
   public var terms = TradingTerms()
 
-  package init(dot: Dot, instrument: Instrument, status: TradingStatus = .trading) {
+  public init(dot: Dot, instrument: Instrument, status: TradingStatus = .trading) {
     (self.dot, self.instrument, tradingStatus) = (dot, instrument, status)
   }
 

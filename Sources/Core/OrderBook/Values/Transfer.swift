@@ -64,7 +64,7 @@ public struct TransferRecord: Hashable, Sendable, ByteRecord {
   /// Nil if the money moved.
   public var rejectCause: RejectCause?
 
-  package init(_ transfer: Transfer, entry: Dot, stamp: Stamp, rejection: RejectCause?) {
+  public init(_ transfer: Transfer, entry: Dot, stamp: Stamp, rejection: RejectCause?) {
     (self.transfer, self.entry, self.stamp, rejectCause) = (transfer, entry, stamp, rejection)
   }
 

@@ -111,7 +111,7 @@ extension FlowDriver {
       return operation.resolved(id: operation.id, openLots: order.openNow, filledLots: order.filledLots)
     } catch {
       switch error {
-      case .requestRefused(let refusal) where refusal.code == .notFound: return operation
+      case .requestRefused(let refusal) where refusal.cause == .notFound: return operation
       case .void: return operation
       default: throw error
       }

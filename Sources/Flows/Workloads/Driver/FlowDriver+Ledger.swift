@@ -75,7 +75,7 @@ extension FlowDriver {
           state.last = max(state.last, acceptance.stamp)
           settings.onAccepted?(pending.operation, acceptance)
           deadline = now + settings.patience
-        } else if case .refused(let refusal) = outcome, refusal.code == .tooMany, refusal.isOfAccountLimit {
+        } else if case .refused(let refusal) = outcome, refusal.cause == .tooMany, refusal.isOfAccountLimit {
           // A payment beyond its account's share counts as refused. Like a rejected one, it does not end the flow.
           deadline = now + settings.patience
         } else if !verdict.mustRetry, refused == nil {

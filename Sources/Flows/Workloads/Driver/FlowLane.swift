@@ -232,7 +232,7 @@ extension FlowLane.State {
     var pending = pending
     switch outcome {
     case .accepted: return nil
-    case .refused(let refusal) where refusal.code.isPassing:
+    case .refused(let refusal) where refusal.cause.isPassing:
       pending.refusal = refusal
       if client === sender { reactions += pause(for: refusal.text, now) }
     case .refused(let refusal):

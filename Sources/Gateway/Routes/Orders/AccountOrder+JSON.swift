@@ -73,25 +73,21 @@ extension AccountOrder {
     case .filled: ("FILLED", nil)
     case .expired: ("EXPIRED", "GOOD_TILL_DATE")
     case .rejected: ("REJECTED", nil)
-    case .cancelled where detail.cancelCause == .frozen: ("EXPIRED", "EXCHANGE_CANCELED")
-    case .cancelled where detail.cancelCause == .priceBand: ("EXPIRED", "EXECUTION_RULE_PRICE_RANGE_EXCEEDED")
-    case .cancelled where detail.cancelCause == .tooManySteps: ("EXPIRED", "TOO_MANY_STEPS")
-    case .cancelled where detail.cancelCause == .stopsWaiting: ("EXPIRED", "STOPS_WAITING")
-    case .cancelled where detail.cancelCause == .otherLeg: ("EXPIRED", "OCO_TRIGGER")
-    case .cancelled where detail.cancelCause == .workingOrderEnded: ("EXPIRED", "OTO_PHASE_ONE_EXPIRED")
-    case .cancelled where detail.cancelCause == .releaseUnfunded || detail.cancelCause == .releaseRefused:
-      ("EXPIRED", "REJECTED")
-    // The usual causes skip `nearest`, which is slow.
-    case .cancelled where detail.cancelCause == .requested || detail.cancelCause == .cancelAll: ("CANCELED", nil)
     case .cancelled:
-      switch detail.cancelCause?.nearest {
+      switch detail.cancelCause ?? .requested {
       case .immediateOrCancel: ("EXPIRED", "UNFILLED_IOC_QUANTITY_EXPIRED")
       case .fillOrKill: ("EXPIRED", "UNFILLED_FOK_ORDER_EXPIRED")
       case .market: ("EXPIRED", "INSUFFICIENT_LIQUIDITY")
       case .selfTrade: ("EXPIRED_IN_MATCH", nil)
       case .insufficientFunds: ("EXPIRED", RejectCause.insufficientFunds.word)
-      case .delisted: ("EXPIRED", "EXCHANGE_CANCELED")
-      case .requested, .cancelAll, .tombstone, .cancelAfter, nil: ("CANCELED", nil)
+      case .delisted, .frozen: ("EXPIRED", "EXCHANGE_CANCELED")
+      case .priceBand: ("EXPIRED", "EXECUTION_RULE_PRICE_RANGE_EXCEEDED")
+      case .tooManySteps: ("EXPIRED", "TOO_MANY_STEPS")
+      case .stopsWaiting: ("EXPIRED", "STOPS_WAITING")
+      case .otherLeg: ("EXPIRED", "OCO_TRIGGER")
+      case .workingOrderEnded: ("EXPIRED", "OTO_PHASE_ONE_EXPIRED")
+      case .releaseUnfunded, .releaseRefused: ("EXPIRED", "REJECTED")
+      default: ("CANCELED", nil)
       }
     }
   }

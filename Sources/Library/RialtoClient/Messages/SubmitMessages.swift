@@ -212,10 +212,12 @@ public struct RefusalCause: OpenEnum {
   /// The account's cancel-after fired while the order waited at the node.
   public static let cancelAfterFired = Self(rawValue: 16)
 
-  public static let additions: [(value: Self, name: String, nearest: RequestRefusalCode)] = [
-    (.cancelAfterFired, "cancelAfterFired", .unsupported)
+  public static let names: KeyValuePairs<Self, String> = [
+    .notReady: "notReady", .tailFull: "tailFull", .stampAhead: "stampAhead", .malformed: "malformed", .busy: "busy",
+    .shuttingDown: "shuttingDown", .unknownSymbol: "unknownSymbol", .notFound: "notFound", .tooMany: "tooMany",
+    .unsupported: "unsupported", .wrongAccount: "wrongAccount", .storage: "storage", .timedOut: "timedOut",
+    .notADemo: "notADemo", .rebuilding: "rebuilding", .cancelAfterFired: "cancelAfterFired",
   ]
-  public static let fallback = RequestRefusalCode.unsupported
 }
 
 /// A refusal, with a message that tells a person what to do. No part of the request has taken effect.
@@ -225,7 +227,7 @@ public struct RequestRefusal: Error, Hashable, Sendable, CustomStringConvertible
   public let text: String
 
   /// - Parameter text: cut to `Limits.reasonBytesMax` bytes.
-  package init(_ cause: RefusalCause, _ text: String) {
+  public init(_ cause: RefusalCause, _ text: String) {
     self.cause = cause
     self.text = text.clipped(utf8Max: Limits.reasonBytesMax)
   }

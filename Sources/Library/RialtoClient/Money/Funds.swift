@@ -45,7 +45,9 @@ public struct FinalOutcome: Hashable, Sendable {
   /// The earlier entry that it repeats; otherwise none.
   var repeated = Dot.none
 
-  init(acceptance: Acceptance, rejection: RejectCause?) { (self.acceptance, rejectCause) = (acceptance, rejection) }
+  public init(acceptance: Acceptance, rejection: RejectCause?) {
+    (self.acceptance, rejectCause) = (acceptance, rejection)
+  }
 }
 
 /// The final outcome of a transfer.
@@ -59,7 +61,7 @@ public struct TransferOutcome: Hashable, Sendable {
   /// transfer.
   public var rejectCause: RejectCause?
 
-  init(record: TransferRecord?, isRepeat: Bool, rejection: RejectCause?) {
+  public init(record: TransferRecord?, isRepeat: Bool, rejection: RejectCause?) {
     (self.record, self.isRepeat, rejectCause) = (record, isRepeat, rejection)
   }
 }
@@ -122,7 +124,7 @@ public struct Catalog: Hashable, Sendable {
 ///
 /// The first update contains all listings and assets.
 package struct CatalogUpdate: Equatable, Sendable, ByteRecord, ByteMessage {
-  /// This many listings with terms fit in a frame beside as many assets. A node of 0.3.0 sends more.
+  /// This many listings with terms fit in a frame beside as many assets.
   package static let rowsMax = 1_024
 
   package var listings: [Listing]

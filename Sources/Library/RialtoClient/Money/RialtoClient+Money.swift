@@ -156,7 +156,7 @@ extension RialtoClient {
       return (try await transfer(id: id, owner: owner, of: account) ?? newest, nil)
     } catch {
       // After a set-back, the node refuses as `unsupported` to deny that a withdrawal exists.
-      guard case .requestRefused(let refusal) = error, [.notReady, .unsupported].contains(refusal.code) else {
+      guard case .requestRefused(let refusal) = error, [.notReady, .unsupported].contains(refusal.cause) else {
         throw error
       }
       return (newest, refusal)

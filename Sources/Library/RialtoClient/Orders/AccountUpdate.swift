@@ -83,7 +83,7 @@ public struct AccountEntry: Hashable, Sendable, ByteRecord {
   /// Whether the rest follows in another `AccountEntry` with the same entry id.
   public var isTruncated: Bool
 
-  package init(
+  public init(
     entry: Dot, stamp: Stamp, events: [AccountEvent] = [], rejection: RejectCause? = nil, target: Dot = .none,
     isTruncated: Bool = false
   ) {

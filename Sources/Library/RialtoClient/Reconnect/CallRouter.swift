@@ -175,7 +175,7 @@ final class CallRouter: @unchecked Sendable {
     if case .void = error { return connection.isShared }
     guard case .requestRefused(let refusal) = error else { return error.isLoss }
     guard call.ticket >= connection.ticketMin else { return false }
-    return refusal.blamesNode || refusal.code == .stampAhead && stampFloor != .zero && isNewConnection
+    return refusal.blamesNode || refusal.cause == .stampAhead && stampFloor != .zero && isNewConnection
   }
 
   /// Whether the current node has accepted nothing yet: its clock may still be behind `stampFloor`.

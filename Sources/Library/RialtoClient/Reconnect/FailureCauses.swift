@@ -1,23 +1,19 @@
-extension RequestRefusalCode {
-  /// What must change for a retry of the request to be accepted: the node, the time, or the request itself.
-  fileprivate enum Cause { case node, moment, request }
-
-  fileprivate var cause: Cause {
+extension RefusalCause {
+  /// Whether the reason is this node's condition, so that another node may accept the request.
+  fileprivate var isOfNode: Bool {
     switch self {
-    case .notReady, .tailFull, .shuttingDown, .storage, .rebuilding: .node
-    // `busy` also answers an account that exceeds its limits.
-    case .busy, .stampAhead, .timedOut: .moment
-    case .malformed, .unknownSymbol, .notFound, .tooMany, .unsupported, .wrongAccount, .notADemo: .request
+    case .notReady, .tailFull, .shuttingDown, .storage, .rebuilding: true
+    default: false
     }
   }
 
-  /// Whether the same request may well be accepted a little later, or elsewhere.
-  package var isPassing: Bool { cause != .request }
+  /// Whether the same request may well be accepted a little later, or elsewhere. `busy` also answers an account that
+  /// exceeds its limits.
+  package var isPassing: Bool { isOfNode || self == .busy || self == .stampAhead || self == .timedOut }
 }
 
 extension RequestRefusal {
-  /// Whether the reason is this node's condition, so that another node may take the request.
-  var blamesNode: Bool { code.cause == .node }
+  var blamesNode: Bool { cause.isOfNode }
 }
 
 extension ClientError {

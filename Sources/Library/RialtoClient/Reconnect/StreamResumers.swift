@@ -88,7 +88,7 @@ actor ResumedStream<Resumer: StreamResumer> {
         return
       } catch ClientError.requestRefused(let refusal) {
         obstacle = refusal
-        if refusal.code != .busy, !refusal.blamesNode { attempts = Self.attemptsMax }
+        if refusal.cause != .busy, !refusal.blamesNode { attempts = Self.attemptsMax }
       } catch ClientError.timedOut {
         continue
       } catch let error as ClientError where error.isLoss && !client.isClosed {
@@ -96,7 +96,7 @@ actor ResumedStream<Resumer: StreamResumer> {
       }
       guard attempts < Self.attemptsMax else {
         let text = "the stream cannot resume without a gap; subscribe again: \(obstacle.text)"
-        throw ClientError.requestRefused(RequestRefusal(obstacle.code, text))
+        throw ClientError.requestRefused(RequestRefusal(obstacle.cause, text))
       }
       try? await Task.sleep(for: ReconnectPolicy.pause(afterAttempts: attempts))
       attempts += 1
@@ -180,7 +180,7 @@ struct TapeResumer: StreamResumer {
       found = try await client.tradeHistory(of: last.instrument, HistoryWindow(first: last.number, count: 1))
     } catch {
       // The node's history begins later.
-      guard case .requestRefused(let refusal) = error, refusal.code == .notFound else { throw error }
+      guard case .requestRefused(let refusal) = error, refusal.cause == .notFound else { throw error }
       return
     }
     guard found.first != last else { return }

@@ -112,7 +112,7 @@ final class CheckedTransfers: NodePart {
     let rows: [NumberedTransfer]
     do {
       rows = try await NumberedTransfer.page(downFrom: UInt64(last), count: last - start.count, peer)
-    } catch ClientError.requestRefused(let refusal) where refusal.code == .busy && retries > 0 {
+    } catch ClientError.requestRefused(let refusal) where refusal.cause == .busy && retries > 0 {
       // The first pass would begin again otherwise.
       try await Task.sleep(for: .milliseconds(100))
       return try await page(after: start, through: last, of: peer, retries: retries - 1)

@@ -109,7 +109,7 @@ final class OrderReads: NodePart {
       }
     } catch let gap as HistoryGap {
       bridge(gap, read, retry: mayWait ? { [self] in serve(read, $0, mayWait: false, plan) } : nil)
-    } catch let refusal as RequestRefusal where refusal.code == .notFound {
+    } catch let refusal as RequestRefusal where refusal.cause == .notFound {
       quorum.deny(read.asked) { read.call.refuse(refusal) }
     } catch {
       read.call.refuse(RequestRefusal(reading: error))

@@ -50,11 +50,11 @@ final class PeerQueries {
           }
           await client.close()
           if outcome.value == nil { outcome.unaware.append(peer.name) }
-        } catch ClientError.requestRefused(let refusal) where refusal.code == .notFound {
+        } catch ClientError.requestRefused(let refusal) where refusal.cause == .notFound {
           outcome.unaware.append(peer.name)
         } catch {
           switch error {
-          case ClientError.requestRefused(let refusal) where refusal.code == .busy: outcome.wasAnyBusy = true
+          case ClientError.requestRefused(let refusal) where refusal.cause == .busy: outcome.wasAnyBusy = true
           case ClientError.timedOut, ClientError.connectTimedOut: outcome.wasAnyBusy = true
           default: break
           }

@@ -21,7 +21,7 @@ final class QuorumReads {
     }
     reads.admit(.majority(book: .fetching), for: session, answerAgain) { [self] in
       read.call.refuse(
-        $0.code == .notReady ? .unconfirmedAbsence(of: item.rawValue, because: readiness.causeOfDoubt) : $0)
+        $0.cause == .notReady ? .unconfirmedAbsence(of: item.rawValue, because: readiness.causeOfDoubt) : $0)
     }
   }
 
@@ -36,7 +36,7 @@ final class QuorumReads {
     reads.admit(.majority(book: .wrong), for: call.session) { [self] _ in
       answerCurrent(call)
     } orElse: { [self] refusal in
-      guard refusal.code == .notReady else { return call.refuse(refusal) }
+      guard refusal.cause == .notReady else { return call.refuse(refusal) }
       if isKnown() {
         answerCurrent(call)
       } else {

@@ -77,7 +77,7 @@ struct MatrixRead: Sendable {
     do {
       return try await body(node)
     } catch ClientError.requestRefused(let refusal) {
-      return [.notFound, .unknownSymbol].contains(refusal.code) ? .denied(refusal.text) : .refused(refusal)
+      return [.notFound, .unknownSymbol].contains(refusal.cause) ? .denied(refusal.text) : .refused(refusal)
     } catch ClientError.refused(let refusal) {
       return .refused(refusal)
     } catch ClientError.void {

@@ -1,6 +1,6 @@
 import Primitives
 
-/// The nodes of the book hash before protocol version 5. They serve old logs, and clusters that have an older node.
+/// The nodes of the book hash before protocol version 5. Stored logs replay to these hashes.
 extension MatchingEngine {
   /// Protocol version 4 hashes only checksums of the balances.
   var hashesChecksums: Bool { hasShares && !hasBudgets }

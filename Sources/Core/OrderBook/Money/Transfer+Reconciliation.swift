@@ -1,6 +1,8 @@
 import Primitives
 
-/// Before protocol version 5, a reconciliation is a deposit of zero. The book rejects it, and keeps its id.
+/// A reconciliation as a deposit of zero. The book rejects it, and keeps its id.
+///
+/// Logs have this form before protocol version 5, and once the book has no room for another `IncidentRecord`.
 extension Transfer {
   private static let reconciliationPrefix = "reconciled-"
   private static let reconciliationAsset = "NONE"
