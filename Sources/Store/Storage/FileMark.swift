@@ -4,7 +4,8 @@ import OrderBook
 /// Records that a file has contents that older releases would mistake for corruption.
 ///
 /// The mark sets the file's format version, so those releases refuse to open the file. A file's mark never decreases.
-/// Backups store the raw values.
+/// Opening a file for writing raises it to `version6`; lower marks occur only in the files and backups of older
+/// releases. Backups store the raw values.
 package enum FileMark: UInt8, Comparable, CaseIterable, Sendable {
   case plain
   /// An entry of money, or tables from which old rows were dropped.
@@ -22,7 +23,7 @@ package enum FileMark: UInt8, Comparable, CaseIterable, Sendable {
 
   package static func < (left: Self, right: Self) -> Bool { left.rawValue < right.rawValue }
 
-  /// The value of `user_version`; nil if the journal decides it.
+  /// The value of `user_version`; nil for the versions 8 and 9.
   var format: Int? {
     switch self {
     case .plain: nil
@@ -39,32 +40,22 @@ package enum FileMark: UInt8, Comparable, CaseIterable, Sendable {
 
   /// The mark that a file needs before it takes these batches.
   package init(_ batches: [Batch]) {
-    self = batches.contains { $0.entries.author != nil } ? .shares : .plain
-    for entries in batches.lazy.map(\.entries) where !entries.isOfFirstRules {
-      let mark = entries.withPacked { packed, count in
-        (0..<count).reduce(FileMark.money) { mark, place in
-          guard packed[place].otherPlace != nil, case .command(let command) = entries[place].payload else {
-            return mark
+    let needsVersion7 = batches.lazy.map(\.entries).contains { entries in
+      !entries.isOfFirstRules
+        && entries.withPacked { packed, count in
+          (0..<count).contains { place in
+            guard packed[place].otherPlace != nil, case .command(let command) = entries[place].payload else {
+              return false
+            }
+            return command.needsVersion7
           }
-          if command.needsVersion7 { return .version7 }
-          if command.needsVersion6 { return max(mark, .version6) }
-          if command.needsBudgets { return max(mark, .budgets) }
-          if command.needsShares { return max(mark, .shares) }
-          return command.setsIDLimit ? max(mark, .idLimit) : mark
         }
-      }
-      self = max(self, mark)
     }
+    self = needsVersion7 ? .version7 : .version6
   }
 
   /// The mark that a file needs before it takes a snapshot of this book.
-  package init(_ engine: borrowing MatchingEngine) {
-    if engine.hasBudgets {
-      self = engine.hasVersion7 ? .version7 : engine.hasVersion6 ? .version6 : .budgets
-    } else {
-      self = engine.hasShares ? .shares : engine.hasSetIDLimit ? .idLimit : .plain
-    }
-  }
+  package init(_ engine: borrowing MatchingEngine) { self = engine.hasVersion7 ? .version7 : .version6 }
 }
 
 extension StoreReader {
@@ -77,18 +68,8 @@ extension StoreLog {
   package func raiseMark(to wanted: FileMark) throws(StoreError) {
     guard let format = wanted.format, case let before = try reader.mark(), before < wanted else { return }
     try file.write {
-      try file.setFormat(format)
+      try file.database.execute("PRAGMA user_version = \(format)")
       if before < .shares, wanted >= .shares { try index.adopt() }
-    }
-  }
-}
-
-extension StoreFile {
-  /// Never lowers a mark.
-  /// - Precondition: in a transaction.
-  func setFormat(_ format: Int) throws(StoreError) {
-    if try FileMark(format: database.integer("PRAGMA user_version")).format ?? 0 < format {
-      try database.execute("PRAGMA user_version = \(format)")
     }
   }
 }

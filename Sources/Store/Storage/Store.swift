@@ -25,21 +25,15 @@ public struct StoreIdentity: Hashable, Sendable {
 public final class Store {
   public static let fileName = "node.sqlite"
   public static let lockFileName = "node.lock"
-  /// Kept in `user_version`.
+  /// The first of the formats that `user_version` records. docs/internals/storage.md lists them.
   public static let formatVersion = 8
-  /// Replaces `formatVersion` while the journal may hold commits that the file lacks.
   static let journalFormat = 9
-  /// Replaces both for good once the file holds an entry of money, or old rows were dropped from its tables.
   static let moneyFormat = 10
-  /// Replaces all of them for good once an operator has set the limit of client order ids.
   static let idLimitFormat = 11
-  /// Permanently replaces all the formats above once the cluster uses protocol version 4.
   static let sharesFormat = 12
-  /// The same for protocol version 5.
   static let budgetsFormat = 13
-  /// The same for protocol version 6.
+  /// The lowest format of a file that this release has opened for writing.
   static let version6Format = 14
-  /// The same for protocol version 7.
   static let version7Format = 15
   /// The oldest format of a file that can be opened.
   static let oldestFormat = 8
@@ -85,11 +79,11 @@ public final class Store {
   ///
   /// It never changes another node's file. Everything read from the store is durable, even if an earlier sync failed.
   /// Commits that are only in the journal are filed.
-  /// - Parameter withViews: false for a file that no person will open. Views take long to create and to parse.
+  /// - Parameter isScratch: true for a temporary file, which needs neither views nor an index by account.
   /// - Throws: `StoreError`; its description says what to do.
   /// - Complexity: O(origins), plus what it takes to read the write-ahead log and the journal, and to write both again.
   public static func open(
-    directory: String, identity: StoreIdentity, withViews: Bool = true
+    directory: String, identity: StoreIdentity, isScratch: Bool = false
   ) throws(StoreError) -> Store {
     let path = directory + "/" + fileName
     do {
@@ -116,14 +110,17 @@ public final class Store {
     // In a transaction, so that nobody else writes to the log meanwhile.
     try database.transaction { try WriteAheadLog.settle(path + "-wal") }
     try StoreSchema.complete(database, identity: identity)
-    if withViews { try StoreSchema.refreshViews(database) }
+    if !isScratch { try StoreSchema.refreshViews(database) }
     // A new file is durable only once its directories are synced.
     for place in [directory, directory + "/.."] { try syncDirectory(place) }
     let store = Store(StoreFile(database, lock: lock), identity: identity)
     do throws(StoreError) {
       try store.reader.load()
       try store.log.load()
-      try store.file.write { try database.accountFills?.catchUp(through: store.reader.counts().fills) }
+      if !isScratch {
+        try store.log.raiseMark(to: .version6)
+        try StoreSchema.dropAccountFills(of: store.file)
+      }
       try store.tables.numberTransfers()
       try store.tables.index.noteState()
       try store.tables.settleHistoryStart()

@@ -9,11 +9,10 @@ import Testing
 @testable import Server
 
 @Suite(.takesTurns, .endsIfItHangs) struct ClientIDLimitTests {
-  @Test func settingTheLimitDoesNotWaitForTheTables() async throws {
+  @Test func raisingTheMarkDoesNotWaitForTheTables() async throws {
     try await withCluster(1) { cluster in
-      let server = try await cluster.start("n1", configure: { $0.rulesMax = .writers })
+      let server = try await cluster.start("n1", configure: { $0.rulesMax = .version6 })
       _ = try await cluster.defineInstrument()
-      let client = try await cluster.connect("n1")
       let (began, release) = (DispatchSemaphore(value: 0), DispatchSemaphore(value: 0))
       func mark() throws -> FileMark { try Store.openReadOnly(directory: cluster.directory("n1")).mark() }
       func hasBegun() -> Bool { began.wait(timeout: .now()) == .success }
@@ -27,10 +26,10 @@ import Testing
           try await server.loop.submit { server.disk.offerUpkeep(longRun) }.get()
         }
         try await eventually("the thread is busy") { hasBegun() }
-        try await client.done(.rememberIDs(atMost: 3))
-        #expect(try mark() == .plain)
+        try await server.loop.submit { server.disk.raiseMark(to: .version7) }.get()
+        #expect(try mark() == .version6)
       }
-      try await eventually("the file is marked") { try mark() == .idLimit }
+      try await eventually("the file is marked") { try mark() == .version7 }
     }
   }
 
@@ -65,10 +64,6 @@ import Testing
       try await eventually("n2 takes orders") { (try? await cluster.connect("n2").status().ready) == true }
       try await expectWriters(cluster, ["n1", "n2"], of: ["n1", "n2"])
       #expect(cluster.log.contains("starting from snapshot"))
-      let mark: FileMark = rules == .shares ? .shares : .idLimit
-      for name in ["n1", "n2"] {
-        #expect(try Store.openReadOnly(directory: cluster.directory(name)).mark() == mark)
-      }
       client = try await cluster.connect("n2")
 
       let status = try await client.status()

@@ -77,7 +77,6 @@ final class HistoryTables {
       "order_lists l WHERE NOT EXISTS (SELECT 1 \(ofList)) "
         + "OR EXISTS (SELECT 1 \(ofList) AND (status < 3 OR changed_stamp > ?1))",
       "rejections WHERE stamp > ?1 ORDER BY dot",
-      "account_fills WHERE number IN (SELECT number FROM fills WHERE stamp > ?1) ORDER BY 1, 2, 3",
     ]
     return try selects.flatMap { select in
       try store.file.database.rows("SELECT * FROM \(select)", [stamp]) { row in

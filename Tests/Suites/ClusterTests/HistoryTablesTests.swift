@@ -47,10 +47,7 @@ import Testing
       #expect(try beginning == (whole.store.reader.mark(at: cutoff).fills, cutoff))
       #expect(try kept.rows() == whole.rows(after: cutoff))
       #expect(try kept.store.reader.tradesHash() == whole.store.reader.tradesHash())
-      let orphans = "SELECT count(*) FROM account_fills WHERE number NOT IN (SELECT number FROM fills)"
-      #expect(try kept.store.file.database.integer(orphans) == 0)
     }
-    #expect(try kept.store.file.database.integer("PRAGMA user_version") == Int64(Store.moneyFormat))
   }
 
   @Test func anOrderWhoseFirstFillsAreGoneSaysSo() throws {

@@ -105,10 +105,10 @@ import Testing
     #expect(try step == .done && joined.rows() == whole.rows())
   }
 
-  /// However far the tables are behind, and whichever index they have.
+  /// However far the tables are behind, with and without their index.
   @Test(arguments: [101, 102] as [UInt64]) func pastListsAreWholeOrRefused(seed: UInt64) throws {
     let (tables, present) = (try HistoryTables(), PresentState())
-    if seed == 102 { try tables.store.log.raiseMark(to: .shares) }
+    if seed == 101 { try tables.store.file.database.run("DELETE FROM index_state") }
     var flow = CommandFlow(seed: seed)
     var generator = SeededGenerator(seed: seed)
     present.bounds.endedOrders = 150

@@ -29,7 +29,7 @@ import Testing
     init(isIndexed: Bool = true) throws {
       folder = try TemporaryDirectory()
       store = try Store.open(directory: folder.path, identity: StoreIdentity(cluster: .zero, node: NodeID(.zero)))
-      if isIndexed { try store.log.raiseMark(to: .shares) }
+      if !isIndexed { try store.file.database.run("DELETE FROM index_state") }
       apply(.adoptRules(.shares))
       apply(FundedFlow.rebate)
       for name in ["A", "B", "FREE"] {

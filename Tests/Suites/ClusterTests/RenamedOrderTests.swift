@@ -16,7 +16,6 @@ import Testing
     seed: UInt64
   ) throws {
     let (tables, present) = (try HistoryTables(), PresentState())
-    try tables.store.log.raiseMark(to: .shares)
     var flow = CommandFlow(seed: seed)
     for round in 0..<500 {
       let run = flow.run(1 + round % 12)

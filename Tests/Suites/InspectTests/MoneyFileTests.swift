@@ -44,7 +44,6 @@ import Testing
     #expect(report.isSound, "\(report.damages.map(\.text))")
     #expect(report.assets.count == 2 && report.assets.allSatisfy { $0.isConserved && $0.locked > .zero })
     let store = try Store.openReadOnly(directory: directory.path)
-    #expect(try store.database.setting("user_version") == "10")
     #expect(store.logBase.isEmpty != isCompacted)
     for table in DerivedTable.ofMoney {
       #expect(try store.database.integer("SELECT count(*) FROM \(table.name)") ?? 0 > 0, "\(table.name)")

@@ -22,13 +22,13 @@ import Testing
     var flow: IndexFlow
     var generator: SeededGenerator
 
-    init(seed: UInt64, mark: FileMark = .shares) throws {
+    init(seed: UInt64, isIndexed: Bool = true) throws {
       (directory, peerDirectory) = (try TemporaryDirectory(), try TemporaryDirectory())
       (store, peer) = (try directory.open(), try peerDirectory.open())
       flow = IndexFlow(seed: seed)
       generator = SeededGenerator(seed: seed)
       store.tables.index.sizes = .tiny
-      try store.log.raiseMark(to: mark)
+      if !isIndexed { try store.file.database.run("DELETE FROM index_state") }
     }
 
     @discardableResult func write(_ entries: Int) throws -> AppliedRun {
@@ -116,9 +116,8 @@ import Testing
   }
 
   @Test(arguments: 1...4 as ClosedRange<UInt64>) func answersAreThoseOfAScan(seed: UInt64) throws {
-    let tables = try Tables(seed: seed, mark: seed % 2 == 0 ? .shares : .plain)
+    let tables = try Tables(seed: seed, isIndexed: seed % 2 == 0)
     try tables.write(100)
-    try tables.store.log.raiseMark(to: .shares)
     let events = Event.allCases + [.prune, .skip, .fetch]
     for event in events.shuffled(using: &tables.generator) + [.fetch] {
       try tables.undergo(event)
@@ -176,20 +175,10 @@ import Testing
     try tables.check("rebuilt")
   }
 
-  @Test(arguments: [FileMark.plain, .shares]) func openOrdersAreFoundWithoutAScan(mark: FileMark) throws {
-    let tables = try Tables(seed: 8, mark: mark)
-    for query in ["count(*) FROM orders WHERE ?", "* FROM orders WHERE ? ORDER BY stamp, dot"] {
-      let sql = "EXPLAIN QUERY PLAN SELECT " + query.replacing("?", with: StoreSchema.isOpenSQL)
-      #expect(try tables.store.file.database.rows(sql) { $0.string(3) }.first?.hasSuffix("_open") == true)
-    }
-  }
-
-  /// A file gets its version after its first commits, and that changes the list of its tables.
   @Test func aLostPageOfTheListOfTablesIsReplaced() throws {
-    let tables = try Tables(seed: 9, mark: .plain)
+    let tables = try Tables(seed: 9)
     var log = LogWriter(seed: 9)
     try tables.store.log.commit(batches: (0..<20).map { _ in log.batch(0, entries: 100) })
-    try tables.store.log.raiseMark(to: .shares)
     try tables.write(50)
     let rows = try tables.store.auditDump()
     tables.store.close(checkpointingWAL: true)

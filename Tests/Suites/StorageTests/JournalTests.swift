@@ -175,18 +175,6 @@ private final class RunningStore {
       try copy.copyLive().open().reader, node.batches + [later], "the new commit 1, and not the old 2 to 6 again")
   }
 
-  /// They would open the file, and go on without what was acknowledged last.
-  @Test func versionsWithoutAJournalRefuseTheFileWhileItCounts() throws {
-    let node = try RunningStore()
-    #expect(try node.store.file.database.setting("user_version") == "9")
-    let copy = try node.directory.copyLive()
-    let opened = try copy.open()
-    #expect(try opened.file.database.setting("user_version") == "8")
-    opened.close()
-    try node.store.log.endJournal()
-    #expect(try node.store.file.database.setting("user_version") == "8")
-  }
-
   // MARK: Segments
 
   @Test func segmentsAreWrittenOverOnceTheTablesHaveThemDurably() throws {

@@ -278,7 +278,6 @@ import Testing
       #expect(try seeded.file.database.texts(sql) == whole.file.database.texts(sql))
     }
     #expect(try seeded.lines("id time status", "cancel_afters_readable") == ["0-14 - waiting"])
-    #expect(try seeded.file.database.setting("user_version") == "10")
   }
 
   @Test func changesByOtherProgramsAreUndone() throws {
@@ -294,7 +293,7 @@ import Testing
     }
   }
 
-  @Test(arguments: [(FileMark.money, "10"), (.idLimit, "11"), (.budgets, "13"), (.version6, "14"), (.version7, "15")])
+  @Test(arguments: [(FileMark.version6, "14"), (.version7, "15")])
   func aMarkOutlivesJournalAndSalvage(mark: FileMark, version: String) throws {
     let directory = try TemporaryDirectory()
     let store = try directory.open()

@@ -106,29 +106,23 @@ import Testing
     #expect(try directory.open().auditDump() == before)
   }
 
-  @Test func eachSuchEntryKeepsOlderProgramsOut() {
-    var writer = LogWriter(seed: 1)
-    let marks = Self.runs().map { FileMark([writer.batch(0, [$0.items[0].entry])]) }
-    #expect(marks.indices.filter { marks[$0] != .shares } == [0, 5, 10])
-  }
-
-  @Test func anEntryOrABookOfRules6KeepsProgramsOfRules5Out() {
+  @Test func anEntryOrABookOfVersion7KeepsProgramsOfVersion6Out() {
     var writer = LogWriter(seed: 1)
     func mark(_ commands: EngineCommand...) -> FileMark {
       let entries = commands.enumerated().map { Entry(stamp: Stamp(UInt64($0 + 1)), payload: .command($1)) }
       return FileMark([writer.batch(0, entries)])
     }
-    let (five, six) = (EngineCommand.adoptRules(.budgets(.standard)), EngineCommand.adoptRules(.version6(.standard)))
-    let replace = EngineCommand.replace(Replacement(Cancel(account: AccountID(7), target: .dot(Self.instrument))))
-    var marks = [mark(five), mark(six), mark(replace), mark(replace, five), mark(five, replace)]
-    #expect(marks == [.budgets, .version6, .version6, .version6, .version6])
+    let six = EngineCommand.adoptRules(.version6(.standard))
+    let seven = EngineCommand.adoptRules(.version7(.standard))
+    var marks = [mark(six), mark(seven), mark(six, seven), mark(seven, six)]
+    #expect(marks == [.version6, .version7, .version7, .version7])
     var engine = MatchingEngine()
     var tape = EventTape()
     marks = []
-    for (sequence, command) in zip(UInt64(1)..., [five, six, .adoptRules(.version7(.standard))]) {
+    for (sequence, command) in zip(UInt64(1)..., [six, seven]) {
       engine.apply(command, at: Dot(origin: OriginIndex(0), sequence: sequence), stamp: Stamp(sequence), into: &tape)
       marks.append(FileMark(engine))
     }
-    #expect(marks == [.budgets, .version6, .version7])
+    #expect(marks == [.version6, .version7])
   }
 }

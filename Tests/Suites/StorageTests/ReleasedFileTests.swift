@@ -7,7 +7,7 @@ import Testing
 
 @testable import Storage
 
-/// A file of an earlier release is migrated to have the newer columns, and the earlier release can still write it.
+/// A file of an earlier release is migrated to have the newer columns, tables and indexes.
 @Suite(.takesTurns) struct ReleasedFileTests {
   private static let released = Repository.fixture("Released").path
 
@@ -43,18 +43,11 @@ import Testing
     #expect(try store.reader.openOrders() == orders && orders.allSatisfy { $0.preventedLots == 0 })
     #expect(try store.file.database.integer("SELECT sum(prevented) FROM orders") == 0)
 
-    // As that version writes a row, and ends its transaction.
-    let values = (1...26).map { $0 == 1 ? "90000000000000" : $0 == 4 ? "NULL" : "1" }.joined(separator: ", ")
-    try directory.tamper(
-      "INSERT INTO orders (\(Self.columns)) VALUES (\(values)); UPDATE audit_state SET orders = orders + 1")
-    #expect(try store.tables.restoreChangedRows() == 0)
-    #expect(try store.file.database.integer("SELECT prevented FROM orders WHERE dot = 90000000000000") == 0)
-
     // What others change is put back, that column too.
-    try store.file.database.run("UPDATE orders SET prevented = 7 WHERE dot = 90000000000000")
+    try store.file.database.run("UPDATE orders SET prevented = 7")
     try directory.tamper("UPDATE orders SET prevented = 8, price = 99")
-    #expect(try store.tables.restoreChangedRows() == rows.count + 1)
-    #expect(try store.file.database.integer("SELECT prevented FROM orders WHERE dot = 90000000000000") == 7)
+    #expect(try store.tables.restoreChangedRows() == rows.count)
+    #expect(try store.file.database.integer("SELECT count(*) FROM orders WHERE prevented <> 7") == 0)
     store.close()
     try Store.open(directory: directory.path, identity: identity).close()
   }
@@ -73,7 +66,7 @@ import Testing
     #expect(try store.reader.listings() == listings)
     #expect(try store.reader.fills(from: 1, count: .max) == fills)
     #expect(try store.file.database.texts("SELECT * FROM instruments") == instruments)
-    #expect(try store.file.database.setting("user_version") == "8", "0.1.0 can still open it")
+    #expect(try store.file.database.setting("user_version") == "14")
     #expect(try store.file.database.string("PRAGMA integrity_check") == "ok")
     // A second row of a symbol is accepted, and the new table notes other programs' changes as the old one did.
     try directory.tamper("INSERT INTO instruments SELECT 77, symbol, 1, 0, 1, 0, 5 FROM instruments LIMIT 1")
@@ -86,9 +79,8 @@ import Testing
     let store = try Store.open(directory: directory.path, identity: try Store.identity(of: directory.path))
     let fills = try store.reader.fills(from: 1, count: .max)
     #expect(!fills.isEmpty)
-    // The index is made again after another program has changed it.
-    try directory.tamper("DELETE FROM account_fills WHERE number = 1")
-    #expect(try store.tables.restoreChangedRows() == 1)
+    try store.tables.completeIndex()
+    #expect(try store.reader.answersFromChunks)
     for fill in fills {
       for order in [fill.maker, fill.taker] {
         let account = try #require(try store.reader.order(order)).order.account
@@ -104,11 +96,7 @@ import Testing
     let identity = try Store.identity(of: directory.path)
     var store = try directory.open(identity)
     let rows = try store.auditDump()
-    // Released programs name these, and may still return.
-    for index in ["orders_by_account", "orders_by_client"] {
-      _ = try store.file.database.integer("SELECT 1 FROM orders INDEXED BY \(index) WHERE client_order_id IS NOT NULL")
-    }
-    try store.log.raiseMark(to: .shares)
+    #expect(try !StoreSchema.hasTable("account_fills", store.file.database))
     var steps = 0
     while store.tables.index.isIndexing {
       store.tables.index.sizes = IndexSizes(chunk: 16, block: 4, stepRows: Int(store.reader.counts().orders) / 3)
@@ -119,8 +107,20 @@ import Testing
       try store.reader.checkAccountReads(&generator, "step \(steps)")
     }
     #expect(
-      try steps > 8 && store.reader.answersFromChunks && !store.file.database.hasOlderIndexes()
+      try steps > 6 && store.reader.answersFromChunks && !store.file.database.hasOlderIndexes()
         && store.auditDump() == rows)
+  }
+
+  @Test func openOrdersAreFoundWithoutAScanByEitherIndex() throws {
+    let directory = try unpacked("8891448b")
+    let store = try directory.open(Store.identity(of: directory.path))
+    for index in ["orders_open", "orders_still_open"] {
+      for query in ["count(*) FROM orders WHERE ?", "* FROM orders WHERE ? ORDER BY stamp, dot"] {
+        let sql = "EXPLAIN QUERY PLAN SELECT " + query.replacing("?", with: StoreSchema.isOpenSQL)
+        #expect(try store.file.database.rows(sql) { $0.string(3) }.first?.hasSuffix(index) == true)
+      }
+      try store.tables.completeIndex()
+    }
   }
 
   @Test func aFileWithoutTheLaterTablesCanBeSalvaged() throws {

@@ -78,12 +78,4 @@ import Testing
     let named = "SELECT count(*) FROM orders_readable WHERE status IS NOT NULL"
     #expect(try again.file.database.integer(named) ?? 0 > 0)
   }
-
-  /// An earlier version's node fires the triggers with all that it writes, and ends each transaction with its position.
-  @Test func whatAnEarlierVersionWritesStays() throws {
-    let (directory, store) = try stored()
-    try directory.tamper("UPDATE orders SET open = 9; UPDATE audit_state SET entries = entries")
-    #expect(try store.tables.restoreChangedRows() == 0)
-    #expect(try store.file.database.integer("SELECT count(*) FROM orders WHERE open <> 9") == 0)
-  }
 }

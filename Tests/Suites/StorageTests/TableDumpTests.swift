@@ -39,7 +39,7 @@ import Testing
   @Test func everyValueComesBackWithItsTypeAndUsersTablesStayBehind() throws {
     let (source, target) = (try TemporaryDirectory(), try TemporaryDirectory())
     let (parts, rows) = try parts(in: source.path, rows: 6_000)
-    let loader = try TableLoader(directory: target.path, identity: Self.identity, mark: .idLimit)
+    let loader = try TableLoader(directory: target.path, identity: Self.identity, mark: .version7)
     for part in parts { try loader.add(part) }
     #expect(throws: StoreError.self) { try Store.openReadOnly(directory: target.path) }
     try loader.finish(isSecure: true) { _, _ in }
@@ -48,7 +48,7 @@ import Testing
       try Store.openReadOnly(directory: target.path), try Store.openReadOnly(directory: source.path)
     )
     #expect(try contents(copy) == rows && rows.count == 6_000)
-    #expect(try copy.mark() == .idLimit && Store.isMarkedSecure(directory: target.path))
+    #expect(try copy.mark() == .version7 && Store.isMarkedSecure(directory: target.path))
     let names = "SELECT name FROM sqlite_master WHERE name <> 'mine' ORDER BY name"
     #expect(try copy.database.rows(names) { $0.string(0) } == original.database.rows(names) { $0.string(0) })
     #expect(try !StoreSchema.hasTable("mine", copy.database))

@@ -161,8 +161,6 @@ extension NodeServer {
     guard phase.isServing else { return }
     let now = NIODeadline.now()
     tables.noteLoad(accepted: orders.accepted, isBusy: replica.isBusy, at: now)
-    // A crash may have come between the entry and the mark.
-    if replica.hasSetIDLimit { disk.raiseMark(to: .idLimit) }
     disk.raiseMark(to: FileMark(replica.viewValue.rules))
     disk.poll()
     if let failure = disk.report.failure { tableThreadFailed(failure) }

@@ -2,7 +2,7 @@ import Primitives
 
 /// Reads all rows of a node's file as of one point in time, in pieces of bounded size.
 ///
-/// It omits the `JournalMark`, the chunked index by account, and any tables and columns that users have added.
+/// It omits the `JournalMark`, the index by account, and any tables and columns that users have added.
 package final class TableDump {
   package enum Part {
     /// The rows that follow belong to this table.
@@ -31,13 +31,8 @@ package final class TableDump {
     while let known = tables.popFirst() {
       // The file of an earlier version lacks some tables and columns.
       let found = try TableShape(known.name, in: store.database).columns
-      var table = TableShape(name: known.name, columns: known.columns.filter(found.contains))
-      if try store.mark() < .version6 { table = table.withoutTransferNumbers() }
-      if table.columns.isEmpty { continue }
-      // 0.3.0 refuses a table that it does not know, and can restore a cluster that still follows its rules.
-      let isLater = StoreSchema.laterTables.contains { $0.name == table.name }
-      if isLater, try !store.database.hasRows(in: table.name) { continue }
-      if AccountFills.tables.contains(table.name), try store.mark() >= .shares { continue }
+      let table = TableShape(name: known.name, columns: known.columns.filter(found.contains))
+      if table.columns.isEmpty || StoreSchema.accountFillsTables.contains(table.name) { continue }
       let sql = "SELECT \(table.columnList) FROM \(table.name) NOT INDEXED WHERE \(condition(table.name))"
       current = (try store.database.statement(sql), table.columns.count)
       return .table(table)

@@ -3,9 +3,7 @@ import Primitives
 /// The rows that are sent together with an order when a node fetches order history: the order's rows in
 /// `order_protection`, `order_lists` and `renamed_orders`.
 ///
-/// Their values follow the order's own values in the same row of a page, so an order never arrives without them. An
-/// order without attached rows keeps the number of values that older releases require. Nodes of those releases are
-/// never in a cluster that has attached rows.
+/// Their values follow the order's own values in the same row of a page, so an order never arrives without them.
 struct AttachedRows {
   /// Each is empty if there is none. No order has both of the last two.
   let protection: [HistoryPage.Value]

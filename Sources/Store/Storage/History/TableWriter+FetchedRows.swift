@@ -145,7 +145,6 @@ extension TableWriter {
         AND f.stamp BETWEEN coalesce((SELECT stamp FROM fills WHERE number = f.number - 1 AND number > ?3), 1) AND ?4
       """, [before, last, page.begins.fills, request.through.stamp])
     guard sound == last - before else { throw PageFault.wrong("a fill after number \(before) does not fit its orders") }
-    try database.accountFills?.add(after: before, through: last)
     try index.addFills(after: before, through: last)
   }
 

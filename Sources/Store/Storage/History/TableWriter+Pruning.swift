@@ -66,8 +66,6 @@ extension TableWriter {
     start.mark = mark
     start.fetch?.reaches = mark
     try save(start)
-    // Earlier versions would assume that the history tables are complete.
-    try file.setFormat(Store.moneyFormat)
     return mark
   }
 
@@ -83,7 +81,6 @@ extension TableWriter {
   @discardableResult
   func deleteFills(_ numbers: ClosedRange<Int64>) throws(StoreError) -> Int {
     let bounds = [numbers.lowerBound, numbers.upperBound]
-    try database.accountFills?.remove(numbers)
     try database.run("DELETE FROM fill_fees WHERE number BETWEEN ? AND ?", bounds)
     try database.run("DELETE FROM fills WHERE number BETWEEN ? AND ?", bounds)
     return database.changes

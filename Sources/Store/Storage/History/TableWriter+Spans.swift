@@ -37,7 +37,6 @@ extension TableWriter {
       try insert(seed)
       return try save(start)
     }
-    try database.accountFills?.catchUp(through: reader.audit.counts.fills)
     if isAhead || end < reached { try deleteRows(after: end) }
     try setOrdersAside(where: StoreSchema.isOpenSQL)
     for dot in seed.orderDots { try database.run("DELETE FROM orders WHERE dot = ?", [dot]) }
@@ -47,7 +46,6 @@ extension TableWriter {
     try database.run("DELETE FROM transfers WHERE stamp > ?", [min(seed.state.position.stamp, agreed)])
     try dropPresent()
     try insert(seed)
-    try database.accountFills?.skip(through: seed.counts.fills)
     if newest.last == start.mark { start.mark = spans.removeLast().first }
     start.lacksStamps = start.lacksStamps || own.lacksStamps || own.fetch?.part == .seededOrders
     try save(spans: spans)
@@ -109,7 +107,6 @@ extension TableWriter {
   func joinSpan(endingAt mark: HistoryMark) throws(StoreError) -> HistoryMark {
     var spans = try reader.historySpans()
     guard let newest = spans.popLast(), newest.last == mark else { return mark }
-    try database.accountFills?.addSpanOrders()
     try save(spans: spans)
     return newest.first
   }

@@ -18,7 +18,6 @@ final class IndexWriter {
   // MARK: New rows. Call these in the transaction that writes them.
 
   func add(_ tally: AuditTally, afterFill last: UInt64) throws(StoreError) {
-    if !tally.fills.isEmpty { try database.accountFills?.catchUp(through: last + UInt64(tally.fills.count)) }
     guard tally.placed > 0 || !tally.fills.isEmpty || !tally.formerlyPending.isEmpty else { return }
     try post { new in
       new.reserve(orders: Int(tally.placed), fills: tally.fills.count)

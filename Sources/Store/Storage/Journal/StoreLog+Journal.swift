@@ -24,17 +24,13 @@ extension StoreLog {
   /// The most that one transaction files, unless a single commit is longer.
   package static let filedBytesMax = 8 << 20
 
-  /// From here on commits go into a new journal first, and the file alone may lack the newest. Until `endJournal` it
-  /// has a format that versions without a journal refuse.
+  /// From here on commits go into a new journal first, and the file alone may lack the newest.
   /// - Parameter reserves: whether the first segments get their length now.
   package func beginJournal(reserves: Bool) throws(StoreError) -> OpenJournal {
     let files = JournalFiles(in: reader.directory)
     try files.prepare(reserves: reserves)
     let mark = JournalMark(id: .random(in: 1 ... .max))
-    try file.write {
-      try put(JournalMark.key, mark.bytes)
-      try file.setFormat(Store.journalFormat)
-    }
+    try file.write { try put(JournalMark.key, mark.bytes) }
     database.limitBursts()
     journal = JournalFiler(mark: mark, files: files)
     return OpenJournal(id: mark.id, files: files, tables: StoreProgress(file, reader, journal, index))
@@ -42,10 +38,7 @@ extension StoreLog {
 
   /// The tables have every commit: the file is all there is, and the journal is void.
   package func endJournal() throws(StoreError) {
-    try file.write {
-      try database.run("DELETE FROM records WHERE key = ?", [JournalMark.key])
-      try file.setFormat(Store.formatVersion)
-    }
+    try file.write { try database.run("DELETE FROM records WHERE key = ?", [JournalMark.key]) }
     journal = nil
   }
 

@@ -21,8 +21,7 @@ extension StoreSchema {
 
   /// Creates the tables of a new file that passed `check`, and adds what files of earlier versions lack.
   ///
-  /// It uses one transaction, so an interrupted first start leaves an empty file or a complete one. Earlier versions
-  /// can still write to a completed file: the columns that they do not know have defaults.
+  /// It uses one transaction, so an interrupted first start leaves an empty file or a complete one.
   static func complete(_ database: SQLiteConnection, identity: StoreIdentity) throws(StoreError) {
     let isNew = try isEmpty(database)
     let notesChanges = try hasTable(RowChanges.table, database)
@@ -42,7 +41,7 @@ extension StoreSchema {
       } else if !countsPrevented {
         try database.execute(addingPreventedSQL)
       }
-      try database.execute(hasIndexTables(database) ? presentSQL : olderAccountsSQL)
+      try database.execute(isNew ? olderAccountsSQL : presentSQL)
       if !keepsMoney {
         if !isNew { try database.execute(freeingSymbolsSQL) }
         try database.execute(moneySQL)
@@ -73,7 +72,7 @@ extension StoreSchema {
     try database.run(
       "INSERT INTO identity (name, value) VALUES ('cluster', ?), ('node', ?)",
       [identity.cluster.description, identity.node.description])
-    // Earlier versions create the tables unless this row records that they exist.
+    // Nothing reads this table. It keeps the later tables on the pages where `DamagedFile` expects them.
     try database.execute(
       """
       CREATE TABLE IF NOT EXISTS \(migrationsTable) (identifier TEXT NOT NULL PRIMARY KEY);

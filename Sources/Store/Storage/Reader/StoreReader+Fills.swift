@@ -40,12 +40,11 @@ extension StoreReader {
     defer { if hasBegun { endReading() } }
     let indexed = try indexedFills(of: account, in: [instrument], numbers, count: count, fromEnd: fromEnd)
     if let indexed { return indexed }
-    let (tables, number) = try database.accountFills?.source() ?? ("fills f", "f.number")
     let found = try database.rows(
       """
-      SELECT \(Self.ownedColumns) FROM \(tables) \(Self.owners)
-      WHERE ?1 IN (m.account, t.account) AND f.instrument = ?2 AND \(number) BETWEEN ?3 AND ?4
-      ORDER BY \(number) \(fromEnd ? "DESC" : "") LIMIT ?5
+      SELECT \(Self.ownedColumns) FROM fills f \(Self.owners)
+      WHERE ?1 IN (m.account, t.account) AND f.instrument = ?2 AND f.number BETWEEN ?3 AND ?4
+      ORDER BY f.number \(fromEnd ? "DESC" : "") LIMIT ?5
       """, [account, instrument, Int64(clamping: numbers.lowerBound), Int64(clamping: numbers.upperBound), count]
     ) { try OwnedFill($0) }
     return fromEnd ? found.reversed() : found

@@ -19,7 +19,6 @@ extension TableWriter {
         try database.run("DELETE FROM \(table)")
       }
     }
-    try database.accountFills?.forget()
     try index.restart()
     try forgetHistoryStart()
     try dropPresent()
@@ -39,7 +38,6 @@ extension TableWriter {
       for table in DerivedTable.all where table.scope == .fills {
         try database.run("DELETE FROM \(table.name) WHERE number > ?", [Int64(clamping: seed.counts.fills)])
       }
-      try database.accountFills?.forget()
       try forgetHistoryStart()
       try insert(seed)
     }

@@ -20,9 +20,7 @@ extension TableWriter {
       }
       guard reader.audit.counts.entries > seed.counts.entries else { return }
       state = seed.state
-      try database.accountFills?.catchUp(through: reader.audit.counts.fills)
       try deleteFills(seed.counts.fills.stored + 1...Int64.max)
-      try database.accountFills?.skip(through: seed.counts.fills)
       try deleteEntryRows(after: seed.bases)
       try reopenOrders(of: seed)
       try replaceState(with: seed)

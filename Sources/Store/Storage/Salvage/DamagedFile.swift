@@ -10,11 +10,9 @@ enum DamagedFile {
   /// - Returns: of the file or of a copy, what SQLite can open; nil if nothing can be read.
   /// - Throws: `otherProgram` for somebody else's database.
   static func open(_ path: String, identity: StoreIdentity, scratch: String) throws(StoreError) -> String? {
-    let mark = try checkpointWAL(path)
+    try checkpointWAL(path)
     if isReadable(path) { return path }
     let fresh = try Store.open(directory: scratch + "/fresh", identity: identity)
-    // Version 12 has other indexes.
-    try fresh.log.raiseMark(to: mark)
     fresh.close(checkpointingWAL: true)
     let copy = scratch + "/copy.sqlite"
     do {
@@ -28,8 +26,7 @@ enum DamagedFile {
   }
 
   /// Moves the write-ahead log into the file: pages are moved whatever they hold.
-  /// - Returns: the file's mark.
-  private static func checkpointWAL(_ path: String) throws(StoreError) -> FileMark {
+  private static func checkpointWAL(_ path: String) throws(StoreError) {
     let database = try SQLiteConnection(path)
     // Without this, nothing at all is read of a file that has lost its end.
     try database.execute("PRAGMA writable_schema = ON")
@@ -39,7 +36,6 @@ enum DamagedFile {
       throw .otherProgram(path: path, applicationID: Int32(truncatingIfNeeded: application))
     }
     try database.checkpointWAL()
-    return FileMark(format: try? database.integer("PRAGMA user_version"))
   }
 
   private static func isReadable(_ path: String) -> Bool {

@@ -19,7 +19,7 @@ public final class ScratchTables {
   /// - Throws: `notWritable` if there is no room for temporary files; they grow as large as a node's tables.
   init() throws(StoreError) {
     let identity = StoreIdentity(cluster: .zero, node: NodeID(.zero))
-    store = try Store.open(directory: ScratchPlace.path("rialto-derived"), identity: identity, withViews: false)
+    store = try Store.open(directory: ScratchPlace.path("rialto-derived"), identity: identity, isScratch: true)
     try store.file.database.execute("PRAGMA cache_size = -\(Self.cacheKilobytes)")
     // Nobody asks these tables about an account.
     try store.file.writeUnsynced { [store] in while try StoreSchema.dropOlderIndex(store.file.database) {} }

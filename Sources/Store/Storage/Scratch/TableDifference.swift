@@ -150,7 +150,6 @@ extension TableWriter {
         """)
       try noteTransferGaps()
       if reader.logBases.isEmpty { try forgetHistoryStart() }
-      try database.accountFills?.forget()
       try index.restart()
       try dropPresent()
     }

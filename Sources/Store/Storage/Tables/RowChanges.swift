@@ -15,7 +15,7 @@ enum RowChanges {
     );
 
     """ + DerivedTable.all.map(triggers).joined() + """
-      -- A node of an earlier version has written rows and says so here: they are as they should be.
+      -- A program that also updates audit_state vouches for the rows that it has written.
       CREATE TRIGGER IF NOT EXISTS audit_state_written AFTER UPDATE ON audit_state BEGIN DELETE FROM \(table); END;
       """
 
@@ -86,7 +86,6 @@ extension TableWriter {
       try database.run("INSERT INTO \(name) (\(derived.sql.columnList)) VALUES (\(values))", [row])
     }
     try database.run("DELETE FROM \(RowChanges.table)")
-    try database.accountFills?.catchUp(through: reader.audit.counts.fills)
     try index.noteState()
     return Set(changes.map { "\($0.name) \($0.key)" }).count
   }

@@ -32,7 +32,6 @@ extension TableWriter {
   func insert(_ money: AuditSeed.Money) throws(StoreError) {
     if let transfers = money.transfers { try replaceTransfers(with: transfers) }
     if money.isEmpty { return }
-    try file.setFormat(Store.moneyFormat)
     for listing in money.listings { try put(listing) }
     try put(money.balances.map { (Self.name($0.account, $0.asset), $0) })
     for deadline in money.deadlines {

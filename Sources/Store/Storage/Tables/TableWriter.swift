@@ -216,7 +216,7 @@ public final class TableWriter {
     case .command(.cancelAll(let cancelAll)): (.cancelAll, cancelAll.account, .dot(cancelAll.instrument))
     case .command(.transfer(let transfer)): (.transfer, transfer.account, .client(transfer.id))
     case .command(.change(let change)): (.change, AccountID(0), .dot(change.instrument))
-    // Version 0.3.0 stores this kind, and every node must have the same rows.
+    // Stored tables have this kind, and every node must have the same rows.
     case .command(.rememberIDs), .command(.rememberTransfers), .command(.lockPayouts), .command(.reconcile):
       (.change, AccountID(0), .dot(.none))
     case .command(.account(let change)): (.change, change.account, .dot(.none))

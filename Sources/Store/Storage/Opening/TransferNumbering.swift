@@ -1,6 +1,6 @@
 import Foundation
 
-/// Releases up to 0.5.0 write transfers without their numbers. They keep every transfer, so the rows can be counted.
+/// Files of releases up to 0.5.0 have transfers without numbers. They have every transfer, so the rows can be counted.
 extension StoreSchema {
   static func hasTransferNumbers(_ database: SQLiteConnection) throws(StoreError) -> Bool {
     try database.integer("SELECT 1 FROM sqlite_master WHERE name = 'transfers_by_number'") != nil
@@ -43,11 +43,4 @@ extension TableWriter {
     FROM (SELECT dot, row_number() OVER (ORDER BY stamp, dot) AS number FROM transfers) counted
     WHERE transfers.dot = counted.dot AND transfers.number IS NULL
     """
-}
-
-extension TableShape {
-  /// Those releases restore no backup with a column that they do not know.
-  func withoutTransferNumbers() -> TableShape {
-    name == "transfers" ? TableShape(name: name, columns: columns.filter { $0 != "number" }) : self
-  }
 }
