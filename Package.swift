@@ -62,7 +62,7 @@ let core = modules(
   hot("Captures", on: "OrderBook"),
   hot("EventLog", on: "OrderBook"),
   hot("OrderBook", on: "Primitives", "CMemory"),
-  hot("Primitives", on: "COpenSSL", "CSodium"))
+  hot("Primitives", on: "CInet", "COpenSSL", "CSodium"))
 
 let system = modules(
   in: "Sources/System",
@@ -70,6 +70,7 @@ let system = modules(
   c("CTLS", links: "ssl", "crypto"),
   c("CMemory"),
   c("CPage"),
+  .systemLibrary(name: "CInet"),
   installed("COpenSSL", pkgConfig: "libcrypto", apt: "libssl-dev"),
   installed("CSodium", pkgConfig: "libsodium", apt: "libsodium-dev"),
   installed("CSQLite", pkgConfig: "sqlite3", apt: "libsqlite3-dev"),

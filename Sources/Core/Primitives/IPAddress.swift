@@ -1,3 +1,5 @@
+import CInet
+
 /// An IP address, parsed from text to determine from where it is reachable.
 ///
 /// The deterministic core needs this type because nodes pass addresses to each other as text, and a wildcard or
@@ -13,11 +15,14 @@ public struct IPAddress: Hashable, Sendable, CustomStringConvertible {
   /// - Returns: nil for a name.
   public init?(_ text: some StringProtocol) {
     if text.utf8.contains(UInt8(ascii: ":")) {
-      guard let bytes = Self.version6(text.prefix { $0 != "%" }) else { return nil }
+      var bytes = [UInt8](repeating: 0, count: 16)
+      guard inet_pton(AF_INET6, String(text.prefix { $0 != "%" }), &bytes) == 1 else { return nil }
       self.bytes = bytes
     } else {
-      guard let bytes = Self.version4(text) else { return nil }
-      self.bytes = Self.mappedPrefix + bytes
+      // `inet_pton` would refuse the short forms, so `0` would pass for a name that others can dial.
+      var address = in_addr()
+      guard inet_aton(String(text), &address) != 0 else { return nil }
+      bytes = Self.mappedPrefix + withUnsafeBytes(of: address) { Array($0) }
     }
   }
 
@@ -38,76 +43,10 @@ public struct IPAddress: Hashable, Sendable, CustomStringConvertible {
   public var isLinkLocal: Bool { !isVersion4 && bytes[0] == 0xfe && bytes[1] & 0xc0 == 0x80 }
 
   public var description: String {
-    if isVersion4 { return bytes[12...].map { String($0) }.joined(separator: ".") }
-    let groups = stride(from: 0, to: 16, by: 2).map { UInt16(bytes[$0]) << 8 | UInt16(bytes[$0 + 1]) }
-    // The longest run of zeros, the first of several, becomes `::`.
-    var longest = 0..<0
-    var start = 0
-    while start < groups.count {
-      let end = groups[start...].firstIndex { $0 != 0 } ?? groups.count
-      if end - start > max(1, longest.count) { longest = start..<end }
-      start = max(end, start + 1)
-    }
-    let text = { (part: ArraySlice<UInt16>) in part.map { String($0, radix: 16) }.joined(separator: ":") }
-    guard !longest.isEmpty else { return text(groups[...]) }
-    return text(groups[..<longest.lowerBound]) + "::" + text(groups[longest.upperBound...])
-  }
-
-  // MARK: Reading
-
-  /// One to four numbers, of which the last one fills what is left.
-  private static func version4(_ text: some StringProtocol) -> [UInt8]? {
-    let parts = text.split(separator: ".", omittingEmptySubsequences: false)
-    guard (1...4).contains(parts.count) else { return nil }
-    var bytes: [UInt8] = []
-    for (place, part) in parts.enumerated() {
-      guard let number = number(part) else { return nil }
-      let count = place == parts.count - 1 ? 4 - place : 1
-      guard number < 1 << (8 * UInt64(count)) else { return nil }
-      for byte in (0..<count).reversed() { bytes.append(UInt8(truncatingIfNeeded: number >> (8 * UInt64(byte)))) }
-    }
-    return bytes
-  }
-
-  /// Decimal, hexadecimal after `0x`, octal after `0`.
-  private static func number(_ text: some StringProtocol) -> UInt64? {
-    guard let first = text.utf8.first, (48...57).contains(first) else { return nil }
-    if text.hasPrefix("0x") || text.hasPrefix("0X") { return UInt64(text.dropFirst(2), radix: 16) }
-    return UInt64(text, radix: first == 48 && text.utf8.count > 1 ? 8 : 10)
-  }
-
-  private static func version6(_ text: some StringProtocol) -> [UInt8]? {
-    var text = String(text)
-    var tail: [UInt8] = []
-    if text.utf8.contains(UInt8(ascii: ".")) {
-      // The last four bytes may be written as an IPv4 address, in full.
-      guard let colon = text.lastIndex(of: ":") else { return nil }
-      let last = text[text.index(after: colon)...]
-      guard last.split(separator: ".", omittingEmptySubsequences: false).count == 4, let bytes = version4(last) else {
-        return nil
-      }
-      tail = bytes
-      // `::1.2.3.4` keeps both of its colons.
-      text = text[..<colon].hasSuffix(":") ? String(text[...colon]) : String(text[..<colon])
-    }
-    let halves = text.split(separator: "::", maxSplits: 1, omittingEmptySubsequences: false)
-    guard let head = groups(halves[0]), let rest = halves.count == 2 ? groups(halves[1]) : [] else { return nil }
-    let known = head.count + rest.count + tail.count
-    guard halves.count == 2 ? known <= 14 : known == 16 else { return nil }
-    return head + Array(repeating: 0, count: 16 - known) + rest + tail
-  }
-
-  private static func groups(_ text: some StringProtocol) -> [UInt8]? {
-    if text.isEmpty { return [] }
-    var bytes: [UInt8] = []
-    for group in text.split(separator: ":", omittingEmptySubsequences: false) {
-      guard (1...4).contains(group.utf8.count), group.utf8.first != UInt8(ascii: "+"),
-        let number = UInt16(group, radix: 16)
-      else { return nil }
-      bytes.append(UInt8(number >> 8))
-      bytes.append(UInt8(truncatingIfNeeded: number))
-    }
-    return bytes
+    var text = [CChar](repeating: 0, count: Int(INET6_ADDRSTRLEN))
+    let (family, address) = isVersion4 ? (AF_INET, Array(bytes[12...])) : (AF_INET6, bytes)
+    inet_ntop(family, address, &text, socklen_t(INET6_ADDRSTRLEN))
+    return String(decoding: text.prefix { $0 != 0 }.map(UInt8.init), as: UTF8.self)
   }
 }
 
