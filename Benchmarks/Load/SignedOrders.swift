@@ -13,10 +13,9 @@ package final class SignedOrders: @unchecked Sendable {
   private static let firstAccount = 1_000_001
   static let termsCount = 2_048
 
-  private let signers: [(head: [UInt8], secret: [UInt8])]
+  private let signers: [(head: [UInt8], hmac: HMAC)]
   /// The starts of bodies, which take turns.
   private let terms: [[UInt8]]
-  private let hmac = HMAC()
   private var random: SeededGenerator
   private var place = 0
 
@@ -37,7 +36,7 @@ package final class SignedOrders: @unchecked Sendable {
       let head =
         "POST /api/v3/order HTTP/1.1\r\nHost: 127.0.0.1\r\nX-MBX-APIKEY: \(key.key)\r\n"
         + "Content-Type: application/x-www-form-urlencoded\r\nContent-Length: "
-      return (Array(head.utf8), key.secret)
+      return (Array(head.utf8), key.hmac)
     }
     var flow = PairedFlow(seed: seed)
     terms = (0..<Self.termsCount).map { _ in
@@ -63,7 +62,7 @@ package final class SignedOrders: @unchecked Sendable {
       text.write(text: "&recvWindow=60000&timestamp=")
       text.write(digitsOf: UInt64(Timing.wallMicroseconds() / 1_000))
     }
-    let code = hmac.code(of: [body[...]], secret: signer.secret)
+    let code = signer.hmac.code(of: [body[...]])
     body.append(atMost: 100) { text in
       text.write(text: "&signature=")
       for word in [code.word0, code.word1, code.word2, code.word3] { text.write(hexadecimal: word) }

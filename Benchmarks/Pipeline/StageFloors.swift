@@ -57,6 +57,7 @@ struct StageFloors {
   private static let messageBytes = [UInt8](repeating: 3, count: 126)
 
   func sign() throws -> UInt64 {
+    Sodium.start()
     var raw = [UInt8](repeating: 0, count: PublicKey.byteCount)
     var key = [UInt8](repeating: 0, count: crypto_sign_secretkeybytes())
     var done = crypto_sign_seed_keypair(&raw, &key, PipelineFlow.keySeed) == 0

@@ -95,7 +95,7 @@ extension FirstTrades.Question {
     try await onThread {
       let (key, socket) = ("demo-\(account)", try HTTPSockets(gateway, count: 1))
       let query = "symbol=\(Instruments.defaultSymbol)\(parameters)&timestamp=\(Timing.wallMicroseconds() / 1_000)"
-      let signature = HMAC().code(of: [Array(query.utf8)[...]], secret: Array(key.utf8))
+      let signature = HMAC(secret: Array(key.utf8)).code(of: [Array(query.utf8)[...]])
       let request =
         "GET /api/v3/\(route)?\(query)&signature=\(signature) HTTP/1.1\r\nHost: 127.0.0.1\r\n"
         + "X-MBX-APIKEY: \(key)\r\n\r\n"

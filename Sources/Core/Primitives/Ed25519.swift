@@ -72,13 +72,10 @@ public final class Ed25519: Signatures {
   /// The seed and the public key, as libsodium wants them.
   private let secretKey: [UInt8]
 
-  /// Chooses the implementations that suit this processor, once.
-  private static let isReady = sodium_init() >= 0
-
   /// - Parameter seed: 32 secret bytes.
   /// - Returns: nil unless `seed` has 32 bytes.
   public init?(seed: [UInt8]) {
-    precondition(Self.isReady, "libsodium could not start")
+    Sodium.start()
     guard seed.count == Self.seedByteCount else { return nil }
     var raw = [UInt8](repeating: 0, count: PublicKey.byteCount)
     var secret = [UInt8](repeating: 0, count: crypto_sign_secretkeybytes())

@@ -1,3 +1,5 @@
+import CSodium
+
 /// A 32-byte SHA-256 value.
 ///
 /// It is stored as four big-endian words instead of an array. So it needs no allocation, is compared a word at a time,
@@ -29,8 +31,15 @@ public struct Hash256: Hashable, Comparable, Sendable, CustomStringConvertible {
 
   /// Reads 64 hexadecimal digits; nil if `hex` is anything else.
   public init?(hex: String) {
-    guard let bytes = [UInt8](hex: hex), bytes.count == Self.byteCount else { return nil }
-    self = bytes.withUnsafeBytes { Hash256(bytes: $0) }
+    guard let hash = Array(hex.utf8).withUnsafeBytes(Hash256.init(digits:)) else { return nil }
+    self = hash
+  }
+
+  /// As `init(hex:)`. It allocates nothing.
+  package init?(digits: UnsafeRawBufferPointer) {
+    var words: (UInt64, UInt64, UInt64, UInt64) = (0, 0, 0, 0)
+    guard withUnsafeMutableBytes(of: &words, { decode(hex: digits, into: $0) }) else { return nil }
+    self = withUnsafeBytes(of: words) { Hash256(bytes: $0) }
   }
 
   /// The 32 bytes, first byte first.
@@ -47,6 +56,13 @@ public struct Hash256: Hashable, Comparable, Sendable, CustomStringConvertible {
   /// The first digits, for tables that a person reads.
   public func prefix(_ digits: Int) -> String { String(description.prefix(digits)) }
 
+  /// The time that this takes does not depend on the values, so it reveals nothing about a secret.
+  package func equalsInConstantTime(_ other: Hash256) -> Bool {
+    Sodium.start()
+    var (left, right) = (self, other)
+    return sodium_memcmp(&left, &right, Self.byteCount) == 0
+  }
+
   @inlinable public static func < (left: Hash256, right: Hash256) -> Bool {
     (left.word0, left.word1, left.word2, left.word3) < (right.word0, right.word1, right.word2, right.word3)
   }
@@ -55,36 +71,30 @@ public struct Hash256: Hashable, Comparable, Sendable, CustomStringConvertible {
 extension Array where Element == UInt8 {
   /// Lowercase hexadecimal digits, two a byte.
   public var hex: String {
-    let digits = Array("0123456789abcdef".utf8)
-    var out: [UInt8] = []
-    out.reserveCapacity(count * 2)
-    for byte in self {
-      out.append(digits[Int(byte >> 4)])
-      out.append(digits[Int(byte & 15)])
+    Sodium.start()
+    // A zero follows the digits.
+    let text = [UInt8](unsafeUninitializedCapacity: 2 * count + 1) { text, length in
+      sodium_bin2hex(text.baseAddress!, 2 * count + 1, self, count)
+      length = 2 * count
     }
-    return String(decoding: out, as: UTF8.self)
+    return String(decoding: text, as: UTF8.self)
   }
 
   /// Reads hexadecimal digits of either case; nil at an odd count or any other character.
   public init?(hex: String) {
-    var out: [UInt8] = []
-    var high: UInt8?
-    for character in hex.utf8 {
-      let value: UInt8
-      switch character {
-      case 48...57: value = character - 48
-      case 97...102: value = character - 87
-      case 65...70: value = character - 55
-      default: return nil
-      }
-      if let first = high {
-        out.append(first << 4 | value)
-        high = nil
-      } else {
-        high = value
-      }
+    var bytes = [UInt8](repeating: 0, count: hex.utf8.count / 2)
+    let isValid = [UInt8](hex.utf8).withUnsafeBytes { digits in
+      bytes.withUnsafeMutableBytes { decode(hex: digits, into: $0) }
     }
-    guard high == nil else { return nil }
-    self = out
+    guard isValid else { return nil }
+    self = bytes
   }
+}
+
+/// - Returns: whether `digits` are hexadecimal digits that fill `bytes` exactly.
+private func decode(hex digits: UnsafeRawBufferPointer, into bytes: UnsafeMutableRawBufferPointer) -> Bool {
+  guard digits.count == 2 * bytes.count else { return false }
+  guard let source = digits.baseAddress, let target = bytes.baseAddress else { return true }
+  Sodium.start()
+  return sodium_hex2bin(target, bytes.count, source, digits.count, nil, nil, nil) == 0
 }

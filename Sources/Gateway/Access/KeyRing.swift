@@ -34,7 +34,6 @@ struct KeyRing {
   /// While false, requests need not look for one.
   private(set) var mayHavePublicKeys = false
   private let demoKeys = DemoKeys()
-  private let hmac = HMAC()
 
   /// - Parameter keys: nil takes the keys `demo-N`, each its own secret, for account N. `demo-0` is the admin.
   init(_ keys: [AccountKey]?) { self.init(table: keys.map(GatewayKeyTable.init)) }
@@ -85,7 +84,7 @@ struct KeyRing {
 
   /// Compares hashes, so that the time it takes reveals nothing about the secret.
   func isSecret(_ given: ArraySlice<UInt8>, of key: AccountKey) -> Bool {
-    func code(_ bytes: ArraySlice<UInt8>) -> Hash256 { hmac.code(of: [bytes], secret: key.secret) }
+    func code(_ bytes: ArraySlice<UInt8>) -> Hash256 { key.hmac.code(of: [bytes]) }
     return key.hasSecret && code(given).equalsInConstantTime(code(key.secret[...]))
   }
 
@@ -93,34 +92,15 @@ struct KeyRing {
   func check(_ signature: Hash256??, of payload: some Sequence<ArraySlice<UInt8>>, by key: AccountKey) throws(APIError)
   {
     guard let signature else { throw .missing("signature") }
-    guard key.hasSecret, let given = signature,
-      given.equalsInConstantTime(hmac.code(of: payload, secret: key.secret))
-    else { throw .signature }
+    guard key.hasSecret, let given = signature, given.equalsInConstantTime(key.hmac.code(of: payload)) else {
+      throw .signature
+    }
   }
 }
 
 extension [AccountKey] {
   /// The accounts for which they can trade at a gateway. Even an admin's key uses only its own lane.
   var tradedAccounts: Set<AccountID> { Set(filter { $0.scopes.allows(.orders) }.map(\.account)) }
-}
-
-extension Hash256 {
-  /// As `init(hex:)`, without its arrays.
-  init?(digits: UnsafeRawBufferPointer) {
-    guard digits.count == 2 * Self.byteCount else { return nil }
-    // Without a branch for each digit, which no processor could predict.
-    func word(_ place: Int) -> UInt64? {
-      var (word, valid): (UInt64, Int) = (0, 0)
-      for character in UnsafeRawBufferPointer(rebasing: digits[(16 * place)..<(16 * place + 16)]) {
-        valid &+= (character &- 48 < 10 ? 1 : 0) &+ ((character | 32) &- 97 < 6 ? 1 : 0)
-        word = word << 4 | UInt64(character & 15 &+ 9 &* (character >> 6))
-      }
-      return valid == 16 ? word : nil
-    }
-    guard let first = word(0), let second = word(1), let third = word(2), let fourth = word(3) else { return nil }
-    self = .zero
-    (word0, word1, word2, word3) = (first, second, third, fourth)
-  }
 }
 
 extension Parameters {

@@ -1,37 +1,33 @@
+import CSodium
 import Primitives
 
-/// HMAC-SHA256, as RFC 2104 defines it. An instance is confined to one thread.
+/// HMAC-SHA256 with one secret. It keeps the state that follows from the secret, so each code hashes only its payload.
 ///
-/// OpenSSL's implementation is not used, because it allocates six times for each HMAC.
-@usableFromInline package final class HMAC {
-  @usableFromInline static let blockBytes = 64
-  @usableFromInline let sha = SHA256()
+/// It uses libsodium, because OpenSSL allocates twice for each code, even in a context that is kept.
+@usableFromInline package final class HMAC: Hashable, Sendable {
+  package let secret: [UInt8]
+  @usableFromInline let keyed: crypto_auth_hmacsha256_state
 
-  package init() {}
-
-  @inlinable package func code(of payload: some Sequence<ArraySlice<UInt8>>, secret: [UInt8]) -> Hash256 {
-    let key = secret.count > Self.blockBytes ? sha.hash(secret).bytes : secret
-    begin(key, mask: 0x36)
-    for part in payload { part.withUnsafeBytes { sha.update($0) } }
-    let inner = sha.finish()
-    begin(key, mask: 0x5c)
-    sha.update(inner)
-    return sha.finish()
+  package init(secret: [UInt8]) {
+    Sodium.start()
+    var state = crypto_auth_hmacsha256_state()
+    crypto_auth_hmacsha256_init(&state, secret, secret.count)
+    self.secret = secret
+    keyed = state
   }
 
-  @usableFromInline func begin(_ key: [UInt8], mask: UInt8) {
-    withUnsafeTemporaryAllocation(of: UInt8.self, capacity: Self.blockBytes) { block in
-      block.initialize(repeating: mask)
-      for place in key.indices { block[place] ^= key[place] }
-      sha.begin()
-      sha.update(UnsafeRawBufferPointer(block))
+  @inlinable package func code(of payload: some Sequence<ArraySlice<UInt8>>) -> Hash256 {
+    var state = keyed
+    for part in payload {
+      _ = part.withUnsafeBufferPointer { crypto_auth_hmacsha256_update(&state, $0.baseAddress, UInt64($0.count)) }
+    }
+    return withUnsafeTemporaryAllocation(of: UInt8.self, capacity: Hash256.byteCount) { code in
+      crypto_auth_hmacsha256_final(&state, code.baseAddress!)
+      return Hash256(bytes: UnsafeRawBufferPointer(code))
     }
   }
-}
 
-extension Hash256 {
-  /// Compares all words, wherever the first difference is, so that the time taken reveals nothing about a secret.
-  package func equalsInConstantTime(_ other: Hash256) -> Bool {
-    (word0 ^ other.word0) | (word1 ^ other.word1) | (word2 ^ other.word2) | (word3 ^ other.word3) == 0
-  }
+  @usableFromInline package static func == (left: HMAC, right: HMAC) -> Bool { left.secret == right.secret }
+
+  @usableFromInline package func hash(into hasher: inout Hasher) { hasher.combine(secret) }
 }

@@ -58,7 +58,7 @@ struct HTTPTrader: Sendable {
     var query = query
     if let account {
       query += (query.isEmpty ? "" : "&") + "recvWindow=60000&timestamp=\(timestamp ?? nowMilliseconds())"
-      query += "&signature=\(HMAC().code(of: [Array(query.utf8)[...]], secret: Array("demo-\(account)".utf8)))"
+      query += "&signature=\(HMAC(secret: Array("demo-\(account)".utf8)).code(of: [Array(query.utf8)[...]]))"
     }
     return query
   }

@@ -8,7 +8,7 @@ import Testing
 @Suite(.takesTurns, .endsIfItHangs) struct PipelinedOrderTests {
   private func request(_ terms: String) -> String {
     let query = "symbol=\(TestCluster.symbol)&price=5&\(terms)&recvWindow=60000&timestamp=\(nowMilliseconds())"
-    let signature = HMAC().code(of: [Array(query.utf8)[...]], secret: Array("demo-7".utf8))
+    let signature = HMAC(secret: Array("demo-7".utf8)).code(of: [Array(query.utf8)[...]])
     return "POST /api/v3/order?\(query)&signature=\(signature) HTTP/1.1\r\nHost: a\r\nX-MBX-APIKEY: demo-7\r\n\r\n"
   }
 

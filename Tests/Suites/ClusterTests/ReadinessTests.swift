@@ -35,7 +35,7 @@ import Testing
       let query =
         "symbol=BTCUSD&side=BUY&type=LIMIT&timeInForce=GTC&quantity=1&price=5&finalWithin=500&recvWindow=60000"
         + "&timestamp=\(nowMilliseconds())"
-      let signature = HMAC().code(of: [Array(query.utf8)[...]], secret: Array("demo-7".utf8))
+      let signature = HMAC(secret: Array("demo-7".utf8)).code(of: [Array(query.utf8)[...]])
       return try await ask("/api/v3/order?\(query)&signature=\(signature)", method: "POST")
     }
 

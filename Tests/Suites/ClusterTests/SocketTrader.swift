@@ -47,7 +47,7 @@ final class SocketTrader {
     let signer = key.map { "&apiKey=\($0)&recvWindow=60000&timestamp=\(timestamp ?? nowMilliseconds())" } ?? ""
     var pairs = (query + signer).split(separator: "&").sorted()
     if let key {
-      let signature = HMAC().code(of: [Array(pairs.joined(separator: "&").utf8)[...]], secret: Array(key.utf8))
+      let signature = HMAC(secret: Array(key.utf8)).code(of: [Array(pairs.joined(separator: "&").utf8)[...]])
       pairs.append("signature=\(signature)")
     }
     let members = pairs.map { "\"" + $0.replacingOccurrences(of: "=", with: "\":\"") + "\"" }.joined(separator: ",")

@@ -92,7 +92,7 @@ import Testing
     let publicKey = try AccountPublicKey(pem: Self.ed25519)
     let key = AccountKey(key: "k", publicKey: publicKey, account: AccountID(7), scopes: .read)
     for secret in [[], publicKey.der] {
-      let code = HMAC().code(of: [Self.message[...]], secret: secret)
+      let code = HMAC(secret: secret).code(of: [Self.message[...]])
       #expect(throws: APIError.signature) { try KeyRing([key]).check(code, of: [Self.message[...]], by: key) }
     }
   }

@@ -71,7 +71,7 @@ import Testing
   /// The test cases of RFC 4231 for short and for long secrets.
   @Test func codesAreThoseOfTheStandard() {
     func code(_ payload: String, _ secret: [UInt8]) -> String {
-      "\(HMAC().code(of: [Array(payload.utf8)[...]], secret: secret))"
+      "\(HMAC(secret: secret).code(of: [Array(payload.utf8)[...]]))"
     }
     #expect(
       code("what do ya want for nothing?", Array("Jefe".utf8))
@@ -82,11 +82,11 @@ import Testing
   }
 
   @Test func aCodeDoesNotDependOnTheOneBefore() {
-    let hmac = HMAC()
-    let first = hmac.code(of: [[1, 2, 3]], secret: [7])
-    let ofNothing = hmac.code(of: [], secret: [])
+    let hmac = HMAC(secret: [7])
+    let first = hmac.code(of: [[1, 2, 3]])
+    let ofNothing = HMAC(secret: []).code(of: [])
     #expect(ofNothing.description == "b613679a0814d9ec772f95d778c35fc5ff1697c493715653c6c712144292c5ad")
-    #expect(hmac.code(of: [[1], [], [2, 3]], secret: [7]) == first)
+    #expect(hmac.code(of: [[1], [], [2, 3]]) == first)
   }
 
   @Test func demoKeysNameTheirAccounts() throws {

@@ -59,7 +59,7 @@ import Testing
         repeat {
           let time = NodeClock.machine.nowMilliseconds
           let payload = Array("apiKey=demo-7&recvWindow=60000&timestamp=\(time)".utf8)
-          let signature = HMAC().code(of: [payload[...]], secret: Array("demo-7".utf8))
+          let signature = HMAC(secret: Array("demo-7".utf8)).code(of: [payload[...]])
           let parameters = #"{"apiKey":"demo-7","recvWindow":60000,"timestamp":\#(time),"signature":"\#(signature)"}"#
           try await client.say(#"{"method":"order.place","params":\#(parameters)}"#)
           answer = try await client.frame()

@@ -95,7 +95,7 @@ package enum ClientEvidence: Equatable, Sendable, ByteMessage {
   }
 
   package static func code(of role: PeerRole, _ secret: [UInt8], _ binding: Hash256) -> Hash256 {
-    HMAC().code(of: [message(of: role, binding)[...]], secret: secret)
+    HMAC(secret: secret).code(of: [message(of: role, binding)[...]])
   }
 
   package func write(to writer: inout ByteWriter) {

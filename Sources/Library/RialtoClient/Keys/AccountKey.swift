@@ -19,7 +19,11 @@ public struct AccountKey: Hashable, Sendable {
 
   public var key: String
   /// The shared secret. Empty if the key has a public key instead.
-  public var secret: [UInt8]
+  public var secret: [UInt8] {
+    get { hmac.secret }
+    set { hmac = HMAC(secret: newValue) }
+  }
+  package private(set) var hmac: HMAC
   /// If this is set, the key can sign only HTTP and WebSocket requests.
   public private(set) var publicKey: AccountPublicKey?
   public var account: AccountID
@@ -29,7 +33,7 @@ public struct AccountKey: Hashable, Sendable {
 
   public init(key: String, secret: [UInt8], account: AccountID, scopes: Scopes, limits: AccountLimits = .init()) {
     self.key = key
-    self.secret = secret
+    hmac = HMAC(secret: secret)
     self.account = account
     self.scopes = scopes
     self.limits = limits

@@ -14,7 +14,10 @@ package struct TradesHashState: Equatable, Sendable, ByteMessage {
   private var sha = crypto_hash_sha256_state()
 
   /// Before the first fill.
-  init() { crypto_hash_sha256_init(&sha) }
+  init() {
+    Sodium.start()
+    crypto_hash_sha256_init(&sha)
+  }
 
   mutating func update(_ bytes: [UInt8]) { crypto_hash_sha256_update(&sha, bytes, UInt64(bytes.count)) }
 
@@ -37,6 +40,7 @@ package struct TradesHashState: Equatable, Sendable, ByteMessage {
   }
 
   package init(from reader: inout ByteReader) throws(CodecError) {
+    self.init()
     number = try reader.readVarint("fill number", max: UInt64(Int64.max))
     sha.count = try 8 * reader.readVarint("hashed bytes", max: .max / 8)
     func word() throws(CodecError) -> UInt32 { try reader.readFixed("hash word") }
