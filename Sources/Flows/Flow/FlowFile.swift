@@ -1,4 +1,5 @@
 import OrderBook
+import Primitives
 
 /// The format of an order flow file.
 public enum FlowFormat: String, Hashable, Sendable, CaseIterable {
@@ -49,10 +50,12 @@ public enum FlowFile {
   public static func read(
     _ bytes: [UInt8], format: FlowFormat = .auto, units: FlowUnits? = nil, memoryBytesMax: Int = .max
   ) throws(FlowFileError) -> FlowContent {
-    let copied = FlowText.bytesToConvert(bytes)
+    var text = SavedText(start: bytes)
+    let copied = text.bytesToConvert(bytes.count)
     guard copied <= memoryBytesMax else { throw FlowFileError(line: 1, column: nil, .tooLarge(bytes: copied)) }
     let memoryBytesMax = memoryBytesMax - copied
-    let result = try FlowText.utf8(bytes).withUnsafeBufferPointer { buffer -> Result<FlowContent, FlowFileError> in
+    let result = text.utf8(bytes, isLast: true).withUnsafeBufferPointer {
+      buffer -> Result<FlowContent, FlowFileError> in
       Result { () throws(FlowFileError) -> FlowContent in
         let rows = FlowRows(buffer)
         if format == .lobster || format == .auto && LobsterFile.isRecognized(rows) {

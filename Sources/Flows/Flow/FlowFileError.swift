@@ -1,7 +1,7 @@
 /// An error in an order flow file or a market recording, with its location. No part of the file has been applied.
 public struct FlowFileError: Error, Hashable, Sendable, CustomStringConvertible {
   public enum Problem: Hashable, Sendable {
-    /// The file is no text; what it is instead, and what to do.
+    /// The file is of another kind; the message continues with this text.
     case foreign(String)
     case empty
     /// The file starts with an operation, or with something that is no header.

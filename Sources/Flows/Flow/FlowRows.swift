@@ -27,7 +27,6 @@ struct FlowRows {
   private static let wordBytesMax = 256
   /// Words that mean "no value", for tools that do not write empty fields.
   private static let missingWords: Set<String> = ["na", "n/a", "nan", "null", "none", "nil"]
-  private static let byteOrderMark: [UInt8] = [0xef, 0xbb, 0xbf]
 
   let bytes: UnsafeBufferPointer<UInt8>
   var separator = comma
@@ -39,7 +38,6 @@ struct FlowRows {
 
   init(_ bytes: UnsafeBufferPointer<UInt8>, firstLine: Int = 1) {
     (self.bytes, nextLine) = (bytes, firstLine)
-    if bytes.starts(with: Self.byteOrderMark) { position = Self.byteOrderMark.count }
   }
 
   // MARK: Rows

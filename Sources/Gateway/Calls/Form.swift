@@ -203,28 +203,3 @@ extension UnsafeBufferPointer<UInt8> {
       && UnsafeBufferPointer(rebasing: self[range]).reduce(0, |) < 0x80
   }
 }
-
-extension String {
-  /// Nil if it is no UTF-8.
-  ///
-  /// Most of what clients send is ASCII, which `String(validating:as:)` takes several times as long for.
-  init?(utf8 bytes: some Collection<UInt8>) {
-    if bytes.allSatisfy({ $0 < 0x80 }) {
-      self.init(decoding: bytes, as: UTF8.self)
-    } else {
-      self.init(validating: bytes, as: UTF8.self)
-    }
-  }
-}
-
-extension UInt8 {
-  /// This character's value as a hexadecimal digit of either case.
-  var hexadecimalDigit: UInt8? {
-    switch self {
-    case 48...57: self - 48
-    case 65...70: self - 55
-    case 97...102: self - 87
-    default: nil
-    }
-  }
-}

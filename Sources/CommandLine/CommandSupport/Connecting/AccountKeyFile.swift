@@ -76,6 +76,10 @@ package enum AccountKeyFile {
     }
     if let account = UInt64(words[2]) {
       if let key = publicKey(words[1]) { throw flaw("a public key is no secret; put `\(key.algorithm)` before it") }
+      // Different secrets would become the same one.
+      guard !words[1].unicodeScalars.contains("\u{fffd}") else {
+        throw flaw("the secret is not valid UTF-8; save the file as UTF-8")
+      }
       return AccountKey(key: words[0], secret: Array(words[1].utf8), account: AccountID(account), scopes: [])
     }
     guard let algorithm = AccountPublicKey.Algorithm(rawValue: words[1].lowercased()) else {

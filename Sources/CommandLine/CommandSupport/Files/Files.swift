@@ -1,84 +1,38 @@
-import Flow
 import Glibc
 import Primitives
 import Provisioning
 
 package enum Files {
-  private static let chunkBytes = 1 << 20
   /// For files of keys, invitations and scenarios.
   private static let textBytesMax = 32 << 20
   /// Memory for a line of such a text while it is split.
   private static let lineBytes = 128
   /// Linux follows no longer chain of symbolic links.
   private static let linksMax = 40
-  private static let readAdvice = "give the path of a readable file, or - for stdin"
 
-  /// The whole content of `path`, or of stdin for `-`.
+  /// The whole content of `path`, or of stdin for `-`; unpacked, if it is a zip archive or a gzip file.
   /// - Throws: also if it has more than `bytesMax`, or does not fit into memory.
   package static func read(_ path: String, bytesMax: Int = .max) throws -> [UInt8] {
-    guard path != "-" else { return try readAll(STDIN_FILENO, name: "stdin", bytesMax: bytesMax) }
-    let descriptor = open(path, O_RDONLY | O_CLOEXEC)
-    guard descriptor >= 0 else { throw failure("cannot read \(path)", advice: readAdvice) }
-    defer { close(descriptor) }
-    return try readAll(descriptor, name: path, bytesMax: bytesMax)
-  }
-
-  /// A file that a person may have written or packed: unpacked if it is packed with gzip.
-  package static func readSaved(_ path: String, bytesMax: Int = .max) throws -> [UInt8] {
-    let bytes = try read(path, bytesMax: bytesMax)
-    guard Deflate.isGzip(bytes) else { return bytes }
-    let name = path == "-" ? "stdin" : path
-    var (rest, out) = (bytes[...], [UInt8]())
-    try Deflate.unpack(name, isGzip: true) {
-      defer { rest = rest.dropFirst(chunkBytes) }
-      return Array(rest.prefix(chunkBytes))
-    } take: { piece in
-      let before = out.count
-      guard before + piece.count <= bytesMax else { throw tooLong(name, bytesMax: bytesMax) }
-      try AvailableMemory.reserve(before + piece.count, in: &out, "\(name) unpacks to more than \(before.byteText)")
-      out += piece
+    let file = try LargeFile(path)
+    guard file.size <= bytesMax else { throw file.tooLong(bytesMax) }
+    var bytes: [UInt8] = []
+    try AvailableMemory.reserve(file.size, in: &bytes, "\(file.name) has \(file.size.byteText)")
+    try file.read(bytesMax: bytesMax) { piece in
+      let before = bytes.count
+      try AvailableMemory.reserve(before + piece.count, in: &bytes, "\(file.name) has more than \(before.byteText)")
+      bytes += piece
     }
-    return out
+    return bytes
   }
 
   /// The same as text: without a byte order mark, and with one kind of line end.
   package static func readText(_ path: String) throws -> String {
-    let bytes = try readSaved(path, bytesMax: textBytesMax)
+    let bytes = try read(path, bytesMax: textBytesMax)
     let lines = bytes.count { $0 == UInt8(ascii: "\n") || $0 == UInt8(ascii: "\r") }
     try AvailableMemory.require(8 * bytes.count + lines * lineBytes, "\(path) has \(bytes.count.byteText)")
-    do throws(FlowFileError) {
-      return try FlowText.lines(bytes).joined(separator: "\n")
-    } catch {
-      throw CommandError("\(path): \(error.reason)")
-    }
-  }
-
-  static func tooLong(_ name: String, bytesMax: Int) -> CommandError {
-    CommandError(
-      "\(name) has more than \(bytesMax >> 20) MiB, the limit for a file of this kind", advice: "is it the right file?")
-  }
-
-  private static func readAll(_ descriptor: Int32, name: String, bytesMax: Int) throws -> [UInt8] {
-    var bytes: [UInt8] = []
-    var status = stat()
-    if fstat(descriptor, &status) == 0, status.st_size > 0 {
-      guard status.st_size <= bytesMax else { throw tooLong(name, bytesMax: bytesMax) }
-      try AvailableMemory.reserve(Int(status.st_size), in: &bytes, "\(name) has \(Int(status.st_size).byteText)")
-    }
-    let chunk = UnsafeMutableRawBufferPointer.allocate(byteCount: chunkBytes, alignment: 16)
-    defer { chunk.deallocate() }
-    while true {
-      let count = Glibc.read(descriptor, chunk.baseAddress, chunk.count)
-      if count == 0 { return bytes }
-      if count < 0 {
-        if errno == EINTR { continue }
-        throw failure("cannot read \(name)", advice: readAdvice)
-      }
-      let before = bytes.count
-      guard before + count <= bytesMax else { throw tooLong(name, bytesMax: bytesMax) }
-      try AvailableMemory.reserve(before + count, in: &bytes, "\(name) has more than \(before.byteText)")
-      bytes.append(contentsOf: UnsafeRawBufferPointer(rebasing: chunk[..<count]))
-    }
+    // CR LF is one character.
+    return SavedText.string(bytes).split(omittingEmptySubsequences: false) { $0 == "\n" || $0 == "\r\n" || $0 == "\r" }
+      .joined(separator: "\n")
   }
 
   /// Fails when nobody reads any more.

@@ -36,7 +36,7 @@ package struct FlowFileOptions: ParsableArguments {
     let units = FlowUnits(
       tick: try tick.map { try InstrumentCommand.increment($0, "--tick") },
       lot: try lot.map { try InstrumentCommand.increment($0, "--lot") })
-    let bytes = try Files.readSaved(path)
+    let bytes = try Files.read(path)
     let room = AvailableMemory.now()
     do throws(FlowFileError) {
       let content = try FlowFile.read(
@@ -57,7 +57,8 @@ package struct FlowFileOptions: ParsableArguments {
     switch problem {
     case .decimal: "for decimals, say what one tick and one lot are: --tick 0.01 --lot 0.00000001"
     case .noHeader, .missingColumns:
-      "a flow file has one order, cancel or amend a row; see `rialto replay --help`; nothing was applied"
+      "a flow file is CSV in UTF-8, with one order, cancel or amend a row; see `rialto replay --help`; "
+        + "nothing was applied"
     case .secondInstrument: "make one file for each instrument; nothing was applied"
     default: "correct the line and run it again; nothing was applied"
     }

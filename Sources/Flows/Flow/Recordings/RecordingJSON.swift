@@ -1,218 +1,180 @@
-/// Incrementally converts JSON to CSV, one line for each row.
+import Primitives
+
+/// Converts a recording in JSON to CSV, one line for each row.
 ///
 /// A row is an array or object within an array, an object whose key is a time, or a line of JSON Lines. The objects
 /// around the rows, in which APIs wrap their answers, are ignored. A file without rows is read column by column.
 struct RecordingJSON {
-  private enum Kind { case wrapper, row, ignored }
-
-  private struct Container {
-    let kind: Kind
-    let isObject: Bool
+  /// Plain values outside the rows: the elements of an array, or the members of an object.
+  private struct List {
+    let name: String
+    var values: [JSONValue] = []
+    /// The names of the members.
+    var labels: [String] = []
   }
 
-  private static let depthMax = 32
+  static let bytesMax = 256 << 20
   private static let keysMax = 256
-  private static let quote = UInt8(ascii: "\"")
-  private static let space = UInt8(ascii: " ")
-  private static let indexName = Array("index".utf8)
 
-  private let isLines: Bool
-  private var open: [Container] = []
-  /// The key of each open wrapper.
-  private var path: [[UInt8]] = []
-  /// The value that is being read, and the last key. Strings keep their quotes, which suit CSV as well.
-  private var token: [UInt8] = []
-  private var key: [UInt8] = []
-  private var string = (isOpen: false, isEscaped: false)
-  private var lines: [UInt8] = []
-  private var rowCount = 0
-  /// The key of the wrapper that holds the rows.
-  private var rowsKey: [UInt8] = []
-  /// The keys of the first row.
-  private var names: [[UInt8]] = []
-  /// The values of an object that is a row, and their ranges in the order of `names`.
-  private var row: (text: [UInt8], cells: [Range<Int>], next: Int) = ([], [], 0)
-  private var columns = JSONColumns()
-  private(set) var hasHeader = false
+  private(set) var csv: [UInt8] = []
+  private(set) var hasHeader = true
+  /// Each with its key, if that is a time.
+  private var rows: [(time: String?, value: JSONValue)] = []
+  /// The key under which the rows are.
+  private var rowsKey = ""
+  private var lists: [List] = []
 
-  /// - Parameter start: the file's first bytes, in UTF-8 or UTF-16.
-  init(_ start: [UInt8]) {
-    let marks = start.filter { $0 > Self.space && $0 < 0x80 }
-    // In JSON Lines, the first value ends before another begins. Pages of an API do too, but they hold lists of rows.
-    var depth = 0
-    let end = marks.firstIndex { byte in
-      depth += byte | 0x20 == UInt8(ascii: "{") ? 1 : byte | 0x20 == UInt8(ascii: "}") ? -1 : 0
-      return depth == 0
-    }
-    isLines =
-      end.map { end in
-        end + 1 < marks.count && !(0..<end).contains { marks[$0] == UInt8(ascii: "[") && marks[$0 + 1] | 0x20 == 123 }
-      } ?? false
+  /// An upper estimate of the memory that a piece of JSON takes while it is converted.
+  static func memoryBytes(for text: ArraySlice<UInt8>) -> Int {
+    4 * text.count + 160 * text.count { $0 == FlowRows.comma || $0 == UInt8(ascii: "[") || $0 == UInt8(ascii: "{") }
   }
 
-  mutating func convert(_ text: [UInt8], isLast: Bool) throws(FlowFileError) -> [UInt8] {
-    lines.reserveCapacity(text.count)
-    var index = 0
-    while index < text.count {
-      let start = index
-      while !string.isEscaped, index < text.count, isPlain(text[index]) { index += 1 }
-      if index > start, !open.isEmpty { text.withUnsafeBufferPointer { token += $0[start..<index] } }
-      // Only a byte order mark may stand outside all brackets.
-      if open.isEmpty, text[start..<index].contains(where: { $0 < 0x80 }) { throw error(Self.invalid) }
-      guard index < text.count else { break }
-      if string.isOpen { readInString(text[index]) } else { try read(mark: text[index]) }
-      index += 1
-    }
-    guard max(token.count, row.text.count) <= RecordingReader.lineBytesMax else {
-      throw error("the row has more than \(RecordingReader.lineBytesMax >> 20) MiB; is a quote not closed?")
-    }
-    guard !isLast || open.isEmpty else { throw error("the JSON ends before its last bracket; is the file cut off?") }
-    if isLast, rowCount == 0 { (lines, hasHeader) = (try exchange(&columns, with: JSONColumns()).table(), true) }
-    return exchange(&lines, with: [])
-  }
-
-  // MARK: Tokens
-
-  private static let invalid = "the JSON is not valid here"
-
-  private func error(_ reason: String) -> FlowFileError {
-    FlowFileError(line: rowCount + 1, column: nil, .other(reason))
-  }
-
-  @inline(__always) private func isPlain(_ byte: UInt8) -> Bool {
-    if byte &- UInt8(ascii: "-") <= UInt8(ascii: "9") - UInt8(ascii: "-") { return true }
-    if string.isOpen { return byte >= Self.space && byte != Self.quote && byte != UInt8(ascii: "\\") }
-    // Bit 5 is all that tells square brackets from braces.
-    return byte > Self.space && byte != Self.quote && byte != FlowRows.comma && byte != UInt8(ascii: ":")
-      && byte | 0x20 != UInt8(ascii: "{") && byte | 0x20 != UInt8(ascii: "}")
-  }
-
-  private mutating func readInString(_ byte: UInt8) {
-    if string.isEscaped || byte < Self.space {
-      // No value that is read needs an escape, except for the `\/` of a date or a symbol.
-      token.append(byte == UInt8(ascii: "/") ? byte : Self.space)
-      string.isEscaped = false
-    } else if byte == Self.quote {
-      token.append(byte)
-      string.isOpen = false
+  init(_ text: [UInt8]) throws(FlowFileError) {
+    let documents = try Self.parse(Array(String(decoding: text, as: UTF8.self).utf8))
+    // Pages of an API follow one another too, but they hold lists of rows.
+    if documents.count > 1, !Self.hasListOfRows(documents[0]) {
+      rows = documents.map { (nil, $0) }
     } else {
-      string.isEscaped = true
+      for document in documents { try collect(document, key: "") }
+    }
+    guard let first = rows.first else {
+      try writeColumns()
+      return
+    }
+    if case .object = first.value.content { try writeObjects() } else { try writeArrays() }
+  }
+
+  private static func parse(_ text: [UInt8]) throws(FlowFileError) -> [JSONValue] {
+    do throws(JSONValue.SyntaxError) {
+      return try JSONValue.sequence(text)
+    } catch {
+      let lines = text[..<error.offset].split(separator: UInt8(ascii: "\n"), omittingEmptySubsequences: false)
+      let rest = text[error.offset...].withUnsafeBufferPointer(printable)
+      throw Self.error(
+        line: lines.count,
+        rest.isEmpty
+          ? "the JSON ends before its last bracket; is the file cut off?"
+          : "the JSON is not valid at byte \((lines.last?.count ?? 0) + 1) of this line, '\(rest)'; correct it")
     }
   }
 
-  private mutating func read(mark: UInt8) throws(FlowFileError) {
-    switch mark {
-    case UInt8(ascii: "["), UInt8(ascii: "{"): try begin(isObject: mark == UInt8(ascii: "{"))
-    case UInt8(ascii: "]"), UInt8(ascii: "}"):
-      guard open.last?.isObject == (mark == UInt8(ascii: "}")) else { throw error(Self.invalid) }
-      try endValue()
-      try end()
-    case FlowRows.comma:
-      try endValue()
-      if let last = open.last, last.kind == .row, !last.isObject { lines.append(mark) }
-    case UInt8(ascii: ":") where open.last?.isObject == true:
-      guard token.first == Self.quote, token.last == Self.quote else { throw error(Self.invalid) }
-      swap(&key, &token)
-      token.removeAll(keepingCapacity: true)
-    case UInt8(ascii: ":"), Self.quote:
-      guard !open.isEmpty, token.isEmpty || mark != Self.quote else { throw error(Self.invalid) }
-      token.append(mark)
-      string.isOpen = mark == Self.quote
-    default:
-      // Two values without a comma must not merge into one.
-      if let last = token.last, last != Self.space, last != Self.quote { token.append(Self.space) }
+  private static func error(line: Int, _ reason: String) -> FlowFileError {
+    FlowFileError(line: line, column: nil, .other(reason))
+  }
+
+  // MARK: Finding the rows
+
+  private static func hasListOfRows(_ value: JSONValue) -> Bool {
+    switch value.content {
+    case .array(let elements): elements.first?.isPlain == false
+    case .object(let members): members.contains { hasListOfRows($0.value) }
+    case .string, .number, .boolean, .null: false
     }
   }
 
-  // MARK: Rows
-
-  private mutating func begin(isObject: Bool) throws(FlowFileError) {
-    guard token.isEmpty, open.count < Self.depthMax else { throw error(Self.invalid) }
-    var kind = Kind.wrapper
-    if let parent = open.last, parent.kind != .wrapper {
-      guard parent.isObject || parent.kind == .ignored else {
-        throw error("a row must be a flat list such as [time, open, high, low, close, volume]")
-      }
-      kind = .ignored
-    } else if open.last?.isObject == true {
+  private mutating func collect(_ wrapper: JSONValue, key: String) throws(FlowFileError) {
+    switch wrapper.content {
+    case .array(let elements) where elements.allSatisfy(\.isPlain) && (rows.isEmpty || key != rowsKey):
+      lists.append(List(name: key, values: elements))
+    case .array(let elements):
+      for element in elements { try addRow(element, time: nil, under: key) }
+    case .object(let members):
+      let plain = members.filter(\.value.isPlain)
+      lists.append(List(name: key, values: plain.map(\.value), labels: plain.map(\.name)))
       // pandas describes its columns in a list of objects.
-      if key.elementsEqual("\"schema\"".utf8) { kind = .ignored }
-      if isObject, key.count > 2, key[1].isDigit, RecordedTime.isTime(key.dropFirst().dropLast()) { kind = .row }
-    } else if !open.isEmpty || isLines {
-      kind = .row
-    }
-    let isKeyed = open.last?.isObject == true
-    open.append(Container(kind: kind, isObject: isObject))
-    if kind == .row { try beginRow(isObject: isObject, isKeyed: isKeyed) }
-    guard kind == .wrapper else { return }
-    path.append(isKeyed ? key : [])
-    columns.end()
-  }
-
-  private mutating func beginRow(isObject: Bool, isKeyed: Bool) throws(FlowFileError) {
-    if rowCount == 0 {
-      (rowsKey, hasHeader) = (path.last ?? [], isObject)
-      if !isObject, let header = columns.splitHeader() { (lines, hasHeader) = (lines + header, true) }
-    }
-    guard path.last ?? [] == rowsKey else {
-      let keys = [rowsKey, path.last ?? []].map { $0.withUnsafeBufferPointer(printable) }
-      throw error("the JSON has rows under both \(keys[0]) and \(keys[1]); keep only one list of candles or trades")
-    }
-    guard rowCount == 0 || isObject != names.isEmpty else { throw error("the rows must be all arrays or all objects") }
-    if !isObject { columns.appendSplitIndex(to: &lines) }
-    guard isKeyed else { return }
-    swap(&key, &token)
-    key.removeAll(keepingCapacity: true)
-    key += Self.indexName
-    try endValue()
-  }
-
-  private mutating func endValue() throws(FlowFileError) {
-    guard !token.isEmpty, let container = open.last else { return }
-    switch container.kind {
-    case .row where container.isObject: addCell()
-    case .row: lines.append(contentsOf: token)
-    case .wrapper where rowCount == 0:
-      try columns.add(token, key: container.isObject ? key : nil, to: path[path.count - 1])
-    case .wrapper where !container.isObject && path[path.count - 1] == rowsKey: throw error(Self.invalid)
-    case .wrapper, .ignored: break
-    }
-    token.removeAll(keepingCapacity: true)
-  }
-
-  private mutating func addCell() {
-    // Most files have their keys in the same order in every row.
-    var place = row.next < names.count && names[row.next] == key ? row.next : names.firstIndex(of: key)
-    if place == nil, rowCount == 0, names.count < Self.keysMax {
-      place = names.count
-      names.append(key)
-      row.cells.append(0..<0)
-    }
-    guard let place else { return }
-    (row.cells[place], row.next) = (row.text.count..<row.text.count + token.count, place + 1)
-    row.text.append(contentsOf: token)
-  }
-
-  private mutating func end() throws(FlowFileError) {
-    let container = open.removeLast()
-    if container.kind == .wrapper {
-      path.removeLast()
-      columns.end()
-    }
-    guard container.kind == .row else { return }
-    if container.isObject {
-      guard !names.isEmpty else {
-        throw error("the row has no plain values; save the candles or trades as a flat list, or as CSV")
+      for member in members where !member.value.isPlain && member.name != "schema" {
+        let name = ArraySlice(member.name.utf8)
+        if case .object = member.value.content, name.first?.isDigit == true, RecordedTime.isTime(name) {
+          try addRow(member.value, time: member.name, under: key)
+        } else {
+          try collect(member.value, key: member.name)
+        }
       }
-      if rowCount == 0 { lines += names.joined(separator: [FlowRows.comma]) + [UInt8(ascii: "\n")] }
-      for place in row.cells.indices {
-        if place > 0 { lines.append(FlowRows.comma) }
-        lines.append(contentsOf: row.text[exchange(&row.cells[place], with: 0..<0)])
-      }
-      row.text.removeAll(keepingCapacity: true)
-      row.next = 0
+    case .string, .number, .boolean, .null:
+      try addRow(wrapper, time: nil, under: rowsKey)
     }
-    lines.append(UInt8(ascii: "\n"))
-    rowCount += 1
+  }
+
+  private mutating func addRow(_ row: JSONValue, time: String?, under key: String) throws(FlowFileError) {
+    if rows.isEmpty { rowsKey = key }
+    guard key == rowsKey else {
+      let keys = [rowsKey, key].map { Array("\"\($0)\"".utf8).withUnsafeBufferPointer(printable) }
+      throw Self.error(
+        line: rows.count + 1,
+        "the JSON has rows under both \(keys[0]) and \(keys[1]); keep only one list of candles or trades")
+    }
+    rows.append((time, row))
+  }
+
+  // MARK: Writing them
+
+  private static let mixedRows = "the rows must be all arrays or all objects"
+
+  private mutating func writeArrays() throws(FlowFileError) {
+    // pandas' `split` form: `{"columns": […], "index": […], "data": [[…], …]}`.
+    let names = lists.first { $0.name == "columns" && !$0.values.isEmpty }?.values.map(\.text)
+    let index = names == nil ? [] : lists.filter { $0.name == "index" }.flatMap(\.values)
+    hasHeader = names != nil
+    if let names { writeLine((index.isEmpty ? [] : ["index"]) + names) }
+    for (place, row) in rows.enumerated() {
+      guard case .array(let cells) = row.value.content else { throw Self.error(line: place + 1, Self.mixedRows) }
+      guard cells.allSatisfy(\.isPlain) else {
+        throw Self.error(line: place + 1, "a row must be a flat list such as [time, open, high, low, close, volume]")
+      }
+      let label = index.isEmpty ? [] : [place < index.count ? index[place].text : ""]
+      writeLine(label + cells.map(\.text))
+    }
+  }
+
+  /// The keys of the first row are the header.
+  private mutating func writeObjects() throws(FlowFileError) {
+    var names: [String] = []
+    for (place, row) in rows.enumerated() {
+      guard case .object(let members) = row.value.content else { throw Self.error(line: place + 1, Self.mixedRows) }
+      let plain = members.filter(\.value.isPlain).map { (name: $0.name, text: $0.value.text) }
+      let cells = (row.time.map { [(name: "index", text: $0)] } ?? []) + plain
+      if place == 0 {
+        for cell in cells.prefix(Self.keysMax) where !names.contains(cell.name) { names.append(cell.name) }
+        guard !names.isEmpty else {
+          throw Self.error(line: 1, "the row has no plain values; save the candles or trades as a flat list, or as CSV")
+        }
+        writeLine(names)
+      }
+      writeLine(names.map { name in cells.last { $0.name == name }?.text ?? "" })
+    }
+  }
+
+  /// The longest lists are the columns, as pandas stores them by default.
+  private mutating func writeColumns() throws(FlowFileError) {
+    let named = lists.filter { !$0.name.isEmpty && !$0.values.isEmpty }
+    let count = named.map(\.values.count).max() ?? 0
+    let table = named.filter { $0.values.count == count }
+    guard let labels = table.first?.labels, table.allSatisfy({ $0.labels == labels }) else {
+      throw Self.error(
+        line: 1, "the JSON has no list of candles or trades, such as [[time, open, high, low, close, volume], …]")
+    }
+    writeLine((labels.isEmpty ? [] : ["index"]) + table.map(\.name))
+    for row in 0..<count { writeLine((labels.isEmpty ? [] : [labels[row]]) + table.map { $0.values[row].text }) }
+  }
+
+  private mutating func writeLine(_ cells: [String]) {
+    let quote = UInt8(ascii: "\"")
+    for (place, cell) in cells.enumerated() {
+      if place > 0 { csv.append(FlowRows.comma) }
+      csv.append(quote)
+      // A line break would shift the numbers of the rows. No value that is read has one, or a quote.
+      for byte in cell.utf8 { csv.append(byte < 0x20 || byte == quote ? UInt8(ascii: " ") : byte) }
+      csv.append(quote)
+    }
+    csv.append(UInt8(ascii: "\n"))
+  }
+}
+
+extension JSONValue {
+  fileprivate var isPlain: Bool {
+    switch content {
+    case .array, .object: false
+    case .string, .number, .boolean, .null: true
+    }
   }
 }

@@ -1,4 +1,6 @@
-/// Reads a file of candles or trades incrementally, because the file may be larger than memory.
+import Primitives
+
+/// Reads a file of candles or trades. CSV is read incrementally, because the file may be larger than memory.
 package struct RecordingReader {
   static let lineBytesMax = 1 << 20
   /// Pieces are collected up to this size, so that the first one holds the header and enough rows to check it.
@@ -12,7 +14,11 @@ package struct RecordingReader {
   private var unconverted: [UInt8] = []
   /// The text from the first row that is not complete yet, and the number of its first line.
   private var unread: (text: [UInt8], line: Int) = ([], 1)
-  private var text: RecordingText?
+  private var text: SavedText?
+  /// The text so far, if the file is JSON.
+  private var json: [UInt8]?
+  /// An estimate of the memory that `finish` will need to convert JSON.
+  package private(set) var conversionBytes = 0
   private var rows: RecordingRows?
 
   /// - Parameter pair: such as `BTC-USDT`. It selects the rows of a file that has several symbols.
@@ -47,16 +53,24 @@ package struct RecordingReader {
   }
 
   private mutating func readPiece(isLast: Bool) throws(FlowFileError) {
-    var piece = exchange(&unconverted, with: [])
-    if !isLast, piece.count % 2 == 1 { unconverted = [piece.removeLast()] }
-    if text == nil { text = try RecordingText(piece) }
+    let piece = exchange(&unconverted, with: [])
+    var decoder = text ?? SavedText(start: piece)
+    var converted = decoder.utf8(piece, isLast: isLast)
+    let isFirst = exchange(&text, with: decoder) == nil
+    if isFirst, let first = converted.first(where: { $0 > UInt8(ascii: " ") }), "[{".utf8.contains(first) { json = [] }
+    if json != nil {
+      try collectJSON(converted)
+      guard isLast else { return }
+      let table = try RecordingJSON(json.take() ?? [])
+      // Errors name the rows of JSON, so a header made from its keys is line 0.
+      (converted, unread.line) = (table.csv[...], table.hasHeader ? 0 : 1)
+    }
     var all = exchange(&unread.text, with: [])
-    all += try text?.convert(piece, isLast: isLast) ?? []
+    all += converted
     // A carriage return at the very end may be followed by a line feed.
     let end =
       isLast ? all.count : all.dropLast(all.last == 13 ? 1 : 0).lastIndex { $0 == 10 || $0 == 13 }.map { $0 + 1 }
-    // JSON may shrink to a few rows, which are too few to check the columns against.
-    if let end, isLast || rows != nil || all.count >= Self.pieceBytesMin / 4 {
+    if let end {
       let position = try all.withUnsafeBufferPointer { buffer in
         Result { () throws(FlowFileError) in try readRows(UnsafeBufferPointer(rebasing: buffer[..<end]), isLast) }
       }.get()
@@ -69,9 +83,18 @@ package struct RecordingReader {
     unread.text = all
   }
 
+  private mutating func collectJSON(_ piece: ArraySlice<UInt8>) throws(FlowFileError) {
+    guard (json?.count ?? 0) + piece.count <= RecordingJSON.bytesMax else {
+      let reason = "a recording in JSON may have \(RecordingJSON.bytesMax >> 20) MiB; split it, or save it as CSV"
+      throw FlowFileError(line: 1, column: nil, .other(reason))
+    }
+    json?.append(contentsOf: piece)
+    conversionBytes += RecordingJSON.memoryBytes(for: piece)
+  }
+
   /// - Returns: how many bytes belong to complete rows.
   private mutating func readRows(_ bytes: UnsafeBufferPointer<UInt8>, _ isLast: Bool) throws(FlowFileError) -> Int {
-    var lines = FlowRows(bytes, firstLine: rows == nil ? text?.firstLine ?? 1 : unread.line)
+    var lines = FlowRows(bytes, firstLine: unread.line)
     do throws(FlowFileError) {
       if rows == nil { rows = try RecordingRows(reading: &lines, pair: pair) }
       try rows?.read(&lines, isLast: isLast)

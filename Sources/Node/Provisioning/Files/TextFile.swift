@@ -1,9 +1,8 @@
 import Foundation
+import Primitives
 
 /// Reads a small text file that a person may have saved with an editor, including on Windows.
 enum TextFile {
-  private static let byteOrderMark = CharacterSet(charactersIn: "\u{feff}")
-
   static let bytesMax = 1 << 20
 
   /// - Parameter bytesMax: a multiple of 1 MiB.
@@ -22,9 +21,7 @@ enum TextFile {
 
   /// - Returns: the text without a byte order mark, and without blanks and line ends around it.
   static func trimmed(_ data: Data) -> String {
-    let isWide = data.starts(with: [0xff, 0xfe]) || data.starts(with: [0xfe, 0xff])
-    let text = isWide ? String(data: data, encoding: .utf16) ?? "" : String(decoding: data, as: UTF8.self)
-    return text.trimmingCharacters(in: .whitespacesAndNewlines.union(byteOrderMark))
+    SavedText.string([UInt8](data)).trimmingCharacters(in: .whitespacesAndNewlines)
   }
 
   /// Where and why `data` is not what a decoder wanted, after a colon; empty if nobody can say it.

@@ -53,6 +53,7 @@ enum MarketFiles {
         guard 2 * reader.pointCount * Recording.pointBytes <= room.bytes else {
           throw room.refusal("\(path) has more than \(reader.rowCount.grouped) rows")
         }
+        guard reader.conversionBytes <= room.bytes else { throw room.refusal("\(path) is JSON, which is read whole,") }
         progress.show("reading \(path): \(reader.rowCount.grouped) rows" + (file.percent.map { ", \($0) %" } ?? ""))
       }
       let recording = try reader.finish()

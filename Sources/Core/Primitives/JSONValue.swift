@@ -1,25 +1,37 @@
-/// Parsed JSON from a client. Each value keeps its original text, because a signature covers a number digit by digit.
-struct JSONValue: Hashable, Sendable {
-  indirect enum Content: Hashable, Sendable {
+/// Parsed JSON. Each value keeps its original text: a price must stay exact, and a signature covers every digit.
+package struct JSONValue: Hashable, Sendable {
+  package indirect enum Content: Hashable, Sendable {
     /// In their order; a name may come twice.
     case object([Member])
     case array([JSONValue])
     case string(String)
     case number, boolean, null
   }
-  struct Member: Hashable, Sendable {
-    var name: String
-    var value: JSONValue
+  package struct Member: Hashable, Sendable {
+    package var name: String
+    package var value: JSONValue
   }
-  let content: Content
+  package let content: Content
   /// From the first character of the value to its last.
-  let source: ArraySlice<UInt8>
+  package let source: ArraySlice<UInt8>
 
   /// - Returns: nil if it is no JSON, or nested too deeply.
-  init?(_ text: [UInt8]) {
+  package init?(_ text: [UInt8]) {
     var scanner = JSONScanner(text)
     guard let value = scanner.document() else { return nil }
     self = value
+  }
+
+  package struct SyntaxError: Error {
+    /// The number of bytes that were read before the text stopped being JSON.
+    package let offset: Int
+  }
+
+  /// Reads values that follow one another, as in JSON Lines.
+  package static func sequence(_ text: [UInt8]) throws(SyntaxError) -> [JSONValue] {
+    var scanner = JSONScanner(text)
+    guard let values = scanner.sequence() else { throw SyntaxError(offset: scanner.position) }
+    return values
   }
 
   fileprivate init(_ content: Content, _ source: ArraySlice<UInt8>) {
@@ -28,13 +40,13 @@ struct JSONValue: Hashable, Sendable {
   }
 
   /// The first member of this name.
-  subscript(_ name: String) -> JSONValue? {
+  package subscript(_ name: String) -> JSONValue? {
     guard case .object(let members) = content else { return nil }
     return members.first { $0.name == name }?.value
   }
 
   /// A string's decoded content; for any other value, its source text.
-  var text: String {
+  package var text: String {
     if case .string(let text) = content { text } else { String(decoding: source, as: UTF8.self) }
   }
 }
@@ -43,7 +55,7 @@ private struct JSONScanner {
   static let depthMax = 16
 
   private let text: [UInt8]
-  private var position = 0
+  private(set) var position = 0
 
   init(_ text: [UInt8]) { self.text = text }
 
@@ -51,6 +63,16 @@ private struct JSONScanner {
     guard let value = value(depth: 0) else { return nil }
     skipSpace()
     return position == text.count ? value : nil
+  }
+
+  mutating func sequence() -> [JSONValue]? {
+    var values: [JSONValue] = []
+    repeat {
+      guard let value = value(depth: 0) else { return nil }
+      values.append(value)
+      skipSpace()
+    } while position < text.count
+    return values
   }
 
   private var next: UInt8? { position < text.count ? text[position] : nil }
@@ -68,7 +90,7 @@ private struct JSONScanner {
   private mutating func value(depth: Int) -> JSONValue? {
     skipSpace()
     let start = position
-    let content: JSONValue.Content?
+    package let content: JSONValue.Content?
     switch next {
     case UInt8(ascii: "{"): content = depth < Self.depthMax ? object(depth: depth + 1) : nil
     case UInt8(ascii: "["): content = depth < Self.depthMax ? array(depth: depth + 1) : nil
@@ -186,5 +208,30 @@ private struct JSONScanner {
     }
     position += 4
     return unit
+  }
+}
+
+extension String {
+  /// Nil if it is no UTF-8.
+  ///
+  /// Most of what clients send is ASCII, which `String(validating:as:)` takes several times as long for.
+  @inlinable package init?(utf8 bytes: some Collection<UInt8>) {
+    if bytes.allSatisfy({ $0 < 0x80 }) {
+      self.init(decoding: bytes, as: UTF8.self)
+    } else {
+      self.init(validating: bytes, as: UTF8.self)
+    }
+  }
+}
+
+extension UInt8 {
+  /// This character's value as a hexadecimal digit of either case.
+  @inlinable package var hexadecimalDigit: UInt8? {
+    switch self {
+    case 48...57: self - 48
+    case 65...70: self - 55
+    case 97...102: self - 87
+    default: nil
+    }
   }
 }
