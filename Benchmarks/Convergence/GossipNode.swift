@@ -109,7 +109,6 @@ public struct GossipNode {
 
   public mutating func linkUp(_ peer: PeerIndex, isMember: Bool) {
     gossip.linkUp(peer, isMember: isMember)
-    gossip.recordVersion(of: peer, supports: .newest)
   }
 
   /// The batches accepted since the last call.
@@ -172,7 +171,7 @@ public struct GossipNode {
     case .prune(let origins): gossip.receivePrune(origins, from: peer)
     case .graft(let origins): gossip.receiveGraft(origins, from: peer)
     case .release: gossip.receiveRelease(from: peer)
-    case .heartbeat, .tally, .addresses, .detector, .view, .word, .snapshot, .proof, .head, .version, .recall, .offer,
+    case .heartbeat, .tally, .addresses, .detector, .view, .word, .snapshot, .proof, .version, .recall, .offer,
       .voids,
       .logs, .archive:
       return

@@ -2,7 +2,6 @@ import ArgumentParser
 import CommandSupport
 import ConvergeBenchmark
 import Experiments
-import Membership
 import Primitives
 import Scenarios
 import Simulator
@@ -26,7 +25,6 @@ extension BenchCommand {
 
         Examples:
           rialto bench scale
-          rialto bench scale --members 8,32 --rules 2
           rialto bench scale --members 128 --rate 100 --fault pause
 
         Exit codes: 0 done; 1 books differ, a cluster stalled, a healthy writer was dropped, or a node's frame rate \
@@ -40,8 +38,6 @@ extension BenchCommand {
     @Option(help: "Orders per second, at all nodes together.") var rate = 1_000
     @Option(help: "Virtual seconds to measure.") var seconds = 1
     @Option(help: "One-way network delay in microseconds; it varies by up to 20 %.") var delayUs: UInt64 = 500
-    @Option(help: "The protocol version. In version 2, every member sends its heartbeats to every other.")
-    var rules = Rules.newest.rawValue
     @Option(help: "After the measurement, one member has this fault until the others finalise without it.")
     var fault: ScalePlan.Outage?
     @Option(help: "Seed of all random choices.") var seed: UInt64 = 1
@@ -51,11 +47,6 @@ extension BenchCommand {
       try require("--rate", rate, in: 1...10_000)
       try require("--seconds", seconds, in: 1...600)
       try require("--delay-us", delayUs, in: 0...200_000)
-      guard [Rules.writers, .shares, .budgets, .version6, .version7].contains(Rules(rawValue: rules)) else {
-        throw ValidationError(
-          "--rules must be \(Rules.writers), \(Rules.shares), \(Rules.budgets), \(Rules.version6) or \(Rules.version7)."
-        )
-      }
       guard try plans().allSatisfy({ $0.members * rate * seconds <= Self.storedOrdersMax }) else {
         throw ValidationError(
           "--members times --rate times --seconds must be at most \(Self.storedOrdersMax.grouped), because all "
@@ -86,7 +77,7 @@ extension BenchCommand {
       try Set(ConvergeCommand.values("members", members, 3...Limits.membersMax)).sorted().map { count in
         var plan = ScalePlan(members: count)
         (plan.ordersPerSecond, plan.measuredMicroseconds) = (rate, UInt64(seconds) * 1_000_000)
-        (plan.delayMicroseconds, plan.rules, plan.outage, plan.seed) = (delayUs, Rules(rawValue: rules), fault, seed)
+        (plan.delayMicroseconds, plan.outage, plan.seed) = (delayUs, fault, seed)
         return plan
       }
     }

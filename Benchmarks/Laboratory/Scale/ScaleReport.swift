@@ -3,6 +3,7 @@ import Experiments
 import Foundation
 import Gossip
 import Measuring
+import Membership
 import Primitives
 import Scenarios
 import Simulator
@@ -43,7 +44,7 @@ struct ScaleReport: BenchReport {
     fields.add("rate", "orders per second") { $0.plan.ordersPerSecond }
     fields.add("seconds", "virtual seconds measured") { $0.plan.measuredMicroseconds / 1_000_000 }
     fields.add("delay_us", "one-way delay", .us) { $0.plan.delayMicroseconds }
-    fields.add("rules", "protocol version") { $0.plan.rules.rawValue }
+    fields.add("rules", "protocol version") { _ in Rules.newest.rawValue }
     fields.add("seed", "seed", .text) { $0.plan.seed }
     fields.list("sizes", "Clusters", of: \.outcomes, describeSize)
     fields.list("frames", "Frames that a node sends per second, by kind", of: \.outcomes) {

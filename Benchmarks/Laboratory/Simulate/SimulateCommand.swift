@@ -48,7 +48,7 @@ struct SimulateCommand: ParsableCommand, ReviewsOptions {
       With --funds, clients also deposit, withdraw, pay, set cancel-afters and trade two funded instruments with \
       insufficient balances, through several nodes at once. A seed has the same faults with and without --funds. \
       In swarm, upgrade, protection and renames, clients with funds also replace orders; --set replacements=0 or 1 \
-      overrides that. Under protocol version 6, an operator lets transfer ids expire after a second or two, and \
+      overrides that. An operator lets transfer ids expire after a second or two, and \
       clients resend them at all nodes; --set retention=0 turns that off.
 
       A violation is reported with the last steps of all nodes and with a command that replays it. --shrink looks \

@@ -6,13 +6,6 @@ extension Gossip {
   /// Whether this node and the peer exchange batches directly.
   package func gossips(with peer: PeerIndex) -> Bool { authorReachesAll ? isConnected(peer) : mesh.contains(peer) }
 
-  /// Records the newest protocol version that a peer's binary supports.
-  package mutating func recordVersion(of peer: PeerIndex, supports rules: Rules) {
-    guard isConnected(peer) else { return }
-    peers[peer.int].supportsRelease = rules >= .budgets
-    mesh.candidatesChanged()
-  }
-
   mutating func drawLinksIfDue(nowMicroseconds now: UInt64) {
     guard mesh.isDrawDue(nowMicroseconds: now) else { return }
     var candidates: [Mesh.Candidate] = []
@@ -20,7 +13,7 @@ extension Gossip {
       candidates.append(
         Mesh.Candidate(
           peer: PeerIndex(UInt32(index)), isCounted: me == nil || peers[index].isMember,
-          isNew: exchange(&peers[index].isNew, with: false), supportsRelease: peers[index].supportsRelease))
+          isNew: exchange(&peers[index].isNew, with: false)))
     }
     let (added, released) = mesh.draw(from: candidates, members: view.members.count, nowMicroseconds: now, &generator)
     for peer in added {
@@ -50,12 +43,11 @@ extension Gossip {
   }
 
   /// Repairs the broadcast trees after the link to `parent` is lost or released. For each log whose batches arrived
-  /// through `parent`, asks the remaining neighbours to push that log again, except those too old to understand
-  /// `graft`. The fastest link then stays in the tree, and the others are pruned again.
+  /// through `parent`, asks the remaining neighbours to push that log again. The fastest link then stays in the tree, and the others are pruned again.
   mutating func moveTrees(from parent: PeerIndex) {
     guard !authorReachesAll else { return }
     let origins = view.members.filter { $0.int < parents.count && parents[$0.int] == parent }
-    for link in mesh.links where !link.isLeaving && peers[link.peer.int].supportsRelease {
+    for link in mesh.links where !link.isLeaving {
       let pruned = origins.filter { peers[link.peer.int].link.pruned[$0] }
       for origin in pruned { peers[link.peer.int].link.graft(origin) }
       if !pruned.isEmpty { queued.append((link.peer, .graft(pruned))) }

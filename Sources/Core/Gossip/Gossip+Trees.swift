@@ -167,8 +167,6 @@ extension Gossip {
     peers[peer.int].link.losesFrames = false
     for origin in list where origin.int < origins {
       peers[peer.int].link.announceOnly[origin] = true
-      // For a peer with an older binary, a prune (a request to stop pushing) applies to both directions of the link.
-      if !peers[peer.int].supportsRelease { peers[peer.int].link.pruned[origin] = true }
       // If another peer pushes this log to this node, prune the opposite direction too, to avoid a duplicate batch.
       if !loss.isHeavy, !peers[peer.int].link.pruned[origin], isPushed(origin, byOtherThan: peer) {
         peers[peer.int].link.prune(origin)

@@ -29,9 +29,6 @@ struct Mesh: Sendable {
     let isCounted: Bool
     /// Whether the peer has connected, or become a member, since this node last picked gossip neighbours.
     let isNew: Bool
-    /// Whether the peer understands the `release` message, which removes a link from the mesh. Older versions keep a
-    /// link for ever.
-    let supportsRelease: Bool
   }
 
   struct Link: Sendable {
@@ -111,7 +108,7 @@ struct Mesh: Sendable {
     expireStates(now)
     let counted = candidates.filter(\.isCounted)
     let releasable = links.filter { link in
-      link.state == .normal && counted.contains { $0.peer == link.peer && $0.supportsRelease }
+      link.state == .normal && counted.contains { $0.peer == link.peer }
     }
     // Give a new peer the same chance of being picked that it would have had from the start. This also reconnects the
     // two sides after a partition heals.
@@ -119,7 +116,7 @@ struct Mesh: Sendable {
     if added.isEmpty || candidates.count <= 2 * fanout { added = missingLinks(candidates, &generator) }
     var surplus = releasable.count + added.count - (2 * fanout + 1)
     if isReplacementDue(now), added.isEmpty, !releasable.isEmpty {
-      added = unused(counted).filter(\.supportsRelease).sample(1, &generator).map(\.peer)
+      added = unused(counted).sample(1, &generator).map(\.peer)
       surplus = max(surplus, added.count)
     }
     if replacement == nil || isReplacementDue(now) {

@@ -3,7 +3,7 @@ import Membership
 extension PeerMessage {
   /// The category of a frame between members. Metrics and benchmarks count frames by category.
   package enum Kind: Int, CaseIterable, Sendable {
-    case batch, head, heartbeat, tally, word, announce
+    case batch, heartbeat, tally, word, announce
     /// The messages that change the gossip mesh or its broadcast trees: `prune`, `graft` and `release`.
     case prune
     /// Requests for batches, and the `served` messages that end their responses. Also the `version` message that opens
@@ -16,7 +16,6 @@ extension PeerMessage {
     package init(frameType: UInt8) {
       switch frameType {
       case FrameType.batch: self = .batch
-      case FrameType.head: self = .head
       case FrameType.heartbeat: self = .heartbeat
       case FrameType.tally: self = .tally
       case FrameType.word: self = .word

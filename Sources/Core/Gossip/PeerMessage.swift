@@ -20,12 +20,11 @@ import Primitives
 /// 0x16 addresses  count varint, address records
 /// 0x17 served     origin varint, last sequence varint: ends the response to a request
 /// 0x17 version    65,535 varint, 2^62 + protocol version varint
-/// 0x1d prune      count varint, origins varint: "announce their batches to me, I get them sooner from others"
-/// 0x18–0x1b       failure detection, see `DetectorMessage`
+/// 0x17 keys offer 65,535 varint, 2^61 + 1 varint
+/// 0x19–0x1a       failure detection, see `DetectorMessage`
 /// 0x1c word       a heartbeat with speaker, signature 64: relayed to nodes that do not hear the speaker directly
+/// 0x1d prune      count varint, origins varint: "announce their batches to me, I get them sooner from others"
 /// 0x1e proof      two conflicting batches that one author signed for one log position, see `Equivocation`
-/// 0x1f head       origin varint, view varint, sequence varint, hash 32, timestamp varint, signature 64,
-///                 see `SignedHead`
 /// 0x20–0x2b       view change, see `ViewMessage`
 /// 0x2c recall     protocol version varint, view varint, count varint, (origin varint, sequence varint)…
 /// 0x2d offer      view varint, flags u8 (1 token, 2 probation), [token u64], [probation microseconds varint]
@@ -58,8 +57,6 @@ public enum PeerMessage: Equatable, Sendable {
   indirect case snapshot(SnapshotMessage)
   /// "Here is proof that this author has signed two conflicting logs."
   indirect case proof(Equivocation)
-  /// "My log will have this length and hash once the next batch is on disk." Only nodes of version 0.1.0 send it.
-  indirect case head(SignedHead)
   /// The first message on a connection. It states the newest protocol version that the sender supports. The peer
   /// replies with `recall`, which says what the sender may have acked, so that a restarted sender can detect data lost
   /// from its disk.
@@ -85,7 +82,6 @@ public enum PeerMessage: Equatable, Sendable {
     public static let word: UInt8 = 0x1C
     public static let prune: UInt8 = 0x1d
     public static let proof: UInt8 = 0x1E
-    public static let head: UInt8 = 0x1F
     public static let recall: UInt8 = 0x2C
     public static let offer: UInt8 = 0x2D
     public static let voids: UInt8 = 0x2E
@@ -113,7 +109,6 @@ public enum PeerMessage: Equatable, Sendable {
     case .word: FrameType.word
     case .snapshot(let message): message.frameType
     case .proof: FrameType.proof
-    case .head: FrameType.head
     case .recall: FrameType.recall
     case .offer: FrameType.offer
     case .voids: FrameType.voids
@@ -147,8 +142,7 @@ public enum PeerMessage: Equatable, Sendable {
     case .word(let word): word.write(to: &writer)
     case .snapshot(let message): writer.write(message.body)
     case .proof(let proof): proof.write(to: &writer)
-    case .head(let head): head.write(to: &writer)
-    case .version(let rules): Self.write(version: rules, to: &writer)
+    case .version(let rules): writer.writeFields(Self.noOrigin, Self.versionSequence + UInt64(rules.rawValue))
     case .recall(let recall): recall.write(to: &writer)
     case .offer(let offer): offer.write(to: &writer)
     case .voids(let voids): voids.write(to: &writer)
@@ -188,7 +182,6 @@ public enum PeerMessage: Equatable, Sendable {
     case FrameType.graft: .graft(try reader.readList("graft count", max: Limits.membersMax))
     case FrameType.release: .release
     case FrameType.proof: .proof(try reader.readField())
-    case FrameType.head: .head(try reader.readField())
     case FrameType.recall: .recall(try reader.readField())
     case FrameType.offer: .offer(try reader.readField())
     case FrameType.voids: .voids(try reader.readField())
@@ -196,5 +189,20 @@ public enum PeerMessage: Equatable, Sendable {
     case FrameType.tally: .tally(try reader.readField())
     default: throw .unknown(field: "frame type", value: UInt64(frameType))
     }
+  }
+}
+
+/// The version and the keys offer are encoded as `served` messages for a log that cannot exist.
+extension PeerMessage {
+  private static let noOrigin = OriginIndex(UInt32(UInt16.max))
+  private static let versionSequence: UInt64 = 1 << 62
+
+  /// Advertises that the sender takes part in replicating the accounts' API keys among the nodes.
+  package static let keysOffer = served(origin: noOrigin, through: (1 << 61) + 1)
+
+  private static func servedOrVersion(_ origin: OriginIndex, _ through: UInt64) -> PeerMessage {
+    guard origin == noOrigin, through > versionSequence, let rules = UInt8(exactly: through - versionSequence)
+    else { return .served(origin: origin, through: through) }
+    return .version(Rules(rawValue: rules))
   }
 }

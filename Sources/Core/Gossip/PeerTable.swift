@@ -41,10 +41,8 @@ struct PeerState: Sendable {
   /// Whether the peer is a member of the current view. Non-members receive batches too, but finality never waits for
   /// them.
   var isMember = false
-  /// `isNew` is true if the peer has connected, or become a member, since this node last picked gossip neighbours.
-  /// `supportsRelease` is true if the peer understands the message that removes a gossip link.
+  /// Whether the peer has connected, or become a member, since this node last picked gossip neighbours.
   var isNew = true
-  var supportsRelease = false
   /// False while the peer's send queue is over its limit (backpressure). No batches are pushed to the peer then, and it
   /// requests them later.
   var isWritable = true

@@ -117,7 +117,8 @@ public struct Submission: Sendable {
 
 /// Why a node refuses a request. The client may retry the request, at this node or at another.
 public enum RefusalReason: Equatable, Sendable {
-  /// It has not read its log yet, has not heard how far the others hold it, or has not sent its void tail again.
+  /// It has not read its log yet, has not heard how far the others hold it, or has not sent its void tail again. Or the
+  /// cluster has not adopted `Rules.minimum` yet.
   case notReady
   /// Too much is tentative: finality has stopped.
   case tailFull
@@ -125,14 +126,10 @@ public enum RefusalReason: Equatable, Sendable {
   case stampAhead
   /// Its book disagrees with its log or with the attestations. It serves nothing until it has rebuilt the book.
   case rebuilding
-  /// A member still runs a program that could not read one of the commands.
-  case olderProgram
   /// The account has used up its quota of transfer ids. Only that payment is refused, as in the next case.
   case tooManyPayments(AccountID)
   /// The book would refuse the payment, and the account has no transfer id left for that.
   case tooManyRefusedPayments(AccountID)
-  /// One of the commands needs `Rules.shares`, and a node is away or runs an older program.
-  case olderRules
 }
 
 /// An action that a replica returns. The runtime must carry out the actions in order.

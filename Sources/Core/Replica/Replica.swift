@@ -50,7 +50,7 @@ public struct Replica: ~Copyable {
   var membership: MembershipState
   var writers: WriterWatch
   var standby: Standby
-  var upgrade: RulesUpgrade
+  var upgrade = RulesUpgrade()
   var ackCheck = AckCheck()
   var equivocations: Equivocations
   var health: HealthRecord
@@ -106,7 +106,6 @@ public struct Replica: ~Copyable {
     membership = MembershipState(name: configuration.name)
     writers = WriterWatch(views.view, me: views.me, configuration.writers)
     standby = Standby(configuration.writers)
-    upgrade = RulesUpgrade(delaysStart: configuration.rulesMax >= .shares)
     equivocations = Equivocations(proofs: configuration.equivocations)
     health = HealthRecord(findings: configuration.findings)
     orderedLog.engine.seam = seam
@@ -184,7 +183,7 @@ extension Input {
   /// Whether a turn should follow at once, whatever the replica makes of it.
   fileprivate var asksForTurn: Bool {
     switch self {
-    case .tick, .flush, .committed, .message(_, .heartbeat), .message(_, .head): false
+    case .tick, .flush, .committed, .message(_, .heartbeat): false
     default: true
     }
   }

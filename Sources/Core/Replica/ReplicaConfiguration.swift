@@ -19,12 +19,10 @@ public struct ReplicaConfiguration: Sendable {
   package var restore: Restore?
   public var gossip = GossipConfiguration()
   public var writers = WriterConfiguration()
-  /// With older rules the replica behaves like a program that knows no newer ones: for tests of upgrades.
+  /// Tests of upgrades lower it, down to `Rules.minimum`, to stand in for an earlier release.
   public var rulesMax = Rules.newest
-  /// The budget that this node logs when it adopts protocol version 5. Simulations use small ones.
+  /// The budget that this node logs when it adopts a protocol version. Simulations use small ones.
   package var stepBudget = StepBudget.standard
-  /// The version that this node names to its peers.
-  var programVersion: Rules { rulesMax == .writers ? .idLimit : rulesMax }
   /// Where this node listens, as others should dial it.
   public var listenAddress: String
   /// Addresses to try at the start; one that works is enough.

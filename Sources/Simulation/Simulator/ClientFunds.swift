@@ -29,9 +29,6 @@ struct ClientFunds {
   private var markets: [Market]
   private var transfers: [Transfer] = []
   private var upkeepAtMilliseconds: UInt64 = 0
-  /// A node has refused money, because a member has an older program. Only the upkeep tries again.
-  private var awaitsUpgrade = false
-  private var knowsExactFees = false
 
   init(seed: UInt64, accounts: Int) {
     generator = SeededGenerator(seed: seed ^ 0x46_554E_4453)
@@ -64,13 +61,9 @@ struct ClientFunds {
     case .change(let change)? where item.events.contains(.done(entry: item.dot)):
       guard let index = markets.firstIndex(where: { $0.dot == change.instrument }) else { return }
       markets[index].status = change.tradingStatus ?? markets[index].status
-    case .adoptRules?: knowsExactFees = true
-    case .transfer?: awaitsUpgrade = false
     default: break
     }
   }
-
-  mutating func heardOfOlderProgram() { awaitsUpgrade = true }
 
   // MARK: Commands
 
@@ -83,7 +76,7 @@ struct ClientFunds {
       let resume = InstrumentChange(instrument: market.dot, status: .trading)
       commands.append(market.status == .delisted ? .instrument(market.instrument) : .change(resume))
     }
-    guard awaitsUpgrade || markets.contains(where: { $0.status == .delisted }) else { return commands }
+    guard markets.contains(where: { $0.status == .delisted }) else { return commands }
     for account in 1...UInt64(min(accounts, Self.openedAccountsMax)) {
       for asset in assets {
         let (amount, id) = (Amount(units: 3 * asset.orderUnits), TransferID("\(asset.name)-\(account)") ?? .none)
@@ -95,7 +88,6 @@ struct ClientFunds {
 
   /// A command that is no order, or nil if the client trades now.
   mutating func next(account: AccountID) -> EngineCommand? {
-    guard !awaitsUpgrade else { return nil }
     switch generator.below(100) {
     case 0..<14: return .transfer(transfer(account))
     case 14..<17 where !transfers.isEmpty:
@@ -136,7 +128,7 @@ struct ClientFunds {
     case 0: change.tradingStatus = .delisted
     case 1, 2: change.tradingStatus = .cancelOnly
     case 3...5: change.minNotional = market.instrument.amount(ofValue: UInt128(generator.below(4_000)))
-    case 6...7 where knowsExactFees: change.makesFeesExact = true
+    case 6...7: change.makesFeesExact = true
     default: (change.makerFee, change.takerFee) = (feeRate(), feeRate())
     }
     return change
@@ -163,7 +155,7 @@ struct ClientFunds {
       if order.timeInForce != .fillOrKill { order.timeInForce = .immediateOrCancel }
       // Often more than the account can pay for.
       order.quantityLots = Int64(generator.pick(1...100))
-      if !awaitsUpgrade, generator.chance(1, of: 2) {
+      if generator.chance(1, of: 2) {
         (order.quantityLots, order.quoteValue) = (0, Int64(generator.pick(500...40_000)))
       }
       return .order(order)

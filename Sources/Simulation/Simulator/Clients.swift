@@ -105,19 +105,6 @@ package struct Clients {
     }
   }
 
-  /// Gives up the money in a submission that was refused with `olderProgram`.
-  /// - Returns: a new submission of its other commands; nil if it has none.
-  mutating func withoutMoney(_ submission: Int) -> Int? {
-    funds?.heardOfOlderProgram()
-    submissions[submission].isAnswered = true
-    var rest = submissions[submission]
-    rest.commands.removeAll { !$0.isOfFirstRules }
-    guard !rest.commands.isEmpty else { return nil }
-    rest.isAnswered = false
-    submissions.append(rest)
-    return submissions.count - 1
-  }
-
   package mutating func add(_ commands: [EngineCommand], client: Int, node: Int, isRepeatable: Bool) -> Int {
     // Every other submission asks to be later than what its client has seen.
     let after = generator.chance(1, of: 2) ? newest[client] : .zero

@@ -18,7 +18,6 @@ struct RenamingTraders {
   }
 
   private var generator: SeededGenerator
-  private var hasRules4 = false
   private var ids = 0
   /// Recent orders that no final entry has ended.
   private var targets: [Target] = []
@@ -36,7 +35,6 @@ struct RenamingTraders {
   }
 
   mutating func saw(_ item: FinalEntry) {
-    if item.entry.command?.isAdoption == true { hasRules4 = true }
     for event in item.events {
       switch event {
       case .accepted(let dot):
@@ -55,7 +53,7 @@ struct RenamingTraders {
   // MARK: Requests
 
   mutating func next() -> [Request] {
-    guard hasRules4, !targets.isEmpty else { return [] }
+    guard !targets.isEmpty else { return [] }
     let place = generator.pick(0...(targets.count - 1))
     let target = targets[place]
     switch generator.below(12) {

@@ -72,12 +72,6 @@ extension Simulation {
     if let recorder { return recorder.refused(request, reason, node) }
     noteRefusal(of: clients.submissions[submission], reason, node)
     guard !clients.submissions[submission].isAnswered else { return }
-    // Replacements are sent once protocol version 6 is final, so only a node that lags can lack it.
-    let isReplacement = clients.submissions[submission].commands.contains(where: \.isReplacement)
-    if reason == .olderProgram || reason == .olderRules, !isReplacement {
-      if let rest = clients.withoutMoney(submission), !isHealing { post(rest) }
-      return
-    }
     // It had no effect, so it may be sent to another node at once, whatever is in it.
     again(submission, after: 50_000)
   }

@@ -27,7 +27,7 @@ extension Simulation {
       schedule(.start(node: node.index), after: fault.microseconds)
     case .stop: restart(node, after: fault.microseconds)
     case .upgrade:
-      node.rulesMax = max(node.rulesMax, fault.detail == 0 ? .newest : Rules(rawValue: UInt8(clamping: fault.detail)))
+      node.rulesMax = .newest
       restart(node, after: fault.microseconds)
     case .leave:
       guard let process = node.process else { return }

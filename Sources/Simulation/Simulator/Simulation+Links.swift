@@ -137,9 +137,6 @@ extension Simulation {
       guard process.links[from] === connection else { return }
       process.lastHeard[from] = now
       node.timeline.note(.received(from: from, type: type, bytes: bytes.count), at: now)
-      if process.rulesMax == .first, !Self.isOfFirstRules(type) {
-        return fail("codec", "n\(from + 1) sends frame \(type) to a program that does not know it", node: to)
-      }
       do {
         let message = try bytes.withUnsafeBytes { try PeerMessage(frameType: type, body: $0) }
         give(.message(from: PeerIndex(UInt32(from)), message), to: node, process)
@@ -148,8 +145,6 @@ extension Simulation {
       }
     }
   }
-
-  private static func isOfFirstRules(_ type: UInt8) -> Bool { type <= 0x2b || (0x30...0x34).contains(type) }
 
   /// Delivers the messages that streams held back on paths that work again.
   package func releaseStalled() {

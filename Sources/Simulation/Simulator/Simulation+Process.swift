@@ -40,10 +40,6 @@ extension Simulation {
   }
 
   private func settings(of node: SimulatedNode) throws -> ReplicaConfiguration {
-    if node.rulesMax < .assumed, node.disk.record(ViewRecord.Key.view.rawValue) == nil {
-      let first = ViewRecord.view(Decision(genesis: genesis, rules: node.rulesMax))
-      node.disk.keep([(first.key.rawValue, first.bytes)], removing: [])
-    }
     let records = try ViewRecords.load(from: node.disk, genesis: genesis, publicKey: keys[node.index].publicKey) {
       StoreToken(generator.next() | 1)
     }
@@ -76,8 +72,7 @@ extension Simulation {
     guard let process = node.process else { return schedule(.start(node: node.index), after: delay) }
     defer { process.restartAt = now + delay }
     guard process.restartAt == nil else { return }
-    let (index, boot) = (node.index, process.boot)
-    schedule(process.rulesMax == .first ? .stop(node: index, boot: boot) : .handOver(node: index, boot: boot), after: 0)
+    schedule(.handOver(node: node.index, boot: process.boot), after: 0)
   }
 
   /// Shuts the process down cleanly, with a last commit. If a slow disk is busy, this acts like a kill.

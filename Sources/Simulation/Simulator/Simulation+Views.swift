@@ -28,11 +28,8 @@ package struct WorldViews {
   /// A node has entered a view.
   /// - Returns: the value that another node had under that number, if it is another one.
   mutating func entered(_ value: ViewValue) -> ViewValue? {
-    // Nobody has decided the rules of view 0: a node falls back to the first ones if it takes a peer for an old one.
-    if value.number == 0 {
-      if newest.number == 0, value.rules < newest.rules { (newest, values[0]) = (value, value) }
-      return nil
-    }
+    // Nobody has decided the rules of view 0, so nodes may differ on them.
+    guard value.number > 0 else { return nil }
     if let known = values[value.number] { return known == value ? nil : known }
     values[value.number] = value
     if value.number > newest.number {

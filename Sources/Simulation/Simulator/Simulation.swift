@@ -105,10 +105,11 @@ package final class Simulation {
       // The members' stores were made before the member list was.
       if index < profile.nodes {
         let store = ViewRecord.store(genesis.members[index].token)
-        node.disk.keep([(store.key.rawValue, store.bytes)], removing: [])
+        let records = profile.rules == .first ? [store, .view(Decision(genesis: genesis, rules: .first))] : [store]
+        node.disk.keep(records.map { ($0.key.rawValue, $0.bytes) }, removing: [])
       }
       node.isWanted = index < profile.nodes
-      if node.isWanted || !profile.isUpgraded { node.rulesMax = profile.rules }
+      if profile.rules >= .minimum, node.isWanted || !profile.isUpgraded { node.rulesMax = profile.rules }
       nodes.append(node)
     }
     self.generator = generator
@@ -250,7 +251,7 @@ package final class Simulation {
     var first: VersionVector?
     for node in nodes {
       guard let process = node.process else { continue }
-      if everybody, process.replica.adoptedRules < views.newest.rules { return false }
+      if everybody, process.replica.adoptedRules < max(views.newest.rules, .minimum) { return false }
       guard process.restartAt == nil, process.replica.isWriter || !everybody else { return false }
       let status = process.replica.status
       if everybody, status.view != views.newest.number || status.me == nil || status.isWedged { return false }

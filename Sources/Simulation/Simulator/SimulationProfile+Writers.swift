@@ -18,7 +18,7 @@ extension SimulationProfile {
       planSickness(pauseMax: name == .sick ? 3_000_000 : 20_000_000, &generator)
     }
     if name == .majority { planMajorities(seed: seed, &generator) }
-    if name == .upgrade { planUpgrades(seed: seed, &generator) }
+    if name == .upgrade { planUpgrades(&generator) }
     faults.removeAll { $0.at >= seconds * 1_000_000 && name != .waves }
     faults.sort { ($0.at, $0.node) < ($1.at, $1.node) }
   }
@@ -86,10 +86,9 @@ extension SimulationProfile {
     return chosen
   }
 
-  /// The founders are upgraded in any order, from protocol version 1, 2, 4 or 5. In some runs the last one is down
-  /// meanwhile.
-  private mutating func planUpgrades(seed: UInt64, _ generator: inout SeededGenerator) {
-    (rules, isUpgraded) = (.first, true)
+  /// The founders are upgraded in any order. In some runs the last one is down meanwhile.
+  private mutating func planUpgrades(_ generator: inout SeededGenerator) {
+    (rules, isUpgraded) = (.minimum, true)
     var digits = generator.next()
     let order = Self.choose(nodes, of: Array(0..<nodes), &digits)
     var at = 1_000_000 + generator.below(1_000_000)
@@ -101,9 +100,5 @@ extension SimulationProfile {
       add(.upgrade, node, at: at, for: 10_000 + generator.below(1_000_000))
       at += 200_000 + generator.below(3_000_000)
     }
-    if generator.chance(1, of: 2) { rules = .writers }
-    if seed % 3 == 0 { rules = .shares }
-    if seed % 5 == 4 { rules = .budgets }
-    if seed % 5 == 2 { rules = .version6 }
   }
 }

@@ -188,15 +188,15 @@ package struct SimulationProfile: Hashable, Sendable {
   package var hasProtection = false
   /// Clients also give their orders new client order ids.
   var hasRenames = false
-  /// Clients also replace their orders, once the cluster has protocol version 6.
+  /// Clients also replace their orders.
   package var hasReplacements = false
-  /// An operator sets a short retention of transfer ids, once the cluster has protocol version 6.
+  /// An operator sets a short retention of transfer ids.
   package var hasRetention = false
 
   // Limits of the nodes, small in some runs so that they are met
   package var retainedBatches = 512
   package var tentativeEntriesMax = 1_000_000
-  /// The most steps that an entry may take from protocol version 5 on.
+  /// The most steps that an entry may take.
   package var stepsMax = StepBudget.standard.stepsMax
   var stepBudget: StepBudget {
     StepBudget(slicedSteps: min(stepsMax / 2, StepBudget.standard.slicedSteps), stepsMax: stepsMax)
@@ -212,7 +212,8 @@ package struct SimulationProfile: Hashable, Sendable {
   package var scrubMicroseconds: UInt64 = 2_000_000
 
   // Members and writers
-  /// The newest rules that the founders' programs know at first.
+  /// The newest protocol version that the founders' programs support at first. With version 1 they run the newest
+  /// program, on disks whose first view is that of Rialto 0.1.0.
   package var rules = Rules.newest
   /// Every node runs the newest program in the end, and the spare ones do from their first start.
   package var isUpgraded = false
@@ -253,7 +254,7 @@ package struct SimulationProfile: Hashable, Sendable {
     case majority
     /// Single nodes are slow, flap, or are restarted.
     case sick
-    /// Nodes begin under protocol version 1, 2, 4 or 5, and get the newest binary one by one.
+    /// Nodes begin under protocol version 6, and get the newest binary one by one.
     case upgrade
     /// Each seed draws its own subset of everything.
     case swarm

@@ -26,7 +26,7 @@ struct ScaleTests {
     #expect(ScaleReport.growthFailures([(8, 300), (32, 501), (128, 700)]).count == 1)
   }
 
-  @Test(arguments: [["--members", "129"], ["--rules", "3"], ["--rate", "0"], ["--seconds", "600"]])
+  @Test(arguments: [["--members", "129"], ["--rate", "0"], ["--seconds", "600"]])
   func refuses(_ options: [String]) {
     #expect(throws: (any Error).self) { try BenchCommand.parseAsRoot(["scale"] + options) }
   }

@@ -272,7 +272,6 @@ package struct SilenceWatch: Sendable {
     _ actions: inout [WatchAction]
   ) {
     guard sender != me, place(sender) != nil else { return }
-    answerReleasedNode(message, from: sender, me: me, &actions)
     switch message.kind {
     case .pingRequest(let sequence, let subject):
       let age = subject == me ? 0 : ageMilliseconds(of: subject, now: now)
@@ -285,11 +284,10 @@ package struct SilenceWatch: Sendable {
       guard time > members[place].aliveMicroseconds ?? 0 else { return }
       lived(place, atMicroseconds: time)
       (members[place].source, members[place].asksSource) = (sender, true)
-    case .ping, .rumours: break
     }
   }
 
-  /// The age of a recent sign of life, with this node's stalls. Released nodes take any age as the end of a suspicion.
+  /// The age of a recent sign of life, with this node's stalls.
   private func ageMilliseconds(of subject: OriginIndex, now: UInt64) -> UInt64? {
     guard let place = place(subject), let alive = members[place].aliveMicroseconds,
       now < alive + Self.timeoutMicrosecondsMin / 2

@@ -9,7 +9,7 @@ import Primitives
 ///   in place of its former identity. It reports no acks, no accepted value and no clock ceiling. The other member has
 ///   acked every final entry, so its state alone is enough for the decision. In any other view, two halves of the
 ///   cluster could decide differently, so such a node does not vote.
-/// - **Tie-breaker**, in protocol version 1 only: see `FirstRules.swift`.
+/// - **Tie-breaker**, in protocol version 1 only: see `TieBreaker.swift`.
 /// - Source: `docs/internals/views.md`, rules 27 and 28.
 enum VotingRight: Equatable, Sendable {
   case member(OriginIndex)

@@ -27,8 +27,6 @@ public enum ViewInput: Sendable {
   case renew(token: StoreToken)
   /// Make a token durable for the origin that is to replace this member, unless there is one: see `successorToken`.
   case chooseSuccessor(token: StoreToken)
-  /// A node that knows only the first rules was heard.
-  case heardFirstRules
   /// This node's disk has lost what it had: stop acting as a member; the store has a new token.
   case diskLost(token: StoreToken)
   /// At least every 10 ms.
@@ -173,7 +171,6 @@ public struct ViewChange: Sendable {
     case .join(let name, let token): join(name: name, token: token)
     case .renew(let token): renew(token: token)
     case .chooseSuccessor(let token): chooseSuccessor(token)
-    case .heardFirstRules: fallBackToFirstRules()
     case .diskLost(let token):
       stopActingAsMember()
       entering?.identity = nil

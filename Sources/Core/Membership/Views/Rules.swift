@@ -2,7 +2,8 @@ import Primitives
 
 /// The protocol version that a view follows, both while it runs and when it is changed.
 ///
-/// An ordinary view change upgrades the version, once every voter runs a binary that supports the new version.
+/// An ordinary view change upgrades the version, and versions before `minimum` appear only in stored data and at a
+/// cluster's start.
 /// - Source: `docs/internals/views.md`.
 public struct Rules: RawRepresentable, Hashable, Comparable, Sendable, CustomStringConvertible, ByteRecord {
   public let rawValue: UInt8
@@ -13,8 +14,6 @@ public struct Rules: RawRepresentable, Hashable, Comparable, Sendable, CustomStr
   public static let first = Rules(rawValue: 1)
   /// Members vote and ack; finality waits for the writers among them only. Logs may hold money.
   public static let writers = Rules(rawValue: 2)
-  /// Only programs name this version, never a view: they follow `writers`, and can read `EngineCommand.rememberIDs`.
-  public static let idLimit = Rules(rawValue: 3)
   /// Views change as under `writers`. Logs may hold `EngineCommand.adoptRules`, and then the commands that need it.
   public static let shares = Rules(rawValue: 4)
   /// As `shares`. Logs may also hold the adoption of `BookRules.budgets`.
@@ -26,9 +25,8 @@ public struct Rules: RawRepresentable, Hashable, Comparable, Sendable, CustomStr
   public static let newest = version7
   /// The protocol version of a view on which no members have voted: view 0, and the view of a restore.
   public static let assumed = writers
-
-  /// The newest rules that a view may name for a program of this version.
-  public var ofView: Rules { self == .idLimit ? .writers : self }
+  /// Nodes take commands only from this version on, and refuse peers that do not support it.
+  public static let minimum = version6
 
   public var description: String { "\(rawValue)" }
 

@@ -64,7 +64,8 @@ extension ViewValue: ByteCodable {
 extension ByteReader {
   fileprivate mutating func readWriters(among voters: [OriginIndex]) throws(CodecError) -> (Rules, [OriginIndex]) {
     let rules: Rules = try readField()
-    guard rules <= .newest, rules == rules.ofView else { throw .unknown(field: "rules", value: UInt64(rules.rawValue)) }
+    // No view has ever named version 3.
+    guard rules <= .newest, rules.rawValue != 3 else { throw .unknown(field: "rules", value: UInt64(rules.rawValue)) }
     let writers: [OriginIndex] = try readList("view writers", max: Limits.membersMax)
     guard rules > .first, writers == voters.filter(writers.contains), writers.count > voters.count / 2 else {
       throw .invalid(field: "view writers")

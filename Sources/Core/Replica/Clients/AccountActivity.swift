@@ -95,7 +95,7 @@ extension Replica {
   /// Only matching can be expensive again and again. A cancel-all costs no more than placing its orders did.
   private func isWorthTrying(_ command: EngineCommand) -> Bool {
     switch command {
-    case .order, .amend, .cancel, .list, .replace: orderedLog.engine.hasShares || !command.needsShares
+    case .order, .amend, .cancel, .list, .replace: true
     case .instrument, .cancelAll, .transfer, .change, .cancelAfter, .tick, .rememberIDs, .rememberTransfers,
       .lockPayouts, .reconcile,
       .adoptRules, .account:

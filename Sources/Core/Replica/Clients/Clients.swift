@@ -79,23 +79,13 @@ extension Replica {
     guard count - (submission.usesReserve ? TailReserve.entriesMax : 0) <= roomForCommands else {
       return refuse(.tailFull)
     }
-    if upgrade.adopted < .shares, let reason = refusal(underOlderRules: submission.commands) { return refuse(reason) }
-    if upgrade.adopted < .budgets, submission.commands.contains(where: \.isOfIncident) { return refuse(.olderRules) }
-    if upgrade.adopted < .version6, submission.commands.contains(where: \.needsVersion6) {
-      return refuse(view.rules >= .version6 ? .notReady : .olderRules)
-    }
     let latest = submission.commands.reduce(submission.after) { max($0, $1.targetStamp) }
     guard !clock.isTooFarAhead(latest) else { return refuse(.stampAhead) }
     clock.merge(latest)
     announceTerm()
     lockPayoutsAfterRestore()
-    // Released clients cannot check the signature of a batch that has an entry of protocol version 4. Orders and amends
-    // are too frequent to get a signature each.
-    let standsAlone = count == 1 && submission.commands[0].needsShares && !submission.commands[0].isOrderOrAmend
-    if standsAlone { sealOpenBatch() }
     var next = 0
     while next < count { next = log(submission, from: next, as: me) }
-    if standsAlone { sealOpenBatch() }
   }
 
   /// Logs commands of a submission, up to a payment that is refused.
@@ -107,9 +97,7 @@ extension Replica {
     var stamps: [Stamp] = []
     stamps.reserveCapacity(commands.count)
     if own.open.isEmpty { own.open.reserve(commands.count) }
-    // A restored log may follow protocol version 4 before its view does.
-    let author =
-      submission.author != nil && (view.rules >= .shares || orderedLog.engine.hasShares) ? submission.author : nil
+    let author = submission.author
     var isAuthored = false
     for command in commands {
       if command.followers > 0 { makeRoom(forEntries: 1 + command.followers) }
@@ -129,7 +117,7 @@ extension Replica {
           Dot(origin: me, sequence: own.open.nextSequence), session: submission.session, kind: .init(command),
           lots: lots)
       }
-      if case .cancelAll(var all) = command, view.rules >= .writers {
+      if case .cancelAll(var all) = command {
         all.firstStamp = stamp
         own.open.append(.cancelAll(all), stamp: stamp)
       } else if isAuthored {
@@ -163,22 +151,6 @@ extension Replica {
     // A batch lies within one second.
     if last.second != first.second { clock.merge(last) }
     if !own.open.canTake(stamp: last, count: count) { sealOpenBatch() }
-  }
-
-  /// Nil if every node can read the commands, and the book knows them.
-  private func refusal(underOlderRules commands: [EngineCommand]) -> RefusalReason? {
-    if commands.contains(where: \.needsShares) { return expectsShares ? .notReady : .olderRules }
-    if commands.allSatisfy(\.isOfFirstRules) || mayLogMoney { return nil }
-    return view.rules == .first ? .olderProgram : .notReady
-  }
-
-  /// Whether every member's program can read the entries of money. The founders' first view claims `Rules.writers`
-  /// before all of them have named their versions. Money in the book shows that some node has heard them all.
-  private var mayLogMoney: Bool {
-    guard view.rules >= .writers else { return false }
-    return view.number > 0
-      || view.members.allSatisfy { $0 == me || peer(of: $0).flatMap { rules(of: $0) } ?? .first >= .writers }
-      || !orderedLog.engine.assets.isEmpty
   }
 
   /// Hashes and signs the open batch; it is appended and offered when the turn ends.
@@ -240,8 +212,6 @@ extension EngineCommand {
       false
     }
   }
-
-  fileprivate var isOrderOrAmend: Bool { if case .amend = self { true } else { isOrder } }
 
   /// A timestamp that this command must be later than; zero if it specifies none.
   var targetStamp: Stamp {

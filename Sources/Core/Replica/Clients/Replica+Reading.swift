@@ -231,7 +231,7 @@ extension Replica {
   }
 
   /// Whether orders are taken.
-  public var isReady: Bool { mayLog && !upgrade.delaysStart }
+  public var isReady: Bool { mayLog && upgrade.adopted >= .minimum }
 
   /// Whether this node may log entries. All of these must hold:
   /// - It has read its log.

@@ -34,7 +34,7 @@ extension Replica {
 
   // MARK: Commands without a copy
 
-  mutating func lookUpLater(_ dot: Dot, _ command: EngineCommand) {
+  private mutating func lookUpLater(_ dot: Dot, _ command: EngineCommand) {
     guard clients.orders.follows(dot) || clients.rejections.follows(void: dot) else { return }
     clients.voids.append((dot, command))
     awaitPresent()
@@ -58,11 +58,6 @@ extension Replica {
         settle(amend, voidAs: dot)
       } else if let (first, reason) = firstEntry(withIDOf: command) {
         if isFinal(first) { rejectVoid(dot, reason, other: first) } else { clients.voids.append((dot, command)) }
-      } else if case .order(let order) = command, order.isResubmittable, order.expiry != .zero,
-        clock.reaches(order.expiry)
-      {
-        clients.orders.expired(dot, openLots: order.quantityLots)
-        clients.rejections.forget(void: dot)
       } else {
         rejectVoid(dot, .sealed)
       }
@@ -83,7 +78,6 @@ extension Replica {
 
   /// - Returns: the first entry with the command's id, and the reason for which the book would reject the command.
   private func firstEntry(withIDOf command: EngineCommand) -> (Dot, RejectCause)? {
-    if case .order(let order) = command { return original(of: order).map { ($0, .repeated) } }
     guard case .transfer(let transfer) = command,
       let first = orderedLog.engine.transfer(transfer.id, owner: transfer.idOwner)
     else { return nil }

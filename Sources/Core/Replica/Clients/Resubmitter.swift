@@ -109,8 +109,7 @@ struct Resubmitter: Sendable {
 /// them to a writer.
 ///
 /// Every order is resubmitted with its original id and its age, and the book decides whether it takes effect, so every
-/// node learns the outcome. In protocol version 1 an entry has no age: its node decides, and logs only the commands
-/// that take effect.
+/// node learns the outcome.
 /// - Source: `Tests/Models/Spin/resubmission.pml`.
 extension Replica {
   /// A node sends nothing while it may have missed a copy this old: the book must still know a second copy for one.
@@ -188,7 +187,7 @@ extension Replica {
       if mayWrite {
         let room = min(configuration.resubmittedPerTurnMax, tentativeRoom)
         for item in own.resubmitter.takeNext(atMost: room) { resubmit(item) }
-      } else if !isWriter, me != nil, view.rules >= .writers {
+      } else if !isWriter, me != nil {
         askWriter()
       }
     }
@@ -222,7 +221,7 @@ extension Replica {
 
   /// Logs all of another member's void commands, or none: the member asks again until they are final.
   mutating func receive(_ voids: VoidCommands, from peer: PeerIndex) {
-    guard view.rules >= .writers, isReady, let member = peers.origin(of: peer), view.contains(member),
+    guard isReady, let member = peers.origin(of: peer), view.contains(member),
       tentativeRoom - own.openCount >= voids.items.count, voids.items.map(\.command).hasWholeGroups
     else { return }
     log(copies: voids.items)
@@ -242,12 +241,7 @@ extension Replica {
 
   private mutating func resubmit(_ item: VoidTail.Item) {
     if item.copies.count > 1 { return log(copies: item.copies.map(own.revocations.applied)) }
-    let copy = own.revocations.applied(to: item.copy)
-    var (command, stamp) = stamped(copy)
-    if view.rules < .writers {
-      guard let old = copyUnderFirstRules(command, first: copy.stamp, at: stamp) else { return }
-      command = old
-    }
+    let (command, stamp) = stamped(own.revocations.applied(to: item.copy))
     let dot = log(command, at: stamp)
     if case .cancel = command { clients.orders.rename(item.dot, to: dot) }
   }

@@ -21,7 +21,6 @@ struct AckCheck: Sendable {
 
 extension Replica {
   mutating func receive(_ recall: Recall, from peer: PeerIndex) {
-    guard configuration.rulesMax > .first else { return }
     peers.hear(peer, knows: recall.rules, isAnswer: true)
     guard !ackCheck.isDone, let node = peers.key(of: peer) else { return }
     ackCheck.recalls = ackCheck.recalls.filter {
@@ -39,7 +38,7 @@ extension Replica {
       let acked = member.map { gossip.frontier.acked(writer, by: $0) } ?? 0
       return Dot(origin: writer, sequence: max(acked, orderedLog[writer].acked.sequence))
     }
-    return Recall(rules: configuration.programVersion, view: view.number, acks: acks.filter { $0.sequence > 0 })
+    return Recall(rules: configuration.rulesMax, view: view.number, acks: acks.filter { $0.sequence > 0 })
   }
 
   /// Lets this member vote once a majority has answered, and its disk has what they recall. Repairs fetch the rest.

@@ -237,9 +237,6 @@ extension Replica {
     }
   }
 
-  /// Members that have to go, because they have signed two logs.
-  var forkedMembers: [OriginIndex] { views.forked.filter { $0 != me && view.contains($0) } }
-
   /// This node's branches of forked logs, for a PROMISE.
   var forkReports: [ForkReport] {
     views.forked.compactMap { origin in

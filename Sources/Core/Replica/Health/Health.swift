@@ -234,8 +234,8 @@ extension Finding: CustomStringConvertible {
 ///           u8, then maker id, taker id, price, quantity; last sequence; balances, balances count, each: here, there
 /// ```
 /// Numbers are varints; a number that may be negative is encoded as its 64-bit pattern. An id (`Dot`) is an origin and
-/// a sequence number. Version 3 has no balances. It is written as long as no finding has balances, because Rialto 0.1.0
-/// can read it. Version 2 also lacks the last sequence, and version 1 also lacks the fill.
+/// a sequence number. Nodes write version 4. Version 3 has no balances.
+/// Version 2 also lacks the last sequence, and version 1 also lacks the fill.
 public struct FindingLog: Equatable, Sendable {
   public static let kept = 64
   /// Oldest first.
@@ -268,13 +268,12 @@ public struct FindingLog: Equatable, Sendable {
 
   public var bytes: [UInt8] {
     var writer = ByteWriter()
-    let version: UInt8 = findings.contains { $0.balancesTotal > 0 } ? 4 : 3
-    writer.write(version)
+    writer.write(UInt8(4))
     writer.writeVarint(total)
     writer.writeVarint(UInt64(findings.count))
     for finding in findings {
       finding.write(to: &writer)
-      if version > 3 { writer.writeFields(finding.balancesTotal, finding.balances) }
+      writer.writeFields(finding.balancesTotal, finding.balances)
     }
     return writer.bytes
   }
@@ -298,7 +297,7 @@ public struct FindingLog: Equatable, Sendable {
   }
 }
 
-/// The items and corrected rows have a record of their own, so that earlier versions still read the findings.
+/// The items and corrected rows have a record of their own.
 ///
 /// ```
 /// count, each: finding number, noticed, item text, total, rows count, each: table text, id text, change u8

@@ -137,7 +137,7 @@ extension Replica {
     if membership.isLeaving, view.members.count == 1 { effects.append(.left) }
     membership.silent.removeAll { !view.contains($0.member) }
     if view.rules == .first {
-      proposeUnderFirstRules(me, micros)
+      proposeUpgradeFromFirstRules(me, micros)
     } else {
       proposeWriters(me, micros)
       offerToWrite(me, micros)

@@ -17,8 +17,7 @@ struct PeerDirectory: Sendable {
     var linkedMicroseconds: UInt64
     /// The newest rules that its program knows; nil while it has said nothing.
     var rules: Rules?
-    /// When the peer was last sent this node's version; whether it has answered; whether its failure to answer was
-    /// reported.
+    /// When the peer was last sent this node's version; whether it has answered; whether it was reported as too old.
     var versionMicroseconds: UInt64?
     var hasAnswered = false
     var isReported = false
@@ -106,12 +105,9 @@ struct PeerDirectory: Sendable {
     return true
   }
 
-  /// Returns true once for a peer whose binary is too old. A peer that supports only protocol version 1 cannot say so,
-  /// and may just be slow, so its link must date from before `time`.
-  mutating func takeOlderProgram(_ index: PeerIndex, than needed: Rules, linkedBefore time: UInt64) -> Bool {
-    guard let peer = peer(index), let rules = peer.rules, rules < needed, !peer.isReported,
-      rules > .first || peer.linkedMicroseconds < time
-    else { return false }
+  /// Returns true once for a peer whose binary is too old.
+  mutating func takeOlderProgram(_ index: PeerIndex, than needed: Rules) -> Bool {
+    guard let peer = peer(index), let rules = peer.rules, rules < needed, !peer.isReported else { return false }
     peers[index.int]?.isReported = true
     return true
   }

@@ -62,12 +62,9 @@ extension Replica {
 
   var hasRetiredLogs: Bool { orderedLog.active.count < orderedLog.logs.count }
 
-  /// Sends a peer how far this node has acked each log. With retired logs, that waits for the peer's version.
+  /// Sends a peer how far this node has acked each log.
   mutating func tellVector(to peer: PeerIndex) {
-    guard hasRetiredLogs, peers.rules(of: peer) != .first else {
-      return send(.vector(orderedLog.ackedVector), to: peer)
-    }
-    guard peers.rules(of: peer) != nil else { return }
+    guard hasRetiredLogs else { return send(.vector(orderedLog.ackedVector), to: peer) }
     let ends = orderedLog.active.map {
       Dot(origin: OriginIndex(UInt32($0)), sequence: orderedLog.logs[$0].acked.sequence)
     }

@@ -12,7 +12,7 @@ extension Replica {
     if case .heartbeat(let heartbeat) = message { receive(heartbeat, from: peer) }
     if let speaker = peers.markHeard(peer) { gossip.watch.heard(speaker, nowMicroseconds: now.monotonicMicroseconds) }
     switch message {
-    case .heartbeat, .head: break
+    case .heartbeat: break
     case .batch(let sealed): receive(sealed, from: peer)
     case .announce(let announcement): gossip.receive(announcement, from: peer)
     case .request(let range):
@@ -56,7 +56,6 @@ extension Replica {
 
   private mutating func receive(_ heartbeat: Heartbeat, from peer: PeerIndex) {
     let speaker = peers.hear(peer, speaksAs: heartbeat.speaker, register)
-    assumeFirstRules(of: peer)
     // A member that is no writer has nothing to promise.
     noteView(heartbeat.view, of: peer, isBeat: speaker.map { heartbeat.beat != nil || !view.isWriter($0) } ?? false)
     var genuine = heartbeat

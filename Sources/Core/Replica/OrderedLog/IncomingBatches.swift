@@ -193,7 +193,7 @@ extension Replica {
         aheadMilliseconds: stamp &- min(now.wallMilliseconds, stamp)))
   }
 
-  /// The members whose timestamps have been too far ahead for so long that this node proposes to drop or remove them.
+  /// The members whose timestamps have been too far ahead for so long that this node proposes to drop them.
   ///
   /// Returns no member if the local clock is probably the wrong one: when at least half of the members appear to be
   /// ahead, or when peers have had to correct the local clock. Also returns no member if this node's own latest
@@ -218,7 +218,7 @@ struct Quarantine: Sendable {
   /// episode ends when no batch has been held back for this long.
   static let episodeMicroseconds: UInt64 = 10_000_000
   /// The minimum time for which a member's batches must be held back for their future timestamps before this node
-  /// proposes to drop or remove that member. `membersTooFarAhead` has the other conditions.
+  /// proposes to drop that member. `membersTooFarAhead` has the other conditions.
   static let timeoutMicroseconds: UInt64 = 1_000_000
 
   /// Since when batches with future timestamps have been held back without interruption. Nil while no batch is held

@@ -158,6 +158,12 @@ final class HealthMonitor {
     }
     if leave.isHandingOver { return refusal("this node is stopping; send orders to another member") }
     if leave.isUnderWay { return refusal("this node is leaving the cluster; send orders to another member") }
+    if case let away = replica.membersAwaitedForUpgrade, !away.isEmpty {
+      let names = away.compactMap { replica.registered($0)?.name }.sorted().joined(separator: ", ")
+      return refusal(
+        "a cluster of Rialto 0.1.0 takes no orders until all its members have been upgraded; start \(names) with this "
+          + "release, or use `rialto restore`")
+    }
     if let awaited = replica.awaitedNodes(now) {
       let remedy = replica.member == nil ? Self.joinerRemedy : "start what is down, or repair the network"
       return refusal("this node takes no orders before it hears from \(awaited); \(remedy)")
@@ -202,8 +208,8 @@ extension RefusalReason {
     case .notReady:
       RequestRefusal(
         .notReady,
-        "this node is starting and has not heard from its peers, or is resubmitting orders after it was sealed; "
-          + "try again in a second")
+        "this node is starting and has not heard from its peers, is upgrading the protocol, or is resubmitting orders "
+          + "after it was sealed; try again in a second")
     case .tailFull:
       RequestRefusal(
         .tailFull, "too many entries are tentative: finality has stopped; is a majority of members running?")
@@ -219,16 +225,6 @@ extension RefusalReason {
         .tooMany, limitOf: account,
         "it has used its transfer ids for refused payments, and the book would refuse this one; pay another account "
           + "no more than the free balance, and nothing while frozen")
-    case .olderProgram:
-      RequestRefusal(
-        .unsupported,
-        "transfers, funded instruments, instrument changes, quote orders and cancel-after need version 0.3.0 on every "
-          + "member; `rialto status` names those to upgrade")
-    case .olderRules:
-      RequestRefusal(
-        .unsupported,
-        "this command or kind of order needs version 0.4.0 on every node, observers included; `rialto status` names "
-          + "those to upgrade or start")
     }
   }
 }

@@ -245,14 +245,11 @@ final class StatusReporter: NodePart {
     status.originsMax = replica.viewValue.originsMax
   }
 
-  /// The voters that are away, and the linked nodes that have an older program.
+  /// The members that are away, and the linked nodes that have an older program.
   private func nodesToUpgrade(to rules: Rules) -> [String] {
     let linked = links.all.compactMap { replica.origin(of: $0.peer) }
-    let tieBreaker = access.roster.dropped.map(\.origin).filter { $0 == replica.viewValue.tieBreaker }
-    let away = (replica.viewValue.members.map(\.origin) + tieBreaker).filter {
-      $0 != replica.member && !linked.contains($0)
-    }
-    let older = links.all.map(\.peer).filter { replica.rules(of: $0) ?? .first < rules }.map { peer in
+    let away = replica.viewValue.members.map(\.origin).filter { $0 != replica.member && !linked.contains($0) }
+    let older = links.all.map(\.peer).filter { replica.rules(of: $0) ?? .minimum < rules }.map { peer in
       guard replica.origin(of: peer) == nil, let link = links[peer] else { return links.name(of: peer) }
       return "\(links.name(of: peer)) from \(link.remote?.host ?? "an unknown host")"
     }

@@ -40,7 +40,7 @@ public struct NodeConfiguration: Sendable {
   public var writers = WriterConfiguration()
   /// While orders keep coming, the least time from one of this node's batches to the next.
   public var gatherMicroseconds: UInt64 = 0
-  /// The newest rules that this node follows. Tests lower it to stand in for an earlier version.
+  /// The newest rules that this node follows. Tests lower it to stand in for the previous release.
   var rulesMax = Rules.newest
   /// Seconds from one snapshot to the next, the same on all nodes; 0 makes none.
   public var snapshotSeconds: UInt64 = 60

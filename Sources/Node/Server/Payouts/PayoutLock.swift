@@ -38,9 +38,7 @@ final class PayoutLock: NodePart {
     !incidents.setBacks.isEmpty || replica.withBook { $0.incidentRecords.contains { !$0.incident.isRestore } }
   }
 
-  var logsIncidents: Bool {
-    replica.adoptedRules >= .budgets && replica.withBook { $0.incidentRecords.count < IncidentRecord.countMax }
-  }
+  var logsIncidents: Bool { replica.withBook { $0.incidentRecords.count < IncidentRecord.countMax } }
 
   // MARK: Commands and reports
 
@@ -144,10 +142,9 @@ final class PayoutLock: NodePart {
     for (peer, _) in links.all { sendIncidents(to: peer) }
   }
 
-  /// This informs the writers if this node is not one itself, and all upgraded nodes before protocol version 5.
+  /// This informs the writers if this node is not one itself.
   func sendIncidents(to peer: PeerIndex) {
-    // Earlier versions close a link when they receive an unknown frame.
-    guard mayTestify, let link = links[peer], replica.rules(of: peer) ?? .first >= .budgets else { return }
+    guard mayTestify, let link = links[peer] else { return }
     for incident in incidents.setBacks where !isInBook(incident) {
       link.write(type: KnownIncidents.frameType, body: incident.bytes)
       link.flush()

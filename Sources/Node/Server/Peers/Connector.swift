@@ -167,8 +167,7 @@ final class Connector: NodePart, ConnectionOwner, @unchecked Sendable {
     let isGone = [Denial.expelled.refusal, Denial.departed.refusal].contains(refusal) && wasDialled
     let lacksSecure = refusal == Denial.plainNode.refusal && !configuration.isSecure
     guard refusal.code == .duplicate || isUninvited || isGone || lacksSecure else { return }
-    // An open joiner stops at once: members of earlier versions cannot detect that it is open, and would send it the
-    // log.
+    // An open joiner stops at once, since waiting cannot help it.
     guard links.noteRefusal() || lacksSecure && isUninvited, !replica.isOnlyMember else { return }
     life.stopForGood("no peer admits this node: \(refusal.text)")
   }

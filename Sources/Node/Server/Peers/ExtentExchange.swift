@@ -29,8 +29,6 @@ final class ExtentExchange: NodePart {
   /// MUST directly follow the peer's version, so that it precedes the answers to the peer's other messages.
   func send(to peer: PeerIndex) {
     guard payouts.mayTestify, let link = links[peer], let extent = replica.finalExtent else { return }
-    // Earlier versions end a link at a frame that they do not know. A peer's extent may precede its version.
-    guard replica.rules(of: peer) ?? .first >= .shares || parted.contains(link) else { return }
     link.write(type: PartedPeers.frameType, body: extent.bytes)
     link.flush()
   }

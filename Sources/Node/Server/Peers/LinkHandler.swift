@@ -10,6 +10,8 @@ import Wire
 /// Turns connections between nodes into peer links, and dispatches each frame to the replica or to the component that
 /// handles it.
 final class LinkHandler: NodePart {
+  private static let outdatedReason = "its program is too old"
+
   let driver: ReplicaDriver
   private let addresses: NodeAddresses
   private let links: PeerLinks
@@ -35,7 +37,7 @@ final class LinkHandler: NodePart {
 
   /// Why a node is refused during its handshake; nil if it is not.
   func refusal(of key: PublicKey, boot: UInt64) -> Refusal? {
-    if isOutdated(key, boot: boot) { return PeerLinks.outdatedRefusal }
+    if links.isOutdated(key, boot: boot) { return PeerLinks.outdatedRefusal }
     if let refusal = joiners.refusal(ofBoot: boot) { return refusal }
     return phase.outage.map { Refusal(.notReady, $0.text) } ?? links.refusal(of: key, boot: boot)
   }
@@ -43,7 +45,7 @@ final class LinkHandler: NodePart {
   func add(_ connection: Connection, to key: PublicKey, boot: UInt64) {
     if links.isCut(from: key) { return connection.abort(reason: PeerLinks.cutReason) }
     if let outage = phase.outage { return connection.abort(reason: outage.text) }
-    if isOutdated(key, boot: boot) { return connection.abort(reason: "its program is too old") }
+    if links.isOutdated(key, boot: boot) { return connection.abort(reason: Self.outdatedReason) }
     if connection.dialedAddress != nil { dials.meet(key, at: connection.remote) }
     switch links.add(connection, to: key, boot: boot) {
     case .refused(let reason): connection.close(reason: reason)
@@ -73,22 +75,18 @@ final class LinkHandler: NodePart {
     access.endTransitionIfDone()
   }
 
-  /// A peer's version shows only on a link, and an earlier version prints only the refusal of a handshake. So the peer
-  /// learns the reason when it dials again. It usually ends the link itself, at the first view that it cannot read.
-  private func noteIfOutdated(_ peer: PeerIndex, _ link: Connection) {
-    guard let rules = replica.rules(of: peer), rules < replica.viewValue.rules else { return }
+  /// A peer's version shows only on a link, and a node prints only the refusal of a handshake. So the peer learns the
+  /// reason when it dials again.
+  private func noteOutdated(_ link: Connection) {
     links.noteOutdated(link)
     dials.warn(
       "a peer is refused", "its version is too old for this cluster; upgrade it", about: link.remote?.host ?? "")
   }
 
-  private func isOutdated(_ key: PublicKey, boot: UInt64) -> Bool {
-    links.isOutdated(key, boot: boot) && replica.viewValue.rules > .first
-  }
-
   func closed(_ connection: Connection, _ peer: PeerIndex, reason: String) {
     logger.info("link down", metadata: ["node": "\(links.name(of: peer))", "reason": "\(reason)"])
-    noteIfOutdated(peer, connection)
+    // The peer ends the link itself, at the first view that it cannot read.
+    if let rules = replica.rules(of: peer), rules < replica.viewValue.rules { noteOutdated(connection) }
     links.remove(peer)
     if !phase.isStopping { driver.input(.linkDown(peer)) }
   }
@@ -122,6 +120,10 @@ final class LinkHandler: NodePart {
       return access.deny(link, denial)
     }
     if case .view(let signed) = message, case .lease = signed.message, !joiners.admits(link) { return }
+    if case .version(let rules) = message, rules < .minimum {
+      noteOutdated(link)
+      return link.abort(reason: Self.outdatedReason)
+    }
     links.log(message, peer, isSent: false)
     driver.input(.message(from: peer, message))
     guard case .version = message else { return }

@@ -43,8 +43,7 @@ final class LostDisks: NodePart {
       note(configuration.key.publicKey, waitsAs: configuration.name, at: now)
       var body = ByteWriter()
       body.writeText(configuration.name)
-      // Earlier versions end a link at a frame that they do not know.
-      for (peer, link) in links.all where replica.rules(of: peer) ?? .first > .first {
+      for (_, link) in links.all {
         link.write(type: LostDisks.frameType, body: body.bytes)
         link.flush()
       }

@@ -13,7 +13,7 @@ final class PeerLinks: NodePart {
   /// A process counts as running if it was heard this recently.
   static let twinMilliseconds: Int64 = 600
   static let cutReason = "cut by an injected fault"
-  /// With this code, an earlier version logs the text, and exits with it if it is new to the cluster.
+  /// With this code, the peer logs the text, and exits with it if it is new to the cluster.
   static let outdatedRefusal = Refusal(
     .notAMember,
     "this cluster runs version \(NodeConfiguration.version) or later, and the program of this node is too old for it: "

@@ -6,8 +6,8 @@ import RialtoClient
 /// missing.
 ///
 /// The marker is encoded as a public key that nobody holds, and is stored and replicated in the list of expelled keys.
-/// So earlier versions replicate it too. In a secure cluster, the node then needs an invitation to join again. The
-/// marker does not ban it, because a node that joins again has a new origin.
+/// In a secure cluster, the node then needs an invitation to join again. The marker
+/// does not ban it, because a node that joins again has a new origin.
 enum Departure {
   private static let prefix = Array("rialto: this origin has left: ".utf8)
 

@@ -67,7 +67,6 @@ final class ExportReads: NodePart {
 
   /// Answers with the admin entries that are final now. It waits for the history tables only if they lack one of them.
   func sendAdminEntries(before: UInt64?, count: Int, _ call: ClientCall, _ admission: Admission) throws {
-    guard replica.adoptedRules >= .shares else { return call.refuse(.listsNoAdminEntries) }
     finalFeed.collectFinal()
     let last = min(replica.finalAdminEntries, max(before ?? .max, 1) - 1)
     guard try admission.tables.adminCount() < last else { return sendAdminEntries(downFrom: last, count, call) }

@@ -276,11 +276,10 @@ struct OrderLookup {
     return FoundOrder(order: FinalOrder(state), name: dot, isFinal: state.status.isTerminal)
   }
 
-  /// Whether the book has yet to say if a void order repeats another. Under the first rules it is never asked.
+  /// Whether the book has yet to say if a void order repeats another.
   private func mayGetCopy(_ dot: Dot, _ stamp: Stamp, _ replica: borrowing Replica) -> Bool {
     if replica.isOwn(dot.origin), replica.hasVoidCommands { return true }
-    return replica.viewValue.rules > .first
-      && replica.finalThrough.milliseconds <= stamp.milliseconds + Limits.clientOrderIDWindowMilliseconds
+    return replica.finalThrough.milliseconds <= stamp.milliseconds + Limits.clientOrderIDWindowMilliseconds
   }
 
   /// The final fills of an order, ascending.

@@ -20,13 +20,14 @@ import Simulator
 ///
 /// **Settings** come first, one per line: `nodes 3`, `spares 1`, `seed 7`, `fanout 3`, `latency 1 ms` or
 /// `latency 1 ms to 5 ms`, `sync 1 ms` or `sync 1 ms to 5 ms`, `transport stream` or `transport datagram`, `loss 10 %`,
-/// `duplicates 5 %`, `drop-after 2 s` and `remove-after 5 s`. `rules 4` sets the newest protocol version that the nodes
-/// support (default 2). `steps 2` sets the budget of matching steps, from protocol version 5. `snapshots 1 s` takes a
+/// `duplicates 5 %`, `drop-after 2 s` and `remove-after 5 s`. With `rules 6`, the nodes begin with the program of that
+/// protocol version instead of the newest. `steps 2` sets the budget of matching steps. `snapshots 1 s` takes a
 /// snapshot at that interval, and keeps no log before the older snapshot. With `nodes 3` and `spares 1`, n1 to n3 are
 /// members from the beginning, and n4 does not run until a step starts it.
 ///
 /// **Steps** follow. Each has a time after `at`, and the times must not decrease. At time 0, all nodes run, know each
-/// other and accept orders. Times are whole or decimal numbers: `300 us`, `20 ms`, `1.5 s`. `#` begins a comment.
+/// other and accept orders. They are in view 1, and each log begins with a checkpoint; in the last node's log, the
+/// entry that adopts the protocol version precedes that. Times are whole or decimal numbers: `300 us`, `20 ms`, `1.5 s`. `#` begins a comment.
 ///
 /// A step may wait for a condition, for up to 20 s after its time: `at 4 s once n1 is member 3 then crash n1`. Any
 /// expectation may serve as the condition. It is checked every 50 µs, so the step hits even a short-lived state in the
@@ -37,7 +38,7 @@ import Simulator
 /// n1 defines BTC-USD
 /// n1 buy 10 @ 100                      n1 sell 10 market
 /// n1 sell 10 stop 95                   n1 sell 10 @ 94 stop 95       a stop, and a stop-limit
-/// n1 sell 10 take-profit 105           also with a limit; like the next two lines, it needs `rules 4`
+/// n1 sell 10 take-profit 105           also with a limit
 /// n1 sell 10 trail 150                 in basis points; also after `stop 95` or `take-profit 105`
 /// n1 oco [id l] [account 2]: sell 1 @ 110 post-only id a, sell 1 stop 90 id b         also `oto` and `otoco`
 ///   show 3  post-only  ioc  fok        an iceberg; flags
@@ -48,13 +49,13 @@ import Simulator
 ///   after b                            the client has seen the answer to b, and asks for a later timestamp
 /// n2 repeats a                         the client sends the same order again, to another node
 /// n1 cancel a  [known] [account 2]     `known`: its client has seen that a was accepted
-/// n1 amend a  [price 101] [total 9] [open 3] [id b] [requeue] [known] [account 2]    `id` needs `rules 4`
-/// n1 replace a [known] with sell 10 stop 96 id b      in the new order's account; it needs `rules 6`
+/// n1 amend a  [price 101] [total 9] [open 3] [id b] [requeue] [known] [account 2]
+/// n1 replace a [known] with sell 10 stop 96 id b      in the new order's account
 /// n1 cancel-all  [of BTC-USD] [account 2]
 /// n1 defines BTC-USD funded  [maker-fee 0.001] [taker-fee 0.002]
 /// n1 deposit 100 USD id d  [account 2] also `withdraw`, and `pay 100 USD to 3 id p`; named by its id, like an order
 /// n1 cancel-after 2 s  [account 2]
-/// n1 freeze account 7                  also `unfreeze account 7`, and `cap account 7 at 5`; they need `rules 4`
+/// n1 freeze account 7                  also `unfreeze account 7`, and `cap account 7 at 5`
 /// ```
 /// A step refers to an order by its client order id, which means the first order that had that id. It may also use the
 /// order id that transcripts show: `cancel 0-2`. By default, a cancel or amend comes from the order's own account.
@@ -68,7 +69,7 @@ import Simulator
 /// pause n1 for 2 s                     slow n1 by 20 ms for 2 s
 /// crash n1 for 300 ms                  power loss for 300 ms         killed, and started again after that
 /// stop n1 for 300 ms                   likewise, but it hands over and shuts down cleanly
-/// upgrade n1 to 4 for 300 ms           likewise, and then it supports this protocol version (default 2)
+/// upgrade n1 for 300 ms                likewise, and then it runs the newest program
 /// clock n1 ahead 5 s for 2 s           clock n1 back 5 s
 /// slow disk n1 by 50 ms for 2 s        fail sync n1 for 300 ms       the latter ends the process
 /// full disk n1 for 2 s                 read error n1 for 2 s         the latter kills it, and it cannot start

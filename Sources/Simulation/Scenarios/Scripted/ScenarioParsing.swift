@@ -8,8 +8,6 @@ extension Scenario {
   /// - Throws: what was expected, and on which line.
   init(_ text: String) throws(ScenarioError) {
     settings.nodes = 3
-    // Scripts refer to views and entry ids, and newer protocol versions begin with a view and an entry of their own.
-    settings.rules = .writers
     (settings.latencyMin, settings.latencyMax) = (1_000, 1_000)
     (settings.syncMin, settings.syncMax) = (500, 500)
     // Only the script sends commands and causes faults.
@@ -144,10 +142,8 @@ extension Scenario {
 
 extension ScenarioWords {
   fileprivate mutating func rules() throws(ScenarioError) -> Rules {
-    try value("a version of the rules, 1, 2, 4, 5, 6 or 7") { word in
-      UInt8(word).map(Rules.init(rawValue:)).flatMap {
-        [Rules.first, .writers, .shares, .budgets, .version6, .version7].contains($0) ? $0 : nil
-      }
+    try value("a protocol version, \(Rules.minimum) or \(Rules.newest)") { word in
+      UInt8(word).map(Rules.init(rawValue:)).flatMap { (Rules.minimum...Rules.newest).contains($0) ? $0 : nil }
     }
   }
 }
@@ -288,7 +284,6 @@ extension Scenario.ScenarioFault {
       guard let (kind, next) = Self.ofOneNode[word] else { throw words.errorBefore(expected) }
       if let next { try words.expect(next) }
       self.init(kind: .world(kind), node: try words.node(of: nodes))
-      if kind == .upgrade { detail = UInt64((words.accept("to") ? try words.rules() : .writers).rawValue) }
     }
     if words.accept("for") { duration = try words.time() }
   }

@@ -93,7 +93,7 @@ package struct ScenarioRun {
       let isReady = members.allSatisfy { node in
         guard let process = node.process else { return false }
         let isLinked = members.indices.allSatisfy { $0 == node.index || process.isLinked(to: $0) }
-        return isLinked && process.replica.status.isReady
+        return isLinked && process.replica.isReady && process.replica.isAtRest
       }
       guard isReady else { continue }
       start = simulation.now

@@ -46,16 +46,12 @@ package struct SimulationRecipe: Hashable, Sendable {
   package var profile: SimulationProfile {
     var profile = SimulationProfile.draw(seed: seed, name: name, nodes: nodes, seconds: seconds)
     if hasFunds { profile.hasFunds = true }
-    if profile.hasFunds, seed % 2 == 0, profile.rules >= .budgets || profile.isUpgraded {
+    if profile.hasFunds, seed % 2 == 0 {
       profile.stepsMax = Self.smallBudgets[Int(seed / 2 % UInt64(Self.smallBudgets.count))]
       if seed % 14 == 0 { profile.stepsMax = Self.budgetsWithLongTurns[Int(seed / 14 % 2)] }
     }
     profile.hasReplacements = profile.hasFunds && Self.replacingProfiles.contains(name)
-    profile.hasRetention = profile.hasFunds && (profile.rules >= .version6 || profile.isUpgraded)
-    if hasFunds, profile.isUpgraded, profile.rules == .budgets {
-      // Protocol version 6 then inherits stalled stops.
-      (profile.hasControls, profile.hasProtection) = (true, true)
-    }
+    profile.hasRetention = profile.hasFunds
     for setting in ProfileSetting.allCases {
       if let value = overrides[setting] { profile[setting] = value }
     }
@@ -74,6 +70,9 @@ package struct SimulationRecipe: Hashable, Sendable {
     }
     if profile.syncMin > profile.syncMax {
       return "sync-min (\(profile.syncMin) µs) is above sync-max (\(profile.syncMax) µs)"
+    }
+    if profile.rules != .first, profile.rules < .minimum {
+      return "rules must be \(Rules.first), \(Rules.minimum) or \(Rules.newest)"
     }
     if let unknown = without.subtracting(profile.faults.indices).min() {
       let count = profile.faults.count
@@ -251,7 +250,7 @@ extension SimulationProfile.Transport {
 extension Rules {
   fileprivate var number: UInt64 {
     get { UInt64(rawValue) }
-    set { self = Rules(rawValue: UInt8(newValue)).ofView }
+    set { self = Rules(rawValue: UInt8(newValue)) }
   }
 }
 

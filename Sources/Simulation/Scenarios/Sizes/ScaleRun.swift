@@ -19,7 +19,6 @@ package struct ScalePlan: Sendable {
   package var measuredMicroseconds: UInt64 = 1_000_000
   /// One way. A frame takes up to a fifth more or less.
   package var delayMicroseconds: UInt64 = 500
-  package var rules = Rules.newest
   /// Hits one member after the measurement.
   package var outage: Outage?
   package var seed: UInt64 = 1
@@ -75,7 +74,7 @@ package final class ScaleRun {
 
   private init(_ plan: ScalePlan, progress: @escaping (String, UInt64) -> Void) {
     var profile = SimulationProfile()
-    (profile.nodes, profile.spares, profile.rules) = (plan.members - plan.joiners, plan.joiners, plan.rules)
+    (profile.nodes, profile.spares) = (plan.members - plan.joiners, plan.joiners)
     profile.startGapMicroseconds = Self.startMicroseconds / UInt64(profile.nodes)
     (profile.latencyMin, profile.latencyMax) = (plan.delayMicroseconds * 4 / 5, plan.delayMicroseconds * 6 / 5)
     (profile.snapshotSeconds, profile.scrubMicroseconds) = (60, 10_000_000)
@@ -100,7 +99,7 @@ package final class ScaleRun {
 
   private func run() -> ScaleOutcome {
     var outcome = ScaleOutcome(plan: plan)
-    outcome.start = measure { wait(for: "the start") { isEverybodyReady && world.views.newest.rules == plan.rules } }
+    outcome.start = measure { wait(for: "the start") { isEverybodyReady && world.views.newest.rules == .newest } }
     wait(for: "the instrument") { !world.clients.instrument.isNone && isEverythingFinal }
     for node in world.nodes.suffix(plan.joiners) {
       node.isWanted = true

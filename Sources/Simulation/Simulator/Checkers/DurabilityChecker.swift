@@ -45,8 +45,8 @@ struct DurabilityChecker: Checker {
       for entry in entries {
         guard let found = author.process?.replica.entry(entry.dot) else { continue }
         var sent = entry.command
-        // The node adds the timestamp, in the protocol versions that have it.
-        if case .cancelAll(var all) = sent, found.payload != .command(sent) {
+        // The node adds the timestamp.
+        if case .cancelAll(var all) = sent {
           all.firstStamp = entry.stamp
           sent = .cancelAll(all)
         }

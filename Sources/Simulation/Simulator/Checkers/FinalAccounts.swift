@@ -24,7 +24,6 @@ struct FinalAccounts {
     var lotUnits: Int128
     /// The value of one tick times one lot.
     var valueUnits: Int128
-    var hasExactFees: Bool
   }
 
   private struct OpenOrder {
@@ -50,7 +49,6 @@ struct FinalAccounts {
   private var takerFeeByAccount: [AccountID: FeeRate] = [:]
   /// The holdings that have changed since the last look for an overdraft.
   private var touched: [Int] = []
-  private var definesExactFees = false
 
   var isEmpty: Bool { holdings.isEmpty }
 
@@ -103,11 +101,8 @@ struct FinalAccounts {
       let (tick, lot) = (instrument.tick, instrument.lot)
       termsByInstrument[item.dot] = Terms(
         funding: funding, lotUnits: Self.units(Int128(lot.mantissa), scale: Int(lot.scale)),
-        valueUnits: Self.units(Int128(tick.mantissa) * Int128(lot.mantissa), scale: Int(tick.scale + lot.scale)),
-        hasExactFees: definesExactFees)
-    case .adoptRules?: definesExactFees = true
+        valueUnits: Self.units(Int128(tick.mantissa) * Int128(lot.mantissa), scale: Int(tick.scale + lot.scale)))
     case .change(let change)?:
-      if change.makesFeesExact { termsByInstrument[change.instrument]?.hasExactFees = true }
       if let fee = change.makerFee { termsByInstrument[change.instrument]?.funding.makerFee = fee }
       if let fee = change.takerFee { termsByInstrument[change.instrument]?.funding.takerFee = fee }
     case .account(let change)?:
@@ -136,14 +131,13 @@ struct FinalAccounts {
       let isBuy = order.side == .buy
       let steps = Int128(fill.quantityLots) * Int128(isBuy ? 1 : fill.priceTicks)
       let (asset, step) = isBuy ? (terms.funding.base, terms.lotUnits) : (terms.funding.quote, terms.valueUnits)
-      let grain = terms.hasExactFees ? 1 : step
-      let fee = (steps * step / grain * Int128(rate.billionths) + 999_999_999) / 1_000_000_000
+      let fee = (steps * step * Int128(rate.billionths) + 999_999_999) / 1_000_000_000
       move(steps * step, asset, from: other.account, to: order.account)
-      move(fee * grain, asset, from: order.account, to: .fees)
+      move(fee, asset, from: order.account, to: .fees)
       guard otherRate.isNegative else { continue }
       let rebate = steps * step * Int128(-otherRate.signedBillionths) / 1_000_000_000
-      if rebate > fee * grain {
-        return "account 0 pays a rebate of \(Self.text(rebate)) \(asset) from a fee of \(Self.text(fee * grain))"
+      if rebate > fee {
+        return "account 0 pays a rebate of \(Self.text(rebate)) \(asset) from a fee of \(Self.text(fee))"
       }
       move(rebate, asset, from: .fees, to: other.account)
     }
@@ -155,7 +149,7 @@ struct FinalAccounts {
     let takerFee = takerFeeByAccount[taker] ?? terms.funding.takerFee
     let least = FeeRate(signedBillionths: -takerFee.signedBillionths) ?? .zero
     let makerFee = max(least, makerFeeByAccount[maker] ?? terms.funding.makerFee)
-    return FillFees(maker: makerFee.exact(terms.hasExactFees), taker: takerFee.exact(terms.hasExactFees))
+    return FillFees(maker: makerFee.exact(true), taker: takerFee.exact(true))
   }
 
   // MARK: Orders

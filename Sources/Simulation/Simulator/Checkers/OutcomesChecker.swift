@@ -50,17 +50,11 @@ struct OutcomesChecker: Checker {
   private var firsts: [Name: Acknowledged] = [:]
   /// The orders to which amends have given each id.
   private var renamedOrders: [Name: [Dot]] = [:]
-  private var hadFirstRules = false
   /// Machines whose book was damaged. Their reports may be arbitrarily wrong.
   private var damagedMachines: Set<Int> = []
 
   mutating func faultBegan(_ fault: Fault, _ world: Simulation) {
     if fault.kind.isDamage, fault.kind != .falseAttestation { damagedMachines.insert(fault.node) }
-  }
-
-  mutating func decided(_ value: ViewValue, after before: ViewValue, _ world: Simulation) -> String? {
-    hadFirstRules = hadFirstRules || value.rules == .first
-    return nil
   }
 
   mutating func followed(_ entries: [Acknowledged], _ node: SimulatedNode, _ world: Simulation) {
@@ -130,7 +124,7 @@ struct OutcomesChecker: Checker {
     switch entry.command {
     case .cancel(let cancel):
       return cancelEnds[cancel.account]?.contains(outcome) == true ? nil : "no cancel of its account has ended so"
-    case .order where !hadFirstRules, .list, .replace: return "the book has no copy of it"
+    case .order, .list, .replace: return "the book has no copy of it"
     case .amend(let amend) where outcome != .rejected(.sealed):
       let orders = renamedOrders[.order(amend.account, amend.newClientOrderID), default: []]
       return orders.contains { outcome == .rejected(.repeated, $0) } ? nil : "it is void"

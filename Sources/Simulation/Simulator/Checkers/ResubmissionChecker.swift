@@ -12,9 +12,8 @@ import Primitives
 /// - No resubmitted order takes effect ahead of its own void cancel, or after a later cancel-all of its account. A void
 ///   replacement of it counts as a cancel, unless the book has rejected that for another cause than `sealed`.
 ///
-/// A log that ends under protocol version 1 has a weaker guarantee: only cancels, and limit orders that may still rest,
-/// are resubmitted. The checker uses only the answers that clients received and the final entries. It does not reuse
-/// the book's own rules for ids.
+/// The checker uses only the answers that clients received and the final entries. It does not reuse the book's own
+/// rules for ids.
 struct ResubmissionChecker: Checker {
   let name = "resubmission"
 
@@ -33,11 +32,6 @@ struct ResubmissionChecker: Checker {
   private var cancels: Set<Name> = []
   /// Final cancel-alls that carry their original timestamp.
   private var cancelAlls: [AccountID: [CancelAll]] = [:]
-  private var endedUnderFirstRules: Set<OriginIndex> = []
-  private var hasRules4 = false
-  /// Copies of void orders that the book has rejected as `sealed` before protocol version 4.
-  private var sealedCopies: Set<Dot> = []
-  private var newest = Stamp.zero
   /// As clients know them. `knownBy` counts how many acknowledged entries of each machine are in it.
   private var sentByDot: [Dot: Acknowledged] = [:]
   private var knownBy: [Int]
@@ -51,18 +45,10 @@ struct ResubmissionChecker: Checker {
     }
   }
 
-  mutating func decided(_ value: ViewValue, after before: ViewValue, _ world: Simulation) -> String? {
-    guard value.rules == .first else { return nil }
-    for member in before.members where !value.contains(member.origin) { endedUnderFirstRules.insert(member.origin) }
-    return nil
-  }
-
   mutating func finalised(_ item: FinalEntry, _ node: SimulatedNode, _ world: Simulation) -> String? {
     learn(world)
-    newest = item.entry.stamp
     switch item.entry.command {
     case .order(let order)?:
-      if !hasRules4 { forgetCancel(liftedBy: order, item) }
       if let (dot, copy) = item.replacing, !copy.firstDot.isNone, causeByReplacement[copy.firstDot] == nil {
         causeByReplacement[copy.firstDot] = item.rejection(of: dot)
       }
@@ -75,21 +61,11 @@ struct ResubmissionChecker: Checker {
       follow(cancel, item.events, item.entry.stamp)
     case .cancelAll(let all)?:
       if all.firstStamp != .zero { cancelAlls[all.account, default: []].append(all) }
-    case .adoptRules?, .account?: hasRules4 = true
     case .instrument, .amend, .transfer, .change, .cancelAfter, .tick, .rememberIDs, .rememberTransfers, .lockPayouts,
-      .reconcile, nil:
+      .reconcile, .adoptRules, .account, nil:
       break
     }
     return nil
-  }
-
-  /// Before protocol version 4, a second copy of a sealed order removes the cancel that waits for its id. Released
-  /// books are attested with that outcome. A new cluster runs under those versions while faults keep it from upgrading.
-  private mutating func forgetCancel(liftedBy order: Order, _ item: FinalEntry) {
-    guard !order.firstDot.isNone, case .rejected(_, let reason, let original)? = item.events.first else { return }
-    if reason == .sealed { sealedCopies.insert(item.dot) }
-    guard reason == .repeated, sealedCopies.contains(original) else { return }
-    cancelled[Name(account: order.account, reference: .client(order.clientOrderID))] = nil
   }
 
   private mutating func follow(_ cancel: Cancel, _ events: [EngineEvent], _ stamp: Stamp) {
@@ -174,8 +150,7 @@ struct ResubmissionChecker: Checker {
     guard order.isResubmittable else { return "although it was meant for the moment" }
     guard let void = sentByDot[order.firstDot], let machine = world.machine(of: void.dot.origin) else { return nil }
     func isCovered(by all: CancelAll) -> Bool {
-      order.voidAge != 0 && all.account == order.account
-        && (all.instrument.isNone || all.instrument == order.instrument)
+      all.account == order.account && (all.instrument.isNone || all.instrument == order.instrument)
     }
     if cancelAlls[order.account, default: []].contains(where: { isCovered(by: $0) && $0.firstStamp > void.stamp }) {
       return "after a later cancel-all"
@@ -190,7 +165,7 @@ struct ResubmissionChecker: Checker {
         guard cancel.account == order.account, names.dropFirst().contains(cancel.target) else { continue }
         guard let cause = causeByReplacement[later.dot] else { return "before its replacement \(later.dot)" }
         if cause == .sealed { return "although its void replacement \(later.dot) must cancel it" }
-      case .cancelAll(let all) where isCovered(by: all) && !endedUnderFirstRules.contains(void.dot.origin):
+      case .cancelAll(let all) where isCovered(by: all):
         return "before the cancel-all \(later.dot)"
       default: continue
       }
@@ -198,20 +173,13 @@ struct ResubmissionChecker: Checker {
     return nil
   }
 
-  /// A resubmitted order must equal the void one, and state its true age. Without an age, it must be logged by the
-  /// original machine.
+  /// A resubmitted order must equal the void one, and state its true age.
   private func difference(_ order: Order, _ dot: Dot, _ stamp: Stamp, _ world: Simulation) -> String? {
     guard world.views.isVoid(order.firstDot) else { return "\(dot) resubmits \(order.firstDot), which is not void" }
-    guard order.voidAge != 0 || world.machine(of: order.firstDot.origin) == world.machine(of: dot.origin) else {
-      return "\(dot) resubmits \(order.firstDot) of another node"
-    }
     // An author that signs two logs alters an order in one of them, which may be a copy.
     if world.isForked(dot.origin) { return nil }
     guard let void = sentByDot[order.firstDot], case .order(var original) = void.command else { return nil }
-    // A copy under the first rules has no age, so that of its own copy starts there.
-    if order.voidAge != 0, order.voidAge != Order.voidAgeMax, order.firstStamp(at: stamp) != void.stamp,
-      !endedUnderFirstRules.contains(void.dot.origin)
-    {
+    if order.voidAge != Order.voidAgeMax, order.firstStamp(at: stamp) != void.stamp {
       return "\(dot) says that it was taken at \(order.firstStamp(at: stamp)), and \(void.dot) has \(void.stamp)"
     }
     (original.firstDot, original.voidAge) = (order.firstDot, order.voidAge)
@@ -233,19 +201,12 @@ struct ResubmissionChecker: Checker {
   }
 
   private func isMissing(_ void: Acknowledged) -> Bool {
-    let isUnderFirstRules = endedUnderFirstRules.contains(void.dot.origin)
     switch void.command {
-    case .order(var order):
-      if orderDots.contains(void.dot) { return false }
-      guard isUnderFirstRules else { return true }
-      let isOver = order.timeInForce == .goodTillDate && order.expiry <= newest
-      order.voidAge = newest.value - min(newest.value, void.stamp.value)
-      return order.isResubmittable && !isOver && order.cancellableSince(at: newest) != nil
-    case .list, .replace: return !orderDots.contains(void.dot)
+    case .order, .list, .replace: return !orderDots.contains(void.dot)
     case .cancel(let cancel):
       return !cancels.contains(Name(account: cancel.account, reference: cancel.target))
     case .cancelAll(let all):
-      return !isUnderFirstRules && !cancelAlls[all.account, default: []].contains { $0.firstStamp == void.stamp }
+      return !cancelAlls[all.account, default: []].contains { $0.firstStamp == void.stamp }
     case .instrument, .amend, .transfer, .change, .cancelAfter, .tick, .rememberIDs, .rememberTransfers, .lockPayouts,
       .reconcile,
       .adoptRules, .account:

@@ -12,7 +12,6 @@ struct VenueOperator {
   /// As in the final state, oldest first.
   private var frozen: [AccountID] = []
   private var instruments: [(dot: Dot, isFunded: Bool)] = []
-  private var hasRules4 = false
   private var nextAtMilliseconds: UInt64 = 0
 
   init(seed: UInt64, accounts: Int) {
@@ -23,7 +22,6 @@ struct VenueOperator {
   mutating func saw(_ item: FinalEntry) {
     guard item.rejection == nil else { return }
     switch item.entry.command {
-    case .adoptRules?: hasRules4 = true
     case .instrument(let instrument)?: instruments.append((item.dot, instrument.funding != nil))
     case .change(let change)? where change.tradingStatus == .delisted:
       instruments.removeAll { $0.dot == change.instrument }
@@ -36,7 +34,7 @@ struct VenueOperator {
 
   /// Nil if no change is due.
   mutating func next(nowMilliseconds now: UInt64) -> EngineCommand? {
-    guard hasRules4, !instruments.isEmpty, now >= nextAtMilliseconds else { return nil }
+    guard !instruments.isEmpty, now >= nextAtMilliseconds else { return nil }
     nextAtMilliseconds = now + Self.pauseMilliseconds
     if generator.chance(UInt64(min(frozen.count, 8)), of: 8) {
       return .account(AccountChange(account: frozen[0], isFrozen: false))

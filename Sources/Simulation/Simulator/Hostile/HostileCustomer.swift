@@ -4,8 +4,7 @@ import Primitives
 /// A simulated customer that floods the tables that all accounts share, one table after another. Rounds alternate
 /// between an account without money and an account with money.
 ///
-/// The floods begin once the adoption of protocol version 4 is final. The operator then lowers the limits so that a
-/// flood reaches them.
+/// The operator first lowers the limits so that a flood reaches them.
 package struct HostileCustomer {
   enum Flood: CaseIterable {
     case clientIDs, cancelsByID, cancelsByDot, cancelAlls, stops, payments, cancelAfters, icebergs, tentativeEntries
@@ -27,7 +26,6 @@ package struct HostileCustomer {
   private var bursts: Int
   private var dueMilliseconds: UInt64 = 0
   private var nextID: UInt64 = 0
-  private var hasShares = false
   private var market: (dot: Dot, funding: Funding, symbol: Symbol)?
   private var newest = Dot.none
   /// The operator's commands that are not final yet. They are sent again every fifth turn.
@@ -54,7 +52,6 @@ package struct HostileCustomer {
     newest = item.dot
     setup.removeAll { $0 == item.entry.command }
     switch item.entry.command {
-    case .adoptRules?: hasShares = true
     case .instrument(let instrument)? where item.rejection == nil:
       guard let funding = instrument.funding, market == nil || market?.symbol == instrument.symbol else { return }
       for asset in [funding.base, funding.quote] where market == nil {
@@ -73,7 +70,7 @@ package struct HostileCustomer {
   /// The next submissions: the operator's, or a part of a flood and an honest account's late resend.
   /// - Parameter client: the number of this customer's own client.
   mutating func burst(nowMilliseconds now: UInt64, nodes: Int, client: Int) -> [ClientSubmission] {
-    guard hasShares, let market, now >= dueMilliseconds else { return [] }
+    guard let market, now >= dueMilliseconds else { return [] }
     dueMilliseconds = max(dueMilliseconds + Self.burstMilliseconds, now)
     let node = generator.pick(0...(nodes - 1))
     func once(_ commands: [EngineCommand], client: Int) -> ClientSubmission {

@@ -31,7 +31,6 @@ struct ProtectiveTraders {
   private var exits: ExitTraders
   /// As in the final state.
   private var markets: [Market] = []
-  private var hasRules4 = false
   private var deposits: [EngineCommand] = []
   private var ids = 0
   /// Recent lists that have a client id.
@@ -56,7 +55,6 @@ struct ProtectiveTraders {
     }
     guard item.rejection == nil else { return }
     switch item.entry.command {
-    case .adoptRules?: hasRules4 = true
     case .instrument(let instrument)?:
       exits.saw(instrument, at: item.dot)
       guard instrument.symbol != ExitTraders.symbol else { return }
@@ -91,7 +89,7 @@ struct ProtectiveTraders {
   // MARK: Requests
 
   mutating func next(nowMilliseconds now: UInt64) -> [Request] {
-    guard hasRules4, !markets.isEmpty else { return [] }
+    guard !markets.isEmpty else { return [] }
     guard deposits.isEmpty else { return [Request(commands: exchange(&deposits, with: []))] }
     if let round = exits.next(nowMilliseconds: now) { return [round] }
     switch generator.below(20) {

@@ -1,9 +1,10 @@
 import Primitives
 
-// Serves nodes of 0.1.0. Their rules, the first, hold until every voter of a cluster has a newer program.
+// The stored view of a Rialto 0.1.0 cluster names protocol version 1. So the view change that upgrades it follows that
+// version, and may have to finish a ballot that 0.1.0 began.
 //
-// Under them a silent member is removed, so three nodes often form a view of two. One node that was a member before
-// then has a vote besides the members: the tie-breaker. Source: `docs/internals/views.md`, rule 27.
+// Version 1 removed silent members, so three nodes often formed a view of two. One former member then has a vote
+// besides the members: the tie-breaker. Source: `docs/internals/views.md`, rule 27.
 
 extension ViewValue {
   /// The former member that was admitted last. Nil if the view has an odd size, or if no node is outside it.
@@ -38,7 +39,7 @@ extension ViewChange {
 
   /// Builds a certificate once there are enough votes; until then, returns nil.
   ///
-  /// The tie-breaker's vote is omitted if the members' votes suffice, because the earliest versions count only those.
+  /// The tie-breaker's vote is omitted if the members' votes suffice.
   /// - Parameters:
   ///   - needed: the number of votes required.
   ///   - start: when the votes were requested.
@@ -47,17 +48,6 @@ extension ViewChange {
     if ofMembers.count >= needed { return Certificate(votes: ofMembers) }
     let isLate = now >= start + ViewLimits.tieBreakerMicroseconds
     return isLate && votes.count >= needed ? Certificate(votes: votes) : nil
-  }
-
-  /// A node that knows only the first rules has been heard. Nobody has decided the rules of view 0, and it is the same
-  /// view under all of them: so that node can still take part.
-  mutating func fallBackToFirstRules() {
-    guard view.number == 0, view.rules > .first, !isBehind else { return }
-    let first = ViewValue(
-      number: 0, members: value.members, origins: value.origins, base: value.base, floor: value.floor, checkpoint: nil)
-    records.view = Decision(value: first, electors: [], ballot: .none, certificate: Certificate(votes: []))
-    view = first.view
-    persist([.view(records.view)])
   }
 }
 
