@@ -70,7 +70,7 @@ let system = modules(
   c("CTLS", links: "ssl", "crypto"),
   c("CMemory"),
   c("CPage"),
-  .systemLibrary(name: "CInet"),
+  installed("CInet", apt: "libc6-dev"),
   installed("COpenSSL", pkgConfig: "libcrypto", apt: "libssl-dev"),
   installed("CSodium", pkgConfig: "libsodium", apt: "libsodium-dev"),
   installed("CSQLite", pkgConfig: "sqlite3", apt: "libsqlite3-dev"),
@@ -220,7 +220,7 @@ func c(_ name: String, links libraries: String..., except files: String...) -> T
     linkerSettings: libraries.map { .linkedLibrary($0) })
 }
 
-func installed(_ name: String, pkgConfig: String, apt: String) -> Target {
+func installed(_ name: String, pkgConfig: String? = nil, apt: String) -> Target {
   .systemLibrary(name: name, pkgConfig: pkgConfig, providers: [.apt([apt])])
 }
 
