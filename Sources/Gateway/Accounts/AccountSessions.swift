@@ -95,7 +95,7 @@ final class AccountSessions: @unchecked Sendable {
   /// At the limit it closes the session that has been idle longest.
   /// - Throws: `unavailable` if none is idle.
   private func open(_ account: AccountID) throws(APIError) -> AccountSession {
-    if all.count >= upstream.connection.accountsMax {
+    if all.count >= SharedConnection.accountsMax {
       let idle = all.values.filter(\.isIdle).min { $0.lastUsedMilliseconds < $1.lastUsedMilliseconds }
       guard let idle else { throw .unavailable("Too many accounts are in use.") }
       idle.close()
@@ -109,7 +109,7 @@ final class AccountSessions: @unchecked Sendable {
   }
 
   func checkRoom(toFollow session: AccountSession) throws(APIError) {
-    let followedMax = upstream.connection.accountsMax / 8 * Self.followedEighthsMax
+    let followedMax = SharedConnection.accountsMax / 8 * Self.followedEighthsMax
     guard !session.isFollowed, monitor.followed.count >= followedMax else { return }
     throw .unavailable("Too many accounts are followed at this gateway.")
   }

@@ -15,7 +15,7 @@ package struct NodeReading: Sendable {
   /// - Parameter hashesTrades: whether the status needs `tradesHash`, which can take seconds.
   package init?(of client: RialtoClient, hashesTrades: Bool = false) async {
     guard let status = try? await hashesTrades ? client.status() : client.briefStatus() else { return nil }
-    // A node of version 0.1.0 refuses this, and so does one that rebuilds its book.
+    // A node that rebuilds its book refuses this.
     self.init(status: status, checkpoints: try? await client.checkpoints())
     if status.findingsTotal > 0 { findings = (try? await client.findings()) ?? [] }
   }

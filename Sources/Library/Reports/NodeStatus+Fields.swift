@@ -116,7 +116,6 @@ extension NodeStatus {
     ]
   }
 
-  /// An earlier version reports none of these, and follows protocol version 1.
   private var writerFields: [StatusField] {
     [
       Row("writer", writes, gauge: "rialto_writer", "Whether the node is a writer of its view."),

@@ -33,9 +33,6 @@ public final class RialtoClient: Sendable {
 
   public let clusterID: Hash256
   public let account: AccountID
-  /// Whether the node's version supports balances, funded instruments, instrument changes, quote orders and
-  /// cancel-after. If it does not, this library refuses those requests as `unsupported`.
-  public var keepsMoney: Bool { features.contains(.money) }
 
   let route: Route
   private let outbox: Outbox
@@ -73,9 +70,6 @@ public final class RialtoClient: Sendable {
 
   /// The node's name, origin and clock, from the handshake.
   public var welcome: Welcome { link.welcome }
-
-  /// The features of the node in use.
-  package var features: Features { link.features }
 
   /// The node's public key. The node has proved that it holds the private key.
   public var nodeKey: PublicKey { link.nodeKey }
@@ -128,7 +122,7 @@ extension RialtoClient {
   /// As the public method, for any command.
   package func submit(_ commands: [EngineCommand], after: Stamp = .zero) async throws(ClientError) -> [Outcome] {
     if commands.isEmpty { return [] }
-    if let refusal = refusal(of: commands) { return commands.map { _ in .refused(refusal) } }
+    guard commands.hasWholeGroups else { return commands.map { _ in .refused(.partOfList) } }
     return try await call { .submit(commands: commands, after: after, sink: .reply($0)) }
   }
 
@@ -137,8 +131,8 @@ extension RialtoClient {
     _ commands: [EngineCommand], after: Stamp = .zero, onOutcome: @escaping @Sendable (Int, Outcome) -> Void
   ) {
     if commands.isEmpty { return }
-    if let refusal = refusal(of: commands) {
-      for position in commands.indices { onOutcome(position, .refused(refusal)) }
+    guard commands.hasWholeGroups else {
+      for position in commands.indices { onOutcome(position, .refused(.partOfList)) }
       return
     }
     let call = ClientCall.submit(commands: commands, after: after, sink: .callback(onOutcome))
@@ -167,15 +161,8 @@ extension RialtoClient {
   func execute(
     _ commands: [EngineCommand], for caller: KeyName?, timeoutMilliseconds: UInt64
   ) async throws(ClientError) -> FinalOutcome {
-    if let refusal = refusal(of: commands) { throw .requestRefused(refusal) }
-    var named = caller
-    if case .direct = route { named = features.readable(named) }
-    return try await call { .execute(commands, caller: named, timeoutMilliseconds: timeoutMilliseconds, $0) }
-  }
-
-  /// Why these commands are not sent; nil if they may be.
-  func refusal(of commands: [EngineCommand]) -> RequestRefusal? {
-    commands.hasWholeGroups ? features.refusal(of: commands) : .partOfList
+    guard commands.hasWholeGroups else { throw .requestRefused(.partOfList) }
+    return try await call { .execute(commands, caller: caller, timeoutMilliseconds: timeoutMilliseconds, $0) }
   }
 
   /// Turns the updates of this connection's own entries on (the default) or off.
@@ -185,7 +172,6 @@ extension RialtoClient {
   ///
   /// Use it at high order rates: it costs the node almost nothing. Once everything up to an entry is final
   /// (`finalStamp`), all rejections up to that entry have been reported.
-  /// - Precondition: the node's `status` has `tellsRejections`. Any other node closes the connection.
   public func followRejections() async throws(ClientError) { try await call { .ownRejections($0) } }
 }
 
@@ -260,9 +246,6 @@ extension RialtoClient {
 
   /// Returns all instruments that are not delisted, at the tentative level, sorted by id.
   public func instruments() async throws(ClientError) -> [InstrumentRecord] {
-    guard keepsMoney else {
-      return try await ask(.instruments) { if case .instruments(let records) = $0 { records } else { nil } }
-    }
     let live = try await listings(level: .tentative).filter { $0.tradingStatus != .delisted }
     return live.map { InstrumentRecord(dot: $0.dot, instrument: $0.instrument) }
   }
@@ -356,8 +339,7 @@ extension RialtoClient {
 
   /// As `status`, but `tradesHash` may be empty. For it a node reads all its trades once, which can take seconds.
   package func briefStatus() async throws(ClientError) -> NodeStatus {
-    let query: Query = features.contains(.briefStatus) ? .briefStatus : .status
-    return try QueryAnswer.parse(try await ask(query) { if case .status(let json) = $0 { json } else { nil } })
+    try QueryAnswer.parse(try await ask(.briefStatus) { if case .status(let json) = $0 { json } else { nil } })
   }
 
   /// Returns the faults that the node has detected in itself or in other nodes, oldest first.
@@ -408,7 +390,6 @@ extension RialtoClient {
   package func follow(
     _ content: SubscribeRequest.Content, _ tell: @escaping @Sendable (Result<[UInt8], ClientError>) -> Void
   ) async throws(ClientError) -> UInt64 {
-    guard keepsMoney || content.isDisjoint(with: [.funds, .catalog]) else { throw .requestRefused(.keepsNoMoney) }
     let id = subscriptionIDs.add(1, ordering: .relaxed).oldValue
     let take: @Sendable (Result<FeedMessage, ClientError>) -> Void = { result in
       if case .success(.update(let bytes)) = result { tell(.success(bytes)) }

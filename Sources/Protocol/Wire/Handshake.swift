@@ -45,7 +45,7 @@ package struct Handshake: Sendable {
     package var isInitiator: Bool
     /// The responder's welcome; nil at the responder.
     package var welcome: Welcome?
-    /// The peer's. A responder knows only those that the hello implies: a client names its own in its next frame.
+    /// The node's features, at a client. A responder gets a client's features in the next frame.
     package var features: Features = []
 
     package init(peer: Peer, clusterID: Hash256, isInitiator: Bool, welcome: Welcome?) {
@@ -114,7 +114,7 @@ extension Handshake {
   /// - Parameters:
   ///   - boot: random per process start.
   ///   - listenAddress: where this node is reached; nil if nowhere.
-  ///   - nonce: 32 fresh random bytes.
+  ///   - nonce: from `Hello.newNonce`.
   ///   - signatures: the node's key.
   ///   - admits: whether a node with this key may be linked to.
   package static func member(
@@ -132,7 +132,7 @@ extension Handshake {
   ///   - clusterID: nil takes any cluster.
   ///   - account: in whose name it trades.
   ///   - name: cut to `Limits.nameBytesMax` bytes.
-  ///   - nonce: 32 fresh random bytes.
+  ///   - nonce: from `Hello.newNonce`.
   ///   - signatures: used to check, never to sign; any key will do.
   package static func client(
     clusterID: Hash256?, account: UInt64, name: String, nonce: [UInt8], signatures: any Signatures
@@ -230,6 +230,10 @@ extension Handshake {
 
   /// Validates the peer's hello before anything is signed.
   private func check(_ peer: Hello) throws(Refusal) {
+    // Two nodes compare their protocol versions on their link.
+    guard peer.announcesFeatures || peer.sender.role == own.sender.role else {
+      throw own.sender.role == .client ? .oldNode : .oldClient
+    }
     let takesAny = peer.sender.role == .client && peer.clusterID == .zero || acceptsAnyCluster
     guard takesAny || peer.clusterID == own.clusterID else {
       if let otherClusterRefusal { throw otherClusterRefusal }
@@ -303,8 +307,7 @@ extension Handshake {
     }
     welcome.write(responder.welcome.body)
     state = .established
-    var established = Established(peer: hello.sender, clusterID: own.clusterID, isInitiator: false, welcome: nil)
-    established.features = hello.impliedFeatures
+    let established = Established(peer: hello.sender, clusterID: own.clusterID, isInitiator: false, welcome: nil)
     return [.send(type: HandshakeFrame.welcome.rawValue, body: welcome.bytes)] + nameFeatures(to: hello)
       + [.established(established)]
   }
@@ -321,9 +324,8 @@ extension Handshake {
     }
     do throws(Refusal) { try gate?.confirm(reply, of: peer, binding: binding) } catch { return refuse(error) }
     guard peer.sender.role == .member else { return refuse(.malformed, "only a node may send a welcome") }
-    var established = Established(
+    let established = Established(
       peer: peer.sender, clusterID: agreedCluster(peer), isInitiator: true, welcome: welcome)
-    established.features = peer.impliedFeatures
     let naming = nameFeatures(to: peer)
     state = naming.isEmpty ? .established : .clientAwaitsFeatures(established)
     return naming.isEmpty ? [.established(established)] : naming
@@ -331,10 +333,8 @@ extension Handshake {
 
   /// Nothing between two nodes, which name their rules on their link.
   private func nameFeatures(to peer: Hello) -> [Action] {
-    let implied = own.impliedFeatures
-    guard own.sender.role != peer.sender.role, implied.intersection(peer.impliedFeatures).contains(.namesFeatures)
-    else { return [] }
-    let features: Features = [responder == nil ? .client : .node, implied, extraFeatures]
+    guard own.sender.role != peer.sender.role else { return [] }
+    let features: Features = [responder == nil ? .client : .node, extraFeatures]
     return [.send(type: Features.frameType, body: features.bytes)]
   }
 
@@ -343,6 +343,7 @@ extension Handshake {
     do throws(CodecError) { established.features = try body.decode(Features.init(from:)) } catch {
       return refuse(.malformed, "the features are unreadable: \(error)")
     }
+    guard established.features.contains(.version6) else { return refuse(.oldNode) }
     state = .established
     return [.established(established)]
   }

@@ -33,6 +33,13 @@ package struct Hello: Equatable, Sendable {
   package static let magic: [UInt8] = Array("RLTO".utf8)
   package static let formatVersion: UInt16 = 1
   package static let nonceByteCount = 32
+  /// Starts every nonce. The releases that announce no `Features` send at most its first half.
+  private static let nonceMark = Array("rialto.2features".utf8)
+
+  /// The mark, then 16 bytes that nobody can foretell.
+  package static func newNonce() -> [UInt8] {
+    nonceMark + (nonceMark.count..<nonceByteCount).map { _ in UInt8.random(in: .min ... .max) }
+  }
 
   /// The identity of a hello's sender: a node or a client.
   package enum Sender: Equatable, Sendable {
@@ -56,6 +63,8 @@ package struct Hello: Equatable, Sendable {
   /// 32 bytes that were never used before: what the other side has to sign.
   package var nonce: [UInt8]
   package var sender: Sender
+
+  var announcesFeatures: Bool { nonce.starts(with: Self.nonceMark) }
 
   package init(clusterID: Hash256, nonce: [UInt8], sender: Sender) {
     precondition(nonce.count == Self.nonceByteCount, "a nonce has 32 bytes")

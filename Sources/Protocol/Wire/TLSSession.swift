@@ -6,7 +6,7 @@ import Primitives
 package struct TLSError: Error, Hashable, CustomStringConvertible {
   package let description: String
 
-  /// The other side has answered in another protocol: it may be a node of an earlier version.
+  /// The other side has answered in another protocol.
   package static let notSpoken = TLSError(description: "the other side does not speak TLS")
 
   fileprivate static func last() -> TLSError { TLSError(description: "TLS: " + String(cString: rialto_tls_reason())) }

@@ -52,10 +52,8 @@ final class TopMarket: Sendable {
       to: address, account: AccountID(0), name: "top", timeoutMilliseconds: 1_500, requestTimeoutMilliseconds: 1_500,
       credential: try ClientKey.given()?.credential)
     state.withLock { $0 = State(client: client, address: address) }
-    if await client?.nodeHas(.accounts) == true {
-      _ = try? await client?.follow(.tape) { [weak self] result in
-        if let bytes = try? result.get(), let update = try? TapeUpdate(bytes: bytes) { self?.add(update.trades) }
-      }
+    _ = try? await client?.follow(.tape) { [weak self] result in
+      if let bytes = try? result.get(), let update = try? TapeUpdate(bytes: bytes) { self?.add(update.trades) }
     }
     return client
   }

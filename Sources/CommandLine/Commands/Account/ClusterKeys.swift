@@ -48,9 +48,7 @@ struct ClusterKeys {
       }
       if refusal.cause == .unsupported {
         throw CommandError(
-          client.features.contains(.sharedKeys)
-            ? refusal.text : "\(name) runs an earlier version, which keeps no account keys",
-          advice: "Ask a member of a secure cluster, or keep the keys in a file: --keys FILE.")
+          refusal.text, advice: "Ask a member of a secure cluster, or keep the keys in a file: --keys FILE.")
       }
       guard refusal.cause == .notReady else { throw ClientError.requestRefused(refusal) }
       guard ContinuousClock.now < deadline else {

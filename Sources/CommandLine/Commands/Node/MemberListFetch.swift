@@ -40,6 +40,7 @@ struct MemberListFetch {
       return .success(try await memberList(at: peer, followsObserver: true))
     } catch let error as ClientError {
       switch error {
+      case .refused(.oldNode): throw CommandError("cannot join \(peer): \(Refusal.oldNode.text)")
       // A secure node refuses a connection without TLS as one of another version.
       case .refused(let refusal) where [.badProof, .version].contains(refusal.code): throw secureError(peer)
       case .requestRefused(let refusal) where !refusal.cause.isPassing:

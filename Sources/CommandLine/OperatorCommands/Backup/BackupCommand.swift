@@ -126,10 +126,7 @@ package struct BackupCommand: AsyncParsableCommand {
       return CommandError(
         "the backup from \(node) was interrupted: \(error.cause)", advice: "Retry, or name another node.")
     }
-    guard refusal.cause == .unsupported else { return CommandError("the backup from \(node) failed: \(refusal.text)") }
-    return CommandError(
-      "\(node) runs a version that sends no backups",
-      advice: "Upgrade it, or stop it and give its directory with --data.")
+    return CommandError("the backup from \(node) failed: \(refusal.text)")
   }
 }
 

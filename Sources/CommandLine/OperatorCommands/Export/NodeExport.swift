@@ -117,9 +117,6 @@ final class NodeExport {
         "\(name) belongs to another cluster than \(first.address) did; the export stopped at \(sink.question.after)",
         advice: "Give --to the nodes of one cluster only. After a restore, run the export again with --after.")
     }
-    guard sink.question.table != .admin || client.features.contains(.shares) else {
-      throw Failure(kind: .lasting, error: CommandError("\(name): \(RequestRefusal.listsNoAdminEntries.text)"))
-    }
     let arrival = ContinuousClock.now
     while true {
       let page = try await nextPage(client, name)
@@ -174,11 +171,11 @@ final class NodeExport {
   private static func failure(_ error: any Error, at name: String) -> Failure {
     func failure(_ kind: Failure.Kind, _ text: String) -> Failure { Failure(kind: kind, error: CommandError(text)) }
     switch error as? ClientError {
-    case .requestRefused(let refusal)? where refusal.cause == .unsupported:
-      return failure(.lasting, "\(name) runs a version without `export`; upgrade it, or read its directory with --data")
     case .requestRefused(let refusal)?:
-      return failure(refusal.cause == .wrongAccount ? .lasting : .lag, "\(name) refused: \(refusal.text)")
-    case .refused(let refusal)?: return failure(refusal.code == .badProof ? .lasting : .outage, "\(name): \(error)")
+      return failure(
+        [.wrongAccount, .unsupported].contains(refusal.cause) ? .lasting : .lag, "\(name) refused: \(refusal.text)")
+    case .refused(let refusal)?:
+      return failure([.badProof, .version].contains(refusal.code) ? .lasting : .outage, "\(name): \(error)")
     case .connectFailed(_, let reason)?: return failure(.outage, "cannot connect to \(name): \(reason)")
     case .connectTimedOut?, .timedOut?: return failure(.outage, "\(name) does not answer")
     case .connectionLost(let reason)?, .goodbye(let reason)?:

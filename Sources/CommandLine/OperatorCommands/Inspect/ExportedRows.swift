@@ -8,14 +8,11 @@ import Storage
 /// One side of a table comparison: answers export requests from a running node or from a data directory.
 struct ExportSource {
   let label: String
-  /// Whether its version exports admin entries and the columns of protective orders.
-  let hasAllColumns: Bool
   let ask: (ExportQuestion) async throws -> ExportAnswer
 
   init(_ source: any ReplicaSource) throws {
     label = source.label
     if let client = (source as? NodeSource)?.client {
-      hasAllColumns = client.features.contains(.shares) && client.features.contains(.lists)
       ask = { try ExportAnswer(bytes: try await client.record(.export($0.bytes))) }
       return
     }
@@ -24,7 +21,7 @@ struct ExportSource {
     try store.freeze()
     var reader = ExportReader(ExportLineage(nil), releasedThrough: Stamp(.max), final: (0, .zero))
     reader.knownBeginning = try reader.beginning(of: store)
-    (hasAllColumns, ask) = (true, { [reader] in try reader.answer($0, from: store) })
+    ask = { [reader] in try reader.answer($0, from: store) }
   }
 }
 

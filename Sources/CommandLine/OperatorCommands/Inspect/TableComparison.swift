@@ -27,22 +27,12 @@ struct TableComparison {
 
   init(_ left: any ReplicaSource, _ right: any ReplicaSource) async throws {
     let sides = try [left, right].map(ExportSource.init)
-    let older = sides.first { !$0.hasAllColumns }
     for table in ExportTable.allCases {
-      if table == .admin, let older {
-        remarks.append("table admin was not compared: \(older.label) runs an older version")
-        continue
-      }
       var question = ExportQuestion(table, .jsonl, after: ExportCursor(number: 0), allowsIncomplete: true)
-      question.addsProtection = table == .orders && older == nil
+      question.addsProtection = table == .orders
       do throws(ExportedRows.Failure) {
         try await compare(question, sides[0], sides[1])
       } catch {
-        let code = (error.cause as? ClientError)?.refusalCode
-        guard code != .unsupported else {
-          remarks.append("the tables were not compared: \(error.label) runs an older version")
-          return
-        }
         remarks.append("table \(table) was not compared to its end: \(error.label): \(error.cause)")
         isUndetermined = true
       }

@@ -100,12 +100,8 @@ package enum LeaveRequest {
     do {
       try await client.administer(.leave(name: name))
     } catch {
-      guard case .requestRefused(let refusal) = error else { throw error }
-      if refusal.cause == .notReady { return refusal }
-      guard refusal.cause == .unsupported else { throw error }
-      throw CommandError(
-        "\(client.welcome.nodeName) runs an earlier version, which does not record that a node has left",
-        advice: "Ask an upgraded member.")
+      guard case .requestRefused(let refusal) = error, refusal.cause == .notReady else { throw error }
+      return refusal
     }
     if try await client.members(without: name, seconds: removalSecondsMax) != nil { return nil }
     return RequestRefusal(

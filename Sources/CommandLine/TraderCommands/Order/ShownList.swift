@@ -105,7 +105,7 @@ package func askForOrderOrList(
   _ reference: OrderReference, at client: RialtoClient, _ level: ReadLevel = .tentative
 ) async throws -> OrderAnswer {
   var answer = try await ask(for: reference, at: client, level)
-  guard answer.order == nil, client.features.contains(.lists) else { return answer }
+  guard answer.order == nil else { return answer }
   var member: OrderDetail?
   switch reference {
   case .dot(let dot) where dot.sequence > 1:

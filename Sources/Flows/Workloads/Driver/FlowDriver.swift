@@ -220,7 +220,7 @@ package final class FlowDriver: Sendable {
 
   private func prepare() async {
     await askForTime()
-    for lane in lanes { await lane.follow(lane.client, isAsked: await lane.client.nodeHas(.rejections)) }
+    for lane in lanes { await lane.follow(lane.client) }
   }
 
   private func askForTime() async {
@@ -249,7 +249,7 @@ package final class FlowDriver: Sendable {
     while !isFinished.load(ordering: .acquiring) {
       do {
         let client = try await connect()
-        await lane.follow(client, isAsked: await client.nodeHas(.rejections))
+        await lane.follow(client)
         lane.resume(with: client)
         return signal.notify()
       } catch {

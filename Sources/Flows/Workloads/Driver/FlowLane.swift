@@ -184,9 +184,8 @@ final class FlowLane: Sendable {
   // MARK: Rejections
 
   /// Records the book's rejections of operations sent over this connection from now on.
-  /// - Parameter isAsked: the node can send rejections alone; an older one sends them among all updates.
-  func follow(_ client: RialtoClient, isAsked: Bool) async {
-    if isAsked { try? await client.followRejections() }
+  func follow(_ client: RialtoClient) async {
+    try? await client.followRejections()
     let updates = client.updates
     let reader = Task { [weak self] in
       for await update in updates where update.flags.contains(.final) {

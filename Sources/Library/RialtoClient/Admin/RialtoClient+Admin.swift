@@ -23,8 +23,7 @@ extension RialtoClient {
   ///   - count: `1...AdminPage.countMax`.
   /// - Throws: `requestRefused` with `notFound` if the node joined late and does not have the page's first entry yet.
   public func adminEntries(before: UInt64? = nil, count: Int = 100) async throws(ClientError) -> AdminPage {
-    guard features.contains(.shares) else { throw .requestRefused(.listsNoAdminEntries) }
-    return try await AdminPage(
+    try await AdminPage(
       received: record(.adminEntries(before: before, count: min(max(count, 1), AdminPage.countMax))))
   }
 }

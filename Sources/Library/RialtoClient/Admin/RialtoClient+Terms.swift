@@ -1,7 +1,6 @@
 /// The terms of accounts.
 extension RialtoClient {
-  /// Changes an account's terms, and waits until the change is final. Requires the scope `admin` and protocol version
-  /// 4.
+  /// Changes an account's terms, and waits until the change is final. Requires the scope `admin`.
   ///
   /// A reconnecting client never retries a change whose outcome is unknown, because the duplicate could undo a later
   /// change. Check `usage` before you send the change again.
@@ -9,14 +8,12 @@ extension RialtoClient {
   public func changeTerms(
     _ change: AccountChange, timeoutMilliseconds: UInt64 = 10_000
   ) async throws(ClientError) -> FinalOutcome {
-    guard features.contains(.shares) else { throw .requestRefused(.hasNoTerms) }
-    return try await execute(.account(change), timeoutMilliseconds: timeoutMilliseconds)
+    try await execute(.account(change), timeoutMilliseconds: timeoutMilliseconds)
   }
 
   /// Returns an account's final terms and its quota usage. Reading another account requires the scope `admin`.
   public func usage(of account: AccountID) async throws(ClientError) -> AccountUsage {
-    guard features.contains(.shares) else { throw .requestRefused(.hasNoTerms) }
-    return try await ask(.usage(account)) { if case .usage(let usage) = $0 { usage } else { nil } }
+    try await ask(.usage(account)) { if case .usage(let usage) = $0 { usage } else { nil } }
   }
 }
 

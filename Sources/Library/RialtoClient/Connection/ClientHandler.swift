@@ -15,8 +15,8 @@ final class ClientHandler: ChannelInboundHandler {
   }
 
   static let tickMilliseconds: Int64 = 250
-  static let withoutTLS = ClientError.refused(
-    Refusal(.version, "the other side does not speak TLS: is it a node, and one of a version that knows keys?"))
+  private static let withoutTLS = ClientError.refused(
+    Refusal(.version, "the other side does not speak TLS; check the address, or upgrade the node to 0.6.0 or later"))
 
   private var phase: Phase
   private var lastLane: UInt64 = 0

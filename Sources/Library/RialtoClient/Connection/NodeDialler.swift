@@ -7,8 +7,6 @@ final class NodeLink: Sendable {
   let welcome: Welcome
   let nodeKey: PublicKey
   let clusterID: Hash256
-  /// The node's.
-  let features: Features
   let channel: any Channel
   let outbox: Outbox
   let ended: EventLoopFuture<Void>
@@ -16,17 +14,14 @@ final class NodeLink: Sendable {
   private let lane: UInt64
 
   fileprivate init(
-    address: Address, welcome: Welcome, nodeKey: PublicKey, clusterID: Hash256, features: Features,
+    address: Address, welcome: Welcome, nodeKey: PublicKey, clusterID: Hash256,
     channel: any Channel, outbox: Outbox, ended: EventLoopFuture<Void>, handler: NIOLoopBound<ClientHandler>,
     lane: UInt64 = 0
   ) {
     (self.address, self.welcome, self.nodeKey, self.clusterID) = (address, welcome, nodeKey, clusterID)
-    (self.features, self.channel, self.outbox, self.ended) = (features, channel, outbox, ended)
+    (self.channel, self.outbox, self.ended) = (channel, outbox, ended)
     (self.handler, self.lane) = (handler, lane)
   }
-
-  /// How many accounts the connection takes. The node allows more lanes, since some belong to no account.
-  var lanesMax: Int { features.contains(.lanes) ? ClientLimits.lanesMax / 2 : Self.connectionsAsLanesMax }
 
   // MARK: On the event loop
 
@@ -37,21 +32,13 @@ final class NodeLink: Sendable {
 
   func writeNow() { handler.value.flush() }
 
-  /// - Parameter then: called on the event loop.
-  func openLane(
-    for account: AccountID, _ dialler: NodeDialler, onUpdates: @escaping @Sendable ([OrderUpdate]) -> Void,
-    then: @escaping @Sendable (Result<RialtoClient, ClientError>) -> Void
-  ) {
-    guard features.contains(.lanes) else {
-      return connectAsLane(for: account, dialler, onUpdates: onUpdates, then: then)
-    }
-    guard let opened = handler.value.openLane(for: account, onUpdates: onUpdates) else {
-      return then(.failure(outbox.endReason ?? .closed))
-    }
+  /// - Returns: nil if the connection has ended.
+  func openLane(for account: AccountID, onUpdates: @escaping @Sendable ([OrderUpdate]) -> Void) -> RialtoClient? {
+    guard let opened = handler.value.openLane(for: account, onUpdates: onUpdates) else { return nil }
     let link = NodeLink(
-      address: address, welcome: welcome, nodeKey: nodeKey, clusterID: clusterID, features: features, channel: channel,
+      address: address, welcome: welcome, nodeKey: nodeKey, clusterID: clusterID, channel: channel,
       outbox: opened.outbox, ended: opened.ended, handler: handler, lane: opened.id)
-    then(.success(RialtoClient(.direct(link), account: account, updates: OwnUpdates(callback: onUpdates))))
+    return RialtoClient(.direct(link), account: account, updates: OwnUpdates(callback: onUpdates))
   }
 }
 
@@ -81,20 +68,8 @@ struct NodeDialler: Sendable {
   ) async throws(ClientError) -> RialtoClient {
     precondition(timeouts.connectMilliseconds > 0 && timeouts.requestMilliseconds > 0)
     let isHere = address.host == "localhost" || IPAddress(address.host)?.isLoopback == true
-    if credential != nil || !isHere {
-      do throws(ClientError) {
-        return try await connect(to: address, overTLS: true, OwnUpdates(callback: onUpdates))
-      } catch {
-        guard credential == nil, error == ClientHandler.withoutTLS else { throw error }
-      }
-    }
-    return try await connect(to: address, overTLS: false, OwnUpdates(callback: onUpdates))
-  }
-
-  private func connect(
-    to address: Address, overTLS: Bool, _ updates: OwnUpdates
-  ) async throws(ClientError) -> RialtoClient {
-    let opened = try await open(address, overTLS: overTLS, updates)
+    let updates = OwnUpdates(callback: onUpdates)
+    let opened = try await open(address, overTLS: credential != nil || !isHere, updates)
     let established: Handshake.Established
     do {
       established = try await opened.established.get()
@@ -105,9 +80,8 @@ struct NodeDialler: Sendable {
       throw .protocolViolation("no welcome")
     }
     let link = NodeLink(
-      address: address, welcome: welcome, nodeKey: key, clusterID: established.clusterID,
-      features: established.features, channel: opened.channel, outbox: opened.outbox, ended: opened.channel.closeFuture,
-      handler: opened.handler)
+      address: address, welcome: welcome, nodeKey: key, clusterID: established.clusterID, channel: opened.channel,
+      outbox: opened.outbox, ended: opened.channel.closeFuture, handler: opened.handler)
     return RialtoClient(.direct(link), account: account, updates: updates)
   }
 
@@ -150,7 +124,7 @@ struct NodeDialler: Sendable {
     // The key signs nothing here; the library needs one to check the node's signature with.
     guard let signatures = Ed25519(seed: seed) else { throw ClientError.protocolViolation("cannot generate a key") }
     var handshake = Handshake.client(
-      clusterID: clusterID, account: account.value, name: helloName, nonce: Hello.newNonce(), signatures: signatures)
+      clusterID: clusterID, account: account.value, name: name, nonce: Hello.newNonce(), signatures: signatures)
     handshake.gate = credential?.forOneHandshake
     handshake.extraFeatures = features
     return handshake

@@ -12,9 +12,10 @@ extension RialtoClient {
   ///     names, which may take longer.
   ///   - requestTimeoutMilliseconds: the time after which an unanswered call fails.
   ///   - credential: for nodes that require authentication. Without a credential the node is not authenticated, but the
-  ///     connection still uses TLS, unless it stays on this host or the node is too old for TLS.
+  ///     connection still uses TLS, unless it stays on this host.
   ///   - onUpdates: receives the updates instead of `updates`, one frame at a time, on the event loop; must not block.
-  /// - Throws: `connectFailed`, `connectTimedOut`, `refused`, `connectionLost`, `protocolViolation`.
+  /// - Throws: `connectFailed`, `connectTimedOut`, `refused`, `connectionLost`, `protocolViolation`. A node older
+  ///   than version 0.6.0 is `refused` with the code `version`.
   public static func connect(
     to address: Address, account: AccountID, name: String = "client", clusterID: Hash256? = nil,
     group: (any EventLoopGroup)? = nil, timeoutMilliseconds: Int64 = 5_000, requestTimeoutMilliseconds: Int64 = 10_000,
@@ -66,11 +67,7 @@ extension RialtoClient {
     let connection = MovingConnection(first: found, dialler, reconnect)
     let router = CallRouter(account, connection, updates)
     let nodes = KnownNodes(.any { addresses }, dialler) { dialler, address throws(ClientError) in
-      let client = try await dialler.connect(to: address, onUpdates: deliver)
-      guard client.keepsMoney || !router.latestLink.features.contains(.money) else {
-        throw .refused(Refusal(.version, "the node at \(address) keeps no money; upgrade it"))
-      }
-      return client
+      try await dialler.connect(to: address, onUpdates: deliver)
     }
     let supervisor = ConnectionSupervisor(connection, nodes)
     Task { await supervisor.run() }

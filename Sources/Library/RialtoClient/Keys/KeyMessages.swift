@@ -16,7 +16,7 @@ package struct KeyPage: Hashable, Sendable, ByteMessage {
 extension KeyPage {
   package init(from reader: inout ByteReader) throws(CodecError) {
     (through, isLast) = (try reader.readField(), try reader.readField())
-    records = try reader.readList("records", max: Self.releasedRecordsMax)
+    records = try reader.readList("records", max: Self.recordsMax)
   }
 }
 
@@ -37,9 +37,6 @@ package enum KeyRequest: Equatable, Sendable, ByteMessage {
   case changes(after: UInt64, waits: Bool)
   /// 6. The answer is a `KeyPage` without removals.
   case inForce(after: UInt64)
-
-  /// Ends the text with which a node that keeps no keys refuses. Commands of 0.3.0 look for it.
-  package static let unsupportedEnding = "only the members of a secure cluster keep account keys"
 
   package func write(to writer: inout ByteWriter) {
     switch self {
@@ -104,7 +101,7 @@ package struct KeyOutcome: Equatable, Sendable, ByteMessage {
     /// It has the change on disk.
     case stored = 0
     case notConnected = 1
-    /// It runs an earlier version, or without `--secure`.
+    /// It runs with `--insecure`.
     case notSharing = 2
     /// It is connected, and has not confirmed the change in time.
     case unconfirmed = 3

@@ -77,8 +77,7 @@ extension RialtoClient {
 
   package func changeKeys(_ request: KeyRequest) async throws(ClientError) -> KeyOutcome {
     if let (field, rule) = request.flaw { throw .requestRefused(RequestRefusal(.malformed, "\(field) \(rule)")) }
-    guard let known = request.known(to: features) else { throw .requestRefused(.hasOnlyReleasedKeys) }
-    return try KeyOutcome(received: try await record(.keys(known.bytes)))
+    return try KeyOutcome(received: try await record(.keys(request.bytes)))
   }
 
   package func keyChanges(after serial: UInt64, waits: Bool) async throws(ClientError) -> KeyPage {
@@ -89,8 +88,7 @@ extension RialtoClient {
   package func keysInForce() async throws(ClientError) -> SharedKeys {
     var (keys, serial): (SharedKeys, UInt64) = (SharedKeys(), 0)
     while true {
-      let request = KeyRequest.listing(after: serial, knownTo: features)
-      let page = try KeyPage(received: try await record(.keys(request.bytes)))
+      let page = try KeyPage(received: try await record(.keys(KeyRequest.inForce(after: serial).bytes)))
       keys.merge(page.records)
       if page.isLast { return keys }
       serial = page.through

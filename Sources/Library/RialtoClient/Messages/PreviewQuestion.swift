@@ -23,19 +23,7 @@ package struct PreviewQuestion: Equatable, Sendable, ByteCodable {
 }
 
 extension RialtoClient {
-  /// - Returns: nil from a node whose version has no previews.
-  package func preview(_ question: PreviewQuestion) async throws(ClientError) -> OrderVerdict? {
-    guard features.contains(.previews) else { return nil }
-    do throws(ClientError) {
-      return try await OrderVerdict(received: record(.preview(question)))
-    } catch {
-      // The client may have moved to an older node meanwhile.
-      guard error == .requestRefused(.hasNoPreviews) else { throw error }
-      return nil
-    }
+  package func preview(_ question: PreviewQuestion) async throws(ClientError) -> OrderVerdict {
+    try await OrderVerdict(received: record(.preview(question)))
   }
-}
-
-extension RequestRefusal {
-  static let hasNoPreviews = RequestRefusal(.unsupported, "this node's version does not preview orders")
 }

@@ -206,12 +206,11 @@ package struct SubscribeRequest: Equatable, Sendable, ByteRecord {
     /// All final events of the account's orders, whichever node received the orders: see `AccountUpdate`.
     package static let accountOrders = Content(rawValue: 4)
     /// Only the final rejections of the commands that this connection submits from now on while its own updates are
-    /// off. Requires `NodeStatus.tellsRejections`.
+    /// off.
     package static let ownRejections = Content(rawValue: 8)
-    /// All trades as they become final, with their numbers: see `TapeUpdate`. Needs `NodeStatus.tellsAccounts`.
+    /// All trades as they become final, with their numbers: see `TapeUpdate`.
     package static let tape = Content(rawValue: 16)
-    /// The account's final balances and transfers: see `FundsUpdate`. This and `catalog` require a node that supports
-    /// funds.
+    /// The account's final balances and transfers: see `FundsUpdate`.
     package static let funds = Content(rawValue: 32)
     /// Final instruments and assets: see `RialtoClient.catalogUpdates`.
     package static let catalog = Content(rawValue: 64)

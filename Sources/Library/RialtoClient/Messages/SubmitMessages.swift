@@ -19,7 +19,7 @@ package struct SubmitRequest: Equatable, Sendable {
   package var firstRequest: UInt64
   package var after: Stamp
   package var engineCommands: [EngineCommand]
-  /// The admin for whom a gateway sends the commands. Only a node with `Features.shares` can read it.
+  /// The admin for whom a gateway sends the commands.
   package var caller: KeyName?
 
   package init(firstRequest: UInt64, after: Stamp = .zero, commands: [EngineCommand]) {

@@ -48,14 +48,17 @@ extension RialtoClient {
       guard try await briefStatus().awaitsReconciliation == true else { return false }
       return try await reconcile(timeoutMilliseconds: timeoutMilliseconds)
     }
-    var commands = status.incidents == nil ? [releasedReconciliation] : []
+    var commands: [EngineCommand] = []
     for bytes in status.incidents ?? [] {
       guard let incident = try? Incident(bytes: bytes) else { throw .protocolViolation("an unreadable incident") }
       commands.append(.reconcile(incident))
     }
     for command in commands {
       let outcome = try await execute(command, timeoutMilliseconds: timeoutMilliseconds)
-      guard let cause = outcome.rejectCause, !cause.recordsReconciliation else { continue }
+      // The node may have logged it as a transfer, whose id the book keeps although it rejects the transfer.
+      guard let cause = outcome.rejectCause, ![.invalidAmount, .repeated, .duplicateID].contains(cause) else {
+        continue
+      }
       let text = cause == .tooManyTransfers ? "all transfer ids are used" : "the book has rejected it: \(cause)"
       throw .requestRefused(RequestRefusal(.tooMany, text))
     }

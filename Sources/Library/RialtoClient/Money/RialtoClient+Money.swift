@@ -1,14 +1,9 @@
 import Synchronization
 
 /// Listings, balances and transfers. A node that joined late gives the same answers.
-///
-/// If the node does not keep money (`keepsMoney`), only `listings` works. The others are refused as `unsupported`.
 extension RialtoClient {
   /// Returns all instruments with their status and current terms, including delisted ones, sorted by id.
-  ///
-  /// A node that does not support funds returns its instruments at the tentative level.
   public func listings(level: ReadLevel = .final) async throws(ClientError) -> [Listing] {
-    guard keepsMoney else { return try await instruments().map { Listing(dot: $0.dot, instrument: $0.instrument) } }
     var all: [Listing] = []
     while true {
       let page = try await ask(.listings(after: all.last?.dot ?? .none, level)) {
@@ -126,23 +121,14 @@ extension RialtoClient {
   /// - Throws: `requestRefused` with `notReady` instead of returning nil, unless a majority confirms that the node is
   ///   up to date.
   public func transfer(id: TransferID, owner: AccountID?) async throws(ClientError) -> TransferRecord? {
-    let deadline = ContinuousClock.now + .seconds(10)
-    let record = try await transfer(id: id, owner: owner, until: deadline)
-    guard record == nil, !features.contains(.freshness) else { return record }
-    if let cause = try await staleness(askingMajority: true) {
-      throw .requestRefused(.unconfirmedAbsence(of: "transfer", because: cause))
-    }
-    return try await transfer(id: id, owner: owner, until: deadline)
+    try await transfer(id: id, owner: owner, until: .now + .seconds(10))
   }
 
   /// As above, but finds only this account's newest transfer with the id, even if another account has reused it.
   package func transfer(
     id: TransferID, owner: AccountID?, of account: AccountID
   ) async throws(ClientError) -> TransferRecord? {
-    if features.contains(.version6) {
-      return try await transfer(id: id, owner: owner, of: account, until: .now + .seconds(10))
-    }
-    return try await transfer(id: id, owner: owner).flatMap { $0.transfer.account == account ? $0 : nil }
+    try await transfer(id: id, owner: owner, of: account, until: .now + .seconds(10))
   }
 
   /// Returns this account's newest transfer with the id if the node finds one, and otherwise that of any account.
@@ -248,8 +234,7 @@ extension RialtoClient {
   }
 
   @inline(never) private func answer(to question: MoneyQuestion) async throws(ClientError) -> MoneyAnswer {
-    guard keepsMoney else { throw .requestRefused(.keepsNoMoney) }
-    return try await MoneyAnswer(received: record(.money(question)))
+    try await MoneyAnswer(received: record(.money(question)))
   }
 
   private func isLast<Row>(_ page: [Row], of all: [Row], limit: Int) throws(ClientError) -> Bool {

@@ -26,8 +26,7 @@ package struct RetentionReport: Equatable, Sendable, ByteRecord {
 /// The retention of transfer ids. Both methods require the scope `admin`.
 extension RialtoClient {
   package func transferRetention() async throws(ClientError) -> RetentionReport {
-    guard features.contains(.version6) else { throw .requestRefused(.forgetsNoTransfers) }
-    return try await ask(.retention) { if case .retention(let report) = $0 { report } else { nil } }
+    try await ask(.retention) { if case .retention(let report) = $0 { report } else { nil } }
   }
 
   /// Sets the retention, and waits until the change is final.
@@ -35,8 +34,7 @@ extension RialtoClient {
   package func rememberTransfers(
     seconds: UInt64, timeoutMilliseconds: UInt64 = 10_000
   ) async throws(ClientError) -> FinalOutcome {
-    guard features.contains(.version6) else { throw .requestRefused(.forgetsNoTransfers) }
-    return try await execute(.rememberTransfers(seconds: seconds), timeoutMilliseconds: timeoutMilliseconds)
+    try await execute(.rememberTransfers(seconds: seconds), timeoutMilliseconds: timeoutMilliseconds)
   }
 }
 

@@ -25,19 +25,11 @@ package struct OrderConditions: Equatable, Sendable, ByteRecord {
 }
 
 extension RialtoClient {
-  /// - Returns: empty conditions from a node whose version has no terms.
   package func conditions(
     of account: AccountID?, in instrument: Dot, level: ReadLevel
   ) async throws(ClientError) -> OrderConditions {
-    guard features.contains(.shares) else { return OrderConditions() }
-    do throws(ClientError) {
-      return try await ask(.conditions(account, instrument: instrument, level)) {
-        if case .conditions(let conditions) = $0 { conditions } else { nil }
-      }
-    } catch {
-      // The client may have moved to an older node meanwhile.
-      guard case .requestRefused = error, !features.contains(.shares) else { throw error }
-      return OrderConditions()
+    try await ask(.conditions(account, instrument: instrument, level)) {
+      if case .conditions(let conditions) = $0 { conditions } else { nil }
     }
   }
 }

@@ -4,8 +4,6 @@ import Synchronization
 ///
 /// An answer is whole. Otherwise the node refuses, and its text says what it lacks: `busy` while its tables are behind,
 /// `notFound` if the answer reaches back before the snapshot that it joined from.
-///
-/// Only nodes whose `NodeStatus.tellsAccounts` says so answer these.
 extension RialtoClient {
   /// Subscribes to all final events of this account's orders, whichever node received the orders.
   ///

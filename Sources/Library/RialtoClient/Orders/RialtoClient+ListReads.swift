@@ -31,9 +31,6 @@ extension RialtoClient {
   }
 
   package func lists(_ question: ListQuestion) async throws(ClientError) -> ListPage {
-    guard features.contains(.lists) else {
-      throw .requestRefused(RequestRefusal(.unsupported, "this node is too old for order lists; upgrade it"))
-    }
-    return try await ListPage(received: record(.lists(question)))
+    try await ListPage(received: record(.lists(question)))
   }
 }

@@ -22,7 +22,7 @@ public struct ReplaceOutcome: Hashable, Sendable {
 }
 
 extension RialtoClient {
-  /// Cancels an order and places another atomically, and waits until the outcome is final. Requires protocol version 6.
+  /// Cancels an order and places another atomically, and waits until the outcome is final.
   ///
   /// The book does neither if the old order is not open, if it would reject the new order, or if that is a stop which
   /// would trigger at once and not be completely filled. Give the new order a client order id, so that the call is

@@ -47,7 +47,7 @@ final class AwaitedCommand: RoutedCall, @unchecked Sendable {
     guard !router.isOvertaken(ticket) else { return giveUp(nil) }
     router.commandsInFlight += 1
     let sink = SubmitBatch.Sink.callback { if $0 == self.commands.count - 1 { self.finishAttempt($1) } }
-    if let error = link.putIfKnown(.submit(commands: commands, after: router.stampFloor, sink: sink)) {
+    if let error = link.outbox.put(.submit(commands: commands, after: router.stampFloor, sink: sink)) {
       finishAttempt(Outcome(unsent: error))
     }
   }

@@ -38,7 +38,6 @@ final class CallRouter: @unchecked Sendable {
   private var inbox: Outbox?
   /// Nil between two nodes, and after the end.
   private var lane: RialtoClient?
-  private var isOpeningLane = false
   private var queue: [any RoutedCall] = []
   /// The commands that a `FinalityWaiter` may still wait for.
   private var awaited: Deque<AwaitedCommand> = []
@@ -244,26 +243,8 @@ final class CallRouter: @unchecked Sendable {
 
   private func openLane(at node: RialtoClient) {
     guard connection.isShared else { return attach(node) }
-    guard !exchange(&isOpeningLane, with: true) else { return }
-    connection.beginOpening { [self] in
-      guard endReason == nil, connection.node === node else {
-        return connection.loop.execute { self.finishOpeningLane(.failure(.closed), from: node) }
-      }
-      node.link.openLane(
-        for: account, connection.dialler, onUpdates: { [updates] in updates.deliver($0) },
-        then: { self.finishOpeningLane($0, from: node) })
-    }
-  }
-
-  private func finishOpeningLane(_ opened: Result<RialtoClient, ClientError>, from node: RialtoClient) {
-    isOpeningLane = false
-    connection.endOpening()
-    guard endReason == nil, connection.node === node else { return retry() }
-    switch opened {
-    case .success(let next): attach(next)
-    case .failure(.refused(let refusal)) where refusal.code != .notReady: end(.refused(refusal))
-    case .failure: connection.requestReview()
-    }
+    let opened = node.link.openLane(for: account) { [updates] in updates.deliver($0) }
+    if let opened { attach(opened) } else { connection.requestReview() }
   }
 
   private func attach(_ next: RialtoClient) {

@@ -8,8 +8,6 @@ import Synchronization
 final class MovingConnection: @unchecked Sendable {
   private static let tickMilliseconds: Int64 = 250
   private static let ticksPerReview = 4
-  /// Where a lane is a connection of its own, more at once would overflow the node's queue of new connections.
-  private static let openingsMax = 32
 
   struct Situation: Sendable {
     let node: RialtoClient?
@@ -38,8 +36,6 @@ final class MovingConnection: @unchecked Sendable {
   var settledStamp = Stamp.zero
   /// The node counts as current until then: see `FreshnessLease`.
   var currentUntil = NIODeadline.distantPast
-  /// Lanes that are being opened.
-  private(set) var openings = 0
   /// Nil between two nodes, and after the end.
   private(set) var node: RialtoClient?
   private(set) var endReason: ClientError?
@@ -49,7 +45,6 @@ final class MovingConnection: @unchecked Sendable {
   private var routers: [ObjectIdentifier: CallRouter] = [:]
   /// The routers that may have work for a timer. Ticks and reviews skip the others, of which there may be thousands.
   private var busy: [CallRouter] = []
-  private var waitingOpenings: [() -> Void] = []
   private var lostAt = NIODeadline.now()
   private var wasRefused = false
   private var nextTicket: UInt64 = 1
@@ -103,23 +98,6 @@ final class MovingConnection: @unchecked Sendable {
     return nextTicket
   }
 
-  /// - Parameter open: called once there is room; it must lead to `endOpening`.
-  func beginOpening(_ open: @escaping () -> Void) {
-    waitingOpenings.append(open)
-    admitOpenings()
-  }
-
-  func endOpening() {
-    openings -= 1
-    admitOpenings()
-  }
-
-  private func admitOpenings() {
-    guard openings < Self.openingsMax, !waitingOpenings.isEmpty else { return }
-    openings += 1
-    waitingOpenings.removeFirst()()
-  }
-
   func noteFailure(_ error: ClientError) {
     if !error.isLoss { wasRefused = true }
     requestReview()
@@ -161,7 +139,6 @@ final class MovingConnection: @unchecked Sendable {
   func move(to next: RialtoClient) {
     guard endReason == nil else { return }
     use(next)
-    for router in Array(routers.values.dropFirst(next.link.lanesMax)) { router.end(.tooManyWaiting) }
     policy.onEvent?(.reconnected(next.address))
     retry()
   }

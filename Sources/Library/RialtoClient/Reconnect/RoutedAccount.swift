@@ -45,31 +45,26 @@ struct AccountFeed {
   private var decodedUpdates = 0
   private var encoded: [[UInt8]] = []
 
-  /// Buffers an update from a node that names positions.
   mutating func buffer(bytes: [UInt8]) throws(ClientError) {
     if decodedUpdates < Self.decodedUpdatesMax {
       decodedUpdates += 1
-      _ = buffer(try AccountUpdate(received: bytes))
+      buffer(try AccountUpdate(received: bytes))
     } else {
       encoded.append(bytes)
     }
   }
 
-  /// - Returns: whether the update is whole.
-  mutating func buffer(_ update: AccountUpdate) -> Bool {
+  mutating func buffer(_ update: AccountUpdate) {
     switch update {
-    case .open(let orders, let isTruncated, _, let through):
+    case .open(let orders, _, _, let through):
       if opening == nil { opening = ([], through) }
       opening?.orders += orders
-      return !isTruncated
     case .entries(let entries):
       if held.isEmpty { held = entries } else { held += entries }
-      return entries.last?.isTruncated != true
     }
   }
 
-  /// - Parameter reached: nil if the node names no positions.
-  mutating func release(at reached: FeedPosition?, into events: inout [AccountFeedEvent]) {
+  mutating func release(at reached: FeedPosition, into events: inout [AccountFeedEvent]) {
     (position, decodedUpdates) = (reached, 0)
     let (wasLive, more, opened) = (exchange(&isLive, with: true), exchange(&encoded, with: []), opening.take())
     if let (orders, through) = opened { events.append(.opened(orders, through: through, more: more)) }
@@ -114,9 +109,7 @@ final class RoutedAccount: RoutedCall, @unchecked Sendable {
     router.beginCatchingUp()
     let attempt = Reply<Void> { if case .failure(let error) = $0 { self.fail(error) } }
     let request: @Sendable (UInt64) -> Request = { [after = feed.position?.entries] in
-      link.features.contains(.lanes)
-        ? .followAccount(request: $0, after: after)
-        : .subscribe(SubscribeRequest(request: $0, symbol: nil, content: .accountOrders))
+      .followAccount(request: $0, after: after)
     }
     let call = ClientCall.follow(id: 0, request, { self.receive($0) }, attempt)
     if let error = link.outbox.put(call) { fail(error) }
@@ -127,8 +120,6 @@ final class RoutedAccount: RoutedCall, @unchecked Sendable {
       switch try result.get() {
       case .position(let position?): release(at: position)
       case .position(nil): feed.distrust()
-      case .update(let bytes) where link?.features.contains(.lanes) == false:
-        if feed.buffer(try AccountUpdate(received: bytes)) { release(at: nil) }
       case .update(let bytes): try feed.buffer(bytes: bytes)
       }
     } catch {
@@ -136,7 +127,7 @@ final class RoutedAccount: RoutedCall, @unchecked Sendable {
     }
   }
 
-  private func release(at position: FeedPosition?) {
+  private func release(at position: FeedPosition) {
     guard link != nil else { return }
     let wasLive = feed.isLive
     var events = spareEvents.take()
@@ -144,7 +135,7 @@ final class RoutedAccount: RoutedCall, @unchecked Sendable {
     feed.release(at: position, into: &events)
     for event in events {
       if case .entries(let entries) = event, let last = entries.last { router.toldStamp = last.stamp }
-      if case .moreEntries = event, let position { router.toldStamp = position.stamp }
+      if case .moreEntries = event { router.toldStamp = position.stamp }
       tell(event)
     }
     if !wasLive { router.endCatchingUp(hasSucceeded: true) }

@@ -35,7 +35,7 @@ final class RoutedSubmission: RoutedCall, @unchecked Sendable {
     let call = ClientCall.submit(
       commands: positions.count == commands.count ? commands : positions.map { commands[$0] },
       after: max(after, router.stampFloor), sink: .callback { self.finishAttempt($1, at: positions[$0]) })
-    guard let error = link.putIfKnown(call) else { return }
+    guard let error = link.outbox.put(call) else { return }
     for position in positions { finishAttempt(Outcome(unsent: error), at: position) }
   }
 
@@ -69,13 +69,7 @@ final class RoutedSubmission: RoutedCall, @unchecked Sendable {
 
 extension Outcome {
   /// The outcome of a command that a connection has not taken.
-  init(unsent error: ClientError) {
-    if case .requestRefused(let refusal) = error {
-      self = .refused(refusal)
-    } else {
-      self = .refused(RequestRefusal(.busy, "\(error)"))
-    }
-  }
+  init(unsent error: ClientError) { self = .refused(RequestRefusal(.busy, "\(error)")) }
 
   var doubt: ClientError? { if case .unknown(let error) = self { error } else { nil } }
 }
@@ -113,9 +107,8 @@ final class RoutedExecution: RoutedCall, @unchecked Sendable {
     if !isIdempotent { router.commandsInFlight += 1 }
     let attempt = Reply<FinalOutcome> { self.finishAttempt($0) }
     let call = ClientCall.execute(
-      commands, after: router.stampFloor, caller: link.features.readable(caller),
-      timeoutMilliseconds: timeoutMilliseconds, attempt)
-    if let error = link.putIfKnown(call) { attempt.resolve(.failure(error)) }
+      commands, after: router.stampFloor, caller: caller, timeoutMilliseconds: timeoutMilliseconds, attempt)
+    if let error = link.outbox.put(call) { attempt.resolve(.failure(error)) }
   }
 
   private func finishAttempt(_ result: Result<FinalOutcome, ClientError>) {

@@ -23,7 +23,7 @@ final class RoutedRead<Value: Sendable>: RoutedCall, @unchecked Sendable {
   func send(on link: NodeLink) {
     guard !reply.isResolved else { return giveUp(.cancelled) }
     let attempt = Reply<Value> { self.finishAttempt($0) }
-    if let error = link.putIfKnown(make(attempt)) { attempt.resolve(.failure(error)) }
+    if let error = link.outbox.put(make(attempt)) { attempt.resolve(.failure(error)) }
   }
 
   private func finishAttempt(_ result: Result<Value, ClientError>) {

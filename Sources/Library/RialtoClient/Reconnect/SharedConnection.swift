@@ -72,8 +72,8 @@ package final class SharedConnection: @unchecked Sendable {
     await supervisor.beforeEachMove(prepare)
   }
 
-  /// How many accounts the node serves at once.
-  package var accountsMax: Int { connection.latestLink?.lanesMax ?? 0 }
+  /// How many accounts the connection serves at once. The node allows more lanes, since some belong to no account.
+  package static let accountsMax = ClientLimits.lanesMax / 2
 
   /// The connection's own lane, for queries about the node. If no node is connected, it searches once.
   @discardableResult
@@ -121,9 +121,9 @@ package final class SharedConnection: @unchecked Sendable {
   /// A client of account 0 that ends when the connection leaves its node.
   package nonisolated(nonsending) func openLane() async throws(ClientError) -> RialtoClient {
     let link = try await node().link
-    let lane = try await withCheckedContinuation { continuation in
-      link.openLane(for: AccountID(0), connection.dialler, onUpdates: { _ in }) { continuation.resume(returning: $0) }
-    }.get()
+    guard let lane = link.openLane(for: AccountID(0), onUpdates: { _ in }) else {
+      throw link.outbox.endReason ?? .closed
+    }
     link.ended.whenComplete { [weak lane] _ in lane?.link.end(link.outbox.endReason ?? .closed) }
     return lane
   }

@@ -207,10 +207,6 @@ extension RialtoClient {
 
   /// For the queries `totals`, `movements` and `externalTransfers`.
   package func askAboutMovements(_ question: MoneyQuestion) async throws(ClientError) -> MoneyAnswer {
-    guard features.contains(.shares) else {
-      throw .requestRefused(
-        RequestRefusal(.unsupported, "this needs a node of version 0.4.0; upgrade it, or ask another"))
-    }
-    return try await ask(question) { $0 }
+    try await ask(question) { $0 }
   }
 }

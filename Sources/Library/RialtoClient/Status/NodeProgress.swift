@@ -17,12 +17,6 @@ package struct NodeProgress: Equatable, Sendable, ByteRecord, ByteMessage {
     (self.restingOrders, self.isLocked) = (restingOrders, isLocked)
   }
 
-  package init(_ status: NodeStatus) {
-    self.init(
-      finalEntries: status.entries - min(status.entries, status.tentative), behindEntries: status.auditLag,
-      restingOrders: status.restingOrders, isLocked: status.tablesLock != nil)
-  }
-
   package init(coding field: inout FieldCoder<Self>) throws(CodecError) {
     finalEntries = try field.varint(\.finalEntries, "final entries")
     behindEntries = try field.varint(\.behindEntries, "entries behind")
@@ -32,9 +26,7 @@ package struct NodeProgress: Equatable, Sendable, ByteRecord, ByteMessage {
 }
 
 extension RialtoClient {
-  /// Only for a client that stays with one node: a released node ends the connection at this query.
   package func progress() async throws(ClientError) -> NodeProgress {
-    guard features.contains(.progress) else { return NodeProgress(try await briefStatus()) }
-    return try NodeProgress(received: await record(.progress))
+    try NodeProgress(received: await record(.progress))
   }
 }

@@ -93,10 +93,6 @@ extension NodeStatus {
     public var isObserver: Bool?
     /// Whether the node is a writer, whose log is open; nil from an earlier version, where every member is a writer.
     public var isWriter: Bool?
-    /// Whether the node supports `SubscribeRequest.Content.ownRejections`; nil from a version that predates it.
-    public var tellsRejections: Bool?
-    /// Whether the node answers `HistoryQuestion`s, and subscriptions to `accountOrders` and `tape`.
-    public var tellsAccounts: Bool?
   }
 
   /// The entries that the node holds, and the state of its book.

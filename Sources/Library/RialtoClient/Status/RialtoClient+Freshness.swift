@@ -36,15 +36,7 @@ extension RialtoClient {
   }
 
   func freshness(askingMajority: Bool) async throws(ClientError) -> FreshnessAnswer {
-    if features.contains(.freshness) {
-      do throws(ClientError) {
-        return try await FreshnessAnswer(received: record(.freshness(asksMajority: askingMajority)))
-      } catch {
-        // The client may have moved to an older node meanwhile.
-        guard error == .requestRefused(.judgesNoFreshness) else { throw error }
-      }
-    }
-    return try await freshnessOfReleasedNode(askingMajority: askingMajority)
+    try await FreshnessAnswer(received: record(.freshness(asksMajority: askingMajority)))
   }
 }
 

@@ -144,7 +144,9 @@ final class BackupSender {
 
   private func open(for _: Admission, acceptsUncut: Bool) {
     stage = .opening
-    onThread { [configuration, covered, markMax = session.features.backupMarkMax] reader in
+    // `rialto backup` of 0.6.0 fails at a mark that it does not know. A restore sets the mark again, from the view.
+    let markMax: FileMark? = session.features.contains(.version7) ? nil : .version6
+    onThread { [configuration, covered] reader in
       let source = try BackupSource(
         directory: configuration.dataDirectory, genesis: configuration.genesis, isSecure: configuration.isSecure)
       try source.checkKeys(of: configuration.name, areRequired: configuration.sharesKeys)

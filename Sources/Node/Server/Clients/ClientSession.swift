@@ -23,9 +23,8 @@ final class ClientSession {
   let key: AccountKey?
   /// The only account whose money it may see; nil for an admin, and in an open cluster.
   let confinement: AccountID?
-  /// The client's. They do not change after its first frame.
+  /// The client's, from its first frame; empty until then.
   private(set) var features: Features
-  private var hasSpoken: Bool
   /// Its withdrawals were paid out already, in a history that the cluster has lost.
   var booksPaidOut = false
   private(set) var wantsReports = true
@@ -46,7 +45,7 @@ final class ClientSession {
 
   init(id: SessionID, lane: UInt64, of link: ClientLink, account: AccountID, _ features: Features, _ logger: Logger) {
     (self.id, self.lane, self.link, self.account) = (id, lane, link, account)
-    (self.features, self.logger, hasSpoken) = (features, logger, lane != 0)
+    (self.features, self.logger) = (features, logger)
     key = if case .account(let key)? = link.connection.authenticator?.principal { key } else { nil }
     confinement = key.flatMap { $0.scopes.isSuperset(of: .admin) ? nil : $0.account }
   }
@@ -54,10 +53,9 @@ final class ClientSession {
   var connection: Connection { link.connection }
   var name: String { link.name }
   /// Whether the client itself checks with a quorum before it reports an order or a list as not found. A gateway does
-  /// so, once for all ids of the item, and so does a node that forwards a query. Among this version's clients, only
-  /// gateways reroute.
+  /// so, once for all ids of the item, and so does a node that forwards a query. Only gateways reroute.
   var confirmsDenials: Bool { features.contains(.reroutes) || name == ClientSession.peerName }
-  var audience: Audience { confinement == nil && !mayPublishAnswers ? .admin : .anybody }
+  var audience: Audience { confinement == nil ? .admin : .anybody }
   /// The account whose quota in the node's queues this session uses. A key gains nothing by naming another account.
   var holder: AccountID { confinement ?? account }
 
@@ -73,11 +71,13 @@ final class ClientSession {
 
   /// - Returns: nil if the frame has named the features, was refused, or has ended the connection.
   func decode(_ frame: Frame) -> Request? {
-    defer { hasSpoken = true }
     do throws(CodecError) {
-      let request = try Request.decode(frame)
-      guard case .features(let named) = request else { return request }
-      if hasSpoken { drop("protocol error: only the first frame may name features") } else { features = named }
+      switch (try Request.decode(frame), features.isEmpty) {
+      case (.features(let named), true) where named.contains(.version6): features = named
+      case (_, true): drop(Refusal.oldClient.text)
+      case (.features, false): drop("protocol error: only the first frame may name features")
+      case (let request, false): return request
+      }
     } catch {
       let refusal = frame.body.withUnsafeReadableBytes { Request.refusal(type: frame.type, body: $0, error) }
       if let refusal { send(.refused(refusal)) } else { drop("protocol error: \(error)") }
@@ -120,8 +120,7 @@ final class ClientSession {
     // The replica still reports on orders that arrived before reports were turned off.
     let reports = wantsReports ? reports : reports.filter { wantsRejections && $0.state == .rejected && $0.isFinal }
     guard !reports.isEmpty, !isDropped else { return }
-    let features = features
-    send { $0.write(updates: reports.map { $0.update.known(to: features) }) }
+    send { $0.write(updates: reports.map(\.update)) }
   }
 
   func refuse(_ request: UInt64, count: Int = 1, _ refusal: RequestRefusal) {

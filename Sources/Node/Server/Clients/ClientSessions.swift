@@ -72,7 +72,7 @@ final class ClientSessions {
 
   func open(_ connection: Connection, account: AccountID, name: String) {
     let link = ClientLink(connection, name: name, outbox)
-    let session = add(lane: 0, to: link, account, connection.established?.features ?? [])
+    let session = add(lane: 0, to: link, account, [])
     (connection.tag, firsts[session.id], link.reading) = (lastID, session, session)
     logger.debug("client connected", metadata: ["client": "\(name)", "account": "\(account)"])
   }

@@ -29,7 +29,6 @@ final class CommandHandler: NodePart {
   }
 
   func receive(_ sent: SubmitRequest, _ session: ClientSession) {
-    if let refusal = payouts.olderReconciliationRefusal(sent) { return session.refuse(sent.firstRequest, refusal) }
     let submit = payouts.withLoggableReconciliation(sent)
     func refuse(_ code: RefusalCause, _ text: String) {
       session.refuse(submit.firstRequest, count: submit.engineCommands.count, RequestRefusal(code, text))
@@ -109,7 +108,7 @@ final class CommandHandler: NodePart {
 
   private func refuseOutlived(_ submission: Submission) {
     guard let session = sessions[submission.session] else { return }
-    session.refuse(submission.firstRequest, count: submission.commands.count, .timerFired(knownTo: session.features))
+    session.refuse(submission.firstRequest, count: submission.commands.count, .timerFired)
   }
 
   /// The submissions that a ready node takes now: none while it gathers more, or while a commit is in flight. If a
@@ -230,12 +229,8 @@ final class CommandHandler: NodePart {
 }
 
 extension RequestRefusal {
-  /// Clients of 0.1.0 and 0.3.0 close their connection at a cause that they do not know.
-  fileprivate static func timerFired(knownTo features: Features) -> RequestRefusal {
-    RequestRefusal(
-      features.contains(.version6) ? .cancelAfterFired : .unsupported,
-      "the account's cancel-after fired while this order waited at the node, so it was not placed")
-  }
+  fileprivate static let timerFired = RequestRefusal(
+    .cancelAfterFired, "the account's cancel-after fired while this order waited at the node, so it was not placed")
 }
 
 extension EngineCommand {

@@ -4,11 +4,8 @@ import RialtoClient
 
 /// An `AccountEntry` whose events are already encoded. Encoded events need a fifth of the memory.
 struct EncodedEntry {
-  struct Event {
-    /// Where it lies in `bytes`.
-    var range: Range<Int>
-    var hasCauseOfRules5 = false
-  }
+  /// Where an event lies in `bytes`.
+  typealias Event = Range<Int>
 
   /// Without events.
   var head: AccountEntry
@@ -20,7 +17,7 @@ struct EncodedEntry {
 
   func write(to writer: inout ByteWriter) {
     head.write(to: &writer, eventCount: events.count) { writer in
-      bytes.withUnsafeBytes { for event in events { writer.write(UnsafeRawBufferPointer(rebasing: $0[event.range])) } }
+      bytes.withUnsafeBytes { for event in events { writer.write(UnsafeRawBufferPointer(rebasing: $0[event])) } }
     }
   }
 }
@@ -74,9 +71,9 @@ struct EncodedNews {
       }
       let symbol = present.symbol(of: instrument)
       guard let event = AccountEvent(step, symbol) else { return }
-      let (start, isLater) = (writer.count, step.order.state.cancelCause?.isOfRules5 == true)
+      let start = writer.count
       event.write(to: &writer)
-      written.append((step.change, EncodedEntry.Event(range: start..<writer.count, hasCauseOfRules5: isLater)))
+      written.append((step.change, start..<writer.count))
       summaries[step.change].eventCount += 1
       if step.order.state.status == .rejected { summaries[step.change].rejected = (step.order.state.name, start) }
     }

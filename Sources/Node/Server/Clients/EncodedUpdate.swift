@@ -1,6 +1,6 @@
 import RialtoClient
 
-/// An `AccountUpdate`, encoded in the format for clients of the current version.
+/// An encoded `AccountUpdate`.
 struct EncodedUpdate {
   private static let eventsMax = AccountUpdate.eventsMax
   static let usualEventBytes = 112
@@ -8,7 +8,6 @@ struct EncodedUpdate {
   let bytes: [UInt8]
   /// The weight of its entries; nil for open orders.
   let weight: Int?
-  var hasCauseOfRules5 = false
 
   /// Entries in as many updates as it takes: none has more than `eventsMax` entries and events in all.
   static func parts(of entries: consuming [EncodedEntry]) -> [EncodedUpdate] {
@@ -42,7 +41,6 @@ struct EncodedUpdate {
     var writer = ByteWriter(reserving: (weight + 1) * usualEventBytes)
     AccountUpdate.writeHead(entries: entries.count, to: &writer)
     for entry in entries { entry.write(to: &writer) }
-    let isLater = entries.contains { $0.events.contains(where: \.hasCauseOfRules5) }
-    return EncodedUpdate(bytes: writer.bytes, weight: weight, hasCauseOfRules5: isLater)
+    return EncodedUpdate(bytes: writer.bytes, weight: weight)
   }
 }

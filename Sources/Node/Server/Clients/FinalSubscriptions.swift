@@ -196,11 +196,8 @@ final class FinalSubscriptions {
   /// - Parameter book: with exactly the entries that have been published.
   func look(at book: borrowing MatchingEngine, stamp: Stamp, unstoredFrom: Stamp?) {
     for subscription in exchange(&stale, with: [:]).values {
-      let features = subscription.call.session.features
-      let funds = subscription.funds?.look(at: book, stamp: stamp, unstoredFrom: unstoredFrom).map {
-        $0.known(to: features)
-      }
-      let catalog = subscription.catalog?.look(at: book).map { $0.known(to: features) }
+      let funds = subscription.funds?.look(at: book, stamp: stamp, unstoredFrom: unstoredFrom)
+      let catalog = subscription.catalog?.look(at: book)
       noteIfStale(subscription)
       for update in funds ?? [] { turn(of: subscription)?.queue(update, for: subscription) }
       for update in catalog ?? [] { turn(of: subscription)?.queue(update, for: subscription) }

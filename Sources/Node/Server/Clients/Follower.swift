@@ -37,9 +37,9 @@ final class Follower {
     /// It is encoded when it is sent.
     case message(any ByteMessage)
 
-    func bytes(knownTo features: Features) -> [UInt8] {
+    var bytes: [UInt8] {
       switch self {
-      case .entries(let update): update.bytes(knownTo: features)
+      case .entries(let update): update.bytes
       case .message(let message): message.bytes
       }
     }
@@ -100,7 +100,7 @@ final class Follower {
     weight -= update.weight
     // An empty queue would keep its whole buffer.
     if exchange(&hasBacklog, with: !waiting.isEmpty), waiting.isEmpty { waiting = [] }
-    let bytes = update.content?.bytes(knownTo: session.features)
+    let bytes = update.content?.bytes
     session.send { writer in
       let number = update.call.number
       if let bytes { Response.answer(request: number, .record(bytes)).write(to: &writer) }

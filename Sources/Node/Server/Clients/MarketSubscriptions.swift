@@ -147,17 +147,6 @@ final class MarketSubscription {
     (self.call, symbol, content) = (call, request.symbol, request.content)
   }
 
-  /// A symbol that now stands for another instrument, since the one that the client knows is delisted.
-  func redefinedSymbol(in round: MarketRound) -> Symbol? {
-    let known = round.listings.prefix { $0.tradingStatus == .delisted }.filter {
-      sent[$0.instrument.symbol]?.instrument == $0.dot
-    }
-    guard !known.isEmpty else { return nil }
-    let symbols = Set(known.map(\.instrument.symbol))
-    return round.listings.first { $0.tradingStatus != .delisted && symbols.contains($0.instrument.symbol) }?.instrument
-      .symbol
-  }
-
   /// The messages of a round about one instrument: a snapshot the first time, and changes from then on.
   func messages(of round: MarketRound, _ listing: Listing, _ replica: inout Replica) -> [Response] {
     let (dot, symbol, isDelisted) = (listing.dot, listing.instrument.symbol, listing.tradingStatus == .delisted)

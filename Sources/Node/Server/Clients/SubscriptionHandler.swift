@@ -85,10 +85,6 @@ final class SubscriptionHandler: NodePart {
   }
 
   private func publish(_ round: MarketRound, to subscription: MarketSubscription) {
-    // An older client keeps an instrument's tick and lot as long as its connection, and would show wrong prices.
-    if !subscription.call.session.features.contains(.money), let symbol = subscription.redefinedSymbol(in: round) {
-      return subscription.call.session.drop("\(symbol) was delisted and defined again; reconnect")
-    }
     for listing in round.listings {
       let messages = subscription.messages(of: round, listing, &replica)
       for message in messages { subscription.call.session.send(message) }

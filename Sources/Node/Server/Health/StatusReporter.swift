@@ -182,8 +182,6 @@ final class StatusReporter: NodePart {
     }
     status.pauses = health.history.pauses
     status.clockMilliseconds = max(time, replica.clockStamp.milliseconds)
-    status.tellsRejections = true
-    status.tellsAccounts = true
     addCounts(to: &status, asOf: Stamp(milliseconds: time))
     addSnapshots(to: &status, replica.snapshotStatus(now))
     status.obstacle = status.obstacle ?? commands.memory.refusal?.text

@@ -174,7 +174,6 @@ final class Comparisons: NodePart {
 
 extension ClientCall {
   fileprivate func send(_ answer: Answer, checksBatches: Bool = true) {
-    let answer = answer.known(to: session.features)
     if checksBatches, let refusal = answer.refusal(for: session.features) { return refuse(refusal) }
     answerIfFits(record: answer.bytes)
   }

@@ -12,18 +12,11 @@ final class KeySharing: NodePart, @unchecked Sendable {
   private let commands: CommandHandler
   /// Nil unless this node is a secure member.
   private let keyExchange: SharedKeyExchange?
-  private var nextOverflowWarning = NIODeadline.distantPast
 
   init(_ driver: ReplicaDriver, _ links: PeerLinks, _ access: AccessControl, _ commands: CommandHandler) {
     (self.driver, self.links, self.access, self.commands) = (driver, links, access, commands)
     keyExchange = driver.configuration.sharesKeys ? SharedKeyExchange(driver.configuration, access: access) : nil
   }
-
-  /// How many count against `SharedKeys.keysMax` now: the valid keys. Before protocol version 6, removed keys and
-  /// limits count too, because a member of an older release must be able to hold them all.
-  var countAgainstLimit: Int { countsOnlyValidKeys ? access.policy.shared.validKeyCount : access.policy.shared.count }
-
-  private var countsOnlyValidKeys: Bool { replica.viewValue.rules >= .version6 }
 
   /// Nil unless this member has failed to read or write its file. Anybody may read the text, so it names no path.
   var fileFault: String? {
@@ -112,8 +105,7 @@ final class KeySharing: NodePart, @unchecked Sendable {
         let pending: KeyOutcome.Progress = exchange.file.isIntact ? .unconfirmed : .notIntact
         progress = exchange.file.stored >= serial ? .stored : exchange.file.hasFailed ? .cannotStore : pending
       } else if let (peer, link) = linked.first(where: { $0.link.established?.publicKey == node.publicKey }) {
-        let getsAll = view.rules < .shares || link.established?.features.readsAllKeys == true
-        if exchange.isShared(over: link), getsAll {
+        if exchange.isShared(over: link) {
           let pending: KeyOutcome.Progress = exchange.isIntact(over: link) ? .unconfirmed : .notIntact
           progress = exchange.isStored(serial, over: link) ? .stored : pending
         } else {
@@ -131,7 +123,8 @@ final class KeySharing: NodePart, @unchecked Sendable {
   func answer(_ request: KeyRequest, _ call: ClientCall) throws(RequestRefusal) {
     guard let exchange = keyExchange else {
       let state = configuration.isSecure ? "an observer" : "not secure"
-      throw RequestRefusal(.unsupported, "\(configuration.name) is \(state), and \(KeyRequest.unsupportedEnding)")
+      throw RequestRefusal(
+        .unsupported, "\(configuration.name) is \(state), and only the members of a secure cluster keep account keys")
     }
     guard !access.policy.awaitsKeys else { throw RequestRefusal(.notReady, Denial.staleKeys.refusal.text) }
     let records: [KeyRecord]
@@ -140,13 +133,11 @@ final class KeySharing: NodePart, @unchecked Sendable {
     var news: (verb: String, key: AccountKey, caller: KeyName?)?
     switch request {
     case .changes(let serial, let waits):
-      warnOfOverflow(at: call.session)
       if waits, serial == access.policy.shared.serial { return try exchange.calls.follow(call, after: serial) }
-      return call.answer(.record(access.policy.shared.page(after: serial, for: call.session.features).bytes))
+      return call.answer(.record(access.policy.shared.page(after: serial).bytes))
     case .inForce(let serial): return call.answer(.record(access.policy.shared.pageInForce(after: serial).bytes))
     case .add(let label, let owner, let scopes, let comment, let limits, let publicKey, let caller):
       let new = AccountKey(label: label, account: owner, scopes: scopes, publicKey: publicKey)
-      guard new.isKnownToReleased || replica.viewValue.rules >= .shares else { throw .hasOnlyReleasedKeys }
       let key = KeyRecord.key(new, comment: comment, version: driver.timeOfDay)
       // A key must not work anywhere before its limits do.
       records = access.policy.shared.records(changing: limits, of: owner, now: driver.timeOfDay) + [key]
@@ -182,28 +173,11 @@ final class KeySharing: NodePart, @unchecked Sendable {
     share()
   }
 
-  private func warnOfOverflow(at session: ClientSession) {
-    guard access.policy.shared.overflowsCopy(ofReaderWith: session.features), .now() >= nextOverflowWarning else {
-      return
-    }
-    nextOverflowWarning = .now() + .minutes(1)
-    logger.warning(
-      """
-      a client of an older release reads the account keys, but holds only \(SharedKeys.releasedRecordsMax.grouped) \
-      keys, removed keys and limits; if it is a gateway, it refuses new keys until it restarts, so upgrade it
-      """, metadata: ["from": "\(session.connection.remoteAddress)"])
-  }
-
   private func checkRoom(for records: [KeyRecord]) throws(RequestRefusal) {
-    let new = records.count { access.policy.shared[$0.subject] == nil && ($0.isKey || !countsOnlyValidKeys) }
-    guard new > 0, countAgainstLimit + new > SharedKeys.keysMax else { return }
-    let limit = SharedKeys.keysMax.grouped
+    let new = records.count { $0.isKey && access.policy.shared[$0.subject] == nil }
+    guard new > 0, access.policy.shared.validKeyCount + new > SharedKeys.keysMax else { return }
     throw RequestRefusal(
-      .tooMany,
-      countsOnlyValidKeys
-        ? "a cluster keeps \(limit) valid keys at most; remove a key, or use --keys"
-        : "before protocol version 6, a cluster keeps \(limit) keys, removed keys and limits at most; upgrade all "
-          + "nodes, or use --keys")
+      .tooMany, "a cluster keeps \(SharedKeys.keysMax.grouped) valid keys at most; remove a key, or use --keys")
   }
 
   private func checkAddition(_ records: [KeyRecord], _ exchange: SharedKeyExchange) throws(RequestRefusal) {
@@ -222,7 +196,7 @@ extension KeyOutcome.Progress {
     switch self {
     case .stored: "has it on disk"
     case .notConnected: "is not connected"
-    case .notSharing: "runs an earlier version or with --insecure"
+    case .notSharing: "runs with --insecure"
     case .unconfirmed: "has not confirmed that it is on its disk"
     case .notIntact: "has no intact file `\(SharedKeyFile.name)`, and waits for the keys of more members"
     case .cannotStore: "cannot write the file `\(SharedKeyFile.name)` in its directory"

@@ -117,7 +117,7 @@ final class SharedKeyExchange {
       guard peer.sent < access.policy.shared.serial || peer.sentIsCurrent != isCurrent, peer.link.isWritable else {
         return
       }
-      let page = access.policy.shared.page(after: peer.sent).known(to: peer.link.established?.features ?? [])
+      let page = access.policy.shared.page(after: peer.sent)
       peer.sent = page.through
       if page.isLast { peer.sentIsCurrent = isCurrent }
       peer.send(.page(isCurrent: isCurrent, page))

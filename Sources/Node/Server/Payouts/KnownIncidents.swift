@@ -57,3 +57,16 @@ final class KnownIncidents {
     return Array(covering[reconciled...])
   }
 }
+
+extension Incident {
+  func reconcilingTransfer(in cluster: Hash256) -> Transfer {
+    isRestore ? Transfer(reconciling: cluster) : Transfer(reconcilingLossAt: evidence)
+  }
+}
+
+extension MatchingEngine {
+  fileprivate func hasTransfer(reconciling incident: Incident, of cluster: Hash256, through final: Stamp) -> Bool {
+    let id = incident.reconcilingTransfer(in: cluster).id
+    return hasForgotten(reconciliation: id) || transfer(id, owner: nil).map { $0.stamp <= final } ?? false
+  }
+}

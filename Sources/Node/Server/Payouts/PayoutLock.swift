@@ -72,6 +72,16 @@ final class PayoutLock: NodePart {
     incident.through <= replica.finalThrough || openIncidents.contains(incident)
   }
 
+  /// Turns a reconciliation into a transfer if the book cannot record it as an incident.
+  func withLoggableReconciliation(_ submit: SubmitRequest) -> SubmitRequest {
+    guard submit.engineCommands.count == 1, case .reconcile(let incident) = submit.engineCommands[0],
+      !logsIncidents, mayReconcile(incident)
+    else { return submit }
+    var loggable = submit
+    loggable.engineCommands = [.transfer(incident.reconcilingTransfer(in: driver.cluster))]
+    return loggable
+  }
+
   /// Refuses a submission with a withdrawal if payouts were locked while it waited for its batch.
   func refuseIfLocked(_ submission: Submission, of session: ClientSession?) -> Bool {
     guard let text = withdrawalRefusal(submission.commands, of: session) else { return false }

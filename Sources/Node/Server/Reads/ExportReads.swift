@@ -48,8 +48,6 @@ final class ExportReads: NodePart {
         if page.omission.isEmpty, let since = payouts.withheldSince {
           page.omission = ExportLineage.warning(ofSetBack: since)
         }
-        // Exports of 0.3.0 cannot read that field.
-        if !call.session.features.contains(.shares) { page.omission = "" }
         answer = .page(page)
       }
       if found == .behind { tables.prioritize() }

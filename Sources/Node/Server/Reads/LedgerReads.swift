@@ -137,8 +137,7 @@ final class LedgerReads: NodePart {
 extension ClientCall {
   fileprivate func send(_ result: Result<MoneyAnswer, RequestRefusal>) {
     switch result {
-    case .success(let found):
-      answerIfFits(record: found.known(to: session.features).bytes)
+    case .success(let found): answerIfFits(record: found.bytes)
     case .failure(let refusal): refuse(refusal)
     }
   }

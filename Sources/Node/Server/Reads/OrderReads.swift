@@ -51,7 +51,7 @@ final class OrderReads: NodePart {
   func sendOpenOrders(after: Dot, isFinal: Bool, _ call: ClientCall, _ admission: Admission) {
     finalFeed.collectFinal()
     let lookup = OrderLookup(account: call.session.account, present: present, admission: admission)
-    call.answer(history: lookup.openOrders(after: after, isFinal: isFinal, &replica))
+    call.answer(lookup.openOrders(after: after, isFinal: isFinal, &replica))
   }
 
   func sendTrades(_ symbol: Symbol?, _ count: Int, isFinal: Bool, _ asked: ClientRead, _ admission: Admission) {
@@ -81,17 +81,17 @@ final class OrderReads: NodePart {
       account: read.call.session.account, present: present, admission: admission, searched: searched)
     do {
       switch try plan(lookup) {
-      case .answer(let answer): read.call.answer(history: answer)
-      case .deny(let answer): quorum.deny(read.asked) { read.call.answer(history: answer) }
+      case .answer(let answer): read.call.answer(answer)
+      case .deny(let answer): quorum.deny(read.asked) { read.call.answer(answer) }
       case .readTables(let earliest, let body):
         readTables(.listRows, read) {
           try body(HistoryReader(store: $0, beginning: try $0.historyBeginning(asking: earliest)))
         } then: {
-          read.call.answer(history: $0)
+          read.call.answer($0)
         }
       case .askPeers(let fallback):
         forward(read) { _ in
-          guard read.call.session.name == ClientSession.peerName else { return read.call.answer(history: fallback) }
+          guard read.call.session.name == ClientSession.peerName else { return read.call.answer(fallback) }
           read.call.refuse(.notFound, "this node lacks that history, too")
         }
       }
@@ -162,7 +162,7 @@ final class OrderReads: NodePart {
     let call = read.call
     guard call.session.name != ClientSession.peerName else { return otherwise(PeerQueries.Outcome()) }
     askPeers(for: call, read.forward) { outcome in
-      if let answer = outcome.value { return call.answer(history: answer) }
+      if let answer = outcome.value { return call.answer(answer) }
       // A cancel needs the tentative answer, even if that lacks the order's past.
       guard outcome.wasAnyBusy, read.asked.query.level != .tentative else { return otherwise(outcome) }
       call.refuse(.busy, "this node lacks that history, and a member that may have it is busy; retry in a moment")

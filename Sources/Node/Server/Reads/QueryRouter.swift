@@ -146,12 +146,7 @@ extension Admission {
       throw RequestRefusal(.notFound, "entries of origin \(origin) up to \(base) are not kept here; ask another node")
     }
     let stored = try log.soundBatches(of: origin, from: from, through: through, bytesMax: ClientLimits.batchBytesTarget)
-    let nearest = stored.prefix(ClientLimits.batchesMax).flatMap { $0.nearest(for: features, from: from) }
-    let readable = nearest.prefix(ClientLimits.batchesMax)
-    // An empty answer would end the log. Only the entry at `from` can have been left out.
-    if readable.isEmpty, !stored.isEmpty, from < through {
-      return try self.batches(of: origin, from: from + 1, through: through, for: features)
-    }
+    let readable = stored.prefix(ClientLimits.batchesMax).map { $0.readable(with: features) }
     var batches: [LoggedBatch] = []
     var bytes = 0
     for sealed in readable {

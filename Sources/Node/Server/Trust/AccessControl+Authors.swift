@@ -14,7 +14,7 @@ extension AccessControl {
   /// Nil if no command is an admin's. A gateway may do everything, but its customers' payments are their own.
   func author(of submit: SubmitRequest, _ session: ClientSession) -> Author? {
     guard session.confinement == nil, submit.engineCommands.contains(where: \.takesAuthor) else { return nil }
-    let isForCustomer = submit.caller == nil && (session.lane != 0 || session.features.mayBeOfReleasedGateway)
+    let isForCustomer = submit.caller == nil && session.lane != 0
     if isForCustomer, !submit.engineCommands.contains(where: { $0.needsAdmin(for: session.account) }) { return nil }
     return author(of: session, naming: submit.caller)
   }

@@ -1,4 +1,4 @@
-/// Serves 0.1.0 and 0.3.0, which know these queries only in an envelope: `12 · length · mark u8 · fields`.
+/// The queries of kind 12 travel in an envelope: `12 · length · mark u8 · fields`.
 ///
 /// The list is closed. A new query gets a kind of its own.
 extension Query {
