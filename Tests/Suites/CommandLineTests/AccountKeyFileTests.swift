@@ -37,6 +37,20 @@ import Testing
     }
   }
 
+  @Test(arguments: ["PAR1-desk", "BZh7", "ARROW1", "8=FIX", "[bot]", "{bot}"])
+  func theFirstKeyMayHaveAnyName(name: String) throws {
+    try write("\(name) secret 7 trade\n")
+    #expect(try AccountKeyFile.load(path).map(\.key) == [name])
+  }
+
+  @Test func windows1252MayBeInACommentButNotInASecret() throws {
+    try write("bot secret 7 trade # für Zoë\r\n", .windowsCP1252)
+    #expect(try AccountKeyFile.load(path).map(\.secret) == [Array("secret".utf8)])
+    try write("bot sécret 7 trade\r\n", .windowsCP1252)
+    let error = #expect(throws: CommandError.self) { try AccountKeyFile.load(self.path) }
+    #expect(error?.message.hasSuffix("line 1: the secret is not valid UTF-8; save the file as UTF-8") == true)
+  }
+
   private static let publicKey = "MCowBQYDK2VwAyEA5Mx4grNRpo7qcRxeKilLYkHHFc5KXe7gsOVDfS25IZ4="
 
   @Test func aPublicKeyIsWrittenSoThatNoVersionTakesItForASecret() throws {

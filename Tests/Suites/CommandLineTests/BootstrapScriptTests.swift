@@ -14,7 +14,7 @@ import Testing
   }
 
   @Test(arguments: [
-    ("lacks=sodium.h", "libsodium-dev"), ("lacks=map purpose=laboratory", "g++"),
+    ("lacks=sodium.h", "libsodium-dev"), ("lacks=zip.h", "libzip-dev"), ("lacks=map purpose=laboratory", "g++"),
     ("purpose=tests", "python3 openssl curl"),
     ("version='Swift version 6.1.2'", "too old"), ("rm bin/swift", "no Swift toolchain"),
   ])

@@ -14,7 +14,7 @@ struct LargeFileTests {
     ("\"$0\" flow - --out /dev/null < /dev/zero", "stdin has more than "),
     (
       "head -c 50M /dev/zero | gzip -1 > a; cat a a a a a a a a a a a a > f; \"$0\" cluster run --flow f",
-      "f unpacks to "
+      "f has more than "
     ),
     ("umask 77; truncate -s 40M k; \"$0\" account list --keys k", "more than 32 MiB"),
     ("\"$0\" log . --genesis /dev/zero", "more than 1 MiB"),

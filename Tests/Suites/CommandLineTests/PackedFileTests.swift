@@ -10,11 +10,11 @@ import Testing
   private static let content = Array(String(repeating: "0123456789", count: 300_000).utf8)
 
   /// - Parameter script: Python that writes the file `f`, and has `text`.
-  private func make(_ script: String, in directory: TemporaryDirectory) async throws -> String {
+  private func make(_ script: String, in directory: TemporaryDirectory, name: String = "f") async throws -> String {
     let start = "import gzip, sys; from zipfile import *; f = sys.argv[1]; text = b'0123456789' * 300_000\n"
-    let run = try await shell(#"python3 -c "$1" "$2""#, [start + script, directory.path + "/f"])
+    let run = try await shell(#"python3 -c "$1" "$2""#, [start + script, directory.path + "/" + name])
     try #require(run.code == 0, "\(run)")
-    return directory.path + "/f"
+    return directory.path + "/" + name
   }
 
   private func read(_ path: String, bytesMax: Int = 1 << 30) throws -> [UInt8] {
@@ -44,23 +44,49 @@ import Testing
   @Test(arguments: [
     ("with ZipFile(f, 'w') as z: z.writestr('a', text); z.writestr('b', text)", "not of exactly one file"),
     ("ZipFile(f, 'w').close()", "not of exactly one file"),
-    ("with ZipFile(f, 'w') as z: z.writestr('[Content_Types].xml', text)", "is a spreadsheet"),
+    ("with ZipFile(f, 'w') as z: z.writestr('[Content_Types].xml', ''); z.writestr('xl/a.xml', text)", "sheet as CSV"),
     ("with ZipFile(f, 'w') as z: z.writestr('a', text)\nopen(f, 'ab').truncate(3_000_090)", "damaged or truncated"),
-    ("open(f, 'wb').write(gzip.compress(text)[:-9])", "damaged or truncated"),
   ])
   func areRefusedWithTheCause(script: String, cause: String) async throws {
     let directory = try TemporaryDirectory()
-    let path = try await make(script, in: directory)
-    #expect(#expect(throws: CommandError.self) { try read(path) }?.message.contains(cause) == true)
+    let path = try await make(script, in: directory, name: "f.zip")
+    let error = try #require(#expect(throws: CommandError.self) { try read(path) })
+    #expect("\(error.message) \(error.advice ?? "")".contains(cause))
+  }
+
+  /// zlib returns what it has unpacked so far, and reports the loss apart from that.
+  @Test(arguments: ["packed[:-1]", "packed[:-9]", "packed[:-8] + bytes(8)", "packed + packed[:99]"])
+  func aDamagedGzipFileIsRefused(bytes: String) async throws {
+    let directory = try TemporaryDirectory()
+    let path = try await make("packed = gzip.compress(text); open(f, 'wb').write(\(bytes))", in: directory)
+    #expect(#expect(throws: CommandError.self) { try read(path) }?.message.contains("damaged or truncated") == true)
+  }
+
+  @Test func aPackedFlowFileReplaysLikeThePlainOne() async throws {
+    let directory = try TemporaryDirectory()
+    let script = #"""
+      set -e; cd "$1"; "$0" flow --count 200 --seed 1 --out f.csv >/dev/null
+      python3 -m zipfile -c f.zip f.csv; gzip -k f.csv
+      "$0" replay f.csv --trades plain
+      for file in f.zip f.csv.gz; do
+        "$0" replay "$file" --trades named; "$0" replay - --trades redirected <"$file"
+        cmp plain named; cmp plain redirected; rm named redirected
+      done
+      cat f.csv.gz | "$0" replay - --trades piped; cmp plain piped
+      test "$(wc -l <plain)" -gt 1
+      """#
+    let run = try await shell(script, [directory.path])
+    #expect(run.code == 0, "\(run)")
   }
 
   @Test(arguments: ["ZIP_STORED", "ZIP_DEFLATED"])
   func aDamagedZipNeverGivesOtherContent(method: String) async throws {
     let directory = try TemporaryDirectory()
-    let path = try await make("with ZipFile(f, 'w', \(method)) as z: z.writestr('a', text[:40])", in: directory)
+    let script = "with ZipFile(f, 'w', \(method)) as z: z.writestr('a', text[:40])"
+    let path = try await make(script, in: directory, name: "f.zip")
     let sound = try Data(contentsOf: URL(fileURLWithPath: path))
     var refusals = 0
-    for place in 4..<sound.count {
+    for place in sound.indices {
       var changed = [sound.prefix(place), sound, sound]
       changed[1][place] ^= 1
       changed[2][place] = 0xff

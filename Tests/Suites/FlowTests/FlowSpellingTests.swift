@@ -133,11 +133,20 @@ struct FlowSpellingTests {
     #expect(failure(Array("op;id;side;price;qty\nL;1;B;23.360;1\nL;1;B;23.36;1\n".utf8))?.problem == .decimal)
   }
 
-  @Test("what is no text, and no flow, is called by its name")
+  @Test("bytes of Windows-1252 may separate thousands, or stand in a column that is skipped")
+  func windows1252() throws {
+    func bytes(_ text: String) -> [UInt8] { text.unicodeScalars.map { UInt8($0.value) } }
+    let file = bytes("op;id;side;price;qty;Händler\r\nL;1;B;23\u{a0}647;200000000;Zoë\r\n")
+    #expect(withoutLines(try FlowFile.parse(file)) == order)
+    #expect(failure(bytes(header + "L,1,B,23é647,1\n"))?.column == "price")
+  }
+
+  @Test("what is no text, and no flow, is refused")
   func foreignFiles() throws {
-    #expect(failure(Array("PK\u{3}\u{4}".utf8))?.reason.contains("spreadsheet") == true)
-    #expect(failure([0x28, 0xb5, 0x2f, 0xfd, 0])?.reason.contains("zstd") == true)
-    #expect(failure(Array("[{\"op\":\"L\"}]".utf8))?.reason.contains("JSON") == true)
+    #expect(failure(Array("PK\u{3}\u{4}".utf8))?.problem == .noHeader)
+    #expect(failure([0x28, 0xb5, 0x2f, 0xfd, 0])?.problem == .noHeader)
+    #expect(failure(Array("[{\"op\":\"L\"}]".utf8))?.problem == .noHeader)
+    #expect(failure((header + "L,1,B,1,1\n").utf8.flatMap { [$0, 0] })?.problem == .noHeader)
     #expect(failure(Array("hello world\n".utf8))?.problem == .noHeader)
     #expect(failure(Array("\n \n".utf8))?.problem == .empty)
     #expect(failure([0xff, 0xfe])?.problem == .empty)

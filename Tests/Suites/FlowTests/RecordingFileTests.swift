@@ -100,12 +100,15 @@ func readRecording(_ bytes: some Sequence<UInt8>, pieceBytes: Int = .max) throws
     ("noon,1,1,1,1\n120,1,1,1,1", "1: column '1': 'noon' is not a time"),
     ("60,1,1,1,1,-1", "1: column '6': '-1' is not a volume"),
     ("[[60,1,1,1,1],\n\n[120,1,1,2,1]]", "2: column '3': '1' is a high below the low, 2"),
-    ("[[60,1,1,1,1],[120,1,1,1,1]", "3: the JSON ends before"),
+    ("[[60,1,1,1,1],[120,1,1,1,1]", "1: the JSON ends before"),
     ("[{\"time\":60}]", "1: the file has neither candles nor trades"),
     ("60,1,2\n120,1,1,1,1", "2: column '4': '1' comes after the last of 3 columns"),
     ("Row,Close,High,Low,Open\n7,1,1,1,1", "1: a column is missing (time)"),
     ("[[60,[1],1,1,1]]", "1: a row must be a flat list"), ("{\"error\":[]}", "1: the JSON has no list of candles"),
-    ("[[60,1,1,1,1 2]]", "1: the order of the columns is not a known one"),
+    ("[[60,1,1,1,1 2]]", "1: the JSON is not valid at byte 14 of this line, '2]]'"),
+    ("[[60,1,1,1,1],\n[120,NaN,1,1,1]]", "2: the JSON is not valid at byte 6"),
+    ("[[60,1,1,1,1],]", "1: the JSON is not valid"), ("[[60,1,1,1,1][120,1,1,1,1]]", "1: the JSON is not valid"),
+    ("[[60,1,1,1,1],7]", "2: the rows must be all arrays or all objects"),
     ("date,high\n2025-01-13,1", "1: a column is missing"),
     ("date,price\n1/1/2025,1\n1/2/2025,1", "3: column 'date': '1/2/2025' may have the day or the month first"),
     ("date,price\n1/13/2025,1\n14/1/2025,1", "3: column 'date': '14/1/2025' has day and month in another order"),
@@ -120,7 +123,25 @@ func readRecording(_ bytes: some Sequence<UInt8>, pieceBytes: Int = .max) throws
   /// Not an argument of the test above: a NUL in a test's arguments cuts its line in the log.
   @Test func aFeatherFileIsRefusedWithAdvice() {
     aBadRowIsNamed(
-      text: "ARROW1\0\0", message: "1: the file is in the Feather format; convert it with `freqtrade convert-data")
+      text: "ARROW1\0\0", message: "1: the file has neither candles nor trades; it must be CSV or JSON")
+  }
+
+  @Test func jsonIsReadAcrossPiecesAndPages() throws {
+    func page(_ rows: Range<Int>) -> String {
+      "{\"data\": [" + rows.map { #"{"\u0074ime": \#(1_700_000_000 + $0), "price": 5}"# }.joined(separator: ",\n")
+        + "]}"
+    }
+    let recording = try readRecording((page(0..<2_000) + "\n" + page(2_000..<4_000)).utf8, pieceBytes: 9_999)
+    #expect(recording.candleCount == 4_000)
+  }
+
+  @Test(.needsOptimisedCode) func jsonBeyondItsLimitIsRefused() throws {
+    var reader = RecordingReader()
+    let blanks = ArraySlice(repeating: UInt8(ascii: " "), count: 1 << 20)
+    try reader.append([UInt8(ascii: "[")])
+    for _ in 1..<RecordingJSON.bytesMax >> 20 { try reader.append(blanks) }
+    let error = #expect(throws: FlowFileError.self) { try reader.append(blanks) }
+    #expect(error?.reason.hasPrefix("a recording in JSON may have 256 MiB") == true)
   }
 
   @Test func aRowWithoutEndIsRefusedEarly() throws {
@@ -137,7 +158,7 @@ func readRecording(_ bytes: some Sequence<UInt8>, pieceBytes: Int = .max) throws
     let count = 6_000
     let text = "time,price,note\r\n" + (1...count).map { "\(1_700_000_000 + $0),\($0),\"é\r\n\"\r\n" }.joined()
     func bytes(_ text: String) -> [UInt8] {
-      seed % 2 == 0 ? Array(text.utf8) : text.utf16.flatMap { [UInt8($0 & 255), UInt8($0 >> 8)] }
+      seed % 2 == 0 ? Array(text.utf8) : ("\u{feff}" + text).utf16.flatMap { [UInt8($0 & 255), UInt8($0 >> 8)] }
     }
     let size = 1 + Int(random.below(30_000))
     let recording = try readRecording(bytes(text), pieceBytes: size)

@@ -77,13 +77,13 @@ import Testing
     }
   }
 
-  @Test func signaturesAreReadAsOtherHashes() {
+  @Test func signaturesAreExactly64HexadecimalDigits() {
     var random = SeededGenerator(seed: 1)
     for _ in 0..<500 {
       var digits = (0..<random.pick(63...65)).map { _ in "0123456789abcdefABCDEF".randomElement(using: &random)! }
       if random.chance(1, of: 3) { digits[random.pick(0...62)] = "gG/:@`ä".randomElement(using: &random)! }
-      #expect(
-        Array(String(digits).utf8).withUnsafeBytes(Hash256.init(digits:)) == Hash256(hex: String(digits)), "\(digits)")
+      let expected = digits.count == 64 && digits.allSatisfy(\.isHexDigit) ? String(digits).lowercased() : nil
+      #expect(Array(String(digits).utf8).withUnsafeBytes(Hash256.init(digits:))?.description == expected, "\(digits)")
     }
   }
 

@@ -59,14 +59,14 @@ import Testing
 
   @Test func base64HasOneSpelling() {
     #expect([UInt8](base64: "QQ==") == [65])
-    for text in ["QR==", "QQ", "QQ==    ", "    QQ==", "====", "Q=Q=", "-_-_", "éé"] {
+    for text in ["QR==", "QQ", "QQ==    ", "    QQ==", "====", "Q=Q=", "-_-_", "éé", "QQ==\0"] {
       #expect([UInt8](base64: text) == nil)
     }
   }
 
   @Test func aKeyIsReadHoweverItWasSaved() throws {
     let key = try AccountPublicKey(pem: Self.rsa)
-    let texts = ["\r\n", " \n\n\t", " ", "", "\\n"].map { Self.rsa.replacing("\n", with: $0) }
+    let texts = ["\r\n", " \n"].map { Self.rsa.replacing("\n", with: $0) }
     let older = Self.pem(Array(key.der[24...]).base64, "RSA PUBLIC KEY")
     for text in texts + ["\u{feff}" + Self.rsa, "my key:\n\(Self.rsa)\nregards", older] {
       #expect(try AccountPublicKey(pem: text) == key)
@@ -76,7 +76,8 @@ import Testing
   @Test func anythingElseIsNamed() {
     let cases: [(String, String)] = [
       ("", "has no line"), (Self.pem("AAAA", "PRIVATE KEY") + Self.ed25519, "a private key"),
-      (Self.pem("AAAA", "CERTIFICATE"), "a certificate"), ("ssh-ed25519 AAAA me", "SSH"),
+      (Self.pem("AAAA", "CERTIFICATE"), "a certificate"), ("ssh-ed25519 AAAA me", "has no line"),
+      (Self.rsa.replacing("\n", with: " "), "has no line"), (Self.ed25519 + Self.rsa.prefix(200), "incomplete"),
       (Self.ed25519 + Self.rsa, "2 public keys"), (String(Self.rsa.prefix(200)), "incomplete"),
       (Self.pem("MCowBQYDK2VuAyEAuXFZh01wNtINt9tnTHTzSpXi2vfHoehzPB/D8w8g6ws="), "neither"),
       (Self.rsa.replacing("IDAQAB", with: "IDAQAD"), "neither"),

@@ -66,6 +66,14 @@ struct TidyRules {
     return Self.pureTargets.flatMap { tree.files(of: $0) }.flatMap { $0.matches(pattern, with: words) }
   }
 
+  /// Each file that uses libsodium initialises it, because no other code is sure to have run before.
+  func sodiumStarts() -> [String] {
+    (tree.files(under: "Sources") + tree.files(under: "Benchmarks")).filter { file in
+      !file.lines(with: ["import CSodium"]).isEmpty && file.lines(with: ["Sodium.start()", "sodium_init()"]).isEmpty
+    }
+    .map { "\($0.path): call Sodium.start() before libsodium is used" }
+  }
+
   // MARK: Text
 
   /// Invariants are preconditions and errors are typed; the code holds no notes about unfinished work.

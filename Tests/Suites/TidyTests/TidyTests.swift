@@ -8,6 +8,7 @@ struct TidyTests {
   static let rules: [(name: String, check: @Sendable (TidyRules) -> [String])] = [
     ("imports follow the arrows", { $0.imports() }),
     ("pure targets are pure", { $0.purity() }),
+    ("libsodium is initialised", { $0.sodiumStarts() }),
     ("no forbidden words", { $0.forbiddenWords() }),
     ("the words of the field", { $0.vocabulary() }),
     ("the README and the guide are short", { $0.firstPageLengths() }),
@@ -102,6 +103,12 @@ struct TidyMutationTests {
   func purity(text: String, isFine: Bool) {
     #expect(Self.rules("Sources/Replica/A.swift", text).purity().isEmpty == isFine, "\(text)")
     #expect(Self.rules("Sources/Node/A.swift", text).purity().isEmpty, "shells may")
+  }
+
+  @Test("libsodium without its start is found")
+  func sodiumStarts() {
+    #expect(Self.rules("Sources/Node/A.swift", "import CSodium").sodiumStarts().count == 1)
+    #expect(Self.rules("Sources/Node/A.swift", "import CSodium\nSodium.start()").sodiumStarts().isEmpty)
   }
 
   @Test(

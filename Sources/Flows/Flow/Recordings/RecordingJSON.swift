@@ -96,6 +96,7 @@ struct RecordingJSON {
   }
 
   private mutating func addRow(_ row: JSONValue, time: String?, under key: String) throws(FlowFileError) {
+    guard !row.isPlain else { throw Self.error(line: rows.count + 1, Self.mixedRows) }
     if rows.isEmpty { rowsKey = key }
     guard key == rowsKey else {
       let keys = [rowsKey, key].map { Array("\"\($0)\"".utf8).withUnsafeBufferPointer(printable) }
