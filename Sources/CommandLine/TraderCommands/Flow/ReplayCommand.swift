@@ -12,7 +12,7 @@ package struct ReplayCommand: ParsableCommand, ReviewsOptions {
     abstract: "Run an order flow, or a node's history, through one matching engine.",
     discussion: """
       FILE is CSV with a header and at least the columns op,id,side,price,qty, in any order; - reads stdin. It may \
-      come from a spreadsheet, and be compressed with gzip. Operations:
+      come from a spreadsheet, and be in a zip or gzip file. Operations:
         L  limit order, good till cancelled
         M  market order (price ignored)
         I  limit order, immediate or cancel
