@@ -65,9 +65,8 @@ package actor Gateway {
 
     let orders = OrderRoutes(sessions, admission, credit, repeats, marketData, access)
     let cancels = CancelRoutes(sessions, finder, marketData, access)
-    let previews = PreviewRoutes(sessions, freshness, admission, repeats, marketData)
-    let twoSteps = TwoStepReplace(orders, cancels, previews, freshness, admission)
-    let replacements = ReplaceRoutes(orders, cancels, previews, freshness, admission, repeats, marketData, twoSteps)
+    let previews = PreviewRoutes(sessions, freshness, admission, marketData)
+    let replacements = ReplaceRoutes(orders, cancels, previews, freshness, admission, repeats, marketData)
     let queries = OrderQueryRoutes(sessions, freshness, finder, marketData)
     router = Router(
       access: access, freshness: freshness, window: repeats.window, marketData: marketData, orders: orders,

@@ -19,13 +19,13 @@ struct AccountBook: Sendable {
     /// Nobody has asked for balances.
     case off
     /// The totals of earlier trades have been requested; these trades have arrived since.
-    case waits([(instrument: InstrumentName, trade: AccountTrade)])
+    case waits([(instrument: Dot, trade: AccountTrade)])
     /// The totals include the trades up to this number, whose events may still come.
     case on(after: UInt64)
   }
 
   private(set) var orders = OpenOrders()
-  private(set) var positions: [InstrumentName: Position] = [:]
+  private(set) var positions: [Dot: Position] = [:]
   private var counting = Counting.off
   var lists = OpenLists()
 
@@ -68,13 +68,13 @@ struct AccountBook: Sendable {
       // Only an order's last state counts, so one that ends on arrival is never stored.
       let isOutdated = place + 1 < events.count && events[place + 1].order.dot == events[place].order.dot
       if !isOutdated { record(events[place].order) }
-      if let trade = events[place].trade { record(trade, in: events[place].order.instrumentName) }
+      if let trade = events[place].trade { record(trade, in: events[place].order.instrument) }
       if !events[place].order.detail.protection.isNone, let list = lists.apply(events[place]) { changed.append(list) }
     }
     return changed
   }
 
-  private mutating func record(_ trade: AccountTrade, in instrument: InstrumentName) {
+  private mutating func record(_ trade: AccountTrade, in instrument: Dot) {
     switch counting {
     case .off: break
     case .waits(var trades):
@@ -94,15 +94,11 @@ struct AccountBook: Sendable {
     let other = order.otherLeg.flatMap { orders[$0]?.locked } ?? (0, 0)
     let (lots, value) = larger(isOpen ? order.locked : (0, 0), other)
     let (lotsBefore, valueBefore) = larger(before?.locked ?? (0, 0), other)
-    // The names differ after a move between a node of version 0.1.0 and a later one.
-    let (name, nameBefore) = (order.instrumentName, (before ?? order).instrumentName)
-    guard lots != lotsBefore || value != valueBefore || name != nameBefore else { return }
-    if name == nameBefore { return positions[name, default: .none].lock((lots, value), for: (lotsBefore, valueBefore)) }
-    hold((lots, value), of: name)
-    positions[nameBefore, default: .none].lock((0, 0), for: (lotsBefore, valueBefore))
+    guard lots != lotsBefore || value != valueBefore else { return }
+    positions[order.instrument, default: .none].lock((lots, value), for: (lotsBefore, valueBefore))
   }
 
-  mutating func hold(_ more: Hold, of instrument: InstrumentName) {
+  mutating func hold(_ more: Hold, of instrument: Dot) {
     positions[instrument, default: .none].lock(more, for: (0, 0))
   }
 
@@ -137,13 +133,13 @@ struct AccountBook: Sendable {
   /// - Returns: false if too much was traded meanwhile.
   mutating func count(_ sums: [AccountHolding], through last: UInt64) -> Bool {
     guard case .waits(let trades) = counting else { return isCounted }
-    for holding in sums { positions[.dot(holding.instrument), default: .none].traded = holding }
+    for holding in sums { positions[holding.instrument, default: .none].traded = holding }
     for (instrument, trade) in trades where trade.number > last { count(trade, instrument) }
     counting = .on(after: last)
     return true
   }
 
-  private mutating func count(_ trade: AccountTrade, _ instrument: InstrumentName) {
+  private mutating func count(_ trade: AccountTrade, _ instrument: Dot) {
     positions[instrument, default: .none].traded.add(trade.side, lots: trade.quantityLots, priceTicks: trade.priceTicks)
   }
 

@@ -42,7 +42,7 @@ extension AccountSession {
   /// - Parameter only: nil for all instruments.
   func openOrders(in only: Market?) -> [OpenOrders.Row] {
     let pending = tentativeOrders.filter { only.map($0.isIn) ?? true }.map(OpenOrders.Row.init)
-    return (book.orders.rows { only?.isNamed($0) ?? true } + pending).oldestFirst(by: \.order.age)
+    return (book.orders.rows { only == nil || only?.dot == $0 } + pending).oldestFirst(by: \.order.age)
   }
 }
 

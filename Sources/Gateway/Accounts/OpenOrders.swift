@@ -9,7 +9,7 @@ struct OpenOrders: Sendable {
 
   private var rows: [Dot: Row] = [:]
   private var byClientID: [ClientOrderID: Dot] = [:]
-  private var byInstrument: [InstrumentName: Set<Dot>] = [:]
+  private var byInstrument: [Dot: Set<Dot>] = [:]
   /// Good-till-date orders, with their expiry.
   private var byExpiry: [Dot: Stamp] = [:]
 
@@ -25,16 +25,16 @@ struct OpenOrders: Sendable {
     let (dot, id, isOpen) = (order.dot, order.detail.clientOrderID, !order.detail.status.isTerminal)
     let before = isOpen ? rows.updateValue(Row(order), forKey: dot) : rows.removeValue(forKey: dot)
     guard isOpen || before != nil else { return nil }
-    if let name = before?.order.instrumentName, !isOpen || name != order.instrumentName {
-      byInstrument[name]?.remove(dot)
+    if !isOpen, let instrument = before?.order.instrument {
+      byInstrument[instrument]?.remove(dot)
       // A set never shrinks, and a pass over it costs its capacity.
-      if byInstrument[name]?.isEmpty == true { byInstrument[name] = nil }
+      if byInstrument[instrument]?.isEmpty == true { byInstrument[instrument] = nil }
     }
     // An amend may have given it another id.
     if let former = before?.order.detail.clientOrderID, !isOpen || former != id, byClientID[former] == dot {
       byClientID[former] = nil
     }
-    if isOpen { byInstrument[order.instrumentName, default: []].insert(dot) }
+    if isOpen { byInstrument[order.instrument, default: []].insert(dot) }
     if isOpen, !id.isNone { byClientID[id] = dot }
     if order.detail.expiry != .zero { byExpiry[dot] = isOpen ? order.detail.expiry : nil }
     return before?.order
@@ -42,7 +42,7 @@ struct OpenOrders: Sendable {
 
   /// In no order.
   /// - Complexity: O(instruments + orders that it returns).
-  func rows(in isMeant: (InstrumentName) -> Bool) -> [Row] {
+  func rows(in isMeant: (Dot) -> Bool) -> [Row] {
     // A pass over a dense store is faster than a lookup for each order.
     if rows.count >= rows.capacity / 8, byInstrument.keys.allSatisfy(isMeant) { return Array(rows.values) }
     return byInstrument.reduce(into: []) { if isMeant($1.key) { $0 += $1.value.compactMap { rows[$0] } } }

@@ -6,7 +6,6 @@ enum ReadinessPurpose {
   case orders
   case cancels
 
-  /// This is a parameter and not a route, so an earlier version ignores it and answers for orders.
   init(_ parameters: Parameters) {
     let asked = parameters["for"] ?? "orders"
     self = asked == "cancels" ? .cancels : .orders

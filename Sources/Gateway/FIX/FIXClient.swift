@@ -121,7 +121,7 @@ final class FIXClient: @unchecked Sendable {
     if request.changesOrder { return refuseChange(request, error) }
     // Clients keep their orders by ClOrdID, so a rejection must not call the order that has this one rejected.
     guard request.kind == .newOrder, let first = open(.client(request.id)) ?? request.order, mayRead(first),
-      let market = catalog.markets[first.instrumentName]
+      let market = catalog.markets[first.instrument]
     else { return finish(request, request.refusal(error, number: sessions.makeClientOrderID())) }
     let (order, number) = (first.ended(by: names.ending(of: first)), sessions.makeClientOrderID())
     finish(request, FIXBody(duplicate: request.message, of: order, market, id: "R-\(number)", error))
@@ -165,7 +165,7 @@ extension FIXClient: EntryFollower {
     for event in news.entry.events where event.isReported && !isNamesake(event.order) {
       let request = unanswered.request(answeredBy: event)
       request?.isReported = true
-      guard mayReport(event.order, isAskedFor: request != nil), let market = markets[event.order.instrumentName] else {
+      guard mayReport(event.order, isAskedFor: request != nil), let market = markets[event.order.instrument] else {
         continue
       }
       var ending: FIXOrderNames.Ending?

@@ -156,7 +156,7 @@ actor FIXOrderEntry: LoopActor {
 
   private func answerRepeat(_ request: FIXRequest, of first: AccountOrder, note: String? = nil) async throws(APIError) {
     // The request has taken effect, so no error may say that nothing has happened.
-    guard let market = try? await marketData.market(first.instrumentName), let order = try? await finder.reported(first)
+    guard let market = try? await marketData.market(first.instrument), let order = try? await finder.reported(first)
     else { throw .timeout }
     let (client, id) = (request.client, request.message.text(.clOrdID))
     let hasEnded = order.detail.status.isTerminal && request.kind != .cancel

@@ -23,7 +23,7 @@ actor FIXQueries: LoopActor {
         try await finder.awaitOrder(references, of: account)
       }
       guard let order = found else { throw .unknownOrder }
-      let market = try await marketData.market(order.instrumentName)
+      let market = try await marketData.market(order.instrument)
       report = FIXBody(
         status: try await finder.reported(order), market, askedAs: request.message.text(.clOrdID),
         request.client.names.ending(of: order))
@@ -54,11 +54,11 @@ actor FIXQueries: LoopActor {
     let isTaken = sessions.slicer.run(for: client.account) { [marketData] in
       let markets = marketData.catalog.markets
       // An order whose instrument is not known yet has not been reported either.
-      var rows = session.book.orders.rows { only?.isNamed($0) ?? true && markets[$0] != nil }
+      var rows = session.book.orders.rows { (only == nil || only?.dot == $0) && markets[$0] != nil }
       if let side { rows.removeAll { $0.order.detail.side != side } }
       let known = rows.oldestFirst(by: \.order.age)
       client.connection.send(known, bytesEach: MemoryLayout<AccountOrder>.stride) { row, isLast in
-        numbered(FIXBody(status: row.order, markets[row.order.instrumentName]!), of: known.count, isLast: isLast)
+        numbered(FIXBody(status: row.order, markets[row.order.instrument]!), of: known.count, isLast: isLast)
       }
       let none = numbered(FIXBody(reportWithoutOrder: message, execType: "I", id: "0"), of: 0, isLast: true)
       client.finish(request, known.isEmpty ? none : nil)

@@ -39,23 +39,10 @@ struct Market: Hashable, Sendable {
   var makerFee: FeeRate { instrument.funding?.makerFee ?? .zero }
   var takerFee: FeeRate { instrument.funding?.takerFee ?? .zero }
   var minNotional: Amount { instrument.funding?.minNotional ?? .zero }
-
-  func isNamed(_ name: InstrumentName) -> Bool { name == .dot(dot) || name == .symbol(instrument.symbol) }
-}
-
-/// How an order refers to its instrument. A node of version 0.1.0 sends only the symbol, which is unique in that
-/// version.
-enum InstrumentName: Hashable, Sendable {
-  case dot(Dot)
-  case symbol(Symbol)
 }
 
 extension AccountOrder {
-  var instrumentName: InstrumentName {
-    detail.instrument.isNone ? .symbol(detail.symbol) : .dot(detail.instrument)
-  }
-
-  func isIn(_ market: Market) -> Bool { market.isNamed(instrumentName) }
+  func isIn(_ market: Market) -> Bool { instrument == market.dot }
 }
 
 /// All instruments, indexed by the names that clients may use. A delisted instrument keeps its names until a new
@@ -102,12 +89,6 @@ struct Markets: Sendable {
   subscript(_ name: String) -> Market? { byName[name].map { includingDelisted[$0] } }
   subscript(_ dot: Dot) -> Market? { byDot[dot].map { includingDelisted[$0] } }
   subscript(_ symbol: Symbol) -> Market? { bySymbol[symbol].map { includingDelisted[$0] } }
-  subscript(_ name: InstrumentName) -> Market? {
-    switch name {
-    case .dot(let dot): self[dot]
-    case .symbol(let symbol): self[symbol]
-    }
-  }
   /// As streams call it: in lower case.
   func stream(_ name: some StringProtocol) -> Market? { self[name.uppercased()] }
 
@@ -118,7 +99,7 @@ struct Markets: Sendable {
 
   /// The order's own instrument if that has had the symbol of `market`; else `market`.
   func namesake(of market: Market, with order: AccountOrder) -> Market {
-    guard let own = self[order.instrumentName], own.instrument.symbol == market.instrument.symbol else { return market }
+    guard let own = self[order.instrument], own.instrument.symbol == market.instrument.symbol else { return market }
     return own
   }
 

@@ -6,7 +6,7 @@ final class MarketCatalog: @unchecked Sendable {
   private(set) var markets = Markets()
   /// Counts the changes of `markets`.
   private(set) var revision = 0
-  /// Nil until the node has sent them; a node of version 0.1.0 never does.
+  /// Nil until the node has sent them.
   var finalListings: [Listing]?
   private(set) var assets = Assets()
   /// Each instrument's entry in `exchangeInfo`, in the order of `markets`.

@@ -87,10 +87,10 @@ extension MarketData {
 }
 
 extension RialtoClient {
-  /// By length, all candles that the node keeps of an instrument; none if it lacks that feature.
+  /// By length, all candles that the node keeps of an instrument.
   fileprivate func keptCandles(of instrument: Dot) async throws(ClientError) -> [CandleLength: CandlePage] {
     var pages: [CandleLength: CandlePage] = [:]
-    for length in CandleLength.allCases.reversed() where features.contains(.candles) {
+    for length in CandleLength.allCases.reversed() {
       // An instrument without a day's candle has no others.
       if let days = pages[.day], days.candles.isEmpty {
         pages[length] = days

@@ -6,7 +6,7 @@ extension MarketData {
   }
 
   /// The market of an instrument, which may have been defined a moment ago.
-  func market(_ instrument: InstrumentName) async throws(APIError) -> Market {
+  func market(_ instrument: Dot) async throws(APIError) -> Market {
     if catalog.markets[instrument] == nil { try await synchronize(withInstruments: true) }
     guard let known = catalog.markets[instrument] else { throw .symbol }
     return known
@@ -20,12 +20,5 @@ extension MarketData {
     return known
   }
 
-  /// The first price that a taker meets; 0 if there is none.
-  func bestTicks(of market: Market, for taker: Side) async throws(APIError) -> Int64 {
-    try await synchronizeBooks()
-    let book = book(of: market)
-    return (taker == .buy ? book.asks : book.bids).best?.priceTicks ?? 0
-  }
-
-  func json(_ list: ListDetail) async throws(APIError) -> JSON { list.json(try await market(.dot(list.instrument))) }
+  func json(_ list: ListDetail) async throws(APIError) -> JSON { list.json(try await market(list.instrument)) }
 }

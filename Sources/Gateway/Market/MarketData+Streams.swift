@@ -136,10 +136,6 @@ extension MarketData {
     } catch {
       throw APIError(reading: error)
     }
-    // Checked last, since the client may have moved to an older node meanwhile.
-    guard client.features.contains(.shares) else {
-      throw .refused(RequestRefusal(.unsupported, "this node tells no reference price; upgrade it to version 0.4.0"))
-    }
     return ticks == 0 ? nil : market.price(ticks)
   }
 }

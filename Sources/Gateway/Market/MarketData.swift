@@ -134,17 +134,19 @@ actor MarketData: LoopActor {
     catalog.clock = try await client.clock()
     catalog.finalListings = nil
     catalog.update(from: try await client.listings(level: .tentative))
-    if client.keepsMoney {
-      _ = try await client.followCatalog { [weak self] result in
-        switch result {
-        case .success(let catalog): self?.assumeIsolated { $0.updateCatalog(from: catalog) }
-        case .failure(let error): end.yield(error)
-        }
+    _ = try await client.followCatalog { [weak self] result in
+      switch result {
+      case .success(let catalog): self?.assumeIsolated { $0.updateCatalog(from: catalog) }
+      case .failure(let error): end.yield(error)
       }
     }
     try await client.ping()
     // No suspension follows this check: a socket that opens while there is no connection does not subscribe itself.
-    if needsMarketData(of: client) { try await followMarketData(client, end) } else { forgetMarketData() }
+    if demand.exists(atMilliseconds: Uptime.milliseconds) {
+      try await followMarketData(client, end)
+    } else {
+      forgetMarketData()
+    }
   }
 
   /// Returns once the connection has delivered all books and trades up to now.
@@ -190,11 +192,6 @@ actor MarketData: LoopActor {
 
   var followsMarketData: Bool { client != nil && subscriptions?.client === client }
 
-  /// A node of version 0.1.0 is always followed: only its books show new instruments, and it keeps no recent trades.
-  private func needsMarketData(of client: RialtoClient, atMilliseconds now: Int64 = Uptime.milliseconds) -> Bool {
-    !client.keepsMoney || demand.exists(atMilliseconds: now)
-  }
-
   /// As `synchronize`, and with all books and trades. Call it before reading any of them.
   func synchronizeBooks() async throws(APIError) {
     demand.noteUse(atMilliseconds: Uptime.milliseconds)
@@ -205,8 +202,8 @@ actor MarketData: LoopActor {
 
   /// Called once a second. Ends the subscriptions that nobody needs, and repeats those that the node has refused.
   func tendMarketData(atMilliseconds now: Int64 = Uptime.milliseconds) {
-    guard let client, !isSynchronizing else { return }
-    if !needsMarketData(of: client, atMilliseconds: now) {
+    guard client != nil, !isSynchronizing else { return }
+    if !demand.exists(atMilliseconds: now) {
       if candlesToFill.isEmpty { forgetMarketData() }
     } else if !followsMarketData {
       Task { try await synchronize() }
@@ -393,7 +390,7 @@ actor MarketData: LoopActor {
 
   /// A failure concerns only the calls that need books or trades.
   private func beginMarketDataIfNeeded(_ client: RialtoClient) async {
-    guard client === self.client, !followsMarketData, needsMarketData(of: client), let end else {
+    guard client === self.client, !followsMarketData, demand.exists(atMilliseconds: Uptime.milliseconds), let end else {
       return
     }
     do throws(ClientError) {

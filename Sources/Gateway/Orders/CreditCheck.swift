@@ -74,16 +74,16 @@ final class CreditCheck: Sendable {
   ) -> Bool {
     var held = AccountBook()
     for submission in inFlight {
-      if let symbol = submission.symbol { held.hold(submission.hold, of: .symbol(symbol)) }
+      if let symbol = submission.symbol, let own = catalog.markets[symbol] { held.hold(submission.hold, of: own.dot) }
     }
-    held.hold(hold, of: .dot(market.dot))
+    held.hold(hold, of: market.dot)
     let asset = side == .buy ? market.quote : market.base
     let costs = held.balances([asset], catalog.assets, catalog.markets, credit: 0)
     guard let balance = balances(in: session, [asset]).first, let cost = costs.first else { return true }
     var rest = balance.free - cost.locked
     if freed != (0, 0) {
       var ended = AccountBook()
-      ended.hold(freed, of: .dot(market.dot))
+      ended.hold(freed, of: market.dot)
       for part in ended.balances([asset], catalog.assets, catalog.markets, credit: 0) { rest += part.locked }
     }
     // A market order into an empty book needs something to pay with, too.

@@ -161,8 +161,7 @@ actor OrderFinder: LoopActor {
         continue
       }
       // Every writer has promised since the query came, so this node holds all that they had accepted.
-      let isCertain = findsTentative && session.client?.features.contains(.freshness) == true
-      guard !isCertain, Uptime.milliseconds < end else { return (nil, lack) }
+      guard !findsTentative, Uptime.milliseconds < end else { return (nil, lack) }
       try? await Task.sleep(for: .milliseconds(Self.searchPauseMilliseconds))
     }
     return (nil, nil)

@@ -4,7 +4,6 @@
 const trailPercentRange = ["0.1", "20"];
 const icebergSlicesMax = "1000";
 const clientIdBytesMax = 36;
-const rulesOfShrinkingExits = 5;
 
 /** The latest press of the button, until the user edits the form: its orders, their client ids, and any refusal. */
 let attempt = null;
@@ -92,20 +91,16 @@ function* warningsOf(drafts) {
 
 const sizeField = ({ quoteOrderQty, fields }) => quoteOrderQty ? fields.quoteOrderQty : fields.quantity;
 
-/** Held orders lock nothing. If the account cannot pay for them on release, they shrink, or end before rules 5. */
+/** Held orders lock nothing. If the account cannot pay for them on release, they shrink. */
 function releaseWarning([first, ...held]) {
-  const { base, quote, fees } = market.instrument, { side, quantity } = held[0];
+  const { base, quote } = market.instrument, { side, quantity } = held[0];
   if (side === first.side || !isPositive(quantity) || !worthOf(first)) return "";
   const [asset, received, needs] = side === "SELL" ? [base, first.quantity, [quantity]]
     : [quote, worthOf(first), held.map(worthOf).filter(Boolean)];
   const left = afterFee(received, first), free = account.balances.get(asset)?.free ?? "0";
-  const shrinks = cluster?.rules >= rulesOfShrinkingExits;
-  if (needs.some(need => isLess(left, need) && isLess(free, difference(need, left)))) {
-    const facts = `fee may leave only ${formatMoney(left, asset)}, and ${formatMoney(free, asset)} is free.`;
-    return shrinks ? `The ${facts} The book then reduces this quantity to fit.` : `Too much: the ${facts}`;
-  }
-  const mayRound = !shrinks && fees === "ROUNDED" && side === "SELL" && isLess(left, received);
-  return mayRound ? "This instrument rounds the fee of each fill up to a lot, so many fills may leave too little." : "";
+  if (!needs.some(need => isLess(left, need) && isLess(free, difference(need, left)))) return "";
+  return `The fee may leave only ${formatMoney(left, asset)}, and ${formatMoney(free, asset)} is free. `
+    + "The book then reduces this quantity to fit.";
 }
 
 /** Tells why the form proposes to sell less than it buys. */

@@ -145,23 +145,4 @@ import Testing
       }
     }
   }
-
-  @Test func olderRulesRefuseThemAndKeepAnOrderThatWasToBeReplaced() async throws {
-    try await withCluster(1) { cluster in
-      try await cluster.start("n1", configure: { $0.rulesMax = .writers })
-      _ = try await cluster.defineInstrument()
-      try await cluster.withGateway(at: "n1") { http in
-        let old = try await http.place("BUY", 1, at: 5, as: 7)["orderId"]
-        let trailing = "side=SELL&type=STOP_LOSS&quantity=1&trailingDelta=100"
-        for (path, query) in [
-          ("orderList/oco", oco), ("order", trailing), ("order/test", trailing),
-          ("order/cancelReplace", trailing + "&cancelReplaceMode=STOP_ON_FAILURE&cancelOrderId=\(old)"),
-        ] {
-          let reply = try await send(http, "POST", path, query)
-          #expect(reply.status == 503 && reply["msg"].contains("0.4.0 on every node"), "\(path): \(reply)")
-        }
-        #expect(try await http.get("openOrders", as: 7).column("orderId") == [old])
-      }
-    }
-  }
 }

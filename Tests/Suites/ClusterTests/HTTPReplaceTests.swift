@@ -114,18 +114,6 @@ import Testing
     }
   }
 
-  /// The old stop is gone by then, so the gateway waits until the node allows the new one.
-  @Test func theSecondOfTwoStepsOutlastsTheNodesLimit() async throws {
-    try await withCluster(1) { cluster in
-      try await cluster.startMarket(.budgets) { $0.keys = [slowKey] }
-      try await cluster.withGateway(at: "n1") { http in
-        try #require(try await placeStop("old", at: http) == 200)
-        #expect(try await replace(terms("old", "new", stop), at: http).status == 200)
-        #expect(try await open(at: http) == ["new"])
-      }
-    }
-  }
-
   @Test func aReplacementPassesAtTheLimitOfOpenOrders() async throws {
     let key = AccountKey(
       key: "demo-1", secret: Array("demo-1".utf8), account: AccountID(1), scopes: [.read, .trade],

@@ -1,4 +1,3 @@
-import Membership
 import RialtoClient
 import TestSupport
 import Testing
@@ -7,9 +6,6 @@ import Testing
 
 /// No HTTP request removes an account's stop order without saying so.
 @Suite(.takesTurns, .endsIfItHangs) struct HTTPStopTests {
-  /// The gateway replaces an order in two steps in protocol version 5, and atomically after that.
-  private static let bothWays = [Rules.budgets, .newest]
-
   /// A funded market with a last trade at 100 and an ask at 105. Account 7 has 2 A and 200 B.
   private struct Market {
     let http: HTTPTrader
@@ -37,9 +33,9 @@ import Testing
     "side=SELL&type=STOP_LOSS&quantity=\(lots)&stopPrice=\(price)&newClientOrderId=\(id)"
   }
 
-  private func withMarket(_ rules: Rules = .newest, _ body: (Market) async throws -> Void) async throws {
+  private func withMarket(_ body: (Market) async throws -> Void) async throws {
     try await withCluster(1) { cluster in
-      try await cluster.startMarket(rules)
+      try await cluster.startMarket()
       try await cluster.withGateway(at: "n1", configure: { ($0.checksFunds, $0.credit) = (true, 200) }) { http in
         let market = Market(http: http)
         try await market.admin("POST", "instruments", "symbol=A-B&tick=1&lot=1&funded=true&minNotional=50")
@@ -55,8 +51,8 @@ import Testing
     }
   }
 
-  @Test(arguments: bothWays) func aReplacementThatIsBoundToFailCancelsNothing(rules: Rules) async throws {
-    try await withMarket(rules) { market in
+  @Test func aReplacementThatIsBoundToFailCancelsNothing() async throws {
+    try await withMarket { market in
       try await market.send("POST order", stop("first"))
       #expect(try await market.replace("first", by: stop("second")).status == 200)
       try await market.admin("PUT", "account", "account=7&maxOpenOrders=1&maxUnbackedOrders=0")
@@ -82,17 +78,17 @@ import Testing
     }
   }
 
-  @Test(arguments: bothWays) func aReplacementThatFindsNoBuyerNamesTheLostStop(rules: Rules) async throws {
-    try await withMarket(rules) { market in
+  @Test func aReplacementThatFindsNoBuyerNamesTheLostStop() async throws {
+    try await withMarket { market in
       let old = try await market.send("POST order", stop("first"))["orderId"]
       let reply = try await market.replace("first", by: "side=SELL&type=MARKET&quantity=2")
       #expect(reply.warning?.contains("stop \(old) is not open") == true, "\(reply)")
     }
   }
 
-  @Test(arguments: bothWays) func aStopOutlastsAShortWaitAndANodeWithoutAMajority(rules: Rules) async throws {
+  @Test func aStopOutlastsAShortWaitAndANodeWithoutAMajority() async throws {
     try await withCluster(2) { cluster in
-      try await cluster.startMarket(rules)
+      try await cluster.startMarket()
       try await cluster.withGateway(at: "n1") { http in
         let (market, symbol) = (Market(http: http), "symbol=\(TestCluster.symbol)&")
         func replace(_ old: String, by new: String) async throws -> HTTPTrader.Reply {
@@ -104,21 +100,17 @@ import Testing
         _ = try await http.place("BUY", 1, at: 5, as: 7, "&newClientOrderId=plain")
 
         try await cluster.partition([["n1"], ["n2"]])
-        // Only two steps could lose the stop here. An atomic replacement takes effect once the partition has ended.
-        let isAtomic = rules >= .version6
-        if !isAtomic { #expect(try await replace("second", by: "third").status == 503) }
+        // The replacement takes effect once the partition has ended.
         let unknown = try await replace("plain", by: "fourth")
-        let advice = isAtomic ? "Send it again with the same" : "No new order was placed"
-        #expect(unknown.status == 504 && unknown.warning?.contains(advice) == true, "\(unknown)")
+        #expect(unknown.status == 504 && unknown.warning?.contains("Send it again with the same") == true, "\(unknown)")
         try await cluster.partition([])
-        let stops = isAtomic ? ["second", "fourth"] : ["second"]
-        try await eventually("only stops are open") { try await market.open() == stops }
+        try await eventually("only stops are open") { try await market.open() == ["second", "fourth"] }
       }
     }
   }
 
-  @Test(arguments: bothWays) func aReplacementMayUseTheCreditThatItsCancelFrees(rules: Rules) async throws {
-    try await withMarket(rules) { market in
+  @Test func aReplacementMayUseTheCreditThatItsCancelFrees() async throws {
+    try await withMarket { market in
       let old = try await market.http.place("SELL", 150, at: 9, as: 9)["orderId"]
       let terms = "symbol=\(TestCluster.symbol)&cancelReplaceMode=STOP_ON_FAILURE&cancelOrderId=\(old)&"
       for (lots, status) in [(201, 400), (200, 200)] {
@@ -156,8 +148,8 @@ import Testing
     }
   }
 
-  @Test(arguments: bothWays) func anAnswerNamesTheStopThatIsMissing(rules: Rules) async throws {
-    try await withMarket(rules) { market in
+  @Test func anAnswerNamesTheStopThatIsMissing() async throws {
+    try await withMarket { market in
       func expect(_ reply: HTTPTrader.Reply, _ ending: String) {
         #expect(reply.status == 200 && reply.warning?.contains("is not open: it is \(ending)") == true, "\(reply)")
         #expect(reply.description.contains(#""status":"\#(ending)""#))

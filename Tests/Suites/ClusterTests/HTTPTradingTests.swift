@@ -178,10 +178,9 @@ import Testing
     }
   }
 
-  @Test(arguments: [Rules.budgets, .newest])
-  func aReplacementBeyondTheLimitCancelsOnlyIfAskedTo(rules: Rules) async throws {
+  @Test func aReplacementBeyondTheLimitCancelsOnlyIfAskedTo() async throws {
     try await withCluster(1) { cluster in
-      let instrument = try await cluster.startMarket(rules)
+      let instrument = try await cluster.startMarket()
       let client = try await cluster.connect("n1", account: 7)
       try await settle(.limit(instrument, .buy, 5, 1, account: 7, id: ClientOrderID(1)), at: client)
       try await cluster.withGateway(at: "n1", configure: { $0.ordersPerTenSeconds = 0 }) { http in

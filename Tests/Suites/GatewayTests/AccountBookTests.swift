@@ -33,16 +33,6 @@ import Testing
     #expect(!ended.has(ClientOrderID("old")!) && !ended.has(ClientOrderID("new")!))
   }
 
-  @Test func anOrderIsListedOnlyUnderItsInstrumentsNewestName() {
-    var order = AccountOrder.limit("1-2", .buy, priceTicks: 5, lots: 3)
-    let before = order.instrumentName
-    var book = AccountBook([order])
-    order.detail.instrument = Dot("3-3")!
-    book.apply([AccountEvent(.amended, order)])
-    #expect(book.orders.rows { $0 == before }.isEmpty)
-    #expect(book.orders.rows { $0 == order.instrumentName }.map(\.order) == [order])
-  }
-
   @Test func openOrdersAreKnownByTheirNames() {
     let order = AccountOrder.limit("0-7", .buy, priceTicks: 100, lots: 5, name: "mine")
     var book = AccountBook([order])
@@ -78,18 +68,6 @@ import Testing
       Self.balances(book) == [
         "BTC 1000000.00000000 0.00000000", "ETH 1000000 0", "USD 1000000.0000000000 0.0000000000",
       ])
-  }
-
-  @Test(arguments: [false, true]) func aHoldSurvivesAMoveBetweenVersions(isUpgrade: Bool) {
-    let bySymbol = AccountOrder.limit("0-7", .sell, priceTicks: 100, lots: 75_000_000)
-    var byDot = bySymbol
-    byDot.detail.instrument = Market.bitcoin.dot
-    let (before, after) = isUpgrade ? (bySymbol, byDot) : (byDot, bySymbol)
-    var book = AccountBook([before])
-    book.apply([AccountEvent(.amended, after)])
-    #expect(Self.balances(book).first == "BTC 999999.25000000 0.75000000")
-    book.apply([AccountEvent(.cancelled, before.cancelled())])
-    #expect(Self.balances(book).first == "BTC 1000000.00000000 0.00000000")
   }
 
   @Test func tradesMoveBalancesOnce() {

@@ -16,13 +16,15 @@ extension AccountOrder {
   static func limit(
     _ dot: String, _ side: Side, priceTicks: Int64, lots: Int64, name: String = "", at milliseconds: UInt64 = 1
   ) -> AccountOrder {
-    AccountOrder(
+    var order = AccountOrder(
       detail: OrderDetail(
         dot: Dot(dot)!, stamp: Stamp(milliseconds: milliseconds), clientOrderID: ClientOrderID(name)!,
         symbol: Market.bitcoin.instrument.symbol, account: AccountID(7), side: side, type: .limit,
         timeInForce: .goodTillCancel, isFinal: true, priceTicks: priceTicks, quantityLots: lots, openLots: lots,
         filledLots: 0, status: .open),
       changed: Stamp(milliseconds: milliseconds))
+    order.detail.instrument = Market.bitcoin.dot
+    return order
   }
 
   /// As it is after a trade.

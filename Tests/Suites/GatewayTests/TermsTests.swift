@@ -77,17 +77,4 @@ import Testing
       #expect(Double(trade.commission(market)) == 0)
     }
   }
-
-  @Test func aReplacementPassesAtTheCapButNotAbove() throws {
-    let query = Self.parameters("side=BUY&type=LIMIT_MAKER&price=1&quantity=1")
-    let order = try OrderRequest(query, .bitcoin, account: AccountID(7), nowMilliseconds: 1).order
-    var conditions = OrderConditions()
-    conditions.usage.terms.openOrdersMax = 5
-    for open in 4...6 {
-      conditions.usage.openOrders = open
-      let preview = ReleasedPreview(order: order, market: .bitcoin, conditions: conditions)
-      #expect(preview.refusal(isReplacing: false) == (open < 5 ? nil : RejectCause.tooManyOrders))
-      #expect(preview.refusal(isReplacing: true) == (open < 6 ? nil : RejectCause.tooManyOrders))
-    }
-  }
 }

@@ -37,7 +37,7 @@ final class AccountReporter: @unchecked Sendable {
 
   private func knowsMarkets(of news: AccountNews) -> Bool {
     guard case .entry(let news) = news else { return true }
-    return news.entry.events.allSatisfy { catalog.markets[$0.order.instrumentName] != nil }
+    return news.entry.events.allSatisfy { catalog.markets[$0.order.instrument] != nil }
   }
 
   /// An instrument was defined a moment ago. News queues until it is known here, so that it stays in order.
@@ -84,7 +84,7 @@ final class AccountReporter: @unchecked Sendable {
     }
     publishLists(done: false)
     for event in entry.events where event.order.detail.rejectCause != .repeated {
-      guard let market = catalog.markets[event.order.instrumentName] else { continue }
+      guard let market = catalog.markets[event.order.instrument] else { continue }
       reports += 1
       let report = ExecutionReport(
         event: event, stamp: entry.stamp, cancel: cancel, number: reports, sentMilliseconds: now)
@@ -110,7 +110,7 @@ final class AccountReporter: @unchecked Sendable {
 
   /// Sends watchers an order's current state.
   func notifyWatchers(of session: AccountSession, _ order: AccountOrder, isCorrection: Bool = false) {
-    guard !session.watchers.isEmpty, let market = catalog.markets[order.instrumentName] else { return }
+    guard !session.watchers.isEmpty, let market = catalog.markets[order.instrument] else { return }
     let event = ServerEvent(
       "order", at: catalog.milliseconds,
       JSON.object { json in

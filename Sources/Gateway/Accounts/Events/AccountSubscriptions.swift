@@ -16,7 +16,7 @@ actor AccountSubscriptions: LoopActor {
       _ = try await sessions.sessionWithLists(account)
       let session = try await credit.sessionWithBalances(account)
       try sessions.checkRoom(toFollow: session)
-      guard let client = session.client, client.keepsMoney else { return session }
+      guard let client = session.client else { return session }
       let funds = session.funds ?? FundsFollower(client, for: session, on: executor)
       session.funds = funds
       if let error = await funds.waitForStart() { throw APIError(reading: error) }

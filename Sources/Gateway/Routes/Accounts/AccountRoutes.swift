@@ -15,19 +15,17 @@ actor AccountRoutes: LoopActor {
     let omitsZero = try call.parameters.flag("omitZeroBalances") ?? false
     // Assets of new instruments are listed as well.
     try await marketData.synchronize(withInstruments: true)
-    let funds = try await sessions.ask(account) { client in
-      client.keepsMoney ? try await client.funds() : nil
-    }
+    let funds = try await sessions.ask(account) { try await $0.funds() }
     let terms = try await sessions.conditions(of: account).usage.terms
-    marketData.catalog.add(ledgerAssets: funds?.balances.map(\.asset) ?? [])
+    marketData.catalog.add(ledgerAssets: funds.balances.map(\.asset))
     let session =
       marketData.catalog.assets.onCredit.isEmpty
       ? try await sessions.session(account) : try await credit.sessionWithBalances(account)
-    let balances = balances(funds?.balances ?? [], session).filter {
+    let balances = balances(funds.balances, session).filter {
       !omitsZero || $0.total != .zero || $0.locked != .zero
     }
     // The ledger does not know when a balance changed last.
-    let changed = funds.flatMap { $0.balances.isEmpty ? nil : $0.stamp } ?? session.changed
+    let changed = funds.balances.isEmpty ? session.changed : funds.stamp
     let scopes = call.account?.scopes ?? []
     return JSON.object { json in
       marketData.catalog.markets.writeHighestCommissions(under: terms, to: &json)
@@ -69,9 +67,7 @@ actor AccountRoutes: LoopActor {
   /// The signer's terms, once the node has every change that is final anywhere. Bots ask once, and keep the answer.
   private func confirmedTerms(_ call: Call) async throws(APIError) -> AccountTerms {
     let account = try call.signer()
-    if try await sessions.client(of: account).features.contains(.shares) {
-      try await freshness.requireMajority(for: account)
-    }
+    try await freshness.requireMajority(for: account)
     return try await sessions.conditions(of: account).usage.terms
   }
 

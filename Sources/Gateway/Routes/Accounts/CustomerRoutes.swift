@@ -21,7 +21,6 @@ actor CustomerRoutes: LoopActor {
   func changeCustomer(_ call: Call) async throws(APIError) -> JSON {
     let (signer, change) = (try call.signer(), try AccountChange(call.parameters))
     try access.refuseReplay(call.parameters, of: signer)
-    guard try await sessions.client(of: signer).features.contains(.shares) else { throw .refused(.hasNoTerms) }
     if let rejection = try await sessions.execute(.account(change), for: call).rejectCause { throw rejection.apiError }
     // The change has happened, so no error may say that nothing has.
     do { return try await describe(change.account, to: signer) } catch { throw .timeout }

@@ -19,25 +19,20 @@ actor HistoryRoutes: LoopActor {
       try await $0.find(.dot($1), isOpen: false).order?.detail.stamp
     }
     let history = SymbolHistory(market, marketData.catalog.markets, for: call)
-    let isByTime = try await sessions.client(of: account).features.contains(.ordersByTime)
-    if !isByTime, asked.first > 0, asked.since > 0 {
-      call.parameters.warn(ignoring: "startTime", because: "the node's version cannot combine it with 'orderId'")
-    }
     // An order whose first fills are gone has no timestamp.
     func rank(_ order: AccountOrder) -> UInt64 {
       (order.detail.stamp == .zero ? order.changed : order.detail.stamp).value
     }
     let page = try await history.rows(window, by: rank) { (market) throws(APIError) in
-      try await self.orders(of: account, in: market, window, asking: isByTime ? window : asked)
+      try await self.orders(of: account, in: market, window)
     }
     if let last = page.last { sessions.all[account]?.lastListed = last.row.dot }
     return JSON.array { json in for (market, order) in page { json.element(order.json(market, due: due)) } }
   }
 
   /// The final orders of a window in one listing, and then the tentative ones.
-  /// - Parameter asked: the window as the node understands it.
   private func orders(
-    of account: AccountID, in market: Market, _ window: HistoryWindow, asking asked: HistoryWindow
+    of account: AccountID, in market: Market, _ window: HistoryWindow
   ) async throws(APIError) -> [AccountOrder] {
     // Read these before the final orders, or an order that becomes final in between would be in neither list.
     let tentative = try await sessions.session(account).tentativeOrders.filter {
@@ -45,7 +40,7 @@ actor HistoryRoutes: LoopActor {
         && $0.detail.stamp >= window.start ?? Stamp(milliseconds: window.since)
         && $0.detail.stamp.milliseconds <= window.until
     }
-    let final = try await sessions.ask(account) { try await $0.finalOrders(of: market.dot, asked) }
+    let final = try await sessions.ask(account) { try await $0.finalOrders(of: market.dot, window) }
     let known = Set(final.map(\.dot))
     // A repeat is not a separate order.
     return final.filter { $0.detail.rejectCause != .repeated }

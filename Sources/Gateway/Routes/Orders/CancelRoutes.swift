@@ -7,8 +7,6 @@ struct Cancellation: Sendable {
   var list: ListDetail?
   /// The cancel's own name.
   var name: String
-  /// False if it was only looked up, so that another request may have cancelled the orders.
-  var isOwn = false
 
   func json(_ market: Market) -> JSON {
     let reports = orders.map { $0.cancelled(market, by: name) }
@@ -22,7 +20,7 @@ extension Cancellation {
   init?(of orders: [Dot], in list: Dot, by entry: AccountEntry, _ lists: [ListDetail], name: String) {
     let ended = entry.events.filter { $0.kind == .cancelled && orders.contains($0.order.dot) }.map(\.order)
     if ended.isEmpty { return nil }
-    self.init(orders: ended, list: lists.last { $0.dot == list }, name: name, isOwn: true)
+    self.init(orders: ended, list: lists.last { $0.dot == list }, name: name)
   }
 }
 

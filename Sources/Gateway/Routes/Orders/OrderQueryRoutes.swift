@@ -39,7 +39,7 @@ actor OrderQueryRoutes: LoopActor {
     // In this order, the tentative state is never older than the final one.
     let final = try await detail(dot, level, account)
     let tentative = try await detail(dot, .tentative, account)
-    let market = try await marketData.market(order.instrumentName)
+    let market = try await marketData.market(order.instrument)
     // The node names a resubmitted order by its copy, which is the entry that has spread.
     let entry = tentative ?? order.detail
     let trace = try await tracer?.trace(entry.dot, entry.stamp, for: account)
@@ -120,7 +120,7 @@ actor OrderQueryRoutes: LoopActor {
         let rows = rest ?? session.openOrders(in: only)[...]
         if rest == nil { json = .beginArray(reserving: rows.count * Self.orderBytes) }
         for row in rows.prefix(Self.ordersPerStep) {
-          guard let market = catalog.markets[row.order.instrumentName] else { return end(.lacksMarket) }
+          guard let market = catalog.markets[row.order.instrument] else { return end(.lacksMarket) }
           json.element(row.order.json(market, due: due))
         }
         rest = rows.dropFirst(Self.ordersPerStep)

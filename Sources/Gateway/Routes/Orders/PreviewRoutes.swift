@@ -3,23 +3,18 @@ actor PreviewRoutes: LoopActor {
   private let sessions: AccountSessions
   private let freshness: Freshness
   private let admission: OrderAdmission
-  private let repeats: RepeatFinder
   private let marketData: MarketData
   nonisolated var executor: LoopExecutor { sessions.executor }
 
-  init(
-    _ sessions: AccountSessions, _ freshness: Freshness, _ admission: OrderAdmission, _ repeats: RepeatFinder,
-    _ marketData: MarketData
-  ) {
-    (self.sessions, self.freshness, self.admission) = (sessions, freshness, admission)
-    (self.repeats, self.marketData) = (repeats, marketData)
+  init(_ sessions: AccountSessions, _ freshness: Freshness, _ admission: OrderAdmission, _ marketData: MarketData) {
+    (self.sessions, self.freshness, self.admission, self.marketData) = (sessions, freshness, admission, marketData)
   }
 
   /// As in the public API, a test order needs no money.
   func testOrder(_ call: Call) async throws(APIError) -> JSON {
     var market = try await marketData.market(call)
     let order = try admission.orderRequest(call, market).order
-    let verdict = try await verdict(on: PreviewQuestion(order), in: market)
+    let verdict = try await verdict(on: PreviewQuestion(order))
     if verdict.rejectCause == .insufficientFunds {
       call.parameters.warn("The account's free balance does not cover this order now.")
     } else if verdict.rejectCause == .repeated {
@@ -35,17 +30,32 @@ actor PreviewRoutes: LoopActor {
   }
 
   /// Checks the new order of a `cancelReplace` whose old order is not open.
-  func checkAlone(_ order: Order, in market: Market, _ parameters: Parameters) async throws(APIError) {
-    let verdict = try await verdict(on: PreviewQuestion(order), in: market)
+  func checkAlone(_ order: Order, _ parameters: Parameters) async throws(APIError) {
+    let verdict = try await verdict(on: PreviewQuestion(order))
     parameters.warn(ofTakenID: verdict.rejectCause, by: verdict.other)
     // This may be a resend, whose answer must say that the old order is gone.
     if !verdict.dependsOnOtherOrders, let refusal = verdict.refusal { throw refusal }
   }
 
-  func verdict(on query: PreviewQuestion, in market: Market) async throws(APIError) -> OrderVerdict {
-    let verdict = try await sessions.ask(query.order.account) { try await $0.preview(query) }
-    if let verdict { return verdict }
-    return try await ReleasedPreview.verdict(on: query, in: market, sessions, repeats, marketData)
+  /// Refuses a replacement that is bound to fail, while the old order is still open.
+  func checkBeforeCancel(_ request: ReplaceRequest, replacing old: AccountOrder) async throws(APIError) {
+    let (query, account) = (PreviewQuestion(request.new.order, replacing: old.dot), old.detail.account)
+    // A node without a majority would log the cancel of a stop, which then takes effect later.
+    if old.mayEndStop { try await freshness.requireMajority(for: account) }
+    var verdict = try await verdict(on: query)
+    if !old.mayEndStop, verdict.dependsOnOtherOrders || verdict.cancelled.isEmpty {
+      // The book may still lack the old order, or a deposit or a cancel that is final at another node.
+      try await freshness.requireMajority(for: account)
+      verdict = try await self.verdict(on: query)
+    }
+    request.parameters.warn(ofTakenID: verdict.rejectCause, by: verdict.other)
+    // Nothing can be lost then. This may be a resend, whose answer must say that the old order is gone.
+    if verdict.cancelled.isEmpty, verdict.dependsOnOtherOrders { return }
+    if let refusal = verdict.refusal { throw refusal }
+  }
+
+  private func verdict(on query: PreviewQuestion) async throws(APIError) -> OrderVerdict {
+    try await sessions.ask(query.order.account) { try await $0.preview(query) }
   }
 }
 
@@ -53,8 +63,7 @@ extension OrderVerdict {
   var refusal: APIError? {
     if let cancelCause { return cancelCause == .tombstone ? .cancelledID : .wouldTrigger }
     if rejectCause == .tooManyOrders, !isAtCap { return .unbackedOrders }
-    guard rejectCause == .unsupported else { return rejectCause?.apiError }
-    return .unavailable("Take-profits and trailing stops need version 0.4.0 on every node.")
+    return rejectCause?.apiError
   }
 
   /// Whether it is a refusal that an operator's terms alone do not explain.

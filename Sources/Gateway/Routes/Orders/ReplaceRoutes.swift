@@ -7,15 +7,14 @@ actor ReplaceRoutes: LoopActor {
   private let admission: OrderAdmission
   private let repeats: RepeatFinder
   private let marketData: MarketData
-  private let twoSteps: TwoStepReplace
   nonisolated var executor: LoopExecutor { marketData.executor }
 
   init(
     _ orders: OrderRoutes, _ cancels: CancelRoutes, _ previews: PreviewRoutes, _ freshness: Freshness,
-    _ admission: OrderAdmission, _ repeats: RepeatFinder, _ marketData: MarketData, _ twoSteps: TwoStepReplace
+    _ admission: OrderAdmission, _ repeats: RepeatFinder, _ marketData: MarketData
   ) {
     (self.orders, self.cancels, self.previews, self.freshness) = (orders, cancels, previews, freshness)
-    (self.admission, self.repeats, self.marketData, self.twoSteps) = (admission, repeats, marketData, twoSteps)
+    (self.admission, self.repeats, self.marketData) = (admission, repeats, marketData)
   }
 
   func cancelReplace(_ call: Call) async throws(APIError) -> Answer {
@@ -29,7 +28,7 @@ actor ReplaceRoutes: LoopActor {
       old = try await cancels.target(of: request.cancel, market, account)
     } catch {
       guard error == .unknownToCancel || error == .cancelRestricted else { throw error }
-      if request.forgotten == nil { try await previews.checkAlone(request.new.order, in: market, request.parameters) }
+      if request.forgotten == nil { try await previews.checkAlone(request.new.order, request.parameters) }
       let count = Result { () throws(APIError) in try admission.countReplacement(of: account) }
       if !request.cancelsAtLimit { _ = try count.get() }
       return try await withoutOldOrder(request, because: error, count: count).answer()
@@ -78,7 +77,6 @@ actor ReplaceRoutes: LoopActor {
         let answer = placement.answer(ifTakenBy: completion)
       else { throw .timeout }
       return request.results(of: cancellation, old, placed: .success(answer))
-    case .failed(.refused(.replacesNoOrders)): return try await twoSteps.replace(old, request, count: count)
     case .failed(RejectCause.sealed.apiError):
       return try await explain(.sealed, other: .none, old, request, placement, wasSentBefore: false)
     case .taken, .failed(.timeout):
@@ -155,7 +153,7 @@ actor ReplaceRoutes: LoopActor {
   ) async throws(APIError) -> CancelReplace {
     guard request.cancelsAtLimit else { throw refusal }
     // A new order that the book would reject cancels nothing in this mode either.
-    try await twoSteps.check(request, replacing: old)
+    try await previews.checkBeforeCancel(request, replacing: old)
     do throws(APIError) {
       return request.results(
         of: try await cancels.cancel(old, request.cancel, request.market), old, placed: .failure(refusal))
