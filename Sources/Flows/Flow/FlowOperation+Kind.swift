@@ -27,7 +27,7 @@ extension FlowOperation.Kind {
 
   var mayTrail: Bool { self == .takeProfit || self == .trailingStop }
 
-  /// A take-profit, a trailing stop or a list. These need protocol version 4.
+  /// A take-profit, a trailing stop or a list.
   public var isProtective: Bool { mayTrail || isList }
 
   public var isCancel: Bool { self == .cancel || self == .cancelAll }

@@ -119,7 +119,7 @@ public struct FlowOperation: Hashable, Sendable {
   public var terms: Terms? { rare?.terms }
   public var transfer: Transfer? { if case .transfer(let transfer)? = terms { transfer } else { nil } }
 
-  /// Whether it sets an account's terms, a step, a band or the status post-only. All of these need protocol version 4.
+  /// Whether it sets an account's terms, a step, a band or the status post-only.
   package var setsControls: Bool {
     guard kind == .change, case .change(let change)? = terms else { return kind.hasControlColumns }
     return change.tradingStatus == .postOnly

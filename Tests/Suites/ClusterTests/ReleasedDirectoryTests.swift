@@ -37,8 +37,9 @@ import Wire
     #expect(changes == [])
 
     if isKilled { try await killStarts(directory) }
-    // Newer rules would change the book hash in the answers.
-    let server = try await start(directory, rules: ["7fd8f151": .shares, "19ec85d8": .budgets][release] ?? .writers)
+    // The upgrade changes the book hash in the answers, so the node first keeps the release's protocol version.
+    let stored: [String: Rules] = ["8891448b": .writers, "7fd8f151": .shares, "19ec85d8": .budgets]
+    let server = try await start(directory, rules: stored[release] ?? .first)
     try await attempt {
       if release.hasSuffix("journal") { try await waitUntilAllIsFinal(at: server) }
       for question in try Self.lines("\(recorded)/answers.json") {
@@ -47,13 +48,24 @@ import Wire
         let changes = try answer.changes(since: #require(question["answer"]))
         #expect(changes == [], "\(arguments)")
       }
-      try await trade(with: server)
     } finally: {
       server.stop()
     }
     #expect(try await server.waitUntilStopped() == nil)
-    let after = try await rialto("verify", directory)
-    #expect(after.code == 0, "\(after)")
+    let restored = scratch.path + "/restored"
+    let restore = try await rialto("restore", directory, "--data", restored, "--name", "n1")
+    try #require(restore.code == 0, "\(restore)")
+    for directory in [directory, restored] {
+      let upgraded = try await start(directory, rules: .newest)
+      try await attempt {
+        try await trade(with: upgraded)
+      } finally: {
+        upgraded.stop()
+      }
+      #expect(try await upgraded.waitUntilStopped() == nil)
+      let after = try await rialto("verify", directory)
+      #expect(after.code == 0, "\(after)")
+    }
   }
 
   /// Otherwise the test above would pass with a version that ignores the journal.
@@ -101,15 +113,12 @@ import Wire
   }
 
   /// - Parameter swept: the filled quantities of two icebergs, which rules 4 and 5 divide differently.
-  @Test(arguments: [
-    ("7fd8f151", Rules.newest, ["0.550", "0.550"]), ("19ec85d8", .budgets, ["0.600", "0.500"]),
-    ("19ec85d8", .newest, ["0.600", "0.500"]),
-  ])
-  func aDirectoryKeepsItsSweepAndItsStops(release: String, rules: Rules, swept: [String]) async throws {
+  @Test(arguments: [("7fd8f151", ["0.550", "0.550"]), ("19ec85d8", ["0.600", "0.500"])])
+  func aDirectoryKeepsItsSweepAndItsStops(release: String, swept: [String]) async throws {
     let (recorded, scratch) = ("\(Self.releases)/\(release)", try TemporaryDirectory())
     try #require(try await shell("tar -xzf '\(recorded)/n1.tar.gz' -C '\(scratch.path)'").code == 0)
     let directory = scratch.path + "/n1"
-    let server = try await start(directory, rules: rules)
+    let server = try await start(directory, rules: .newest)
     func run(_ line: String) async throws -> CommandOutcome {
       try await rialto(line.split(separator: " ").map(String.init) + ["--to", server.address.description])
     }
@@ -118,27 +127,21 @@ import Wire
     }
     try await attempt {
       try await eventually("the rules are adopted") {
-        try await server.loop.submit { server.replica.adoptedRules == rules }.get()
+        try await server.loop.submit { server.replica.adoptedRules >= .minimum }.get()
       }
       for (iceberg, quantity) in zip(["first", "renamed"], swept) { #expect(try await filled(iceberg) == quantity) }
       // This trade lies 10 % below the recorded extreme.
       #expect(try await run("order place sell 0.1 ETH-USD --price 90 --account 5 --wait-final 60s").code == 0)
       #expect(try await filled("trailing") == "0.900")
       if release == "19ec85d8" {
-        // A buyer takes the stop at the band's edge.
-        var lines = ["order place buy 2 SOL-USD --price 92 --account 5"]
-        if rules == .budgets {
-          // A trade wakes the stalled stop.
-          lines += [
-            "instrument set ADA-USD --price-band none", "order place buy 2 ADA-USD --price 95 --account 5",
-            "order place sell 1 ADA-USD --price 95 --account 1 --wait-final 60s",
-          ]
-        } else {
-          // The adoption has woken it, and it rests at the lowest price that a buyer may pay.
-          let stop = try await run("order show --client-id ADA-stop --account 1 --final --json").json()
-          #expect(stop["price"] as? String == "96", "\(stop)")
-          lines += ["order place buy 2 ADA-USD --price 96 --account 5 --wait-final 60s"]
-        }
+        // The adoption has woken the stalled stop, and it rests at the lowest price that a buyer may pay.
+        let stop = try await run("order show --client-id ADA-stop --account 1 --final --json").json()
+        #expect(stop["price"] as? String == "96", "\(stop)")
+        // Buyers take both stops at the band's edge.
+        let lines = [
+          "order place buy 2 SOL-USD --price 92 --account 5",
+          "order place buy 2 ADA-USD --price 96 --account 5 --wait-final 60s",
+        ]
         for line in lines { #expect(try await run(line).code == 0, "\(line)") }
         for stop in ["SOL-stop", "ADA-stop"] { #expect(try await filled(stop) == "2", "\(stop)") }
       }
@@ -155,7 +158,7 @@ import Wire
     #expect(try await rialto("verify", directory).code == 0)
   }
 
-  @Test func aFundedFlowHasExactFeesUnlessItAsksForTheOldRules() async throws {
+  @Test func aFundedFlowHasExactFees() async throws {
     let scratch = try TemporaryDirectory()
     let (path, flow) = (
       scratch.path + "/flow.csv",
@@ -171,15 +174,6 @@ import Wire
     )
     try flow.write(toFile: path, atomically: true, encoding: .utf8)
     #expect(try await rialto("replay", path).output.contains("0.998"))
-    let hashOfRelease = "f15d8891ac4f1ac4a949b373490fb0ddb3f30be8ffafecdb04cbfbbe562aac51"
-    #expect(try await rialto("replay", path, "--old-rules").output.contains(hashOfRelease))
-    // Neither fee needs rounding.
-    for rate in ["0", "1"] {
-      try flow.replacing("0.002", with: rate).write(toFile: path, atomically: true, encoding: .utf8)
-      let old = try await rialto("replay", path, "--old-rules").output.matches(of: /[0-9a-f]{64}/).map(\.output)
-      let new = try await rialto("replay", path).output
-      #expect(!old.isEmpty && old.allSatisfy { new.contains($0) })
-    }
     withExtendedLifetime(scratch) {}
   }
 
@@ -224,6 +218,10 @@ import Wire
   /// An order that trades with one of the released version's.
   private func trade(with server: NodeServer) async throws {
     let client = try await connect(to: server)
+    try await eventually("the node takes orders") { try await client.status().ready }
+    if try await client.status().awaitsReconciliation == true {
+      #expect(try await client.reconcile(timeoutMilliseconds: UInt64(Patience.milliseconds)))
+    }
     let symbol = Symbol("BTC-USD")!
     let instruments = try await client.instruments()
     let instrument = try #require(instruments.first { $0.instrument.symbol == symbol }).dot

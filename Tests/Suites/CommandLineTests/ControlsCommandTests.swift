@@ -77,7 +77,6 @@ struct ControlsCommandTests {
     let replayed = try await rialto("replay", path, "--json")
     #expect(try replayed.json()["rejected_by_reason"] as? [String: Int] == reasons)
     #expect(replayed.errors.contains("the band ends at 10500") && replayed.output.contains("\"900.1\""), "\(replayed)")
-    #expect(try await rialto("replay", path, "--old-rules").errors.contains("line 5 sets terms"))
     try await BackgroundCluster.with(nodes: 1) { cluster in
       let sent = try await cluster.command("flow \(path) --to \(cluster.address("n1")) --causal --json", code: 1)
       #expect(try sent.json()["rejected_by_reason"] as? [String: Int] == reasons)

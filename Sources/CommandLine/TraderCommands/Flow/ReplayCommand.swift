@@ -1,7 +1,6 @@
 import ArgumentParser
 import CommandSupport
 import Formats
-import Membership
 import OrderBook
 import Primitives
 import Workloads
@@ -117,27 +116,10 @@ package struct ReplayCommand: ParsableCommand, ReviewsOptions {
   var until: String?
   @Option(help: "For a directory: the member list of the cluster. (default: genesis.json in it or above it)")
   var genesis: String?
-  @Option(
-    help: """
-      For a flow: the protocol version, 4 to 7. Versions 4, 5 and 6 are those of Rialto 0.4.0, 0.5.0 and 0.6.0. \
-      Version 4 has no limit on the matching steps of one order. (default: 7)
-      """
-  )
-  var rules: UInt8?
-  @Flag(help: "For a flow: match as Rialto 0.3.0 does, which also rounds fees up to a lot or a tick.")
-  var oldRules = false
   @OptionGroup(title: "Flow files") var flowFile: FlowFileOptions
   @Flag(help: "Print the result as one JSON object on one line.") var json = false
 
   package init() {}
-
-  package func validate() throws {
-    guard let rules else { return }
-    guard !oldRules else { throw ValidationError("Give --rules or --old-rules, not both.") }
-    guard (Rules.shares...Rules.newest).contains(Rules(rawValue: rules)) else {
-      throw ValidationError("--rules must be 4, 5, 6 or 7. To match as version 0.3.0 does, give --old-rules.")
-    }
-  }
 
   package func review(_ options: inout OptionReview) {
     options.doubtsStamps(of: "until")
@@ -150,11 +132,6 @@ package struct ReplayCommand: ParsableCommand, ReviewsOptions {
       guard outputs.events == nil else {
         throw CommandError("--events is for files of operations", advice: "see `rialto log \(file)` for entries")
       }
-      guard !oldRules, rules == nil else {
-        let option = oldRules ? "--old-rules" : "--rules"
-        throw CommandError(
-          "\(option) is for files of operations", advice: "leave it out: a log states its protocol version")
-      }
       return try ReplayDirectory(
         directory: file, until: until ?? "final", genesis: genesis, outputs: outputs, json: json
       ).run()
@@ -165,25 +142,9 @@ package struct ReplayCommand: ParsableCommand, ReviewsOptions {
     try outputs.check(inputs: [file])
     let content = try flowFile.read(file)
     let operations = content.operations
-    if oldRules, let row = operations.first(where: \.setsControls) {
-      throw CommandError("line \(row.line) sets terms that version 0.3.0 lacks", advice: "leave --old-rules out")
-    }
-    if oldRules, let row = operations.first(where: \.kind.isProtective) {
-      throw CommandError(
-        "line \(row.line) has op \(row.kind.word), which version 0.3.0 lacks", advice: "leave --old-rules out")
-    }
-    let hasBudgets = !oldRules && rules != Rules.shares.rawValue
-    let memory = try ReplayMemory(operations, file: file, reusesIDs: flowFile.reuseIds, hasBudgets: hasBudgets)
+    let memory = try ReplayMemory(operations, file: file, reusesIDs: flowFile.reuseIds)
     let files = try outputs.opened()
     var replay = Replay(reusesIDs: flowFile.reuseIds, units: content.units)
-    let hasVersion6 = hasBudgets && rules != Rules.budgets.rawValue
-    let hasVersion7 = hasVersion6 && rules != Rules.version6.rawValue
-    (replay.hasBudgets, replay.hasVersion6, replay.hasVersion7) = (hasBudgets, hasVersion6, hasVersion7)
-    replay.adoptsRules =
-      try !oldRules
-      && Replay.dependsOnRules(
-        operations, reusesIDs: flowFile.reuseIds, units: content.units, hasBudgets: hasBudgets,
-        hasVersion6: hasVersion6, hasVersion7: hasVersion7, checkMemory: memory.check)
     let start = ContinuousClock.now
     try replay.run(
       operations, checkMemory: memory.check, trades: files.trades.map { file in { try file.write($0) } },

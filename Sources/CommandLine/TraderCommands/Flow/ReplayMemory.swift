@@ -34,7 +34,7 @@ struct ReplayMemory {
   /// - Throws: if the ids of the orders alone do not fit.
   init(
     _ operations: ContiguousArray<FlowOperation>, file: String, reusesIDs: Bool, keepsCopy: Bool = false,
-    hasBudgets: Bool = true, room: AvailableMemory = .now(isGrowing: true)
+    room: AvailableMemory = .now(isGrowing: true)
   ) throws {
     name = file == "-" ? "stdin" : file
     self.room = room
@@ -45,7 +45,7 @@ struct ReplayMemory {
       add(operation, reusesIDs: reusesIDs, keepsCopy: keepsCopy)
       for order in operation.orders { add(order, reusesIDs: reusesIDs, keepsCopy: keepsCopy) }
     }
-    if hasBudgets { refreshesMax.all = min(refreshesMax.all, Replay.tapeWordsPerRound) }
+    refreshesMax.all = min(refreshesMax.all, Replay.tapeWordsPerRound)
     if highest > 0 { levelsMax += 2 * min(rows, Int(highest - lowest) + 1) }
     guard idBytes <= room.bytes else { throw room.refusal("\(name) needs \(idBytes.byteText) for its orders") }
   }

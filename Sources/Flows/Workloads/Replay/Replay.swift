@@ -10,17 +10,6 @@ package struct Replay: ~Copyable {
   package private(set) var counts = ReplayCounts()
   package private(set) var rejections = ReplayRejections()
 
-  /// Whether a funded order flow uses protocol version 4, as a new cluster does. That version affects no trade of a
-  /// flow without funds, so such a flow upgrades only at a row `N`, and otherwise has the same book hash in every
-  /// version.
-  package var adoptsRules = true
-  /// Whether entries have the budgets of protocol version 5. They change the book hash only if they change the book.
-  package var hasBudgets = true
-  /// Likewise for protocol version 6, which counts only with budgets.
-  package var hasVersion6 = true
-  /// Likewise for protocol version 7, which counts only with version 6.
-  package var hasVersion7 = true
-
   private var engine = MatchingEngine()
   private let hasher = SHA256()
   private var tape = EventTape()
@@ -116,13 +105,10 @@ package struct Replay: ~Copyable {
     // Without money, tick and lot decide nothing, and the book hash does not depend on how the file writes numbers.
     if let funding = units.funding {
       instrument = Instrument(symbol: symbol, tick: units.tick ?? .one, lot: units.lot ?? .one, funding: funding)
-      if adoptsRules {
-        engine.apply(.adoptRules(.shares), at: Self.adoption, stamp: Stamp(Self.start.value - 1), into: &tape)
-      }
+      // Exact fees need this entry. It affects no trade without funds, so other flows keep it out of their book hash.
+      engine.apply(.adoptRules(.shares), at: Self.adoption, stamp: Stamp(Self.start.value - 1), into: &tape)
     }
-    if hasBudgets {
-      !hasVersion6 ? engine.assumeBudgets() : hasVersion7 ? engine.assumeVersion7() : engine.assumeVersion6()
-    }
+    engine.assumeVersion7()
     engine.apply(.instrument(instrument), at: Self.instrument, stamp: Self.start, into: &tape)
     tape.removeAll()
     if operations.contains(where: { $0.kind == .cancelAfter }) {
