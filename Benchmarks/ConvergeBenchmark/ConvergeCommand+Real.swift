@@ -46,7 +46,7 @@ extension ConvergeCommand {
     if let cut = run.cut { report.cuts.append(cut) }
     if run.tablesBehind >= report.workload.tables?.behindEntries ?? 0 {
       let perSecond = plan.rate * ConvergenceRun.orders(batchBytes: plan.batchBytes)
-      report.workload = .limitOrders("all rest", behind: run.tablesBehind, perSecond: perSecond)
+      report.workload = .limitOrders("all resting", behind: run.tablesBehind, perSecond: perSecond)
     }
     guard includes(.serf) else { return }
     do {

@@ -22,7 +22,7 @@ package struct ConvergeReport: BenchReport {
   /// Why Serf could not be measured.
   var serfError: String?
   var comparisons: [ProgramTurns] = []
-  package var workload = Workload("simulated batches of orders that nobody matches", accounts: 0, route: .none)
+  package var workload = Workload("simulated batches of orders, without matching", accounts: 0, route: .none)
 
   /// Over the results of all points.
   var resultHash: Hash256 {

@@ -48,7 +48,7 @@ package struct BenchStepResult: Sendable {
   package var loadText: String { DisplayUnit.hundredths.format(loadHundredths) }
   /// The word after `rialto bench` or `rialto cluster`.
   package var benchmark: String { command.split(separator: " ").dropFirst(2).first.map(String.init) ?? "" }
-  package var workload: String? { JSONTree(output)?["workload"]["text"].text.map(Workload.readable) }
+  package var workload: String? { JSONTree(output)?["workload"]["text"].text }
 
   /// The start of the result's hash; nil if the result has only times.
   package var hash: String? {

@@ -38,7 +38,7 @@ struct BackupBenchReport: BenchReport, Sendable {
   var tablesBehind: UInt64?
   var failures: [String] = []
 
-  var workload: Workload { .limitOrders("\(rate) a second", behind: tablesBehind, perSecond: rate) }
+  var workload: Workload { .limitOrders("\(rate) per second", behind: tablesBehind, perSecond: rate) }
 
   private static var commands: [(name: String, run: KeyPath<Size, TimedCommand>)] {
     [("backup", \.backup), ("verify", \.verify), ("restore", \.restore)]

@@ -15,7 +15,7 @@ struct CrowdReport: BenchReport, Sendable {
 
   var workload: Workload {
     var workload = Workload(
-      "funded random flow, 1,000 accounts at a time", accounts: run.load.accounts, hasClientOrderIDs: true,
+      "funded random order flow, 1,000 accounts at a time", accounts: run.load.accounts, hasClientOrderIDs: true,
       gateways: nodes.count, tables: run.tables)
     workload.count(cancels: run.load.cancels, amends: run.load.amends, of: run.load.sent)
     workload.randomIDCharacters = LoadIDs.randomBytes

@@ -63,7 +63,7 @@ struct LiveDiffReport: BenchReport {
 
   var workload: Workload {
     let rate = LiveDiffRun.rate
-    return .limitOrders("\(rate) a second", behind: rows.compactMap(\.tablesBehind).max(), perSecond: rate)
+    return .limitOrders("\(rate) per second", behind: rows.compactMap(\.tablesBehind).max(), perSecond: rate)
   }
 
   private var wrong: [Run] { rows.flatMap(\.runs).filter { !$0.wrong.isEmpty } }

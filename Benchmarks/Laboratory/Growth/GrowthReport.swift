@@ -49,7 +49,8 @@ struct GrowthReport: BenchReport, Sendable {
 
   var workload: Workload {
     var workload = Workload(
-      "random flow, paced by the tables", accounts: LoadFlow.market.accounts(nodes: nodes).count,
+      "random order flow, sent as fast as order history is written",
+      accounts: LoadFlow.market.accounts(nodes: nodes).count,
       hasClientOrderIDs: true, gateways: nodes,
       tables: .init(behind: tablesBehind, operationsPerSecond: sizes.last?.perSecond ?? 0))
     if let load = sizes.last?.load { workload.count(cancels: load.cancels, amends: load.amends, of: load.sent) }

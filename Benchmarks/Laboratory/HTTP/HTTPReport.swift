@@ -119,10 +119,7 @@ struct HTTPReport: BenchReport, Sendable {
       fields.add("bytes_per_socket_min", "fewest bytes that a reader received") { $0.bytesPerSocketMin }
       fields.detail("workload") { Workload.paired(gateways: 1, tables: $0.followedTables).json }
     }
-    var workload = Table("") { result in
-      let workload = result["followers"]["workload"]
-      return [workload.adding(["text": Workload.readable(workload["text"].literal)])]
-    }
+    var workload = Table("") { [$0["followers"]["workload"]] }
     workload.show("text", "workload over the native protocol", .text)
     fields.parts.append(workload)
     fields.addGoals()

@@ -108,7 +108,8 @@ struct JoinReport: BenchReport, Sendable {
   }
 
   var workload: Workload {
-    .limitOrders("\(plan.rate.grouped) a second, after a random flow", behind: tablesBehind, perSecond: plan.rate)
+    .limitOrders(
+      "\(plan.rate.grouped) per second, after a random order flow", behind: tablesBehind, perSecond: plan.rate)
   }
 
   static func describe(_ fields: inout Fields<Self>) {

@@ -130,7 +130,7 @@ struct ReplicateReport: BenchReport, Sendable {
     guard plan.workload != .paired else { return .paired(tables: runs.first?.tables) }
     let distance = plan.delayMs.map { ", nodes \($0) ms apart" } ?? ""
     var workload = Workload(
-      (plan.workload.isFunded ? "funded random flow" : "random flow")
+      (plan.workload.isFunded ? "funded random order flow" : "random order flow")
         + (plan.workload == .terms ? " with bands, caps and rebates" : "") + distance,
       accounts: plan.workload.accounts(nodes: plan.nodes).count,
       hasClientOrderIDs: true, gateways: plan.nodes, tables: runs.first?.tables)

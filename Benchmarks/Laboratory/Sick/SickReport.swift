@@ -100,7 +100,7 @@ struct SickReport: BenchReport, Sendable {
 
   var workload: Workload {
     .limitOrders(
-      "\(BenchCommand.Sick.rate) a second through two nodes", behind: runs.compactMap(\.tablesBehind).max(),
+      "\(BenchCommand.Sick.rate) per second through two nodes", behind: runs.compactMap(\.tablesBehind).max(),
       perSecond: BenchCommand.Sick.rate)
   }
 

@@ -55,7 +55,7 @@ struct StopsReport: BenchReport {
   var workload: Workload {
     guard let cascade else { return Workload("trades beside trailing stops", accounts: 1_000, route: .none) }
     return Workload(
-      "stops, beside limit orders", accounts: cascade.run.accounts + 2,
+      "stop orders and limit orders", accounts: cascade.run.accounts + 2,
       tables: cascade.tablesBehind.map { Workload.Tables(behind: $0, operationsPerSecond: CascadeRun.rate) })
   }
 

@@ -6,20 +6,20 @@ import Workloads
 extension Workload {
   /// `PairedFlow`.
   static func paired(route: Route = .native, gateways: Int = 0, tables: Tables? = nil) -> Workload {
-    Workload("limit orders, half rest and half take", route: route, gateways: gateways, tables: tables)
+    Workload("limit orders, half makers and half takers", route: route, gateways: gateways, tables: tables)
   }
 
   static func stages(_ flow: PipelineFlow, seed: UInt64, operations: Int) -> Workload {
     guard flow == .random else { return paired(route: .none) }
     let kinds = RandomFlow(seed: seed).prefix(min(operations, 100_000)).map(\.kind)
-    var workload = Workload("random flow", hasClientOrderIDs: true, route: .none)
+    var workload = Workload("random order flow", hasClientOrderIDs: true, route: .none)
     workload.count(cancels: kinds.count(where: \.isCancel), amends: kinds.count(where: \.isAmend), of: kinds.count)
     return workload
   }
 
   /// `FlowModel`.
   static var engine: Workload {
-    var workload = Workload("flow 'normal'", accounts: 1_000, route: .none)
+    var workload = Workload("order flow 'normal'", accounts: 1_000, route: .none)
     (workload.cancelsPercent, workload.amendsPercent) = (41, 9)
     return workload
   }

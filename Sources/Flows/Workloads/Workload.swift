@@ -41,7 +41,7 @@ package struct Workload: Hashable, Sendable {
 
     var text: String {
       let lag = behindMilliseconds.map { "at most \($0.grouped) ms" } ?? behindEntries.counted("entry")
-      return "tables \(keptUp ? "kept up" : "did not keep up") (\(lag) behind)"
+      return "order history \(keptUp ? "stayed up to date" : "lagged") (\(lag) behind)"
     }
   }
 
@@ -87,11 +87,11 @@ package struct Workload: Hashable, Sendable {
       amendsPercent == 0 ? "no amends" : "\(amendsPercent) % amends",
     ]
     let running = gateways.map { $0 == 0 ? ", no gateway" : ", \($0.counted("gateway")) running" } ?? ""
-    let lag = tables?.text ?? "tables not measured"
+    let lag = tables?.text ?? "order history not measured"
     let nodes =
       switch route {
-      case .none: "no nodes, no HTTP, no tables"
-      case .idle: "nodes run without load\(running), nothing new for the tables"
+      case .none: "in one process, without HTTP or order history"
+      case .idle: "nodes run without load\(running), no new order history"
       case .native: "native protocol, no orders over HTTP\(running); \(lag)"
       case .all: "native protocol, HTTP and FIX\(running); \(lag)"
       case .http: "signed orders over HTTP\(running); \(lag)"
@@ -101,22 +101,7 @@ package struct Workload: Hashable, Sendable {
 
   /// The value of the JSON field `text`.
   var text: String { parts.orders + "; " + parts.nodes }
-  package var lines: [String] { ["workload: " + parts.orders + ";", "          " + parts.nodes].map(Self.readable) }
-
-  /// Rewords the `text` of a workload for a reader. The text in the JSON cannot change, because programs may match it.
-  package static func readable(_ text: String) -> String {
-    let phrases: KeyValuePairs = [
-      "tables did not keep up": "order history lagged", "tables kept up": "order history stayed up to date",
-      "tables not measured": "order history not measured", "nothing new for the tables": "no new order history",
-      "paced by the tables": "sent as fast as order history is written",
-      "no nodes, no HTTP, no tables": "in one process, without HTTP or order history",
-      "random flow": "random order flow", "flow '": "order flow '",
-      "half rest and half take": "half makers and half takers",
-      "all rest:": "all resting:", " a second": " per second", " that nobody matches": ", without matching",
-      "stops, beside limit orders": "stop orders and limit orders",
-    ]
-    return phrases.reduce(text) { $0.replacing($1.key, with: $1.value) }
-  }
+  package var lines: [String] { ["workload: " + parts.orders + ";", "          " + parts.nodes] }
 
   package var json: JSONLine {
     JSONLine([

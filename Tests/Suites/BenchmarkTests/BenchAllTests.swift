@@ -145,7 +145,7 @@ struct BenchAllTests {
 
   @Test("the random market is a figure of its own, and each command has its workload beside it")
   func workloads() {
-    let cluster = #"{"entries_per_second":170000,"orders_per_second":94000,"workload":{"text":"random flow: a"}}"#
+    let cluster = #"{"entries_per_second":170000,"orders_per_second":94000,"workload":{"text":"random order flow: a"}}"#
     let replicate = #"{"runs":[{"rate":0,"orders_per_second":9,"tables_kept_up":false}],"workload":{"text":"b"}}"#
     let report = Self.report(adding: ["cluster": cluster, "replicate": replicate])
     #expect(

@@ -208,7 +208,7 @@ struct ReplicateTests {
     let report = ReplicateReport(plan: plan, runs: [run])
     #expect(
       report.workload.text.hasPrefix(
-        "funded random flow: 1,000 accounts, random client order ids of 32 characters, 44 % cancels, 2 %"))
+        "funded random order flow: 1,000 accounts, random client order ids of 32 characters, 44 % cancels, 2 %"))
     #expect(report.goals.isEmpty)
   }
 

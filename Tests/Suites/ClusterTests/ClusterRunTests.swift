@@ -8,11 +8,10 @@ import Testing
     try await BackgroundCluster.with { cluster in
       let run = try await cluster.run("run", "--nodes", "2", "--pace", "tables", "--seconds", "2")
       let summary = run.output.split(separator: "\n").suffix(3)
-      #expect(run.code == 0 && summary.first == "agreement   yes, all 2 nodes have the same book and fills", "\(run)")
-      let released = try #require(
-        run.output.firstMatch(of: /\npaced by the tables: ([\d,]+) operations a second, final after/), "\(run)")
+      let agreement = /^agreement   yes, all 2 nodes have the same book and fills, [\d.]+ [mµ]?s after the last order$/
+      #expect(run.code == 0 && summary.first?.contains(agreement) == true, "\(run)")
       let throughput = try #require(summary.dropFirst().first)
-      #expect(throughput.hasPrefix("throughput  \(released.1) operations accepted per second for "))
+      #expect(throughput.contains(/^throughput  [1-9][\d,]* operations accepted per second for /))
       let keptUp = run.output.contains("order history stayed up to date")
       #expect(throughput.hasSuffix(keptUp ? ", with order history up to date" : ", while order history lags"))
       let latency = try #require(summary.last)
@@ -53,14 +52,14 @@ import Testing
   private func expectSurvival(in output: String) {
     let books = output.matches(of: /\nn[14], .* ([0-9a-f]{8})/).map(\.1)
     #expect(Set(books).count == 2 && !output.contains("writers dropped: 0"), "\(output)")
-    #expect(output.contains("missing anywhere: 0") && output.contains("all 5 nodes hold the same book"), "\(output)")
+    #expect(output.contains("missing anywhere: 0") && output.contains("all 5 nodes have the same book"), "\(output)")
   }
 
   private func expectExplanation(in output: String) throws {
     let flipped = try #require(output.firstMatch(of: /filled quantity of order (\d+-\d+)/)?.1, "\(output)")
     #expect(output.firstMatch(of: /\norder +(\S+)/)?.1 == flipped, "\(output)")
     #expect(Set(output.matches(of: /n[12]  ([0-9a-f]{16})\n/).map(\.1)).count == 2, "\(output)")
-    #expect(output.contains("the same book and fills before the bit flip\n"), "\(output)")
+    #expect(output.contains("the same book and fills before the bit flip, "), "\(output)")
     #expect(output.hasSuffix("diff now finds both equal\n"), "\(output)")
   }
 

@@ -52,7 +52,7 @@ struct OutputTests {
     #expect(
       workload.text == """
         flow: 4 accounts, client order ids, 45 % cancels, 1 % amends; native protocol, no orders over HTTP, \
-        3 gateways running; tables did not keep up (50,001 entries behind)
+        3 gateways running; order history lagged (50,001 entries behind)
         """)
     #expect(Workload.Tables(behind: 50_000, operationsPerSecond: 50_000).keptUp)
   }

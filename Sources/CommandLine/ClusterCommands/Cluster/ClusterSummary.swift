@@ -78,18 +78,8 @@ struct ClusterSummary {
     ])
   }
 
-  /// A hash that covers all fills.
-  private func fillsHash(_ status: NodeStatus) -> String { checkpoint?.hash.description ?? status.tradesHash }
-
   func show() {
-    let latency = report.total.latency
-    Output.result(
-      "\(report.total.accepted.grouped) operations accepted in \(report.duration.short) "
-        + "(\(report.acceptedPerSecond.short)/s, including \(ordersPerSecond.short)/s orders); "
-        + "accepted after \(latency.percentile(permille: 500).short) (p50), "
-        + "\(latency.percentile(permille: 990).short) (p99)")
-    if let paced = report.pacedText { Output.result(paced) }
-    if report.failures > 0 { Output.result("of these, \(report.total.rejections.text)") }
+    if report.failures > 0 { Output.result(report.total.rejections.text) }
     report.workload.lines.forEach(Output.result)
     // A node that was killed has lost its count.
     if kills == 0, let all = writersDropped {
@@ -116,35 +106,30 @@ struct ClusterSummary {
     if report.isCutShort { Output.result("the flow stopped early; not sent: \(report.unsent.grouped)") }
     if let audit { LedgerText.lines(audit.assets).forEach(Output.result) }
     Output.result(judgement)
-    if isConverged, let convergence, let first = statuses.first {
-      Output.result(
-        "all \(statuses.count) nodes hold the same book \(first.bookHash.prefix(16))… and the same "
-          + "\(first.fills.grouped) fills \(fillsHash(first).prefix(16))…, \(convergence.short) after the last order")
-    } else if convergence != nil, !agreement.hasFault, auditLag > 0 {
+    if !isConverged, convergence != nil, !agreement.hasFault, auditLag > 0 {
       Output.result(
         "all hold the same book, but \(auditLag.grouped) entries are missing from the stalled history tables: "
           + "keep the files with --dir and look at `rialto status`")
-    } else {
+    } else if !isConverged {
       Output.result("the nodes did NOT converge; keep their files with --dir and look at `rialto status`")
     }
     ([""] + headline).forEach(Output.result)
     if let corruption { ([""] + corruption.lines).forEach(Output.result) }
   }
 
-  /// The labelled summary. Scripts may parse the lines above it, so it repeats them instead of replacing them.
   private var headline: [String] {
     ["agreement   " + agreementText, "throughput  " + throughputText, "latency     " + latencyText]
   }
 
   private var agreementText: String {
-    guard isConverged else { return "NO: see above" }
+    guard isConverged, let convergence else { return "NO: see above" }
     let same =
       statuses.count == 1 ? "there is only one node" : "all \(statuses.count) nodes have the same book and fills"
     let faults = [
       missing > 0 ? "acknowledged entries are MISSING" : nil,
       audit?.isConserved == false ? "the audit of the money FAILED" : nil,
     ]
-    let time = corruption == nil ? "" : " before the bit flip"
+    let time = (corruption == nil ? "" : " before the bit flip") + ", \(convergence.short) after the last order"
     return (["yes, " + same + time] + faults.compactMap { $0 }).joined(separator: ", but ")
   }
 

@@ -30,7 +30,7 @@ extension FlowReport {
 
   /// The throughput and the time to finality; nil unless the order flow was paced to keep order history up to date.
   /// Scripts may parse this line, so its wording must not change.
-  package var pacedText: String? {
+  private var pacedText: String? {
     guard total.finality.count > 0 else { return nil }
     let (p50, p99) = (total.finality.percentile(permille: 500), total.finality.percentile(permille: 990))
     return "paced by the tables: \(acceptedPerSecond.grouped) operations a second, "

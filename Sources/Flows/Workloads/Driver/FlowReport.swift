@@ -115,7 +115,7 @@ package struct FlowReport: Sendable {
 
   package var workload: Workload {
     var workload = Workload(
-      isRandom ? "random flow" : "file", accounts: accounts, hasClientOrderIDs: true, gateways: gateways,
+      isRandom ? "random order flow" : "file", accounts: accounts, hasClientOrderIDs: true, gateways: gateways,
       tables: worstLag.map { Workload.Tables($0) }
         ?? tablesBehind.map { Workload.Tables(behind: $0, operationsPerSecond: acceptedPerSecond) })
     workload.count(cancels: total.cancels, amends: total.amends, of: total.accepted)
