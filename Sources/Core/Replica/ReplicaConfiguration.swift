@@ -19,7 +19,7 @@ public struct ReplicaConfiguration: Sendable {
   package var restore: Restore?
   public var gossip = GossipConfiguration()
   public var writers = WriterConfiguration()
-  /// Tests of upgrades lower it, down to `Rules.minimum`, to stand in for an earlier release.
+  /// Tests lower it, to stand in for the previous release, or to keep a lone node at its stored version.
   public var rulesMax = Rules.newest
   /// The budget that this node logs when it adopts a protocol version. Simulations use small ones.
   package var stepBudget = StepBudget.standard

@@ -33,10 +33,9 @@ import Testing
     }
   }
 
-  @Test(arguments: [Rules.writers, .shares]) func theLimitOutlivesItsEntryARestartAndAJoin(rules: Rules) async throws {
+  @Test func theLimitOutlivesItsEntryARestartAndAJoin() async throws {
     try await withCluster(1) { cluster in
-      try await cluster.start(
-        "n1", peers: [], snapshotSeconds: 1, retainedEntries: 0, configure: { $0.rulesMax = rules })
+      try await cluster.start("n1", peers: [], snapshotSeconds: 1, retainedEntries: 0)
       var client = try await cluster.connect("n1")
       let instrument = try await client.openMarket()
       func order(_ id: UInt64) async throws -> EngineCommand {
@@ -56,10 +55,8 @@ import Testing
         return try await client.status().logBase[safely: entry.origin] >= entry.sequence
       }
       try await cluster.stop("n1")
-      try await cluster.start(
-        "n1", peers: [], snapshotSeconds: 1, retainedEntries: 0, configure: { $0.rulesMax = rules })
-      try await cluster.start(
-        "n2", peers: ["n1"], snapshotSeconds: 1, retainedEntries: 0, configure: { $0.rulesMax = rules })
+      try await cluster.start("n1", peers: [], snapshotSeconds: 1, retainedEntries: 0)
+      try await cluster.start("n2", peers: ["n1"], snapshotSeconds: 1, retainedEntries: 0)
       // Its connections end when it reloads.
       try await eventually("n2 takes orders") { (try? await cluster.connect("n2").status().ready) == true }
       try await expectWriters(cluster, ["n1", "n2"], of: ["n1", "n2"])
@@ -71,8 +68,8 @@ import Testing
       let (kept, older) = (try await client.settled(order(5)).dot, try await client.settled(order(2)).dot)
       // A repeat is one more name of the first order.
       #expect(try await client.order(kept, is: .cancelled).dot == first[4])
-      // Rules 4 keep an account's newest ids beyond the limit.
-      #expect(try await client.order(older, is: .cancelled).dot == (rules == .shares ? first[1] : older))
+      // The book keeps an account's newest ids beyond the limit.
+      #expect(try await client.order(older, is: .cancelled).dot == first[1])
       _ = try await [client, try await cluster.connect("n1")].expectAgreement()
     }
   }

@@ -99,27 +99,15 @@ import Testing
 
   // MARK: Members
 
-  /// Two running nodes of three, and everything a batch of the third one takes.
-  ///
-  /// During `body` the second hears the third: else it would be sealed after a pause, and things would become final.
+  /// One running node of three, and everything a batch of the third one takes. Nobody writes during `body`.
   private func withHostileThird(
     _ body: (TestCluster, RialtoClient, SealedBatch) async throws -> Void,
     afterwards: (TestCluster, RialtoClient) async throws -> Void = { _, _ in }
   ) async throws {
     try await withCluster(3) { cluster in
       try await cluster.start("n1")
-      try await cluster.start("n2", peers: ["n1"])
-      // Empty disks may be lost ones: two of three have to hear the third as well before they take orders.
-      let voices = [try await cluster.rawMember("n3", to: "n1"), try await cluster.rawMember("n3", to: "n2")]
-      _ = try await cluster.defineInstrument()
-      let second = try await cluster.connect("n2")
-      try await eventually("n2 is ready, too") { try await second.status().ready }
-      voices[0].finish()
-      _ = try await voices[0].end()
       let source = try await cluster.connect("n1")
       try await body(cluster, source, batch(cluster, of: "n3", signedBy: "n3"))
-      voices[1].finish()
-      _ = try await voices[1].end()
       try await afterwards(cluster, source)
     }
   }
@@ -214,7 +202,7 @@ import Testing
       try await say(messages.map(frame), cluster)
       #expect(try await source.status().entries == entries)
     } afterwards: { cluster, _ in
-      try await thirdJoins(cluster)
+      try await othersJoin(cluster)
     }
   }
 
@@ -223,7 +211,7 @@ import Testing
     try await withHostileThird { cluster, _, _ in
       try await forge(cluster)
     } afterwards: { cluster, source in
-      try await thirdJoins(cluster)
+      try await othersJoin(cluster)
       try await eventually("nothing is missing") { try await source.status().missing == 0 }
     }
   }
@@ -266,7 +254,7 @@ import Testing
     try await withHostileThird { cluster, _, _ in
       try await sendFlipped(batch(cluster, of: "n2", signedBy: "n2"), cluster)
     } afterwards: { cluster, _ in
-      try await thirdJoins(cluster)
+      try await othersJoin(cluster)
     }
   }
 
@@ -275,7 +263,7 @@ import Testing
     try await withHostileThird { cluster, _, good in
       try await sendFlipped(good, cluster)
     } afterwards: { cluster, _ in
-      try await thirdJoins(cluster)
+      try await othersJoin(cluster)
     }
   }
 
@@ -301,58 +289,28 @@ import Testing
     }
   }
 
-  /// The real third node comes, trades, and all agree.
-  private func thirdJoins(_ cluster: TestCluster) async throws {
-    try await cluster.start("n3", peers: ["n1"])
+  /// The real second and third nodes come, the third trades, and all agree.
+  private func othersJoin(_ cluster: TestCluster) async throws {
+    for name in ["n2", "n3"] { try await cluster.start(name, peers: ["n1"]) }
     var clients: [RialtoClient] = []
     for name in cluster.names { clients.append(try await cluster.connect(name)) }
-    let instrument = try #require(try await clients[0].instruments().first).dot
+    let instrument = try await cluster.defineInstrument()
     try await clients[2].accepted(.limit(instrument, .buy, 10, 1))
     _ = try await clients.expectAgreement()
   }
 
-  @Test func aHeartbeatOfAnotherViewCountsForNothing() async throws {
-    try await withHostileThird { cluster, source, _ in
-      let instrument = try #require(try await source.instruments().first).dot
-      let second = try await cluster.connect("n2")
-      let stamps = try await cluster.undisturbed("the right view") { () -> (order: Stamp, before: Stamp) in
-        let order = try await source.accepted(.limit(instrument, .buy, 10, 1))
-        let raw = try await cluster.rawMember("n3", to: "n1")
-        // With it the order would be final at once: the third is the only one not heard from.
-        let beat = Beat(promise: Stamp(order.stamp.value + 1), head: Head(sequence: 0, hash: .zero))
-        raw.send(frame(.heartbeat(Heartbeat(view: 7, speaker: cluster.origin("n3"), beat: beat, acks: []))))
-        raw.send(frame(.vector(VersionVector([]))))
-        // Its answer is behind what was said before.
-        raw.send(frame(.request(LogRange(origin: cluster.origin("n2"), from: 1, through: 1))))
-        _ = try await raw.find("the answer") { $0.type == PeerMessage.FrameType.served ? true : nil }
-        // The second's promise for each of these comes before the next.
-        var last = order
-        for _ in 0..<3 {
-          last = try await second.accepted(.limit(instrument, .buy, 9, 1), after: last.stamp)
-          let dot = last.dot
-          _ = try await eventually("the first has it") { try await source.orderIfAny(.dot(dot)) }
-        }
-        let before = Stamp(try await source.status().finalStamp)
-        raw.send(frame(.heartbeat(Heartbeat(view: 0, speaker: cluster.origin("n3"), beat: beat, acks: []))))
-        try await eventually("one of the right view counts") {
-          try await source.status().finalStamp >= order.stamp.value
-        }
-        return (order.stamp, before)
-      }
-      #expect(stamps.before < stamps.order)
-    }
-  }
-
   @Test func aFalseClaimOfLostEntriesDoesNotStopANode() async throws {
-    try await withHostileThird { cluster, source, _ in
-      let instrument = try #require(try await source.instruments().first).dot
+    try await withCluster(3) { cluster in
+      let instrument = try await cluster.startMarket()
+      let source = try await cluster.connect("n1")
+      try await cluster.stop("n3")
       var claimed = [UInt64](repeating: 0, count: 3)
       claimed[cluster.origin("n1").int] = 1_000
       try await say([frame(.vector(VersionVector(claimed)))], cluster)
       try await eventually("it was noticed") { cluster.log.contains("claims 1,000 entries of this node's log") }
       try await source.accepted(.limit(instrument, .buy, 10, 1))
-    } afterwards: { cluster, _ in
-      try await thirdJoins(cluster)
+      try await cluster.start("n3", peers: ["n1"])
+      _ = try await [source, cluster.connect("n2"), cluster.connect("n3")].expectAgreement()
     }
   }
 
@@ -365,7 +323,7 @@ import Testing
         // Not heartbeats, vectors and promises that read well: a member's word is believed.
         let types = [
           PeerMessage.FrameType.batch, PeerMessage.FrameType.request, PeerMessage.FrameType.digest,
-          PeerMessage.FrameType.addresses, PeerMessage.FrameType.announce, 0x18, 0x00,
+          PeerMessage.FrameType.addresses, PeerMessage.FrameType.announce, 0x19, 0x00,
         ]
         let type = types[generator.pick(0...types.count - 1)]
         try await cluster.undisturbed("the end") {
@@ -377,7 +335,7 @@ import Testing
       }
       try await source.ping()
     } afterwards: { cluster, _ in
-      try await thirdJoins(cluster)
+      try await othersJoin(cluster)
     }
   }
 }

@@ -136,7 +136,7 @@ import Testing
         selfTradePrevention: order.selfTradePrevention, postOnly: order.postOnly, stopPriceTicks: order.stopPriceTicks,
         displayLots: order.displayLots, expiry: order.expiry, clientOrderID: order.clientOrderID,
         clientTimeMilliseconds: order.clientTimeMilliseconds, firstDot: order.firstDot)
-      // Only a node sets the age, and `Replica+FirstRulesVoids.swift` clears it.
+      // Only a node sets the age.
       known.voidAge = order.voidAge
       #expect(EngineCommand.order(order).isOfFirstRules == (known == order), "\(order)")
     }

@@ -3,12 +3,12 @@ import Foundation
 import Logging
 import Membership
 import Primitives
-import Provisioning
 import RialtoClient
 import TestSupport
 import Testing
 import Wire
 
+@testable import Provisioning
 @testable import Server
 
 /// Every later release continues the cluster that an earlier release has stopped, and restores its backup.
@@ -19,7 +19,7 @@ import Wire
   private static let withBackups = [
     "8891448b-three", "7fd8f151-three", "19ec85d8-three", "ff8001dc-three", "ff8001dc-protocol-2",
   ]
-  /// A protocol upgrade waits over three seconds for observers, so only one cluster of each early version awaits it.
+  /// The upgrade to version 7 waits over three seconds for observers, so only two early clusters await it.
   private static let awaitingUpgrade = ["46244c0-three", "ff8001dc-protocol-2"]
 
   @Test(arguments: withoutBackups + withBackups)
@@ -31,32 +31,56 @@ import Wire
     }
 
     try await cluster.running(members, genesis: "genesis.json") { servers in
-      let tentative = Set(members.map { "tentative-\($0)" })
-      for server in servers {
-        try await eventually("the tentative orders are final at \(server.name)") {
-          try await cluster.finalOrders(at: server) == tentative
-        }
-      }
+      try await cluster.waitForTentativeOrders(of: members, at: servers)
       try await cluster.expectRecordedAnswers(at: servers[0])
       try await cluster.expectRecordedKeys(at: servers[1])
-      // `status` reports the removed founder as missing until it has left, as docs/upgrade.md says.
-      if name.hasSuffix("two-of-three") { _ = try await cluster.ask("leave n3", at: [servers[0]]) }
-      if Self.awaitingUpgrade.contains(name) {
-        for server in servers {
-          try await eventually("\(server.name) has adopted the newest protocol version") {
-            try await server.loop.submit { server.replica.adoptedRules == .newest }.get()
-          }
-        }
-      }
       try await cluster.trade(at: servers[1])
-      try await cluster.waitForAgreement(of: servers)
+      // `status` reports the removed founder as missing until it has left.
+      if name.hasSuffix("two-of-three") { _ = try await cluster.ask("leave n3", at: [servers[0]]) }
+      if Self.awaitingUpgrade.contains(name) { try await cluster.waitForRules(.newest, at: servers) }
+      try await cluster.running(["fresh"], genesis: "genesis.json", beside: servers) { fresh in
+        try await cluster.waitForAgreement(of: servers + fresh)
+        try await cluster.trade(at: fresh[0], id: "fresh")
+        try await cluster.waitForAgreement(of: servers + fresh)
+      }
     }
   }
 
   @Test(arguments: withBackups)
-  func aBackupIsRestored(name: String) async throws {
+  func aQuorumContinuesWithoutTheLastMember(name: String) async throws {
     let cluster = try await RecordedCluster(name)
-    _ = try await cluster.succeed(["restore", "backup", "--data", "restored", "--name", "restored"])
+    try await cluster.running(["n1", "n2"], genesis: "genesis.json") { servers in
+      try await cluster.expectRecordedAnswers(at: servers[0])
+      try await cluster.trade(at: servers[1])
+      try await cluster.waitForRules(.version6, at: servers)
+      try await cluster.running(["n3"], genesis: "genesis.json", beside: servers) { last in
+        try await cluster.waitForTentativeOrders(of: cluster.facts.members, at: servers + last)
+        try await cluster.waitForRules(.newest, at: servers + last)
+        try await cluster.waitForAgreement(of: servers + last)
+      }
+    }
+  }
+
+  @Test(arguments: ["46244c0-three", "0d73651-three"])
+  func aClusterOfTheFirstReleaseWaitsForTheLastMember(name: String) async throws {
+    let cluster = try await RecordedCluster(name)
+    try await cluster.running(["n1", "n2"], genesis: "genesis.json") { servers in
+      try await eventually("n1 names the member that it waits for") {
+        try await cluster.status(of: servers[0]).contains("start n3 with this release, or use `rialto restore`")
+      }
+      try await cluster.running(["n3"], genesis: "genesis.json", beside: servers) { last in
+        try await cluster.waitForTentativeOrders(of: cluster.facts.members, at: servers + last)
+        try await cluster.trade(at: last[0])
+      }
+    }
+  }
+
+  /// The first release has no backups, so a member's directory stands in.
+  @Test(arguments: withoutBackups + withBackups)
+  func aCopyIsRestored(name: String) async throws {
+    let cluster = try await RecordedCluster(name)
+    let source = Self.withBackups.contains(name) ? "backup" : "n1"
+    _ = try await cluster.succeed(["restore", source, "--data", "restored", "--name", "restored"])
     try await cluster.running(["restored"], genesis: "restored/genesis.json") { servers in
       try await cluster.expectRecordedAnswers(at: servers[0])
       try await cluster.expectRecordedKeys(at: servers[0])
@@ -86,6 +110,7 @@ private struct RecordedCluster {
   }
 
   private static let adminKey = "admin.key"
+  private static let secret = String(repeating: "secret", count: 8)
 
   let facts: Facts
   private let folder: URL
@@ -103,10 +128,14 @@ private struct RecordedCluster {
   // MARK: Nodes
 
   /// Runs `body` while these nodes run, and verifies the first one's directory afterwards.
-  func running(_ names: [String], genesis: String, _ body: ([NodeServer]) async throws -> Void) async throws {
+  func running(
+    _ names: [String], genesis: String, beside others: [NodeServer] = [], _ body: ([NodeServer]) async throws -> Void
+  ) async throws {
     var servers: [NodeServer] = []
     try await attempt {
-      for name in names { servers.append(try await start(name, genesis: genesis, peers: servers.map(\.address))) }
+      for name in names {
+        servers.append(try await start(name, genesis: genesis, peers: (others + servers).map(\.address)))
+      }
       try await body(servers)
     } finally: {
       for server in servers { server.stop() }
@@ -120,12 +149,16 @@ private struct RecordedCluster {
 
   private func start(_ name: String, genesis: String, peers: [Address]) async throws -> NodeServer {
     let directory = scratch.path + "/" + name
+    let isFresh = !FileManager.default.fileExists(atPath: directory)
+    if isFresh { try FileManager.default.createDirectory(atPath: directory, withIntermediateDirectories: false) }
+    let key = try isFresh ? #require(Ed25519(seed: Array(1...32))) : KeyFile.load(directory + "/key")
     var configuration = NodeConfiguration(
       genesis: try GenesisFile.load(scratch.path + "/" + genesis), name: name,
-      key: try KeyFile.load(directory + "/key"), dataDirectory: directory, listen: Address(host: "127.0.0.1", port: 0),
+      key: key, dataDirectory: directory, listen: Address(host: "127.0.0.1", port: 0),
       peers: peers, seed: UInt64(peers.count + 1),
       logger: Logger(label: name, factory: { _ in SwiftLogNoOpLogHandler() }))
     configuration.isSecure = facts.secure
+    if facts.secure { configuration.clusterSecret = try ClusterSecret(text: Self.secret, source: "the test") }
     if !facts.keys.isEmpty { configuration.keys = try AccountKeyFile.load(scratch.path + "/keys") }
     configuration.reservesJournal = false
     // A busy machine must not drop a writer.
@@ -163,20 +196,42 @@ private struct RecordedCluster {
     }
   }
 
+  func status(of server: NodeServer) async throws -> String {
+    let outcome = try await run(
+      ["status", "--to", server.address.description], key: facts.secure ? Self.adminKey : nil)
+    return outcome.output + outcome.errors
+  }
+
+  func waitForRules(_ rules: Rules, at servers: [NodeServer]) async throws {
+    for server in servers {
+      try await eventually("\(server.name) has adopted protocol version \(rules)") {
+        try await server.loop.submit { server.replica.adoptedRules == rules }.get()
+      }
+    }
+  }
+
+  func waitForTentativeOrders(of members: [String], at servers: [NodeServer]) async throws {
+    for server in servers {
+      try await eventually("the tentative orders are final at \(server.name)") {
+        try await finalOrders(at: server) == Set(members.map { "tentative-\($0)" })
+      }
+    }
+  }
+
   /// The client order ids of the account whose orders were tentative.
-  func finalOrders(at server: NodeServer) async throws -> Set<String> {
+  private func finalOrders(at server: NodeServer) async throws -> Set<String> {
     let answer = try await ask("order show --final --account 4 --json", at: [server]).json()
     let orders = answer["orders"] as? [[String: Any]] ?? []
     return Set(orders.compactMap { $0["client_id"] as? String })
   }
 
   /// Places two orders that trade with each other. Their client order ids make a retry safe.
-  func trade(at server: NodeServer) async throws {
+  func trade(at server: NodeServer, id: String = "new") async throws {
     for (account, side) in [(5, "sell"), (6, "buy")] {
-      let terms = "--price 200 --account \(account) --client-id new --wait-final 60s"
+      let terms = "--price 200 --account \(account) --client-id \(id) --wait-final 60s"
       _ = try await ask("order place \(side) 1 ETH-EUR \(terms)", at: [server])
     }
-    let order = try await ask("order show --client-id new --account 5 --final --json", at: [server]).json()
+    let order = try await ask("order show --client-id \(id) --account 5 --final --json", at: [server]).json()
     #expect(order["status"] as? String == "filled", "\(order)")
   }
 

@@ -75,13 +75,13 @@ import Wire
   @Test func theRulesRiseWhenTheLastNodeIsUpgraded() async throws {
     try await withCluster(3) { cluster in
       for name in cluster.names {
-        try await cluster.start(name, peers: name == "n1" ? [] : ["n1"], configure: { $0.rulesMax = .first })
+        try await cluster.start(name, peers: name == "n1" ? [] : ["n1"], configure: { $0.rulesMax = .version6 })
       }
       let instrument = try await cluster.defineInstrument()
       for name in cluster.names {
         let client = try await cluster.connect(name)
         try await client.accepted(.limit(instrument, .buy, 7, 1))
-        #expect(try await agreement(cluster, cluster.names).rules == 1)
+        #expect(try await agreement(cluster, cluster.names).rules == 6)
         try await cluster.stop(name)
         try await cluster.start(name, peers: cluster.names.filter { $0 != name })
         try await expectMembers(cluster, cluster.names)
@@ -92,22 +92,20 @@ import Wire
     }
   }
 
-  @Test func anEarlierVersionIsToldToUpgrade() async throws {
+  @Test(arguments: [Rules.budgets, .version6]) func anEarlierVersionIsToldToUpgrade(version: Rules) async throws {
     try await withCluster(1) { cluster in
-      try await cluster.startAll()
+      // Version 6 is too old only for a cluster that has left it.
+      try await cluster.startMarket(version == .version6 ? .newest : .version6)
       try await cluster.start("n2", peers: ["n1"])
       try await expectMembers(cluster, ["n1", "n2"])
-      // The real one hangs up at once, because it cannot read the view.
       let raw = try await cluster.rawMember("hasty", to: "n1", boot: 5, isSilent: true)
-      let heartbeat = PeerMessage.heartbeat(Heartbeat(view: 0, speaker: nil, beat: nil, acks: []))
-      raw.send(type: heartbeat.frameType, heartbeat.body)
-      raw.finish()
-      _ = try await raw.end()
+      raw.send(type: PeerMessage.version(version).frameType, PeerMessage.version(version).body)
+      #expect(try await raw.end() == .closed)
       await #expect(throws: PeerLinks.outdatedRefusal) {
         _ = try await cluster.rawMember("hasty", to: "n1", boot: 5, isSilent: true)
       }
 
-      try await cluster.start("old", peers: ["n1"], configure: { $0.rulesMax = .first })
+      try await cluster.start("old", peers: ["n1"], configure: { $0.rulesMax = version })
       #expect(try await cluster.waitUntilStopped("old")?.contains("upgrade this node") == true)
       try await cluster.start("old", peers: ["n1"])
       try await expectMembers(cluster, ["n1", "n2", "old"])

@@ -33,17 +33,15 @@ import Testing
     actions.compactMap { if case .send(let member, _) = $0 { member.value } else { nil } }
   }
 
-  @discardableResult private func receive(
-    _ kind: DetectorMessage.Kind, _ updates: [DetectorUpdate] = [], from sender: UInt32 = 5
-  ) -> [WatchAction] {
+  @discardableResult private func receive(_ kind: DetectorMessage.Kind, from sender: UInt32 = 5) -> [WatchAction] {
     var actions: [WatchAction] = []
-    let message = DetectorMessage(view: 4, kind: kind, updates: updates)
+    let message = DetectorMessage(view: 4, kind: kind)
     watch.receive(message, from: OriginIndex(sender), me: me, nowMicroseconds: now, &actions)
     return actions
   }
 
-  private func answer(_ kind: DetectorMessage.Kind, _ updates: [DetectorUpdate] = []) -> [WatchAction] {
-    [.send(to: five, DetectorMessage(view: 4, kind: kind, updates: updates))]
+  private func answer(_ kind: DetectorMessage.Kind) -> [WatchAction] {
+    [.send(to: five, DetectorMessage(view: 4, kind: kind))]
   }
 
   @Test func aSilentMemberIsAskedAboutThenSuspectedThenGivenUp() {
@@ -119,22 +117,9 @@ import Testing
     #expect(receive(question) == answer(.ack(sequence: 77, subject: three, ageMilliseconds: nil)))
   }
 
-  @Test func aReleasedNodeGetsAcksAndRefutations() {
-    let ack = DetectorMessage.Kind.ack(sequence: 9, subject: me, ageMilliseconds: 0)
-    let suspicion = DetectorUpdate.suspect(me, refutations: 6, accuser: three)
-    #expect(receive(.ping(sequence: 9)) == answer(ack))
-    #expect(receive(.ping(sequence: 9), [suspicion]) == answer(ack, [.refute(me, refutations: 7)]))
-    #expect(receive(.rumours, [suspicion]) == answer(.rumours, [.refute(me, refutations: 7)]))
-  }
-
-  @Test func rumoursCondemnNobody() {
-    #expect(receive(.rumours, [.suspect(three, refutations: 0, accuser: five)]).isEmpty)
-    #expect(verdicts(1_475).isEmpty)
-  }
-
   @Test func strangersAreNotHeard() {
     for stranger: UInt32 in [0, 1, 2, 8, 1_000] {
-      #expect(receive(.ping(sequence: 1), from: stranger).isEmpty)
+      #expect(receive(.pingRequest(sequence: 1, subject: me), from: stranger).isEmpty)
       watch.heardHeartbeat(OriginIndex(stranger), nowMicroseconds: now)
       watch.refused(OriginIndex(stranger), nowMicroseconds: now)
     }

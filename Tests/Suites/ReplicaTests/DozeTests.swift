@@ -12,7 +12,7 @@ import Testing
   private func dozing(_ cluster: VirtualCluster) -> Int { cluster.nodes.count { $0.replica.mayDoze } }
 
   @Test func writersDozeUntilAnEntryWaits() throws {
-    let cluster = try VirtualCluster(nodes: 7, seed: 1, dropsLateWriters: false, rules: .shares)
+    let cluster = try VirtualCluster(nodes: 7, seed: 1, dropsLateWriters: false)
     cluster.run(milliseconds: 2_000)
     let instrument = cluster.defineInstrument()
     #expect(cluster.nodes.allSatisfy { !$0.replica.isAtEase }, "a checkpoint is open")
@@ -25,9 +25,8 @@ import Testing
     #expect(!cluster.nodes.contains { $0.replica.isBusy && $0.replica.mayDoze })
   }
 
-  @Test(arguments: [(3, Rules.shares), (7, .writers)])
-  func nobodyDozesWithoutTallies(nodes: Int, rules: Rules) throws {
-    let cluster = try VirtualCluster(nodes: nodes, seed: 1, rules: rules)
+  @Test func nobodyDozesWithoutTallies() throws {
+    let cluster = try VirtualCluster(nodes: 3, seed: 1)
     cluster.run(milliseconds: 1_000)
     #expect(dozing(cluster) == 0)
   }

@@ -35,7 +35,7 @@ import Testing
   }
 
   @Test(arguments: [0, 1]) func aTickRemovesManyDueOrders(excess: Int) throws {
-    let cluster = try VirtualCluster(nodes: 1, seed: 31, rules: .newest)
+    let cluster = try VirtualCluster(nodes: 1, seed: 31)
     let instrument = cluster.defineInstrument()
     let dated = order(instrument, until: cluster.now(cluster.nodes[0]).wallMilliseconds + 5_000)
     cluster.submit(Array(repeating: dated, count: MatchingEngine.dueOrdersMax + excess), to: 0)

@@ -16,10 +16,7 @@ import Testing
     let view = View(number: 0, members: (0...peers).map { OriginIndex($0) })
     var gossip = Gossip(
       me: OriginIndex(peers), view: view, origins: Int(peers) + 1, configuration: configuration, seed: 3)
-    for peer in 0..<peers {
-      gossip.linkUp(PeerIndex(peer), isMember: true)
-      gossip.recordVersion(of: PeerIndex(peer), supports: .newest)
-    }
+    for peer in 0..<peers { gossip.linkUp(PeerIndex(peer), isMember: true) }
     // No test reaches this time, so there is no second draw.
     var greetings: [GossipAction] = []
     gossip.flush(nowMicroseconds: 1 << 40, &greetings)

@@ -223,16 +223,19 @@ import Testing
     }
     let hex = log.bytes.map { String($0 >> 4, radix: 16) + String($0 & 15, radix: 16) }.joined()
     let fill = "01" + "0103" + "0204" + "62" + "06"
-    #expect(hex == record("03", ["00" + "00", fill + "08"]))
+    #expect(hex == record("04", ["00" + "00" + "0000", fill + "08" + "0000"]))
     #expect(try FindingLog(bytes: log.bytes) == log)
-    // Of before fills were told of, and of before last sequences were.
+    func read(_ text: String) throws -> FindingLog {
+      let digits = text.compactMap { UInt8($0.hexDigitValue ?? 0) }
+      return try FindingLog(bytes: stride(from: 0, to: digits.count, by: 2).map { digits[$0] << 4 | digits[$0 + 1] })
+    }
+    // Earlier releases stored no balances, no last sequences, and no fills.
+    #expect(try read(record("03", ["00" + "00", fill + "08"])) == log)
     let olders: [(String, FillAttestation?)] = [
       (record("01", ["", ""]), nil), (record("02", ["00", fill]), finding.fill),
     ]
     for (text, fill) in olders {
-      let digits = text.compactMap { UInt8($0.hexDigitValue ?? 0) }
-      let older = try FindingLog(
-        bytes: stride(from: 0, to: digits.count, by: 2).map { digits[$0] << 4 | digits[$0 + 1] })
+      let older = try read(text)
       #expect(older.findings.map(\.number) == [1, 2] && older.findings[1].differences == finding.differences)
       #expect(older.findings[1].fill == fill && older.findings[1].lastSequence == 0)
     }

@@ -9,8 +9,6 @@ import Testing
 @Suite(.takesTurns) struct MeshTests {
   private struct Network {
     var nodes: [Gossip]
-    /// These run a released program, and draw nothing here.
-    var older: Set<Int> = []
     private(set) var frames = 0
     private var now: UInt64 = 0
     private let members: Int
@@ -31,7 +29,6 @@ import Testing
     mutating func connect(_ one: Int, to others: Range<Int>) {
       for (here, there) in others.flatMap({ [(one, $0), ($0, one)] }) {
         nodes[here].linkUp(PeerIndex(UInt32(there)), isMember: there < members)
-        nodes[here].recordVersion(of: PeerIndex(UInt32(there)), supports: older.contains(there) ? .shares : .newest)
       }
     }
 
@@ -46,7 +43,7 @@ import Testing
     mutating func run(draws: Int, batchesEach: Int = 0) {
       for _ in 0..<draws {
         now += Mesh.drawMicroseconds
-        for node in nodes.indices where !older.contains(node) {
+        for node in nodes.indices {
           for _ in 0..<batchesEach { nodes[node].mesh.countBatch() }
           var actions: [GossipAction] = []
           nodes[node].flush(nowMicroseconds: now, &actions)
@@ -58,7 +55,7 @@ import Testing
     private mutating func deliver(_ message: PeerMessage, from sender: PeerIndex, to peer: PeerIndex) {
       frames += 1
       if case .announce(let greeting) = message { return nodes[peer.int].receive(greeting, from: sender) }
-      #expect(message == .release && !older.contains(peer.int))
+      #expect(message == .release)
       nodes[peer.int].receiveRelease(from: sender)
     }
 
@@ -115,13 +112,5 @@ import Testing
     network.startOneByOne(1..<20)
     #expect(network.links.allSatisfy { (6...7).contains($0.count) })
     network.expectRest()
-  }
-
-  @Test func releasedNodesGetNoNewFrame() {
-    var network = Network(members: 20)
-    network.older = Set(0..<8)
-    network.startOneByOne(0..<20)
-    network.run(draws: 600, batchesEach: 10)
-    #expect(network.links.prefix(8).allSatisfy { !$0.isEmpty })
   }
 }

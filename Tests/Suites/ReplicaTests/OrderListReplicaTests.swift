@@ -13,7 +13,7 @@ import Testing
   private let instrument: Dot
 
   init() throws {
-    cluster = try VirtualCluster(nodes: 3, seed: 7, rules: .shares)
+    cluster = try VirtualCluster(nodes: 3, seed: 7)
     cluster.run(milliseconds: 200)
     instrument = cluster.defineInstrument()
   }
@@ -78,15 +78,6 @@ import Testing
     let list = submit(oco().commands, to: 0, after: Stamp(end.value - stampsLeft - 1))
     #expect(cluster.settle() && hasOnlyWholeLists)
     #expect(told(list, at: 0) == ["open", "open", "done"])
-  }
-
-  @Test func aNodeRefusesThemBeforeRules4() throws {
-    let older = try VirtualCluster(nodes: 1, seed: 1)
-    var trailing = stop(at: 0)
-    trailing.protection.trailingBasisPoints = 100
-    older.submit(oco().commands, to: 0)
-    older.submit([.order(trailing)], to: 0)
-    #expect(older.nodes[0].refused == [.olderRules, .olderRules] && older.nodes[0].accepted.isEmpty)
   }
 
   // MARK: Reports

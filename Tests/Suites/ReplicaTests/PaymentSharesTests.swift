@@ -11,7 +11,7 @@ import Testing
   private let payer = AccountID(7)
 
   init() throws {
-    cluster = try VirtualCluster(nodes: 3, seed: 1, rules: .shares)
+    cluster = try VirtualCluster(nodes: 3, seed: 1)
     cluster.run(milliseconds: 1_000)
     #expect(cluster.settle())
     send([.account(AccountChange(account: payer, paymentsMax: 6, refusedPaymentsMax: 3))])

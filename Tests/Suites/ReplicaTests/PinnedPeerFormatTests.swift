@@ -71,7 +71,6 @@ import Testing
     let messages: [PeerMessage] = [
       .heartbeat(beat), .heartbeat(asking), .heartbeat(Heartbeat(view: 0, speaker: nil, beat: nil, acks: [])),
       .word(SignedHeartbeat(heartbeat: beat, signature: signature)),
-      .head(SignedHead(origin: two, view: 3, head: head, stamp: Stamp(4), signature: signature)),
       .announce(Announcement([range], number: 9, losesFrames: true)), .request(range), .digest(digests[0]),
       .digest(digests[1]), .vector(VersionVector([1, 0, 300])), .served(origin: two, through: 5), .prune([one, two]),
       .addresses([AddressRecord(origin: one, bootMilliseconds: 5, address: "h:80", signature: signature)]),
@@ -88,13 +87,12 @@ import Testing
       .piece(hash: Self.hash(5), offset: 0, bytes: [1, 2, 3]), .compacted(origin: two, through: 300),
     ]
     try check(snapshots.map { .snapshot($0) }, "bytes a82329bac2af, verdicts f56f3602d49c")
-    let updates: [DetectorUpdate] = [.suspect(one, refutations: 3, accuser: two), .refute(two, refutations: 4)]
     let kinds: [DetectorMessage.Kind] = [
-      .ping(sequence: 5), .pingRequest(sequence: 5, subject: one), .rumours,
+      .pingRequest(sequence: 5, subject: one),
       .ack(sequence: 5, subject: one, ageMilliseconds: 6), .ack(sequence: 5, subject: one, ageMilliseconds: nil),
     ]
     try check(
-      kinds.map { .detector(DetectorMessage(view: 7, kind: $0, updates: updates)) },
+      kinds.map { .detector(DetectorMessage(view: 7, kind: $0)) },
       "bytes 09aeaf22d102, verdicts 5f25e64ceaa8")
   }
 

@@ -13,7 +13,7 @@ import Testing
   private let instrument: Dot
 
   init() throws {
-    cluster = try VirtualCluster(nodes: 3, seed: 7, rules: .version6)
+    cluster = try VirtualCluster(nodes: 3, seed: 7)
     cluster.run(milliseconds: 200)
     instrument = cluster.defineInstrument()
   }
@@ -77,13 +77,6 @@ import Testing
       Array(repeating: nothing, count: Limits.batchEntriesMax - 1) + replacing(named("old"), with: order(.buy, 99))
     cluster.submit(commands, to: 0)
     #expect(cluster.nodes[0].accepted.count == commands.count && hasOnlyWholeGroups)
-  }
-
-  @Test func aNodeRefusesOneBeforeRules6() throws {
-    let older = try VirtualCluster(nodes: 1, seed: 1, rules: .budgets)
-    older.run(milliseconds: 200)
-    older.submit(replacing(named("old"), with: order(.buy, 99)), to: 0)
-    #expect(older.nodes[0].refused == [.olderRules] && older.nodes[0].accepted.isEmpty)
   }
 
   // MARK: Reports

@@ -91,40 +91,6 @@ import Testing
     for node in cluster.nodes { #expect(ticks(node).isEmpty) }
   }
 
-  // MARK: Versions
-
-  @Test func moneyIsRefusedUntilTheLastMemberIsUpgraded() throws {
-    let cluster = try VirtualCluster(nodes: 3, seed: 5, olderPrograms: [2])
-    let instrument = cluster.defineInstrument()
-    let money: [EngineCommand] = [
-      Self.funded, Self.deposit, cancelAfter(1), .change(InstrumentChange(instrument: instrument, status: .cancelOnly)),
-      .order(Order(instrument: instrument, account: Self.account, side: .buy, quoteValue: 5)),
-    ]
-    // The whole request is refused, not only its money.
-    for command in money { cluster.submit([bid(instrument), command], to: 0) }
-    #expect(cluster.nodes[0].refused == money.map { _ in .olderProgram } && cluster.nodes[0].accepted.isEmpty)
-    cluster.submit([bid(instrument)], to: 0)
-    #expect(cluster.settle() && cluster.nodes[0].accepted.count == 1)
-
-    cluster.olderPrograms = []
-    cluster.restart(2)
-    cluster.run(milliseconds: 4_000)
-    cluster.submit([Self.deposit], to: 0)
-    #expect(cluster.settle())
-    for node in cluster.nodes { #expect(balance(node) == "1000/0") }
-  }
-
-  /// The first view claims the newest rules, whatever its members run.
-  @Test(arguments: [false, true]) func aFounderOutOfReachHoldsUpOnlyTheFirstMoney(hasMoney: Bool) throws {
-    let cluster = try VirtualCluster(nodes: 3, seed: 6)
-    if hasMoney { _ = try open(cluster) }
-    cluster.cut = [2, 2_000]
-    cluster.give(.linkDown(cluster.peer(2)), to: 0)
-    cluster.give(.linkDown(cluster.peer(0)), to: 2)
-    cluster.submit([Self.deposit], to: 0)
-    #expect(cluster.nodes[0].refused == (hasMoney ? [] : [.notReady]))
-  }
-
   // MARK: Ids
 
   @Test func aDepositCountsOnceThroughThreeNodesAndADayLater() throws {

@@ -93,11 +93,9 @@ import Testing
     #expect(findings == [.unknown, .repeated, .unknown, .wrong])
   }
 
-  @Test(.needsOptimisedCode, arguments: [Rules.writers, .shares]) func aRestartAndAReplayForgetTheSameFills(
-    rules: Rules
-  ) throws {
+  @Test(.needsOptimisedCode) func aRestartAndAReplayForgetTheSameFills() throws {
     let count = FillLedger.rememberingHomesMax + 1
-    let cluster = try VirtualCluster(nodes: count, seed: 1, snapshotSeconds: 1, dropsLateWriters: false, rules: rules)
+    let cluster = try VirtualCluster(nodes: count, seed: 1, snapshotSeconds: 1, dropsLateWriters: false)
     cluster.run(milliseconds: 5_000)
     let instrument = cluster.defineInstrument()
     func trade(at node: Int) {
@@ -114,7 +112,7 @@ import Testing
     #expect(cluster.nodes.allSatisfy { $0.snapshots.last == snapshot })
     let id = cluster.genesis.clusterID
     let home = try SnapshotContents(snapshot.info, snapshot.bytes, cluster: id, origins: count).homes[0]
-    #expect(home.compared.isEmpty == (rules == .shares) && home.compared.isEmpty == (home.forgottenThrough > 0))
+    #expect(home.compared.isEmpty && home.forgottenThrough > 0)
 
     var replay = HistoryReplay(cluster: id, finalThrough: Checkpoint.lastStamp(snapshot.info.number))
     var replayed = LastSnapshot()

@@ -34,9 +34,26 @@ import Testing
     cluster.run(milliseconds: 2_500)
   }
 
-  @Test(arguments: [1, 2, 3]) func aNewClusterIsReadyOnlyUnderTheNewRules(nodes: Int) throws {
-    let cluster = try VirtualCluster(nodes: nodes, seed: 1, rules: .newest)
+  /// Takes the last node away from the others, as if it were down.
+  private func isolateLast(in cluster: VirtualCluster) {
+    let last = cluster.nodes.count - 1
+    for node in 0..<last {
+      cluster.cut.formUnion([last * 1_000 + node, node * 1_000 + last])
+      cluster.give(.linkDown(cluster.peer(last)), to: node)
+      cluster.give(.linkDown(cluster.peer(node)), to: last)
+    }
+  }
+
+  private func bringBackLast(in cluster: VirtualCluster) {
+    cluster.cut = []
+    upgrade(cluster.nodes.count - 1, in: cluster)
+  }
+
+  @Test(arguments: [1, 2, 3], [Rules.first, .writers, .shares, .budgets])
+  func anEmptyClusterIsReadyOnlyUnderTheNewestRules(nodes: Int, stored: Rules) throws {
+    let cluster = try VirtualCluster(nodes: nodes, seed: 1, stored: stored)
     for _ in 0..<200 {
+      if cluster.nodes[0].replica.adoptedRules != .newest { try #require(refusal(of: .tick, cluster) == .notReady) }
       let isEarly = cluster.nodes.contains { $0.replica.isReady && $0.replica.adoptedRules != .newest }
       try #require(!isEarly)
       cluster.run(milliseconds: 1)
@@ -47,58 +64,57 @@ import Testing
     #expect(adoptions(cluster).map(\.origin.int) == [nodes - 1] && isAdopted(.newest, in: cluster))
   }
 
-  @Test func anOlderObserverHoldsTheRulesBackButNotTrading() throws {
-    let cluster = try VirtualCluster(nodes: 1, observers: 1, seed: 2)
-    #expect(refusal(of: .tick, cluster) == nil)
-    cluster.run(milliseconds: 100)
-    upgrade(0, in: cluster)
-    let newer = EngineCommand.account(AccountChange(account: AccountID(1)))
-    #expect(rules(cluster) == [.writers] && adoptions(cluster).isEmpty)
-    #expect(refusal(of: newer, cluster) == .olderRules && refusal(of: .tick, cluster) == nil)
-    upgrade(1, in: cluster)
-    #expect(rules(cluster) == [.newest] && refusal(of: newer, cluster) == nil)
+  @Test(arguments: [Rules.writers, .shares, .budgets])
+  func aQuorumRisesToVersion6AndWaitsForTheOthersToRiseFurther(stored: Rules) throws {
+    let cluster = try VirtualCluster(nodes: 3, seed: 6, stored: stored)
+    isolateLast(in: cluster)
+    cluster.run(milliseconds: 9_000)
+    #expect(rules(cluster) == [.version6, stored] && refusal(of: .tick, cluster) == nil)
+    #expect(cluster.nodes[0].replica.status.members.count == 3 && !cluster.nodes[2].replica.isReady)
+    bringBackLast(in: cluster)
+    #expect(rules(cluster) == [.newest] && isAdopted(.version6(.standard), .newest, in: cluster))
   }
 
-  @Test func theRulesRiseAsFarAsAllProgramsKnowThem() throws {
-    let cluster = try VirtualCluster(nodes: 2, seed: 3, rules: .first)
-    upgrade(0, in: cluster)
-    #expect(rules(cluster) == [.first])
-    upgrade(1, to: .writers, in: cluster)
-    #expect(rules(cluster) == [.writers] && adoptions(cluster).isEmpty)
-    upgrade(1, to: .shares, in: cluster)
-    #expect(rules(cluster) == [.shares] && isAdopted(.shares, in: cluster))
-    upgrade(1, to: .budgets, in: cluster)
-    #expect(rules(cluster) == [.budgets] && isAdopted(.shares, .budgets(.standard), in: cluster))
+  @Test func version1WaitsForAllMembersAndRemovesNone() throws {
+    let cluster = try VirtualCluster(nodes: 3, seed: 7, stored: .first)
+    isolateLast(in: cluster)
+    cluster.run(milliseconds: 9_000)
+    #expect(cluster.nodes[0].replica.status.view == 0 && refusal(of: .tick, cluster) == .notReady)
+    #expect(cluster.nodes[0].replica.membersAwaitedForUpgrade == [cluster.origin(2)])
+    bringBackLast(in: cluster)
+    #expect(rules(cluster) == [.newest] && refusal(of: .tick, cluster) == nil)
+  }
+
+  @Test func anOlderFounderKeepsANewClusterAtVersion6() throws {
+    let cluster = try VirtualCluster(nodes: 2, seed: 3, stored: .assumed)
     upgrade(1, to: .version6, in: cluster)
-    #expect(rules(cluster) == [.version6] && isAdopted(.shares, .budgets(.standard), .version6(.standard), in: cluster))
+    #expect(rules(cluster) == [.version6] && isAdopted(.version6(.standard), in: cluster))
     upgrade(1, in: cluster)
-    #expect(rules(cluster) == [.version7])
-    #expect(isAdopted(.shares, .budgets(.standard), .version6(.standard), .version7(.standard), in: cluster))
+    #expect(rules(cluster) == [.newest] && isAdopted(.version6(.standard), .newest, in: cluster))
     upgrade(0, 1, in: cluster)
-    #expect(adoptions(cluster).count == 4, "a restart logs no further entry")
+    #expect(adoptions(cluster).count == 2, "a restart logs no further entry")
   }
 
-  @Test func commandsOfRules4PassWhileTheRulesRiseFurther() throws {
-    let cluster = try VirtualCluster(nodes: 1, observers: 1, seed: 5, rules: .shares)
-    cluster.run(milliseconds: 200)
+  @Test func anOlderObserverHoldsTheRulesBackButNotTrading() throws {
+    let cluster = try VirtualCluster(nodes: 1, observers: 1, seed: 2, rules: .version6)
     upgrade(0, in: cluster)
-    #expect(rules(cluster) == [.shares], "a lone member is not taken for a restored one")
-    cluster.programs[1] = .budgets
+    #expect(rules(cluster) == [.version6], "a lone member is not taken for a restored one")
+    cluster.programs[1] = .newest
     cluster.restart(1)
     var checks = 0
-    for _ in 0..<6_000 where cluster.nodes[0].replica.adoptedRules < .budgets {
-      if cluster.nodes[0].replica.viewValue.rules == .budgets {
-        #expect(refusal(of: .account(AccountChange(account: AccountID(1))), cluster) == nil)
+    for _ in 0..<6_000 where cluster.nodes[0].replica.adoptedRules < .newest {
+      #expect(cluster.nodes[0].replica.isReady)
+      if cluster.nodes[0].replica.viewValue.rules == .newest {
+        #expect(refusal(of: .tick, cluster) == nil)
         checks += 1
       }
       cluster.run(milliseconds: 1)
     }
-    #expect(checks > 0 && isAdopted(.shares, .budgets(.standard), in: cluster))
+    #expect(checks > 0 && isAdopted(.version6(.standard), .newest, in: cluster))
   }
 
   @Test func anotherWriterLogsTheEntryIfTheFirstIsCutOff() throws {
-    let cluster = try VirtualCluster(nodes: 3, seed: 4)
-    #expect(refusal(of: .tick, cluster) == nil)
+    let cluster = try VirtualCluster(nodes: 3, seed: 4, rules: .version6)
     upgrade(1, 2, in: cluster)
     cluster.programs[0] = .newest
     cluster.restart(0)
@@ -106,6 +122,6 @@ import Testing
     cluster.cut = [2_000, 2_001]
     cluster.run(milliseconds: 4_000)
     let hasAdopted = cluster.nodes[0].replica.adoptedRules == .newest
-    #expect(hasAdopted && adoptions(cluster).map(\.origin.int) == [1])
+    #expect(hasAdopted && adoptions(cluster).map(\.origin.int) == [2, 1])
   }
 }

@@ -32,7 +32,7 @@ import Testing
 
   /// Each turn brings more changes than a slice hashes.
   @Test func aReaderOfTheHashIsNotOutrunByChanges() throws {
-    let cluster = try VirtualCluster(nodes: 1, seed: 1, rules: .budgets)
+    let cluster = try VirtualCluster(nodes: 1, seed: 1)
     cluster.bookUnitsPerSlice[0] = 160
     cluster.restart(0)
     cluster.run(milliseconds: 3_100 - cluster.now(cluster.nodes[0]).wallMilliseconds % 1_000)

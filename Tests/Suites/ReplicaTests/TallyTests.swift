@@ -14,7 +14,7 @@ import Testing
   private let instrument: Dot
 
   init() throws {
-    cluster = try VirtualCluster(nodes: 8, observers: 1, seed: 54, rules: .shares)
+    cluster = try VirtualCluster(nodes: 8, observers: 1, seed: 54)
     cluster.run(milliseconds: 1_000)
     instrument = cluster.defineInstrument()
   }

@@ -130,17 +130,19 @@ final class VirtualCluster {
   var bookUnitsPerSlice: [Int: Int] = [:]
 
   /// - Parameter observers: nodes after the members that only follow, and are linked to nobody.
-  /// - Parameter rules: by default the cluster stays in view 0, and its logs begin with the entries of the test.
+  /// - Parameter rules: the newest version that the programs support.
+  /// - Parameter stored: the version that view 0 names. By default it is `rules`, so the cluster stays in that view, and
+  ///   is ready on return: the last member has then logged the adoption.
   init(
     nodes members: Int, observers: Int = 0, fanout: Int = 3, seed: UInt64,
     tentativeEntriesMax: Int = Limits.tentativeEntriesMax, snapshotSeconds: UInt64 = 0, defect: Defect? = nil,
     liars: [Int] = [], scrubMicroseconds: UInt64 = 1_000_000, retainedBatchesMax: Int = 16,
-    dropsLateWriters: Bool = true, olderPrograms: [Int] = [], rules: Rules = .writers,
+    dropsLateWriters: Bool = true, rules: Rules = .newest, stored: Rules? = nil,
     stepBudget: StepBudget = .standard
   ) throws {
     self.stepBudget = stepBudget
     programs = Array(repeating: rules, count: members + observers)
-    self.olderPrograms = olderPrograms
+    storedRules = stored ?? rules
     let count = members + observers
     self.defect = defect
     self.liars = liars
@@ -168,12 +170,11 @@ final class VirtualCluster {
     for index in 0..<count { nodes.append(Node(configuration(index), index: index, disk: ListDisk(), in: self)) }
     for node in nodes { give(.recovered, to: node.index) }
     for from in 0..<members { for to in 0..<members where from != to { link(from, to) } }
-    // Until they have heard of each other they take no orders.
-    run(milliseconds: 20)
+    guard stored == nil else { return }
+    for _ in 0..<50 where !nodes.prefix(members).allSatisfy({ $0.replica.isReady }) { run(milliseconds: 20) }
   }
 
-  /// Nodes that know only the first rules at their next start.
-  var olderPrograms: [Int]
+  private let storedRules: Rules
   let fanout: Int
   let stepBudget: StepBudget
   let tentativeEntriesMax: Int
@@ -197,14 +198,13 @@ final class VirtualCluster {
 
   func configuration(_ index: Int) -> ReplicaConfiguration {
     let isMember = index < genesis.members.count
-    let rules: Rules = olderPrograms.contains(index) ? .first : programs[index]
     let records = ViewRecords(
       store: isMember ? genesis.members[index].token : StoreToken(1_000 + UInt64(index)),
-      genesis: Decision(genesis: genesis, rules: min(rules, .assumed)), publicKey: keys[index].publicKey)
+      genesis: Decision(genesis: genesis, rules: storedRules), publicKey: keys[index].publicKey)
     var configuration = ReplicaConfiguration(
       cluster: genesis.clusterID, records: records, name: "n\(index + 1)",
       listenAddress: "node\(index):1", seeds: [], bootMilliseconds: 1, seed: generator.next())
-    configuration.rulesMax = rules
+    configuration.rulesMax = programs[index]
     configuration.stepBudget = stepBudget
     configuration.gossip.fanout = fanout
     if !dropsLateWriters { configuration.writers.dropAfterMicroseconds = 60_000_000 }

@@ -47,13 +47,29 @@ import Testing
   }
 
   /// Words of an idle cluster bring no news, so only a source shows that the member lives.
-  @Test(arguments: [Rules.first, .writers]) func aCutLinkInAnIdleClusterMakesNoSuspect(rules: Rules) throws {
-    let cluster = try VirtualCluster(nodes: 3, seed: 35, olderPrograms: rules == .first ? [2] : [])
+  @Test func aCutLinkInAnIdleClusterMakesNoSuspect() throws {
+    let cluster = try VirtualCluster(nodes: 3, seed: 35)
     _ = cluster.defineInstrument()
     cluster.cut = [1, 1_000]
     for node in cluster.nodes { node.notices = [] }
     cluster.run(milliseconds: 5_000)
     #expect(cluster.nodes.allSatisfy { $0.notices.isEmpty }, "\(cluster.nodes.map(\.notices))")
+  }
+
+  @Test func aHeartbeatOfAnotherViewCountsForNothing() throws {
+    let cluster = try VirtualCluster(nodes: 3, seed: 36, dropsLateWriters: false)
+    let instrument = cluster.defineInstrument()
+    cluster.cut = [2_000, 2_001]
+    cluster.submit([buy(instrument, price: 1)], to: 0)
+    cluster.run(milliseconds: 50)
+    // With this promise the order is final at once: the third is the only one not heard from.
+    let promise = Stamp(milliseconds: cluster.now(cluster.nodes[0]).wallMilliseconds)
+    let beat = Beat(promise: promise, head: cluster.nodes[0].replica.orderedLog[cluster.origin(2)].held)
+    for (view, tentative): (UInt64, UInt64) in [(7, 1), (0, 0)] {
+      let heartbeat = Heartbeat(view: view, speaker: cluster.origin(2), beat: beat, acks: [])
+      cluster.give(.message(from: cluster.peer(2), .heartbeat(heartbeat)), to: 0)
+      #expect(cluster.nodes[0].replica.status.tentative == tentative)
+    }
   }
 
   /// In a row of four, a word passes through two others.

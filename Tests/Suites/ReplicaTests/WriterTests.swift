@@ -168,6 +168,6 @@ import Testing
     for message in messages {
       #expect(try message.body.withUnsafeBytes { try PeerMessage(frameType: message.frameType, body: $0) } == message)
     }
-    #expect(messages[0].frameType == PeerMessage.FrameType.served, "older nodes end a link at an unknown type")
+    #expect(messages[0].frameType == PeerMessage.FrameType.served)
   }
 }

@@ -110,8 +110,8 @@ import Testing
 
   @Test("a membership that is otherwise is a failure, and says how it is")
   func failedMembership() throws {
-    let result = try ScenarioRun.run("spares 1\nat 1 s expect view 1 of n1 n2 n3\nat 1 s expect n4 follows")
-    #expect(result.failure == "line 2, ‘expect view 1 of n1 n2 n3’: n1 is in view 0 of n1 n2 n3")
+    let result = try ScenarioRun.run("spares 1\nat 1 s expect view 2 of n1 n2 n3\nat 1 s expect n4 follows")
+    #expect(result.failure == "line 2, ‘expect view 2 of n1 n2 n3’: n1 is in view 1 of n1 n2 n3")
     #expect(result.transcript.last == "    1.000 s               not so: n4 is down")
   }
 
@@ -127,8 +127,8 @@ import Testing
       ("clock-far-ahead", .ownClockAlone), ("clocks-back-and-restarts", .startsByClocks),
       ("stamped-far-ahead", .digestOfHeld), ("double-spend", .overdraws), ("double-spend", .repeatsTransfers),
       ("double-spend", .mintsFees), ("cancel-after", .outlivesCancelAfter),
-      ("triggered-stop-keeps-its-money", .freesTriggeredStops), ("upgrade-to-rules-4", .adoptsRulesEarly),
-      ("upgrade-to-rules-4", .neverAdoptsRules), ("upgrade-to-rules-4", .raisesRulesEarly),
+      ("triggered-stop-keeps-its-money", .freesTriggeredStops), ("upgrade", .adoptsRulesEarly),
+      ("upgrade", .neverAdoptsRules), ("upgrade", .raisesRulesEarly),
       ("freeze-across-a-partition", .keepsFrozenOrders), ("freeze-across-a-partition", .outlivesFreeze),
       ("freeze-across-a-partition", .paysWhileFrozen), ("cap-across-a-partition", .exceedsCap),
       ("list-sent-to-three-nodes", .repeatsLists), ("list-sent-to-three-nodes", .cancelsOneOfList),
@@ -167,7 +167,7 @@ import Testing
         "line 1: expected a setting (nodes, spares, seed, fanout, latency, sync, transport, loss, duplicates, "
           + "rules, steps, drop-after, remove-after, snapshots), or a step (at …), found ‘node’"
       ),
-      ("rules 3", "line 1: expected a version of the rules, 1, 2, 4, 5, 6 or 7, found ‘3’"),
+      ("rules 5", "line 1: expected a protocol version, 6 or 7, found ‘5’"),
       ("spares 14", "line 1: expected 16 nodes at most, spare ones among them, found ‘14’"),
       ("nodes 99", "line 1: expected a number of nodes, 1 to 16, found ‘99’"),
       ("latency 1", "line 1: expected us, ms or s, found the end of the line"),

@@ -60,11 +60,11 @@ import Testing
     #expect(checker.end(simulation)?.contains("still queued") == true)
   }
 
-  @Test func budgetsWaitForTheLastUpgradeFromRules4() {
+  @Test func version7WaitsForTheLastUpgrade() {
     let sound = world(6, .upgrade)
     sound.run()
-    #expect(sound.profile.rules == .shares && sound.violation == nil, "\(sound.report)")
-    #expect(sound.history.entries.contains { $0.entry.command?.needsBudgets == true })
+    #expect(sound.profile.rules == .version6 && sound.violation == nil, "\(sound.report)")
+    #expect(sound.history.entries.contains { $0.entry.command?.needsVersion7 == true })
     let broken = world(6, .upgrade, defect: .adoptsRulesEarly, only: VersionsChecker(nodes: 5))
     broken.run()
     #expect(broken.violation?.checker == "versions" && broken.violation?.message.contains("version7") == true)

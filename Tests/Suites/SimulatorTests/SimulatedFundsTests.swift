@@ -62,12 +62,12 @@ import Testing
     #expect(run(seed, .membership, seconds: 6, only: FundsChecker()).violation == nil)
   }
 
-  @Test(.needsOptimisedCode) func moneyWaitsForTheLastUpgrade() throws {
+  @Test(.needsOptimisedCode) func moneyMovesThroughAnUpgrade() throws {
     let whole = run(1, .upgrade, seconds: 12)
     #expect(whole.violation == nil, "\(whole.report)")
     #expect(whole.fundsCounts.transfers > 0)
     let (seed, seen) = try #require(firstViolation(.upgrade, .raisesRulesEarly, VersionsChecker(nodes: 5)))
-    print("money before the last upgrade: seed \(seed), \(seen)")
+    print("version 7 before the last upgrade: seed \(seed), \(seen)")
     #expect(seen.checker == "versions", "\(seen)")
   }
 }

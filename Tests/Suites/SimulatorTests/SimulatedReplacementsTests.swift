@@ -44,10 +44,10 @@ import Testing
     Issue.record("no seed shows \(defect)")
   }
 
-  @Test(.needsOptimisedCode) func replacementsFollowAnUpgradeFromVersion5() {
+  @Test(.needsOptimisedCode) func replacementsContinueThroughAnUpgrade() {
     let isFound = stride(from: UInt64(4), through: 49, by: 5).contains { seed in
       let simulation = run(seed, .upgrade, seconds: 16)
-      #expect(simulation.profile.rules == .budgets && simulation.violation == nil, "\(simulation.report)")
+      #expect(simulation.profile.rules == .version6 && simulation.violation == nil, "\(simulation.report)")
       return simulation.replacementCounts[.done] != nil
     }
     #expect(isFound)
@@ -72,7 +72,6 @@ import Testing
 
   @Test func aRejectedReplacementKeepsTheStopAndLeavesItsIDFree() throws {
     let script = """
-      rules 6
       at 0 ms    n1 defines BTC-USD
       at 100 ms  n2 buy 1 @ 100
       at 100 ms  n1 sell 5 stop 90 id old
@@ -88,7 +87,6 @@ import Testing
 
   @Test func aVoidReplacementCancelsAPlainOrderAndNoStop() throws {
     let script = """
-      rules 6
       at 0 ms    n1 defines BTC-USD
       at 100 ms  n3 sell 5 stop 90 id guard
       at 100 ms  n3 buy 5 @ 80 id plain
@@ -112,7 +110,6 @@ import Testing
   @Test func aVoidReplacementThatTookEffectElsewhereIsARepeat() throws {
     let result = try ScenarioRun.run(
       """
-      rules 6
       at 0 ms    n1 defines BTC-USD
       at 100 ms  n3 sell 5 stop 90 id old
       at 700 ms  partition n3 | n1 n2
@@ -122,26 +119,6 @@ import Testing
       at 5 s     expect new told rejected repeated
       at 5 s     expect all have old cancelled final
       at 5 s     expect all have asks 5 @ 105
-      """)
-    #expect(result.failure == nil)
-  }
-
-  @Test func replacementsWaitForTheLastUpgradeFromVersion5() throws {
-    let result = try ScenarioRun.run(
-      """
-      rules 5
-      at 0 ms    n1 defines BTC-USD
-      at 100 ms  n1 sell 5 stop 90 id old
-      at 500 ms  upgrade n1 to 6 for 100 ms
-      at 3 s     upgrade n2 to 6 for 100 ms
-      at 6 s     n1 replace old with sell 5 stop 94 id early
-      at 6.5 s   expect early refused: olderRules
-      at 6.5 s   expect rules 5
-      at 7 s     upgrade n3 to 6 for 100 ms
-      at 12 s    expect rules 6
-      at 12 s    n1 replace old with sell 5 stop 95 id new
-      at 12.5 s  expect all have old cancelled final
-      at 12.5 s  expect all have new open 5 final
       """)
     #expect(result.failure == nil)
   }

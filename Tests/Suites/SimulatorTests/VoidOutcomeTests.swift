@@ -6,9 +6,8 @@ import Testing
 
 /// A command takes effect at one node, and its client sends it again to a partitioned node.
 @Suite(.takesTurns) struct VoidOutcomeTests {
-  private func script(_ command: String, settings: String = "") -> String {
+  private func script(_ command: String) -> String {
     """
-    \(settings)
     at 0 ms    n1 defines BTC-USD
     at 100 ms  n2 sell 10 @ 100
     at 100 ms  n2 deposit 1 USD id first
@@ -22,13 +21,13 @@ import Testing
 
   @Test(
     arguments: [
-      ("buy 1 market", ""), ("buy 1 @ 100 ioc", ""), ("buy 1 @ 100 fok", ""), ("buy 1 stop 200", ""),
-      ("buy 1 @ 100 until 3.75 s", ""), ("deposit 5 USD", ""), ("buy 1 market", "rules 1"),
+      "buy 1 market", "buy 1 @ 100 ioc", "buy 1 @ 100 fok", "buy 1 stop 200", "buy 1 @ 100 until 3.75 s",
+      "deposit 5 USD",
     ].inDebugOnly(2))
-  func itIsToldAsARepeat(command: String, settings: String) throws {
-    let result = try ScenarioRun.run(script(command, settings: settings))
+  func itIsToldAsARepeat(command: String) throws {
+    let result = try ScenarioRun.run(script(command))
     #expect(result.failure == nil)
-    #expect(result.transcript.contains { $0.hasSuffix("(repeated, 0-2 (once)), final") })
+    #expect(result.transcript.contains { $0.hasSuffix("(repeated, 0-3 (once)), final") })
   }
 
   @Test(arguments: ["buy 1 market", "deposit 5 USD"]) func aNodeThatDecidesAloneIsNoticed(command: String) throws {
@@ -38,7 +37,6 @@ import Testing
 
   private func script(renamingAgain amend: String) -> String {
     """
-    rules 4
     at 0 ms    n1 defines BTC-USD
     at 500 ms  n1 buy 5 @ 100 id a
     at 500 ms  n1 buy 5 @ 100 id other

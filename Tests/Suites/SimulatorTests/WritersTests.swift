@@ -48,16 +48,14 @@ import Testing
     #expect(orders.count == 7_200 && orders.allSatisfy { $0.count == 8 })
   }
 
-  @Test func someUpgradesBeginInAViewOfTwo() {
-    let isFound = (1...40 as ClosedRange<UInt64>).contains { seed in
-      let simulation = Simulation(seed: seed, profile: .draw(seed: seed, name: .upgrade, nodes: 3, seconds: 8))
-      simulation.run()
-      #expect(simulation.violation == nil, "\(simulation.report)")
-      #expect(simulation.views.newest.rules == .newest)
-      let values = (0...simulation.views.newest.number).compactMap { simulation.views.values[$0] }
-      return values.contains { $0.rules == .first && $0.members.count == 2 }
-    }
-    #expect(isFound)
+  @Test(arguments: (1...6 as ClosedRange<UInt64>).inDebugOnly(1))
+  func aClusterOfTheFirstRulesRisesAmongFaults(seed: UInt64) {
+    var profile = SimulationProfile.draw(seed: seed, name: .membership, nodes: 3, seconds: 4)
+    (profile.rules, profile.startGapMicroseconds) = (.first, 1_000_000)
+    let simulation = Simulation(seed: seed, profile: profile)
+    simulation.run()
+    #expect(simulation.violation == nil, "\(simulation.report)")
+    #expect(simulation.views.values[0]?.rules == .first && simulation.views.newest.rules >= .minimum)
   }
 
   @Test func theSwarmHasBothRulesAndEarlyRemovals() {

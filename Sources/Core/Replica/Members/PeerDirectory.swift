@@ -105,9 +105,9 @@ struct PeerDirectory: Sendable {
     return true
   }
 
-  /// Returns true once for a peer whose binary is too old.
-  mutating func takeOlderProgram(_ index: PeerIndex, than needed: Rules) -> Bool {
-    guard let peer = peer(index), let rules = peer.rules, rules < needed, !peer.isReported else { return false }
+  /// Returns true only at the first call for a link.
+  mutating func markReported(_ index: PeerIndex) -> Bool {
+    guard peer(index)?.isReported == false else { return false }
     peers[index.int]?.isReported = true
     return true
   }

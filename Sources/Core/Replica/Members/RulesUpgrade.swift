@@ -52,11 +52,19 @@ extension Replica {
     if peers.isVersionDue(peer, nowMicroseconds: micros, pause: Self.versionMicroseconds) {
       send(.version(configuration.rulesMax), to: peer)
     }
-    if peers.takeOlderProgram(peer, than: view.rules) { notify(.olderProgram(peer)) }
+    reportIfOutdated(peer)
+  }
+
+  /// Whether a peer has named a version that is too old for this node or for its view. The host then ends the link.
+  package func isOutdated(_ peer: PeerIndex) -> Bool { peers.rules(of: peer) ?? .newest < max(view.rules, .minimum) }
+
+  private mutating func reportIfOutdated(_ peer: PeerIndex) {
+    if isOutdated(peer), peers.markReported(peer) { notify(.olderProgram(peer)) }
   }
 
   mutating func receive(version rules: Rules, from peer: PeerIndex) {
     peers.hear(peer, knows: rules, isAnswer: false)
+    reportIfOutdated(peer)
     send(.recall(recall(of: peer)), to: peer)
   }
 
@@ -78,8 +86,7 @@ extension Replica {
   private func attainableRules(_ named: [Rules?], _ micros: UInt64) -> Rules {
     let isAnyAway = view.members.contains { isAway($0) }
     if view.rules == .first, isAnyAway { return view.rules }
-    let isKnown = !isAnyAway && !named.contains(nil)
-    let common = isKnown ? named.compactMap(\.self).reduce(configuration.rulesMax, min) : view.rules
+    let common = isAnyAway ? view.rules : named.reduce(configuration.rulesMax) { min($0, $1 ?? view.rules) }
     guard view.rules < .minimum else { return common }
     // Commands wait for the minimum, so the wait for observers must come after it.
     guard isEmptyCluster else { return .minimum }
@@ -88,7 +95,10 @@ extension Replica {
     return isFounding ? common : max(common, .minimum)
   }
 
-  private func isAway(_ member: OriginIndex) -> Bool { member != me && peer(of: member) == nil }
+  /// A member is present once it has named a version that this node accepts.
+  private func isAway(_ member: OriginIndex) -> Bool {
+    member != me && peer(of: member).flatMap { peers.rules(of: $0) } ?? .first < .minimum
+  }
 
   /// The members without which the cluster cannot leave protocol version 1.
   package var membersAwaitedForUpgrade: [OriginIndex] {

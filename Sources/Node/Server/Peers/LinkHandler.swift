@@ -10,8 +10,6 @@ import Wire
 /// Turns connections between nodes into peer links, and dispatches each frame to the replica or to the component that
 /// handles it.
 final class LinkHandler: NodePart {
-  private static let outdatedReason = "its program is too old"
-
   let driver: ReplicaDriver
   private let addresses: NodeAddresses
   private let links: PeerLinks
@@ -45,7 +43,7 @@ final class LinkHandler: NodePart {
   func add(_ connection: Connection, to key: PublicKey, boot: UInt64) {
     if links.isCut(from: key) { return connection.abort(reason: PeerLinks.cutReason) }
     if let outage = phase.outage { return connection.abort(reason: outage.text) }
-    if links.isOutdated(key, boot: boot) { return connection.abort(reason: Self.outdatedReason) }
+    if links.isOutdated(key, boot: boot) { return connection.abort(reason: "its program is too old") }
     if connection.dialedAddress != nil { dials.meet(key, at: connection.remote) }
     switch links.add(connection, to: key, boot: boot) {
     case .refused(let reason): connection.close(reason: reason)
@@ -77,7 +75,8 @@ final class LinkHandler: NodePart {
 
   /// A peer's version shows only on a link, and a node prints only the refusal of a handshake. So the peer learns the
   /// reason when it dials again.
-  private func noteOutdated(_ link: Connection) {
+  private func noteIfOutdated(_ peer: PeerIndex, _ link: Connection) {
+    guard replica.isOutdated(peer) else { return }
     links.noteOutdated(link)
     dials.warn(
       "a peer is refused", "its version is too old for this cluster; upgrade it", about: link.remote?.host ?? "")
@@ -85,8 +84,7 @@ final class LinkHandler: NodePart {
 
   func closed(_ connection: Connection, _ peer: PeerIndex, reason: String) {
     logger.info("link down", metadata: ["node": "\(links.name(of: peer))", "reason": "\(reason)"])
-    // The peer ends the link itself, at the first view that it cannot read.
-    if let rules = replica.rules(of: peer), rules < replica.viewValue.rules { noteOutdated(connection) }
+    noteIfOutdated(peer, connection)
     links.remove(peer)
     if !phase.isStopping { driver.input(.linkDown(peer)) }
   }
@@ -120,10 +118,6 @@ final class LinkHandler: NodePart {
       return access.deny(link, denial)
     }
     if case .view(let signed) = message, case .lease = signed.message, !joiners.admits(link) { return }
-    if case .version(let rules) = message, rules < .minimum {
-      noteOutdated(link)
-      return link.abort(reason: Self.outdatedReason)
-    }
     links.log(message, peer, isSent: false)
     driver.input(.message(from: peer, message))
     guard case .version = message else { return }

@@ -48,7 +48,7 @@ enum PeerChecks {
     case .archive(.pages(_, let pages)): try expect(pages.count <= ArchiveMessage.pagesMax, "\(pages.count) pages")
     case .archive(.request(let first)): try expect(first < ArchivePage.countMax, "a page past the archive: \(first)")
     case .tally(let tally): try expect(tally.beats.count <= 2 * Limits.membersMax, "\(tally.beats.count) beats")
-    case .heartbeat, .digest, .vector, .served, .detector, .snapshot, .head, .version, .recall, .offer, .release: break
+    case .heartbeat, .digest, .vector, .served, .detector, .snapshot, .version, .recall, .offer, .release: break
     }
     return true
   }

@@ -102,8 +102,6 @@ extension Seeds {
       .proof(
         Equivocation(origin: OriginIndex(1), sequence: 3, before: Self.hash, batch, batch, SHA256())),
       .heartbeat(Heartbeat(view: 0, speaker: nil, beat: nil, acks: [])),
-      .head(
-        SignedHead(origin: OriginIndex(2), view: 3, head: head, stamp: Stamp(1 << 40), signature: Self.signature)),
       .heartbeat(
         Heartbeat(
           view: 300, speaker: OriginIndex(1), beat: Beat(promise: Stamp(1 << 40), head: head),

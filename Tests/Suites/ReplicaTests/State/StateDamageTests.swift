@@ -59,7 +59,7 @@ import Testing
 
   @Test func theRepairRestoresIt() throws {
     let cluster = try VirtualCluster(
-      nodes: 3, seed: 1, scrubMicroseconds: 20_000, rules: .newest, stepBudget: FullState.budget)
+      nodes: 3, seed: 1, scrubMicroseconds: 20_000, stepBudget: FullState.budget)
     let (healthy, victim) = (cluster.nodes[0], cluster.nodes[2])
     func apply(_ commands: [EngineCommand]) -> Dot {
       cluster.submit(commands, to: 0)
@@ -87,8 +87,8 @@ import Testing
   }
 
   /// The order would not have rested anyway, and the bit flips back: only its outcome differs.
-  @Test(arguments: [Rules.budgets, .shares]) func aCheckpointCoversARejectionFromRules5On(rules: Rules) throws {
-    let cluster = try VirtualCluster(nodes: 3, seed: 1, scrubMicroseconds: 0, rules: rules)
+  @Test func aCheckpointCoversARejection() throws {
+    let cluster = try VirtualCluster(nodes: 3, seed: 1, scrubMicroseconds: 0)
     cluster.run(milliseconds: 2_000)
     let (instrument, victim) = (cluster.defineInstrument(), cluster.nodes[2])
     try #require(cluster.rest())
@@ -103,7 +103,7 @@ import Testing
     try #require(victim.replica.bookHash() == cluster.nodes[0].replica.bookHash())
     cluster.run(milliseconds: 5_000)
     let findings = victim.replica.findings.findings.map { "\($0.cause) \($0.state)" }
-    #expect(findings == (rules == .budgets ? ["contradicted repaired"] : []))
+    #expect(findings == ["contradicted repaired"])
   }
 
   /// Two stops of different distances swap their extremes.
