@@ -38,8 +38,7 @@ struct NodeSocket {
   }
 
   private mutating func shakeHands(_ credential: Credential?, _ name: String, _ account: AccountID) throws {
-    var generator = SystemRandomNumberGenerator()
-    let nonce = (0..<32).map { _ in UInt8.random(in: .min ... .max, using: &generator) }
+    let nonce = Hello.newNonce()
     guard let signatures = Ed25519(seed: nonce) else { throw BenchError("cannot generate a key") }
     var handshake = Handshake.client(
       clusterID: nil, account: account.value, name: name, nonce: nonce, signatures: signatures)

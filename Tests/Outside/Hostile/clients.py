@@ -190,8 +190,8 @@ class Native(Client):
             if frame[0] == 4:
                 self.close()
                 raise Refused(0, frame[3:].decode(errors="replace"))
-        # It names features, and knows money and lanes.
-        self.send(5, varints(1 | 2 | 512))
+        # The features of a client of 0.6.0.
+        self.send(5, varints(0x16403))
         self.requests, self.goodbye = {}, asyncio.Future()
 
     @staticmethod

@@ -17,7 +17,7 @@ import Testing
 
   private func liveFeed() -> AccountFeed {
     var feed = AccountFeed()
-    _ = feed.buffer(Self.open)
+    feed.buffer(Self.open)
     #expect(feed.release(at: at(0)) == [.opened([], through: .zero)])
     return feed
   }
@@ -31,12 +31,12 @@ import Testing
         if isPosition {
           events += feed.release(at: at(entry.entry.sequence))
         } else {
-          _ = feed.buffer(.entries([entry]))
+          feed.buffer(.entries([entry]))
         }
       }
       #expect(feed.interrupt(told: nil) == [.interrupted])
       let after = try #require(feed.position).entries
-      _ = feed.buffer(.entries(Self.entries.filter { $0.entry.sequence > after }))
+      feed.buffer(.entries(Self.entries.filter { $0.entry.sequence > after }))
       events += feed.release(at: at(4))
       let told = events.flatMap { event -> [AccountEntry] in if case .entries(let some) = event { some } else { [] } }
       #expect(told == Self.entries && events.last == .resumed, "after \(end) frames")
@@ -93,7 +93,7 @@ import Testing
     feed.distrust()
     _ = feed.interrupt(told: at(7))
     #expect(feed.position == nil)
-    _ = feed.buffer(Self.open)
+    feed.buffer(Self.open)
     #expect(feed.release(at: at(8)) == [.opened([], through: .zero)])
   }
 }
@@ -139,29 +139,18 @@ import Testing
   }
 
   private func node(isCaughtUp: Bool) async throws -> StandInNode {
-    try await StandInNode(keepsMoney: false) { request, link, _ in
-      if case .subscribe(let subscribe) = request {
+    try await StandInNode { request, link, _ in
+      if case .subscribe(let subscribe) = request { link.send(.answer(request: subscribe.request, .subscribed)) }
+      if case .followAccount(let number, _) = request {
         let open = AccountUpdate.open([], isTruncated: false, trades: 0, through: .zero)
-        link.send(.answer(request: subscribe.request, .subscribed))
-        link.send(.answer(request: subscribe.request, .inspection(open.bytes)))
+        link.send(.answer(request: number, .subscribed))
+        link.send(.answer(request: number, .record(open.bytes)))
+        link.send(.position(subscription: number, FeedPosition(entries: 0, stamp: .zero)))
       }
       guard case .query(let number, .finality) = request, isCaughtUp else { return false }
       link.send(.answer(request: number, .finality(Stamp(9_000))))
       return true
     }
-  }
-
-  @Test func aCallAboutMoneyIsKeptFromANodeWithout() async throws {
-    let old = try await node(isCaughtUp: true)
-    let client = try await RialtoClient.connect(to: old.address, account: AccountID(7))
-    func follow(_ content: SubscribeRequest.Content) -> ClientError? {
-      let request: @Sendable (UInt64) -> Request = { .subscribe(.init(request: $0, symbol: nil, content: content)) }
-      return client.link.putIfKnown(.follow(id: 1, request, { _ in }, Reply()))
-    }
-    #expect(follow(.funds) == .requestRefused(.keepsNoMoney))
-    #expect(follow(.accountOrders) == nil)
-    await client.close()
-    withExtendedLifetime(old) {}
   }
 
   @Test(arguments: [true, false])
@@ -182,7 +171,7 @@ import Testing
 }
 
 extension AccountFeed {
-  fileprivate mutating func release(at reached: FeedPosition?) -> [AccountFeedEvent] {
+  fileprivate mutating func release(at reached: FeedPosition) -> [AccountFeedEvent] {
     var events: [AccountFeedEvent] = []
     release(at: reached, into: &events)
     return events

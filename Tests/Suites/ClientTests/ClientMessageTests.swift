@@ -9,8 +9,8 @@ import Wire
 
 /// A request or a node's message, so that every test covers both directions.
 enum AnyMessage: Equatable {
-  case request(ClientRequest)
-  case message(NodeMessage)
+  case request(Request)
+  case message(Response)
 
   var bytes: [UInt8] {
     var writer = ByteWriter()
@@ -22,14 +22,8 @@ enum AnyMessage: Equatable {
   }
 
   static func decode(type: UInt8, body: [UInt8]) throws(CodecError) -> AnyMessage {
-    let isRequest = type < 0x40
-    let result: Result<AnyMessage, CodecError> = body.withUnsafeBytes { raw in
-      do throws(CodecError) {
-        if isRequest { return .success(.request(try ClientRequest.decode(type: type, body: raw))) }
-        return .success(.message(try NodeMessage.decode(type: type, body: raw)))
-      } catch { return .failure(error) }
-    }
-    return try result.get()
+    let frame = Frame(type: type, body: ByteBuffer(bytes: body))
+    return type < 0x40 ? .request(try Request.decode(frame)) : .message(try Response.decode(frame))
   }
 
   static func random(_ frame: ClientFrame, seed: UInt64) -> AnyMessage {
@@ -122,18 +116,11 @@ enum AnyMessage: Equatable {
 
   @Test func eachSideRefusesTheOthersTypes() {
     for frame in ClientFrame.allCases {
-      let body = [UInt8](repeating: 0, count: 8)
-      body.withUnsafeBytes { raw in
-        let type = UInt64(frame.rawValue)
-        if frame.rawValue < 0x40 {
-          #expect(throws: CodecError.unknown(field: "message type", value: type)) {
-            try NodeMessage.decode(type: frame.rawValue, body: raw)
-          }
-        } else {
-          #expect(throws: CodecError.unknown(field: "request type", value: type)) {
-            try ClientRequest.decode(type: frame.rawValue, body: raw)
-          }
-        }
+      let (sent, type) = (Frame(type: frame.rawValue, body: ByteBuffer(repeating: 0, count: 8)), UInt64(frame.rawValue))
+      if frame.rawValue < 0x40 {
+        #expect(throws: CodecError.unknown(field: "message type", value: type)) { try Response.decode(sent) }
+      } else {
+        #expect(throws: CodecError.unknown(field: "request type", value: type)) { try Request.decode(sent) }
       }
     }
   }
@@ -163,7 +150,7 @@ enum AnyMessage: Equatable {
       levels: (0..<ClientLimits.levelChangesMax).map { MarketLevelChange(side: .buy, level: levels[$0]) },
       tradesWithdrawn: .max, trades: Array(repeating: trade, count: ClientLimits.tradesMax))
     let page = Array(repeating: detail, count: ClientLimits.ordersPerPageMax)
-    let messages: [NodeMessage] = [
+    let messages: [Response] = [
       .answer(request: .max, .order(one)),
       .answer(request: .max, .orders(page, isTruncated: true)),
       .answer(request: .max, .trades(Array(repeating: trade, count: ClientLimits.tradesMax))),
@@ -175,7 +162,7 @@ enum AnyMessage: Equatable {
     ]
     for message in messages {
       let bytes = AnyMessage.message(message).bytes
-      #expect(bytes.count - 4 <= Limits.clientFrameBytesMax, "\(message.frame): \(bytes.count)")
+      #expect(bytes.count - 4 <= Limits.clientFrameBytesMax, "type \(bytes[4]): \(bytes.count)")
     }
   }
 
@@ -190,7 +177,7 @@ enum AnyMessage: Equatable {
     splitter.append(ByteBuffer(bytes: writer.bytes))
     var updates: [OrderUpdate] = []
     while let frame = try splitter.next() {
-      guard case .updates(let some) = try NodeMessage.decode(frame) else { Issue.record("not updates"); return }
+      guard case .updates(let some) = try Response.decode(frame) else { Issue.record("not updates"); return }
       updates += some
     }
     #expect(updates.count == 9_003)

@@ -16,13 +16,13 @@ import Wire
   }
 
   /// What the session would send now.
-  private func sent(_ session: ClientSession) throws -> [ClientRequest] {
+  private func sent(_ session: ClientSession) throws -> [Request] {
     session.pump()
     var splitter = FrameSplitter(bytesMax: Limits.clientFrameBytesMax)
     splitter.append(ByteBuffer(bytes: session.output.bytes))
     session.output.bytes = []
-    var requests: [ClientRequest] = []
-    while let frame = try splitter.next() { requests.append(try ClientRequest.decode(frame)) }
+    var requests: [Request] = []
+    while let frame = try splitter.next() { requests.append(try Request.decode(frame)) }
     #expect(splitter.waitingByteCount == 0)
     return requests
   }
@@ -72,7 +72,7 @@ import Wire
     splitter.append(ByteBuffer(bytes: session.output.bytes))
     var commands: [EngineCommand] = []
     while let frame = try splitter.next() {
-      guard case .submit(let submit) = try ClientRequest.decode(frame) else { Issue.record("not a submit"); return }
+      guard case .submit(let submit) = try Request.decode(frame) else { Issue.record("not a submit"); return }
       #expect(submit.firstRequest == UInt64(commands.count + 1))
       commands += submit.engineCommands
     }

@@ -12,23 +12,18 @@ import Testing
     /// As the other side sees them.
     var client: Features?
     var node: Features?
+    var refusal: Refusal?
   }
 
-  private static let later = Features(rawValue: 1 << 60)
-
-  /// The nonce of a release, which has no mark or only that of money.
-  private static func nonce(_ mark: String) -> [UInt8] { Array((Array(mark.utf8) + (0..<32)).prefix(32)) }
-
+  /// - Parameter features: the node announces these instead of its own.
   private func meet(
-    client: [UInt8] = Hello.newNonce(), node: [UInt8] = Hello.newNonce(), name: String = "c"
-  ) throws
-    -> Meeting
-  {
-    var client = Handshake.client(clusterID: nil, account: 1, name: name, nonce: client, signatures: ScriptedNode.key)
+    client: [UInt8] = Hello.newNonce(), node: [UInt8] = Hello.newNonce(), features: Features? = nil
+  ) throws -> Meeting {
+    var client = Handshake.client(clusterID: nil, account: 1, name: "c", nonce: client, signatures: ScriptedNode.key)
     var node = Handshake.responder(
       clusterID: ScriptedNode.clusterID, boot: 1, listenAddress: nil, welcome: ScriptedNode.welcome, nonce: node,
       signatures: ScriptedNode.key, admits: { _ in true })
-    (client.extraFeatures, node.extraFeatures) = (.reroutes, Self.later)
+    client.extraFeatures = .reroutes
     var (meeting, ofClient, ofNode) = (Meeting(), client.start(), node.start())
     // One round trip.
     for case .send(let type, let body) in ofClient {
@@ -36,10 +31,11 @@ import Testing
     }
     for case .send(let type, let body) in ofNode {
       meeting.typesToClient.append(type)
-      ofClient += body.withUnsafeBytes { client.receive(type: type, body: $0) }
+      let sent = type == Features.frameType ? features?.bytes ?? body : body
+      ofClient += sent.withUnsafeBytes { client.receive(type: type, body: $0) }
     }
-    for case .established(let result) in ofNode { meeting.client = result.features }
     for case .established(let result) in ofClient { meeting.node = result.features }
+    for case .refuse(let refusal) in ofClient + ofNode { meeting.refusal = refusal }
     for case .send(let type, let body) in ofClient {
       meeting.typesToNode.append(type)
       if type == Request.Kind.features.rawValue { meeting.client = try Features(bytes: body) }
@@ -47,23 +43,28 @@ import Testing
     return meeting
   }
 
+  /// Release 0.6.0 tests each of the bits 0 to 16, and both halves of the nonce's mark.
   @Test func bothSidesNameTheirFeaturesWithinTheHandshakesRoundTrip() throws {
     let meeting = try meet()
     #expect(meeting.typesToNode == [1, 5] && meeting.typesToClient == [1, 2, 3, 5])
-    #expect(meeting.client == [.client, .reroutes] && meeting.node == [.node, Self.later])
-    #expect(Hello.newNonce().starts(with: "rialto.2".utf8))
+    #expect(meeting.client?.rawValue == 0x3_6407 && meeting.node?.rawValue == 0x3_fffb)
+    #expect(Hello.newNonce().starts(with: "rialto.2features".utf8))
   }
 
-  @Test(arguments: ["", "rialto.2"])
-  func aReleaseGetsNoNewFrameAndIsJudgedByItsHello(_ mark: String) throws {
-    let (oldClient, oldNode) = (try meet(client: Self.nonce(mark)), try meet(node: Self.nonce(mark)))
-    for meeting in [oldClient, oldNode] { #expect(meeting.typesToNode == [1] && meeting.typesToClient == [1, 2, 3]) }
-    #expect(oldClient.client == (mark.isEmpty ? [] : .money))
-    #expect(oldNode.node?.rawValue == (mark.isEmpty ? 0 : 0x1fa))
-    #expect(try meet(client: Self.nonce(mark), name: "rerouting gateway").client?.contains(.reroutes) == true)
+  @Test(arguments: ["", "rialto.2"]) func aSideThatAnnouncesNoFeaturesIsRefused(_ mark: String) throws {
+    let nonce = Array((Array(mark.utf8) + (0..<32)).prefix(32))
+    let (oldClient, oldNode) = (try meet(client: nonce), try meet(node: nonce))
+    #expect(oldClient.refusal == .oldClient && oldClient.typesToClient.isEmpty)
+    #expect(oldNode.refusal == .oldNode && oldNode.node == nil)
   }
 
-  @Test func queriesKeepTheirReleasedEnvelopes() {
+  @Test func aClientNeedsVersion6OfItsNodeAndIgnoresUnknownBits() throws {
+    let (version5, version6) = (Features(rawValue: 0xfffb), Features(rawValue: 0x1_fffb | 1 << 60))
+    #expect(try meet(features: version5).refusal == .oldNode && meet(features: version5).node == nil)
+    #expect(try meet(features: version6).node == version6)
+  }
+
+  @Test func queriesKeepTheirEnvelopes() {
     let cases: [(Query, [UInt8])] = [
       (.leave, [0]), (.slowSyncs(milliseconds: 300), [0, 0, 0xac, 2]), (.paidOut, [245]),
       (.damage(LogFault(.dropEntry, run: 3, seed: 4)), [0, 2, 3, 4]), (.olderHistory([7]), [246, 7]),
@@ -75,7 +76,6 @@ import Testing
     for (query, content) in cases {
       let bytes: [UInt8] = [12, UInt8(content.count)] + content
       #expect(query.bytes == bytes && (try? Query(bytes: bytes)) == query)
-      #expect((try? ClientQuery(query)) == .inspect(content))
     }
   }
 
@@ -92,7 +92,7 @@ import Testing
       guard case .subscribe(let asked) = request else { return }
       connection.send(.answer(request: asked.request, .subscribed))
       connection.send(bytes: .frame(type: 0x43, body: [UInt8(asked.request), 99, 1]))
-      connection.send(.answer(request: asked.request, .inspection(TapeUpdate(through: 5).bytes)))
+      connection.send(.answer(request: asked.request, .record(TapeUpdate(through: 5).bytes)))
     }) { client, _ in
       await #expect(throws: ClientError.mismatchedAnswer) { try await client.status() }
       var tape = try await client.tape().makeAsyncIterator()

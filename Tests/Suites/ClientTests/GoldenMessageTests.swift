@@ -39,13 +39,13 @@ import Wire
     try check(
       .request(.query(request: 4, .fault(.links([cut])))),
       "2600000021040b0101" + (1...4).map { "000000000000000\($0)" }.joined() + "01")
-    try check(.request(.query(request: 6, .inspect([1]))), "0500000021060c0101")
+    try check(.request(.query(request: 6, .comparison([1]))), "0500000021060c0101")
     try check(
       .request(.query(request: 6, .log(OriginIndex(2), from: 300, through: 301))), "0800000021060d02ac02ad02")
     try check(.request(.query(request: 6, .fault(.corrupt(.skipFill, seed: 300)))), "0700000021060b0206ac02")
     try check(.request(.query(request: 6, .fault(.pause(milliseconds: 300)))), "0600000021060b03ac02")
     let fault = LogFault(.badSector, run: 8, seed: 300)
-    try check(.request(.query(request: 6, .inspect(fault.bytes))), "0900000021060c05000408ac02")
+    try check(.request(.query(request: 6, .damage(fault))), "0900000021060c05000408ac02")
     #expect(try LogFault(bytes: [0, 4, 8, 0xac, 2]) == fault)
     for wrong in [[0, 6, 8, 1], [0, 4, 0, 1], [0, 4, 8], [0, 4, 8, 1, 1]] as [[UInt8]] {
       #expect(throws: CodecError.self) { try LogFault(bytes: wrong) }
@@ -66,7 +66,7 @@ import Wire
       newFills: [OrderFill(priceTicks: -1, quantityLots: 2, counterparty: Dot("1-4")!, isMaker: true)],
       flags: .correction)
     try check(.message(.updates([update])), "120000004201020902000000030201010102010401" + "01")
-    try check(.message(.answer(request: 6, .inspection([0, 2, 104, 105]))), "0800000043060c0400026869")
+    try check(.message(.answer(request: 6, .record([0, 2, 104, 105]))), "0800000043060c0400026869")
     // Held 400; one batch: view 1, signature, three bytes.
     let logged = LoggedBatch(view: 1, signature: Signature(bytes: Array(0..<64))!, bytes: [9, 8, 7])
     try check(

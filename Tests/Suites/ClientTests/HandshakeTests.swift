@@ -12,8 +12,8 @@ private enum Fixture {
   static let alice = Ed25519(seed: Array(repeating: 1, count: 32))!
   static let bob = Ed25519(seed: Array(repeating: 2, count: 32))!
   static let mallory = Ed25519(seed: Array(repeating: 3, count: 32))!
-  static let aliceNonce = [UInt8](repeating: 0xa1, count: 32)
-  static let bobNonce = [UInt8](repeating: 0xb0, count: 32)
+  static let aliceNonce = Array("rialto.2features".utf8) + [UInt8](repeating: 0xa1, count: 16)
+  static let bobNonce = Array("rialto.2features".utf8) + [UInt8](repeating: 0xb0, count: 16)
   static let address = Address("127.0.0.1:7001")!
   static let welcome = Welcome(nodeName: "bob", origin: OriginIndex(1), stamp: Stamp(77))
   static let aliceKey = alice.publicKey
@@ -63,6 +63,8 @@ private func converse(_ first: inout Handshake, _ second: inout Handshake) -> (f
   while read.0 < done.0.count || read.1 < done.1.count {
     while read.0 < done.0.count {
       switch done.0[read.0] {
+      // A client's features are for the node's session, not for its handshake.
+      case .send(Features.frameType, _): break
       case .send(let type, let body): done.1 += second.receive(type, body)
       case .refuse(let refusal): done.1 += second.receive(4, refusal.body)
       case .established, .fail: break
@@ -120,8 +122,8 @@ private func sentTypes(_ actions: [Action]) -> [UInt8] {
     var client = Fixture.client(cluster: cluster)
     var bob = Fixture.responder()
     let (first, second) = converse(&client, &bob)
-    #expect(sentTypes(first) == [1])
-    #expect(sentTypes(second) == [1, 2, 3])
+    #expect(sentTypes(first) == [1, 5])
+    #expect(sentTypes(second) == [1, 2, 3, 5])
     guard case .established(let established)? = first.last else { Issue.record("not established"); return }
     #expect(established.clusterID == Fixture.cluster)
     #expect(established.welcome == Fixture.welcome)
@@ -137,7 +139,8 @@ private func sentTypes(_ actions: [Action]) -> [UInt8] {
   @Test func goldenClientHello() {
     var client = Fixture.client()
     let hello =
-      "524c544f" + "0100" + "02" + String(repeating: "00", count: 32) + String(repeating: "a1", count: 32) + "2a"
+      "524c544f" + "0100" + "02" + String(repeating: "00", count: 32) + "7269616c746f2e326665617475726573"
+      + String(repeating: "a1", count: 16) + "2a"
       + "06747261646572"
     #expect(client.start() == [.send(type: 1, body: [UInt8](hex: hello)!)])
     #expect(Fixture.welcome.body.hex == "03626f62" + "02" + "4d00000000000000")

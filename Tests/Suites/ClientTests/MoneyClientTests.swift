@@ -3,7 +3,7 @@ import Testing
 @testable import RialtoClient
 @testable import TestSupport
 
-/// Money in the client library: its messages, its final outcomes, and an older node that does not support money.
+/// Money in the client library: its messages and its final outcomes.
 @Suite(.takesTurns, .endsIfItHangs) struct MoneyClientTests {
   private static let usd = Asset("USD")!
   private static let deposit = Transfer(.deposit, Amount(units: 5), usd, account: AccountID(7), id: TransferID("d")!)
@@ -67,27 +67,6 @@ import Testing
     }
   }
 
-  /// The scripted node has no mark in its nonce, like a node of 0.1.0.
-  @Test func anOlderNodeIsSentNothingThatItCannotDecode() async throws {
-    let record = InstrumentRecord(dot: Dot("0-1")!, instrument: Instrument(symbol: Symbol("A")!))
-    try await withClient(script: { request, connection in
-      guard case .query(let number, .instruments) = request else { return }
-      connection.send(.answer(request: number, .instruments([record])))
-    }) { client, node in
-      let refused = ClientError.requestRefused(.keepsNoMoney)
-      #expect(!client.keepsMoney)
-      await #expect(throws: refused) { try await client.transfer(Self.deposit) }
-      await #expect(throws: refused) { try await client.funds() }
-      await #expect(throws: refused) { try await client.fundsUpdates() }
-      await #expect(throws: refused) { try await client.catalogUpdates() }
-      let quote = Order(instrument: record.dot, account: client.account, side: .buy, quoteValue: 5)
-      #expect(try await client.submit([.order(quote)]) == [.refused(.keepsNoMoney)])
-      let listings = try await client.listings()
-      #expect(listings == [Listing(dot: record.dot, instrument: record.instrument)])
-      #expect(node.asked == [.query(request: 1, .instruments)])
-    }
-  }
-
   /// Starts an execution, with own updates off, and accepts its command.
   private func execute(in session: ClientSession) throws -> Reply<FinalOutcome> {
     let reply = Reply<FinalOutcome>()
@@ -116,7 +95,7 @@ import Testing
     #expect(try await reply.value() == FinalOutcome(acceptance: Self.entry, rejection: .insufficientFunds))
     var expected = ByteWriter()
     let submit = SubmitRequest(firstRequest: 1, commands: [.transfer(Self.deposit)])
-    for request in [ClientRequest.ownUpdates(false), .ownUpdates(true), .submit(submit), .ownUpdates(false)] {
+    for request in [Request.ownUpdates(false), .ownUpdates(true), .submit(submit), .ownUpdates(false)] {
       request.write(to: &expected)
     }
     #expect(session.output.bytes == expected.bytes)

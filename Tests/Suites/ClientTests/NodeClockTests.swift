@@ -24,7 +24,7 @@ struct NodeClockTests {
   private static func clock(_ told: UInt64?) async throws -> NodeClock {
     var found: NodeClock?
     try await withClient(script: { request, connection in
-      guard case .query(let number, .status) = request, let answer = ClientAnswer.status(status(clock: told)) else {
+      guard case .query(let number, .briefStatus) = request, let answer = QueryAnswer.status(status(clock: told)) else {
         return
       }
       connection.send(.answer(request: number, answer))
@@ -73,9 +73,9 @@ struct NodeClockTests {
       ([.ownRejections, .trades], nil, false),
     ] as [(SubscribeRequest.Content, Symbol?, Bool)] {
       var writer = ByteWriter()
-      ClientRequest.subscribe(SubscribeRequest(request: 5, symbol: symbol, content: content)).write(to: &writer)
+      Request.subscribe(SubscribeRequest(request: 5, symbol: symbol, content: content)).write(to: &writer)
       let body = Array(writer.bytes.dropFirst(5))
-      let found = body.withUnsafeBytes { try? ClientRequest.decode(type: ClientFrame.subscribe.rawValue, body: $0) }
+      let found = try? AnyMessage.decode(type: Request.Kind.subscribe.rawValue, body: body)
       #expect((found != nil) == isFine)
     }
   }

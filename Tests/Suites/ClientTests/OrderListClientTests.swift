@@ -69,15 +69,6 @@ import Testing
     #expect(node.commands.isEmpty)
   }
 
-  @Test(arguments: [true, false]) func aReleasedNodeGetsNone(keepsMoney: Bool) async throws {
-    let node = try await StandInNode(keepsMoney: keepsMoney, isReleased: true)
-    let client = try await connect(node)
-    #expect(try await client.submit(aBracket()) == .refused(.hasNoLists))
-    #expect(try await client.submit([Self.trailing]) == [.refused(.hasNoLists)])
-    await #expect(throws: ClientError.requestRefused(.hasNoLists)) { try await client.execute(aBracket()) }
-    #expect(node.commands.isEmpty)
-  }
-
   // MARK: Moves
 
   @Test(arguments: ["b", nil], [true, false])
@@ -97,18 +88,5 @@ import Testing
     _ = try await client.submit([anOrder(1)])
     #expect(isLost == (id == nil))
     #expect(second.submits.map(\.engineCommands) == (id == nil ? [] : [list.commands]) + [[anOrder(1)]])
-  }
-
-  /// The first node has refused the commands, so each of them may go to the next one.
-  @Test(arguments: [
-    aBracket("b").commands, [trailing], [.account(AccountChange(account: AccountID(7), isFrozen: true))],
-  ])
-  func aMoveBringsNothingOfRules4ToAReleasedNode(commands: [EngineCommand]) async throws {
-    let (first, second) = (try await StandInNode(), try await StandInNode(isReleased: true))
-    let client = try await reconnectingClient(first, second)
-    first.set { $0.obstacle = "catching up" }
-    let refusal: RequestRefusal = commands[0].isProtective ? .hasNoLists : .hasNoShares
-    #expect(try await client.submit(commands) == commands.map { _ in .refused(refusal) })
-    #expect(client.address == second.address && second.commands.isEmpty && !first.commands.isEmpty)
   }
 }

@@ -233,7 +233,7 @@ struct ReconnectTests {
 
   @Test func takesNoOtherClusterNorAnOlderNodeAndGivesUp() async throws {
     let first = try await StandInNode()
-    let (other, older) = (try await StandInNode(clusterID: Self.foreign), try await StandInNode(keepsMoney: false))
+    let (other, older) = (try await StandInNode(clusterID: Self.foreign), try await StandInNode(isOld: true))
     let (events, writer) = AsyncStream.makeStream(of: ReconnectPolicy.Event.self)
     let policy = ReconnectPolicy(giveUpAfterMilliseconds: 300) { writer.yield($0) }
     let client = try await reconnectingClient(first, other, older, policy: policy)
@@ -289,15 +289,15 @@ struct ReconnectTests {
   @Test(arguments: [3, 5, 8] as [UInt64])
   func theTapeRepeatsNothingAndHidesNoGap(start: UInt64) async throws {
     let subscriptions = Atomic<UInt64>(0)
-    let first = try await StandInNode(keepsMoney: false) { request, connection, _ in
+    let first = try await StandInNode { request, connection, _ in
       guard case .subscribe(let asked) = request else { return false }
       connection.send(.answer(request: asked.request, .subscribed))
-      connection.send(.answer(request: asked.request, .inspection(TapeUpdate(through: 5).bytes)))
+      connection.send(.answer(request: asked.request, .record(TapeUpdate(through: 5).bytes)))
       return true
     }
-    let second = try await StandInNode(keepsMoney: false) { request, connection, _ in
-      if case .query(let number, .instruments) = request {
-        connection.send(.answer(request: number, .instruments([])))
+    let second = try await StandInNode { request, connection, _ in
+      if case .query(let number, .money(.listings)) = request {
+        connection.send(.answer(request: number, .record(MoneyAnswer.listings([]).bytes)))
         return true
       }
       guard case .subscribe(let asked) = request else { return false }
@@ -305,7 +305,7 @@ struct ReconnectTests {
       let through = start + subscriptions.add(1, ordering: .relaxed).oldValue
       connection.send(.answer(request: asked.request, .subscribed))
       for update in [TapeUpdate(through: through), TapeUpdate(through: through + 1)] {
-        connection.send(.answer(request: asked.request, .inspection(update.bytes)))
+        connection.send(.answer(request: asked.request, .record(update.bytes)))
       }
       return true
     }
@@ -329,15 +329,15 @@ struct ReconnectTests {
         stamp: Stamp(milliseconds: milliseconds))
     }
     func node(_ updates: [TapeUpdate]) async throws -> StandInNode {
-      try await StandInNode(keepsMoney: false) { request, connection, _ in
-        if case .query(let number, .inspect) = request {
+      try await StandInNode { request, connection, _ in
+        if case .query(let number, .history) = request {
           connection.send(
-            .answer(request: number, .inspection(HistoryAnswer.trades([trade(at: isLost ? 2 : 1)]).bytes)))
+            .answer(request: number, .record(HistoryAnswer.trades([trade(at: isLost ? 2 : 1)]).bytes)))
           return true
         }
         guard case .subscribe(let asked) = request else { return false }
         connection.send(.answer(request: asked.request, .subscribed))
-        for update in updates { connection.send(.answer(request: asked.request, .inspection(update.bytes))) }
+        for update in updates { connection.send(.answer(request: asked.request, .record(update.bytes))) }
         return true
       }
     }

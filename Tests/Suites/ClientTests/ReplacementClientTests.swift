@@ -55,12 +55,4 @@ import Testing
     }
     #expect(node.commands.isEmpty)
   }
-
-  @Test func aReleasedNodeGetsNone() async throws {
-    let node = try await StandInNode(isReleased: true)
-    await #expect(throws: ClientError.requestRefused(.replacesNoOrders)) {
-      try await connect(node).replace(cancel, with: order)
-    }
-    #expect(node.commands.isEmpty)
-  }
 }

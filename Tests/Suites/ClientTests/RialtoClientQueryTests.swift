@@ -34,8 +34,8 @@ struct RialtoClientQueryTests {
   private static let record = InstrumentRecord(dot: Dot("0-1")!, instrument: Instrument(symbol: symbol))
 
   /// Answers every question; open orders in pages of two, five in all.
-  private static func answer(_ number: UInt64, _ query: ClientQuery, _ connection: ScriptedNode.Connection) {
-    let answer: ClientAnswer?
+  private static func answer(_ number: UInt64, _ query: Query, _ connection: ScriptedNode.Connection) {
+    let answer: QueryAnswer?
     switch query {
     case .book(let symbol, let depth, _): answer = symbol == Self.symbol && depth == 5 ? .book(book) : nil
     case .order(.dot(let dot), _): answer = .order(detail(dot.sequence))
@@ -46,15 +46,17 @@ struct RialtoClientQueryTests {
     case .trades(let symbol, let count, _):
       answer = .trades(symbol == nil ? [trade] : Array(repeating: trade, count: count))
     case .status: answer = .status(status)
-    case .instruments: answer = .instruments([record])
+    case .money(.listings):
+      answer = .record(MoneyAnswer.listings([Listing(dot: record.dot, instrument: record.instrument)]).bytes)
     case .peers: answer = .peers([peer])
     case .finality(let level): answer = level == .atLeast(Stamp(9), waitMilliseconds: 700) ? .finality(Stamp(12)) : nil
     case .fault: answer = .done
     case .findings: answer = .findings(json: "[]")
-    case .inspect(let question): answer = .inspection(question.reversed())
+    case .comparison(let question): answer = .record(question.reversed())
     case .log(OriginIndex(1), from: .max >> 1, through: .max >> 1): answer = .log([], held: 3)
     case .log(let origin, let from, let through):
       answer = origin.value == 2 && from == 7 && through == 9 ? .log([logged], held: 8) : nil
+    default: answer = nil
     }
     guard let answer else {
       let refusal = RequestRefusal(.notFound, "no such order")
@@ -69,7 +71,7 @@ struct RialtoClientQueryTests {
       switch request {
       case .query(let number, let query): Self.answer(number, query, connection)
       case .ping(let nonce): connection.send(.pong(nonce: nonce))
-      case .submit, .subscribe, .unsubscribe, .ownUpdates: break
+      default: break
       }
     }) { client, _ in
       #expect(try await client.book(symbol: Self.symbol, depth: 5) == Self.book)
@@ -90,7 +92,7 @@ struct RialtoClientQueryTests {
       #expect(try await client.status() == Self.status)
       #expect(try await client.instruments() == [Self.record])
       #expect(try await client.peers() == [Self.peer])
-      #expect(try await client.inspect([1, 2, 3]) == [3, 2, 1])
+      #expect(try await client.record(.comparison([1, 2, 3])) == [3, 2, 1])
       let log = try await client.log(of: OriginIndex(2), from: 7, through: 9)
       #expect(log.batches == [Self.logged] && log.held == 8)
       try await client.ping()
@@ -132,12 +134,12 @@ struct RialtoClientQueryTests {
       "snapshotNumber":0,"tentative":4,"tradesHash":"bb","undone":0,"uptimeSeconds":60,"vector":[1,\
       18446744073709551615],"version":"0.1","view":2,"viewChanges":0,"viewEnteredAt":0}
       """
-    #expect(ClientAnswer.status(Self.status) == .status(json: text))
+    #expect(QueryAnswer.status(Self.status) == .status(json: text))
   }
 
   @Test func aTooLargeStatusIsNotAnAnswer() {
     var large = Self.status
     large.vector = Array(repeating: .max, count: Limits.originsMax)
-    #expect(ClientAnswer.status(large) == nil)
+    #expect(QueryAnswer.status(large) == nil)
   }
 }

@@ -103,8 +103,8 @@ struct RialtoClientStreamTests {
         connection.send(.answer(request: number, .subscribed))
         if connection.counter == 1 {
           var writer = ByteWriter()
-          NodeMessage.marketSnapshot(Self.snapshot(number, 0)).write(to: &writer)
-          for sequence in 1...flood { NodeMessage.marketChange(Self.change(number, sequence)).write(to: &writer) }
+          Response.marketSnapshot(Self.snapshot(number, 0)).write(to: &writer)
+          for sequence in 1...flood { Response.marketChange(Self.change(number, sequence)).write(to: &writer) }
           connection.send(bytes: writer.bytes)
         } else {
           connection.send(.marketSnapshot(Self.snapshot(number, 50_000)))
@@ -171,7 +171,7 @@ struct RialtoClientStreamTests {
       var writer = ByteWriter()
       writer.write(
         updates: (1...count).map { OrderUpdate(entry: Dot(origin: OriginIndex(1), sequence: $0), state: .open) })
-      NodeMessage.pong(nonce: nonce).write(to: &writer)
+      Response.pong(nonce: nonce).write(to: &writer)
       connection.send(bytes: writer.bytes)
     }) { client, _ in
       try await client.ping()

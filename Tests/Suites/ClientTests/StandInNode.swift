@@ -16,13 +16,13 @@ final class StandInNode: Sendable {
   final class Shared: Sendable { let state = Mutex(State()) }
   /// Returns whether the script has handled the request. Otherwise the node accepts commands, and answers other queries
   /// with "not found".
-  typealias Script = @Sendable (ClientRequest, ScriptedNode.Connection, Shared) -> Bool
+  typealias Script = @Sendable (Request, ScriptedNode.Connection, Shared) -> Bool
 
   let node: ScriptedNode
   private let shared = Shared()
 
   init(
-    obstacle: String? = nil, keepsMoney: Bool = true, isReleased: Bool = false,
+    obstacle: String? = nil, isOld: Bool = false,
     clusterID: Hash256 = ScriptedNode.clusterID,
     script: @escaping Script = { _, _, _ in false }
   ) async throws {
@@ -30,7 +30,7 @@ final class StandInNode: Sendable {
     shared.state.withLock { $0.obstacle = obstacle }
     node = try await ScriptedNode.start(
       admission: { _ in shared.state.withLock { $0.isDead } ? Refusal(.notReady, "dead") : nil },
-      keepsMoney: keepsMoney, isReleased: isReleased, clusterID: clusterID
+      isOld: isOld, clusterID: clusterID
     ) { request, connection in
       let state = shared.state.withLock { $0 }
       if state.isDead { return connection.close() }
@@ -48,12 +48,12 @@ final class StandInNode: Sendable {
 
   deinit { Task { [node] in await node.stop() } }
 
-  private static func answerProbe(_ request: ClientRequest, _ link: ScriptedNode.Connection, _ state: State) -> Bool {
+  private static func answerProbe(_ request: Request, _ link: ScriptedNode.Connection, _ state: State) -> Bool {
     if case .ping(let nonce) = request {
       link.send(.pong(nonce: nonce))
       return true
     }
-    guard case .query(let number, let query) = request, query == .inspect([252]) || query == .status else {
+    guard case .query(let number, let query) = request, query == .briefStatus || query == .status else {
       return false
     }
     var status = NodeStatus(
@@ -62,7 +62,7 @@ final class StandInNode: Sendable {
       uptimeSeconds: 0, version: "")
     (status.ready, status.obstacle) = (state.obstacle == nil, state.obstacle)
     state.changeStatus(&status)
-    link.send(.answer(request: number, ClientAnswer.status(status)!))
+    link.send(.answer(request: number, QueryAnswer.status(status)!))
     return true
   }
 

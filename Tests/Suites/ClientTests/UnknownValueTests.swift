@@ -18,16 +18,9 @@ import Testing
   private func checkNames<Value: OpenEnum>(_: Value.Type) {
     let all = Array(Value.allCases)
     #expect(Set(all).count == all.count && Set(all.map(\.description)).count == all.count)
-    for frozen in Value.Frozen.allCases {
-      #expect("\(Value(frozen))" == "\(frozen)" && Value(frozen).nearest == frozen)
-    }
+    #expect(Value.names.allSatisfy { $0.key.description == $0.value && $0.key.isKnown }, "the numbers have no gap")
     let later = Value(rawValue: 200)
-    #expect(Value(known: 200) == nil && later.description == "unknown200" && later.nearest == Value.fallback)
-  }
-
-  @Test func theLimitOfIDsSurvivesThePublicCommand() {
-    let command = EngineCommand.rememberIDs(atMost: 5_000)
-    #expect(EngineCommand(command.nearest) == command)
+    #expect(Value(known: 200) == nil && later.description == "unknown200")
   }
 
   @Test func everyValueHasItsOwnNumberAndName() {
@@ -35,18 +28,6 @@ import Testing
     checkNames(CancelCause.self)
     checkNames(RefusalCause.self)
     checkNames(TradingStatus.self)
-  }
-
-  @Test func anAdditionHasItsNameAndNearestCase() {
-    struct Grown: OpenEnum {
-      let rawValue: UInt8
-      static let additions: [(value: Self, name: String, nearest: RejectReason)] = [
-        (Self(rawValue: 31), "frozen", .notTrading)
-      ]
-      static let fallback = RejectReason.unsupported
-    }
-    checkNames(Grown.self)
-    #expect(Grown(known: 31)?.nearest == .notTrading && Grown.allCases.last?.description == "frozen")
   }
 
   @Test func theConnectionOutlivesUnknownValues() async throws {
@@ -66,9 +47,9 @@ import Testing
     }) { client, _ in
       let refusal = RequestRefusal(RefusalCause(rawValue: 200), "no")
       let outcomes = try await client.submit([Self.command])
-      #expect(outcomes == [.refused(refusal)] && refusal.cause == .unsupported)
+      #expect(outcomes == [.refused(refusal)])
       let outcome = try await client.execute(Self.command)
-      #expect(outcome.rejectCause?.rawValue == 201 && outcome.rejection == .unsupported)
+      #expect(outcome.rejectCause?.rawValue == 201)
     }
   }
 
@@ -80,21 +61,21 @@ import Testing
     let events = [strange, AccountEvent(.cancelled, cancelled)]
     let sent = AccountEntry(entry: Self.dot, stamp: Stamp(9), events: events, rejection: RejectCause(rawValue: 200))
     let entry = try decoded(sent)
-    #expect(entry == sent && entry.rejection == .unsupported)
+    #expect(entry == sent && entry.rejectCause?.rawValue == 200)
     #expect(entry.events[0].kind == .amended && entry.events[0].order.detail.status == .pending)
-    #expect(entry.events[1].order.detail.cancelReason == .cancelAll)
+    #expect(entry.events[1].order.detail.cancelCause?.rawValue == 200)
   }
 
   @Test func aTransferWithAnUnknownCauseStaysRejected() throws {
     let transfer = Transfer(.deposit, Amount(units: 5), Asset("USD")!, account: AccountID(7), id: TransferID("d")!)
     let record = TransferRecord(transfer, entry: Self.dot, stamp: Stamp(9), rejection: RejectCause(rawValue: 200))
-    #expect(try decoded(record).rejection == .unsupported)
+    #expect(try decoded(record).rejectCause?.rawValue == 200)
   }
 
   @Test func anUnknownStatusIsReadInAListingAndRefusedInACommand() throws {
     let later = TradingStatus(rawValue: 200)
     let listing = try decoded(Listing(dot: Self.dot, instrument: Instrument(symbol: Symbol("A")!), status: later))
-    #expect(listing.tradingStatus == later && listing.status == .cancelOnly)
+    #expect(listing.tradingStatus == later && !later.takesOrders)
     #expect(throws: CodecError.self) { try decoded(InstrumentChange(instrument: Self.dot, status: later)) }
   }
 

@@ -81,7 +81,6 @@ private struct FollowedAccount {
       try await cluster.start("n3", peers: ["n1"])
       let instrument = try await cluster.defineInstrument()
       let client = try await cluster.connect("n3", account: Self.account)
-      #expect(try await client.status().tellsAccounts == true)
       let followed = Followed()
       defer { followed.end() }
       try await followed.followOrders(at: client)

@@ -31,13 +31,6 @@ import Testing
       #expect(rows.map(\.via?.description) == [nil, nil, nil, "(no label) [\(written.fingerprint)]"])
       #expect(try await first.adminEntries(before: 4, count: 2).next == 2)
       #expect(try await refusalCode { _ = try await customer.adminEntries() } == .wrongAccount)
-
-      // A released reader gets a batch without the author, which still has the signed hash.
-      let answer = try Answer(
-        bytes: await first.record(.comparison(Question.batch(last.origin, sequence: last.sequence).bytes)))
-      guard case .batch(let old?) = answer.known(to: .money) else { throw CancellationError() }
-      let batch = try Batch.decode(old.sealed, previous: old.previous, SHA256())
-      #expect(batch.hash == old.hash && batch.entries.author == nil && answer != .batch(old))
     }
   }
 

@@ -136,19 +136,12 @@ import Testing
     }
   }
 
-  @Test func aReleasedClientGetsNoTermsAndNoNegativeRate() throws {
-    var listing = Listing(dot: Dot("0-1")!, instrument: .funded, status: .postOnly)
-    listing.terms.priceStepTicks = 5
-    let plain = Listing(dot: listing.dot, instrument: .funded, status: TradingStatus.cancelOnly)
-    #expect(MoneyAnswer.listings([listing]).known(to: .money) == .listings([plain]))
-    #expect(CatalogUpdate(listings: [listing], assets: [], isTruncated: false).known(to: .money).listings == [plain])
-
+  @Test func aNegativeRateGivesARebate() throws {
     var trade = AccountTrade(
-      number: 1, stamp: Stamp(1), order: listing.dot, counterparty: listing.dot, side: .buy, isMaker: true,
+      number: 1, stamp: Stamp(1), order: Dot("0-1")!, counterparty: Dot("0-2")!, side: .buy, isMaker: true,
       priceTicks: 100, quantityLots: 3)
     trade.feeRate = try FeeRate(signedDecimal: "-0.01")
     let rebate = try #require(trade.rebate(in: .funded))
     #expect(rebate.asset == usd && rebate.amount == Amount(whole: 3))
-    #expect(trade.known(to: .money).feeRate.word == 0)
   }
 }

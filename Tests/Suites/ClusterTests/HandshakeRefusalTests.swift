@@ -37,7 +37,7 @@ import Wire
     try await withCluster(1) { cluster in
       try await cluster.startAll()
       let hello = Hello(
-        clusterID: cluster.genesis.clusterID, nonce: RawConnection.nonce(), sender: .client(account: 1, name: "x"))
+        clusterID: cluster.genesis.clusterID, nonce: Hello.newNonce(), sender: .client(account: 1, name: "x"))
       var later = hello.body
       later[4] = 2
       var foreign = hello.body
@@ -47,7 +47,7 @@ import Wire
         ("huge", [255, 255, 255, 255], .malformed, "where at most 4096"),
         ("empty", [0, 0, 0, 0], .malformed, "frame without a type"),
         ("unknown type", .frame(type: 0x7f, body: [1, 2]), .malformed, "frame type 127"),
-        ("a client's frame", .frame(type: ClientFrame.ping.rawValue, body: [1]), .malformed, "before the handshake"),
+        ("a client's frame", .frame(type: Request.Kind.ping.rawValue, body: [1]), .malformed, "before the handshake"),
         ("proof first", .frame(type: HandshakeFrame.proof.rawValue, body: []), .malformed, "out of order"),
         ("welcome first", .frame(type: HandshakeFrame.welcome.rawValue, body: []), .malformed, "out of order"),
         ("web browser", Array("GET / HTTP/1.1\r\n\r\n".utf8), .malformed, "where at most 4096"),
@@ -71,7 +71,7 @@ import Wire
   @Test func aFrameThatIsCutOffEndsTheConnection() async throws {
     try await withCluster(1) { cluster in
       try await cluster.startAll()
-      let hello = Hello(clusterID: .zero, nonce: RawConnection.nonce(), sender: .client(account: 1, name: "x"))
+      let hello = Hello(clusterID: .zero, nonce: Hello.newNonce(), sender: .client(account: 1, name: "x"))
       let whole = [UInt8].frame(type: 1, body: hello.body)
       for count in [0, 1, 4, 5, 6, whole.count - 1] {
         // At once: what the limit on a handshake's time ends does not count.
@@ -123,7 +123,7 @@ import Wire
       #expect(foreignClient.code == .cluster)
       // The right cluster, but a key that no member has: it may follow, and ask to become one.
       let stranger = Handshake.member(
-        clusterID: cluster.genesis.clusterID, boot: 1, listenAddress: nil, nonce: RawConnection.nonce(),
+        clusterID: cluster.genesis.clusterID, boot: 1, listenAddress: nil, nonce: Hello.newNonce(),
         signatures: other.key("n2"), admits: { _ in true })
       #expect(try await refusal(cluster, stranger) == nil)
       let yourself = try #require(try await refusal(cluster, cluster.memberHandshake("n1")))

@@ -17,20 +17,20 @@ import Testing
       try await cluster.startAll()
       let source = try await cluster.connect("n1")
       var submit = ByteWriter()
-      ClientRequest.submit(SubmitRequest(firstRequest: 1, commands: [.limit(.none, .buy, 1, 1)])).write(to: &submit)
-      let hello = Hello(clusterID: .zero, nonce: RawConnection.nonce(), sender: .client(account: 1, name: "x"))
+      Request.submit(SubmitRequest(firstRequest: 1, commands: [.limit(.none, .buy, 1, 1)])).write(to: &submit)
+      let hello = Hello(clusterID: .zero, nonce: Hello.newNonce(), sender: .client(account: 1, name: "x"))
       let cases: [(what: String, bytes: [UInt8], text: String)] = [
         ("unknown type", .frame(type: 0xee, body: [1]), "request type 238"),
-        ("a node's frame", .frame(type: ClientFrame.accepted.rawValue, body: [0]), "request type 64"),
+        ("a node's frame", .frame(type: 0x40, body: [0]), "request type 64"),
         ("a member's frame", .frame(type: PeerMessage.FrameType.batch, body: [0]), "request type 16"),
         ("second hello", .frame(type: 1, body: hello.body), "request type 1"),
-        ("trailing", .frame(type: ClientFrame.ping.rawValue, body: Array(repeating: 7, count: 9)), "1 byte too many"),
-        ("cut off", .frame(type: ClientFrame.ping.rawValue, body: [7]), "ends inside"),
-        ("no command", .frame(type: ClientFrame.submit.rawValue, body: [1, 0, 0]), "command count"),
+        ("trailing", .frame(type: Request.Kind.ping.rawValue, body: Array(repeating: 7, count: 9)), "1 byte too many"),
+        ("cut off", .frame(type: Request.Kind.ping.rawValue, body: [7]), "ends inside"),
+        ("no command", .frame(type: Request.Kind.submit.rawValue, body: [1, 0, 0]), "command count"),
         ("no request number", .frame(type: 0x3f, body: []), "request type 63"),
-        ("features twice", .frame(type: 5, body: [3]) + .frame(type: 5, body: [3]), "only the first frame"),
+        ("features twice", .frame(type: 5, body: Features.client.bytes), "only the first frame"),
         (
-          "command cut off", .frame(type: ClientFrame.submit.rawValue, body: Array(submit.bytes[5...].dropLast())),
+          "command cut off", .frame(type: Request.Kind.submit.rawValue, body: Array(submit.bytes[5...].dropLast())),
           "ends inside"
         ),
         ("oversized", [1, 0, 4, 0], "frame of 262145 bytes"),
@@ -53,9 +53,7 @@ import Testing
   @Test func aRequestOfALaterProgramIsRefusedAndTheConnectionStays() async throws {
     try await withCluster(1) { cluster in
       try await cluster.startAll()
-      #expect(try await cluster.connect("n1").features == .node)
-      let raw = try await cluster.rawClient(to: "n1")
-      raw.send(type: Features.frameType, Features(rawValue: .max).bytes)
+      let raw = try await cluster.rawClient(to: "n1", features: Features(rawValue: .max))
       let cases: [(type: UInt8, body: [UInt8], count: Int, text: String)] = [
         (0x3f, [1, 9, 9], 1, "request type 63"), (0x21, [2, 99], 1, "query kind 99"),
         (0x21, [3, 12, 2, 255, 99], 1, "history question 99"), (0x21, [4, 12, 1, 200], 1, "question 200"),
@@ -86,7 +84,7 @@ import Testing
       var answers: [String] = []
       while answers.count < 3 {
         guard case .frame(let frame) = try await raw.next() else { break }
-        switch try NodeMessage.decode(frame) {
+        switch try Response.decode(frame) {
         case .accepted(let runs): answers += runs.map { "accepted \($0.firstRequest) \($0.stamps.count)" }
         case .refused(let run): answers.append("refused \(run.firstRequest) \(run.count) \(run.refusal.cause)")
         default: break
@@ -161,11 +159,11 @@ import Testing
   @Test func aMemberThatBreaksTheProtocolIsClosed() async throws {
     try await withHostileThird { cluster, source, good in
       let heartbeat = PeerMessage.heartbeat(Heartbeat(view: 0, speaker: nil, beat: nil, acks: []))
-      let hello = Hello(clusterID: .zero, nonce: RawConnection.nonce(), sender: .client(account: 1, name: "x"))
+      let hello = Hello(clusterID: .zero, nonce: Hello.newNonce(), sender: .client(account: 1, name: "x"))
       let cases: [(what: String, bytes: [UInt8])] = [
         ("unknown type", .frame(type: 0xee, body: [1])),
         ("second hello", .frame(type: 1, body: hello.body)),
-        ("a client's frame", .frame(type: ClientFrame.ping.rawValue, body: [1, 2, 3, 4, 5, 6, 7, 8])),
+        ("a client's frame", .frame(type: Request.Kind.ping.rawValue, body: [1, 2, 3, 4, 5, 6, 7, 8])),
         ("trailing", .frame(type: heartbeat.frameType, body: heartbeat.body + [0])),
         ("cut off", .frame(type: PeerMessage.FrameType.batch, body: PeerMessage.batch(good).body.dropLast())),
         ("count without elements", .frame(type: PeerMessage.FrameType.announce, body: [1, 0, 0xff, 0xff, 3])),

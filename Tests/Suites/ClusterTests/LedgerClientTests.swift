@@ -116,7 +116,7 @@ import Testing
       var market = try await buyer.subscribe(symbol: TestCluster.symbol, trades: false).makeAsyncIterator()
 
       try await buyer.done(.change(InstrumentChange(instrument: old, status: .delisted)))
-      #expect(try await catalogs.next()?.listings.map(\.status) == [.delisted])
+      #expect(try await catalogs.next()?.listings.map(\.tradingStatus) == [.delisted])
       while let event = try await market.next() {
         if case .change(let change) = event, change.levels.map(\.level.quantityLots) == [0] { break }
       }
@@ -132,83 +132,6 @@ import Testing
       #expect(try await buyer.trades(symbol: TestCluster.symbol).isEmpty)
       #expect(try await buyer.finalTrades(of: old).map(\.quantityLots) == [2])
       #expect(try await seller.finalOrders(of: old).map(\.detail.cancelCause) == [.delisted])
-    }
-  }
-
-  /// A raw connection has no mark in its nonce, like a client of 0.1.0.
-  @Test func anOlderClientGetsOnlyWhatItCanDecode() async throws {
-    try await withMarket { cluster, buyer, seller, instrument in
-      let old = try await cluster.rawClient(to: "n1", account: 1)
-      func ask(_ request: UInt64, _ query: ClientQuery) async throws -> ClientAnswer? {
-        old.send(.query(request: request, query))
-        return try await old.find("an answer") {
-          if case .answer(request, let answer) = try NodeMessage.decode($0) { answer } else { nil }
-        }
-      }
-      old.send(.submit(SubmitRequest(firstRequest: 1, commands: [.limit(instrument, .buy, 10, 5_000)])))
-      let update = try await old.find("an update") {
-        if case .updates(let updates) = try NodeMessage.decode($0) { updates.first } else { nil }
-      }
-      let refused = try #require(update?.entry)
-      #expect(update?.rejectCause == .invalidQuantity)
-      #expect(try await buyer.order(refused, is: .rejected).rejectCause == .insufficientFunds)
-      guard case .order(let detail)? = try await ask(2, .order(.dot(refused), .tentative)) else {
-        throw TimedOut(description: "no order")
-      }
-      #expect(detail.rejectCause == .invalidQuantity && detail.instrument.isNone)
-
-      try await seller.settled(.limit(instrument, .sell, 10, 500, account: 2))
-      old.send(.subscribe(SubscribeRequest(request: 3, symbol: nil, content: .accountOrders)))
-      _ = try await ask(4, .instruments)
-      let order = try await buyer.settled(quoteOrder(instrument, value: 1_000)).dot
-      let event = try await old.find("a trade") { frame -> AccountEvent? in
-        guard case .answer(3, .inspection(let bytes)) = try NodeMessage.decode(frame),
-          case .entries(let entries) = try AccountUpdate(bytes: bytes)
-        else { return nil }
-        return entries.flatMap(\.events).first { $0.kind == .traded }
-      }
-      #expect(event?.trade?.feeRate == .zero && event?.order.quoteValue == 0 && event?.order.instrument == Dot.none)
-      guard case .inspection(let bytes)? = try await ask(5, .inspect(HistoryQuestion.order(.dot(order)).bytes)),
-        case .order(let found?, let trades) = try HistoryAnswer(bytes: bytes)
-      else { throw TimedOut(description: "no final order") }
-      #expect(found.quoteValue == 0 && found.instrument.isNone && trades.map(\.feeRate) == [.zero])
-
-      old.send(.subscribe(SubscribeRequest(request: 6, symbol: nil, content: .levels)))
-      _ = try await ask(7, .instruments)
-      try await buyer.done(.change(InstrumentChange(instrument: instrument, status: .delisted)))
-      #expect(try await ask(8, .instruments) == .instruments([]))
-      try await buyer.done(.instrument(.funded))
-      #expect(try await old.end() == .goodbye("BTC-USD was delisted and defined again; reconnect"))
-    }
-    #expect(RejectReason.allCases.allSatisfy { $0.withoutMoney.rawValue <= 20 })
-    #expect(CancelReason.allCases.allSatisfy { $0.withoutMoney.rawValue <= 7 })
-  }
-
-  @Test func aClientThatKnowsNoExactFeesGetsPlainRates() async throws {
-    try await withMarket { cluster, buyer, seller, instrument in
-      let old = try await cluster.rawClient(to: "n1", account: 1)
-      old.send(type: Features.frameType, Features([.namesFeatures, .money]).bytes)
-      func record<Value>(_ request: UInt64, _ read: ([UInt8]) throws -> Value?) async throws -> Value? {
-        try await old.find("answer \(request)") { frame -> Value? in
-          guard case .answer(request, .inspection(let bytes))? = try? NodeMessage.decode(frame) else { return nil }
-          return try read(bytes)
-        }
-      }
-      old.send(.subscribe(SubscribeRequest(request: 1, symbol: nil, content: .accountOrders)))
-      old.send(.subscribe(SubscribeRequest(request: 2, symbol: nil, content: .catalog)))
-      let listed = try await record(2) { try CatalogUpdate(bytes: $0).listings.first?.instrument.funding?.takerFee }
-      try await seller.settled(.limit(instrument, .sell, 10, 1, account: 2))
-      let order = try await buyer.settled(.limit(instrument, .buy, 10, 1)).dot
-      let streamed = try await record(1) { bytes -> FeeRate? in
-        guard case .entries(let entries) = try AccountUpdate(bytes: bytes) else { return nil }
-        return entries.flatMap(\.events).compactMap(\.trade).first?.feeRate
-      }
-      old.send(.query(request: 3, .inspect(HistoryQuestion.order(.dot(order)).bytes)))
-      let stored = try await record(3) { bytes -> FeeRate? in
-        if case .order(_, let trades) = try HistoryAnswer(bytes: bytes) { trades.first?.feeRate } else { nil }
-      }
-      #expect([listed, streamed, stored].allSatisfy { $0?.word == 20_000_000 })
-      #expect(try await buyer.listings().map(\.instrument.hasExactFees) == [true])
     }
   }
 

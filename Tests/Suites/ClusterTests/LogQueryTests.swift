@@ -96,32 +96,6 @@ import Wire
     }
   }
 
-  /// A raw connection names no features, like a client of 0.1.0.
-  @Test func aClientThatCannotReadAnEntryIsToldToUpgrade() async throws {
-    try await withCluster(1) { cluster in
-      try await cluster.startAll()
-      _ = try await cluster.defineInstrument()
-      let (client, old) = (try await cluster.connect("n1"), try await cluster.rawClient(to: "n1"))
-      let newer = try await client.done(.cancelAll(CancelAll(account: client.account))).dot
-      func ask(_ query: ClientQuery) async throws -> Response? {
-        old.send(.query(request: 1, query))
-        return try await old.find("an answer") { try Response.decode($0) }
-      }
-      let all = try await client.log(of: newer.origin, from: 1, through: newer.sequence).batches
-      guard case .answer(_, .log(let readable, _))? = try await ask(.log(newer.origin, from: 1, through: .max >> 1))
-      else { throw TimedOut(description: "no batches") }
-      #expect(readable == Array(all.dropFirst().dropLast()), "the first batch adopts the rules")
-      let queries: [ClientQuery] = [
-        .log(newer.origin, from: newer.sequence, through: newer.sequence),
-        .inspect(Question.batch(newer.origin, sequence: newer.sequence).bytes),
-      ]
-      for query in queries {
-        guard case .refused(let run)? = try await ask(query) else { throw TimedOut(description: "no refusal") }
-        #expect(run.refusal.text.contains("entry \(newer); upgrade this client"))
-      }
-    }
-  }
-
   /// What is below a snapshot is refused, not left out.
   @Test func whatIsNotKeptIsRefused() async throws {
     try await withCluster(1, salt: 32) { cluster in

@@ -119,7 +119,7 @@ private struct MirroredBook {
       var snapshots = 0
       while refused.isEmpty {
         guard case .frame(let frame) = try await raw.next() else { break }
-        switch try NodeMessage.decode(frame) {
+        switch try Response.decode(frame) {
         case .refused(let run):
           #expect(run.refusal.cause == .tooMany)
           refused.append(run.firstRequest)
@@ -132,12 +132,12 @@ private struct MirroredBook {
       raw.send(.ping(nonce: 4))
       try await eventually("the pong") {
         guard case .frame(let frame) = try await raw.next() else { return false }
-        return try NodeMessage.decode(frame) == .pong(nonce: 4)
+        return try Response.decode(frame) == .pong(nonce: 4)
       }
       // What changes now is told to the one that is left.
       try await cluster.connect("n1").accepted(.limit(instrument, .buy, 10, 2))
       guard case .frame(let frame) = try await raw.next(),
-        case .marketChange(let change) = try NodeMessage.decode(frame)
+        case .marketChange(let change) = try Response.decode(frame)
       else {
         Issue.record("no change came")
         return
@@ -158,7 +158,7 @@ private struct MirroredBook {
         raw.send(.ping(nonce: UInt64(price)))
         var told: [Int64] = []
         while case .frame(let frame) = try await raw.next() {
-          let message = try NodeMessage.decode(frame)
+          let message = try Response.decode(frame)
           if message == .pong(nonce: UInt64(price)) { break }
           if case .marketSnapshot(let snapshot) = message { told += snapshot.sides.bids.map(\.priceTicks) }
           if case .marketChange(let change) = message { told += change.levels.map(\.level.priceTicks) }
@@ -173,7 +173,7 @@ private struct MirroredBook {
       try await cluster.startAll()
       let raw = try await cluster.rawClient(to: "n1")
       raw.send(.subscribe(SubscribeRequest(request: 3, symbol: nil, content: [.levels, .accountOrders])))
-      guard case .frame(let frame) = try await raw.next(), case .refused(let run) = try NodeMessage.decode(frame) else {
+      guard case .frame(let frame) = try await raw.next(), case .refused(let run) = try Response.decode(frame) else {
         Issue.record("not refused")
         return
       }

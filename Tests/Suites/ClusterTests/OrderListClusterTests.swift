@@ -48,7 +48,7 @@ import Testing
       for (first, part) in [(1, list[..<2]), (3, list[2...])] as [(UInt64, ArraySlice<EngineCommand>)] {
         raw.send(.submit(SubmitRequest(firstRequest: first, commands: Array(part))))
         let run = try await raw.find("a refusal") { frame -> RefusedRun? in
-          if case .refused(let run) = try NodeMessage.decode(frame) { run } else { nil }
+          if case .refused(let run) = try Response.decode(frame) { run } else { nil }
         }
         #expect(run == RefusedRun(firstRequest: first, count: part.count, refusal: .partOfList))
       }
@@ -97,33 +97,6 @@ import Testing
         told[0].entry == outcome.list && told.flatMap(\.events).allSatisfy { $0.order.detail.list == outcome.list })
       let stop = try await client.order(.dot(outcome.orders[2]))
       #expect(stop.protection.trailingBasisPoints == 500 && stop.trackingStamp == told[1].stamp)
-    }
-  }
-
-  @Test func releasedClientsGetTheNearestOrders() async throws {
-    try await withReleasedBracket { client, outcome, told in
-      let whole = AccountUpdate.entries(told)
-      let released = Features.client.subtracting([.budgets, .version6, .version7])
-      #expect(whole.known(to: released).bytes == whole.bytes, "0.4.0 knows lists")
-      let update = try AccountUpdate(bytes: whole.known(to: .money).bytes)
-      guard case .entries(let older) = update else { throw CancellationError() }
-      #expect(words(older, outcome) == ["0 placed", "1 placed waiting", "2 placed waiting", "0 traded", "1 triggered"])
-      #expect(older.flatMap(\.events).allSatisfy { $0.order.detail.protection.isNone })
-
-      let list = outcome.list
-      let logged = try await client.log(of: list.origin, from: list.sequence, through: list.sequence).batches[0]
-      let sealed = SealedBatch(bytes: logged.bytes, view: logged.view, signature: logged.signature)
-      func commands(for features: Features, from: UInt64 = 1) throws -> [EngineCommand] {
-        try sealed.nearest(for: features, from: from).flatMap { piece in
-          #expect(piece.upgradeAdvice(for: features) == nil)
-          return try Batch.decode(piece, previous: .zero, SHA256()).entries.compactMap {
-            if case .command(let command) = $0.payload { command } else { nil }
-          }
-        }
-      }
-      let (withMoney, without) = try (commands(for: .money), commands(for: []))
-      #expect(without.count == 3 && withMoney == without + [.tick] && !without.contains(where: \.isProtective))
-      #expect(try commands(for: [], from: list.sequence).isEmpty)
     }
   }
 }

@@ -159,17 +159,12 @@ import Testing
 
       try await lock(first, at: 200)
       try await expectLock()
-      // As a released command does it.
-      #expect(try await client.transfer(Transfer(reconciling: client.clusterID)).record != nil)
+      #expect(try await client.reconcile(timeoutMilliseconds: 60_000))
       #expect(try await client.transfer(transfer(.withdrawal, id: 2)).rejectCause == nil)
       let logged = try await server.loop.submit {
         server.replica.withBook { $0.incidentRecords.map(\.isReconciliation) }
       }.get()
       #expect(logged == (rules >= .budgets ? [false, true, false, true] : []))
-      for stamp: UInt64 in [400, 500] { try await lock(server, at: stamp) }
-      #expect(
-        try await refusalCode { _ = try await client.transfer(Transfer(reconciling: client.clusterID)) } == .unsupported
-      )
       for forged in [EngineCommand.lockPayouts(incident(at: 300)), .reconcile(incident(at: .max - 5))] {
         await #expect(throws: ClientError.self) { try await client.execute(forged) }
       }

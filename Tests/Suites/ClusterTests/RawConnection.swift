@@ -108,7 +108,7 @@ final class RawConnection {
   func send(type: UInt8, _ body: [UInt8] = []) -> Bool { send([UInt8].frame(type: type, body: body)) }
 
   @discardableResult
-  func send(_ request: ClientRequest) -> Bool {
+  func send(_ request: Request) -> Bool {
     var writer = ByteWriter()
     request.write(to: &writer)
     return send(writer.bytes)
@@ -180,7 +180,7 @@ final class RawConnection {
       if frame.type == HandshakeFrame.refusal.rawValue {
         let refusal = try frame.body.withUnsafeReadableBytes { try Refusal(body: $0) }
         last = .refused(refusal.code, refusal.text)
-      } else if frame.type == ClientFrame.goodbye.rawValue, case .goodbye(let text) = try NodeMessage.decode(frame) {
+      } else if case .goodbye(let text)? = try? Response.decode(frame) {
         last = .goodbye(text)
       }
       return nil
@@ -191,17 +191,19 @@ final class RawConnection {
   // MARK: Handshakes
 
   /// Takes one part of a handshake to its end.
+  /// - Parameter features: a client announces these instead of its own.
   /// - Returns: what was sent on the way.
   /// - Throws: `Refusal`, from the other side or this one.
   @discardableResult
-  func shake(_ handshake: Handshake) async throws -> [(type: UInt8, body: [UInt8])] {
+  func shake(_ handshake: Handshake, features: Features? = nil) async throws -> [(type: UInt8, body: [UInt8])] {
     var handshake = handshake
     var sent: [(type: UInt8, body: [UInt8])] = []
     var actions = handshake.start()
     while true {
       for action in actions {
         switch action {
-        case .send(let type, let body):
+        case .send(let type, var body):
+          if type == Features.frameType, let features { body = features.bytes }
           sent.append((type, body))
           send(type: type, body)
         case .established: return sent
@@ -215,8 +217,6 @@ final class RawConnection {
 
   /// Stands for a refusal where there was none.
   static let closedUnrefused = Refusal(.busy, "closed without a refusal")
-
-  static func nonce() -> [UInt8] { (0..<Hello.nonceByteCount).map { _ in UInt8.random(in: .min ... .max) } }
 }
 
 extension TestCluster {
@@ -239,28 +239,28 @@ extension TestCluster {
     return connection
   }
 
-  private func raw(to target: String, _ handshake: Handshake) async throws -> RawConnection {
+  private func raw(to target: String, _ handshake: Handshake, features: Features? = nil) async throws -> RawConnection {
     let address = try address(target)
     return try await undisturbed("a handshake with \(target)") {
       let connection = try RawConnection(to: address)
-      try await connection.shake(handshake)
+      try await connection.shake(handshake, features: features)
       return connection
     }
   }
 
   func memberHandshake(_ name: String, boot: UInt64 = 1) -> Handshake {
     Handshake.member(
-      clusterID: genesis.clusterID, boot: boot, listenAddress: nil, nonce: RawConnection.nonce(),
+      clusterID: genesis.clusterID, boot: boot, listenAddress: nil, nonce: Hello.newNonce(),
       signatures: key(name), admits: { _ in true })
   }
 
   /// A connection that has named an account.
-  func rawClient(to target: String, account: UInt64 = 9) async throws -> RawConnection {
-    try await raw(to: target, clientHandshake(account: account))
+  func rawClient(to target: String, account: UInt64 = 9, features: Features? = nil) async throws -> RawConnection {
+    try await raw(to: target, clientHandshake(account: account), features: features)
   }
 
   func clientHandshake(account: UInt64 = 9, clusterID: Hash256? = nil) -> Handshake {
     Handshake.client(
-      clusterID: clusterID, account: account, name: "raw", nonce: RawConnection.nonce(), signatures: key(names[0]))
+      clusterID: clusterID, account: account, name: "raw", nonce: Hello.newNonce(), signatures: key(names[0]))
   }
 }

@@ -81,14 +81,4 @@ import Testing
       for leg in list.orders { #expect(try await market.client.order(leg, is: .cancelled).cancelCause == .requested) }
     }
   }
-
-  @Test func protocolVersion5RefusesIt() async throws {
-    try await withMarket(.budgets) { market in
-      await #expect(throws: ClientError.requestRefused(.replacesNoOrders)) {
-        try await market.replace(market.cancel, with: market.bid(1, at: 101))
-      }
-      let open = try await market.open()
-      #expect(open == [market.old.dot])
-    }
-  }
 }

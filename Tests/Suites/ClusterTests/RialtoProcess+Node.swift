@@ -37,7 +37,7 @@ extension RialtoProcess {
         let raw = try RawConnection(to: address)
         try await raw.shake(
           Handshake.client(
-            clusterID: nil, account: 7, name: "raw", nonce: RawConnection.nonce(),
+            clusterID: nil, account: 7, name: "raw", nonce: Hello.newNonce(),
             signatures: Ed25519(seed: Array(repeating: 1, count: 32))!))
         return raw
       } catch let refusal as Refusal where refusal == RawConnection.closedUnrefused {

@@ -30,7 +30,7 @@ import Wire
 
   private func member(_ cluster: TestCluster, signingAs signer: String) -> Handshake {
     Handshake.member(
-      clusterID: cluster.genesis.clusterID, boot: 1, listenAddress: nil, nonce: RawConnection.nonce(),
+      clusterID: cluster.genesis.clusterID, boot: 1, listenAddress: nil, nonce: Hello.newNonce(),
       signatures: Pretender(publicKey: cluster.key("n2").publicKey, own: cluster.key(signer)), admits: { _ in true })
   }
 
@@ -86,7 +86,7 @@ import Wire
 
   @Test func aClientBelievesOnlyANodeThatKnowsItsSecret() throws {
     let (credential, binding) = (Credential(Self.key), SHA256().hash([1]))
-    let hello = Hello(clusterID: .zero, nonce: RawConnection.nonce(), sender: .client(account: 0, name: ""))
+    let hello = Hello(clusterID: .zero, nonce: Hello.newNonce(), sender: .client(account: 0, name: ""))
     try credential.confirm(
       ClientEvidence.code(of: .member, Self.key.secret, binding).bytes, of: hello, binding: binding)
     // The second is what the client has sent itself.

@@ -75,63 +75,6 @@ import Testing
     #expect(file.map { keys.key($0.key, orOfFile: byName) } == [both, nil, file[2]])
   }
 
-  /// The copy of a released gateway or command, which has a fixed size.
-  private struct ReleasedCopy {
-    var keys = SharedKeys()
-    var cursor: UInt64 = 0
-
-    mutating func follow(_ source: SharedKeys) {
-      while true {
-        let page = source.page(after: cursor, for: Features.client.subtracting(.version6))
-        for record in page.records where keys.count < SharedKeys.releasedRecordsMax || keys[record.subject] != nil {
-          keys.merge([record])
-        }
-        cursor = page.through
-        if page.isLast { return }
-      }
-    }
-  }
-
-  @Test func aReleasedCopyThatOverflowsGetsTheValidKeysAndNoRemovedOne() {
-    var cluster = SharedKeys()
-    cluster.merge([.test("early"), .test("kept")])
-    let staleMember = cluster
-    var running = ReleasedCopy()
-    running.follow(cluster)
-
-    cluster.merge((0..<SharedKeys.releasedRecordsMax).map { .removal(key: "old\($0)") })
-    cluster.merge([.removal(key: "early"), .limit(AccountID(1), LimitChange(.sockets, 2), version: 1), .test("late")])
-    // One gateway connects again, and another one starts.
-    running.cursor = 0
-    for var copy in [running, ReleasedCopy()] {
-      copy.follow(cluster)
-      #expect(copy.keys.listed == cluster.listed && copy.cursor == cluster.serial)
-      copy.cursor = 0
-      copy.follow(staleMember)
-      #expect(copy.keys.listed.map(\.key) == ["kept", "late"])
-    }
-  }
-
-  @Test func limitsDoNotCrowdAKeyOutOfAReleasedCopy() {
-    var cluster = SharedKeys()
-    let accounts = (0..<UInt64(SharedKeys.releasedRecordsMax)).map { AccountID($0) }
-    cluster.merge(accounts.map { .limit($0, LimitChange(.sockets, 2), version: 1) } + [.test("late")])
-    var copy = ReleasedCopy()
-    copy.follow(cluster)
-    #expect(copy.keys.listed.map(\.key) == ["late"])
-  }
-
-  @Test func releasedProgramsGetOnlyWhatTheyCanRead() throws {
-    let old: [KeyRecord] = [.key(.test("t", account: 1, .trade), comment: "", version: 1), .removal(key: "r")]
-    let signer = AccountKey(key: "p", publicKey: try .longest(), account: AccountID(1), scopes: .read)
-    let new = [signer, .test("o", account: 1, .orders)].map { KeyRecord.key($0, comment: "", version: 1) }
-    let page = KeyPage(through: 9, isLast: true, records: new + old)
-    #expect(page.known(to: .money) == KeyPage(through: 9, isLast: true, records: old))
-    #expect(page.known(to: .client) == page)
-    #expect(KeyRequest.remove(key: "t", caller: signer.name).known(to: .money)?.bytes == [2, 1, 116])
-    #expect(KeyRequest.add(label: "o", AccountID(1), .orders, comment: "", []).known(to: .money) == nil)
-  }
-
   @Test func theLongestRequestFitsAQuestion() throws {
     let label = String(repeating: "k", count: AccountKey.labelBytesMax)
     let request = KeyRequest.add(

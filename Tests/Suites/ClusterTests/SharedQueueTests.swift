@@ -167,19 +167,13 @@ import Wire
     }
   }
 
-  @Test(arguments: [true, false]) func anOrderThatWasQueuedWhenItsCancelAfterFiredIsRefused(
-    isCurrent: Bool
-  )
-    async throws
-  {
+  @Test func anOrderThatWasQueuedWhenItsCancelAfterFiredIsRefused() async throws {
     try await withCluster(1) { cluster in
       let order = EngineCommand.limit(try await cluster.startMarket(), .buy, 5, 1, account: honest.value)
       let (raw, server) = (try await cluster.rawClient(to: "n1", account: honest.value), try cluster.server("n1"))
-      let features = isCurrent ? Features.client : Features.client.subtracting(.version6)
-      raw.send(type: Features.frameType, features.bytes)
       try await eventually("the order is queued") {
         try await server.loop.submit { () -> Bool in
-          let session = server.sessions.all.first { $0.account == honest && $0.features == features }
+          let session = server.sessions.all.first { $0.account == honest && $0.features == .client }
           guard let session, server.replica.isReady else { return false }
           server.commands.receive(SubmitRequest(firstRequest: 1, commands: [order]), session)
           // The timer bypasses the queue, as if it had come through another node, and is due before the next turn.
@@ -195,13 +189,13 @@ import Wire
       }
       func refusal() async throws -> [RefusalCause]? {
         try await raw.find("an outcome") { frame -> [RefusalCause]? in
-          let message = try? NodeMessage.decode(frame)
+          let message = try? Response.decode(frame)
           if case .refused(let run)? = message { return [run.refusal.cause] }
           if case .accepted? = message { return [] }
           return nil
         }
       }
-      #expect(try await refusal() == [isCurrent ? .cancelAfterFired : .unsupported])
+      #expect(try await refusal() == [.cancelAfterFired])
       var request: UInt64 = 1
       try await eventually("a later order is accepted") {
         request += 1

@@ -37,7 +37,7 @@ import Wire
 
   /// Sends `request(n)` for ever, reads nothing, until the node is done with this client.
   private func flood(
-    _ process: RialtoProcess, _ source: ReplicaSource, _ request: (UInt64) -> [ClientRequest]
+    _ process: RialtoProcess, _ source: ReplicaSource, _ request: (UInt64) -> [Request]
   ) async throws {
     let before = try process.residentBytes()
     var most = before
@@ -93,7 +93,7 @@ import Wire
     try await withDeepBook { process, source, _ in
       var writer = ByteWriter()
       for number in 1...2_000 as ClosedRange<UInt64> {
-        ClientRequest.query(request: number, .book(TestCluster.symbol, depth: Self.levels, .tentative)).write(
+        Request.query(request: number, .book(TestCluster.symbol, depth: Self.levels, .tentative)).write(
           to: &writer)
       }
       // The goodbye stands behind everything that waited, and the node waits a second for that to be read: again if

@@ -47,15 +47,17 @@ import Wire
   @Test func aLongWaitEndsWithTheNamesOfTheWritersAndAGatewayDoesNotWait() async throws {
     try await withDroppedThird(probationMicroseconds: 600_000_000) { cluster, instrument in
       let client = try await cluster.connect("n3")
-      let gateway = try await RialtoClient.connect(
-        to: cluster.address("n3"), account: AccountID(1), name: Hello.reroutingName)
+      let gateway = try await cluster.rawClient(to: "n3", account: 1, features: [.client, .reroutes])
       let server = try cluster.server("n3")
       func isHolding() async throws -> Bool { try await server.loop.submit { server.orders.isHolding }.get() }
       async let held = client.submit([.limit(instrument, .buy, 7, 1)])
       try await eventually("the order is held") { try await isHolding() }
-      let first = try await gateway.submit([.limit(instrument, .buy, 7, 1)])
+      gateway.send(.submit(SubmitRequest(firstRequest: 1, commands: [.limit(instrument, .buy, 7, 1)])))
+      let first = try await gateway.find("a refusal") { frame -> Outcome? in
+        if case .refused(let run) = try Response.decode(frame) { .refused(run.refusal) } else { nil }
+      }
       #expect(try await isHolding(), "the gateway has its answer first")
-      for outcome in try await first + held {
+      for outcome in try await [#require(first)] + held {
         guard case .refused(let refusal) = outcome else { throw TimedOut(description: "not refused: \(outcome)") }
         #expect(refusal.cause == .notReady && refusal.text.hasSuffix("send orders to n1, n2"), "\(refusal)")
       }

@@ -270,19 +270,18 @@ extension ScriptedNode {
     orders: [OrderDetail] = [], keepsLog: Bool = true, _ deed: @escaping @Sendable (_ frame: Int) -> Deed
   ) async throws -> ScriptedNode {
     let frames = Atomic<Int>(0)
-    return try await start(keepsMoney: true) { request, connection in
+    return try await start { request, connection in
       switch request {
-      case .query(let number, .status):
-        var status = NodeStatus(
+      case .query(let number, .status), .query(let number, .briefStatus):
+        let status = NodeStatus(
           name: "scripted", nodeID: "", clusterID: "", origin: 1, view: 1, entries: 0, orders: 0, fills: 0, applied: 0,
           tentative: 0, finalStamp: 0, lagMilliseconds: 0, bookHash: "", tradesHash: "", vector: [], peers: [],
           uptimeSeconds: 0, version: "")
-        status.tellsRejections = true
-        if let answer = ClientAnswer.status(status) { connection.send(.answer(request: number, answer)) }
+        if let answer = QueryAnswer.status(status) { connection.send(.answer(request: number, answer)) }
       case .query(let number, .finality): connection.send(.answer(request: number, .finality(Stamp(.max))))
       case .query(let number, .log): connection.send(.answer(request: number, .log([], held: keepsLog ? 1 << 40 : 0)))
-      case .query(let number, .inspect):
-        connection.send(.answer(request: number, .inspection(MoneyAnswer.transfer(nil).bytes)))
+      case .query(let number, .money):
+        connection.send(.answer(request: number, .record(MoneyAnswer.transfer(nil).bytes)))
       case .query(let number, .order(.client(let id), _)):
         if let order = orders.first(where: { $0.clientOrderID == id }) {
           connection.send(.answer(request: number, .order(order)))

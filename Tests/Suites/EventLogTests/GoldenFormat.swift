@@ -129,10 +129,10 @@ enum GoldenFormat {
   }
 
   private static func name(_ status: TradingStatus) -> String {
-    switch status.nearest {
-    case .trading: "trading"
-    case .cancelOnly: status == .postOnly ? "post-only" : "cancel-only"
-    case .delisted: "delisted"
+    switch status {
+    case .cancelOnly: "cancel-only"
+    case .postOnly: "post-only"
+    default: "\(status)"
     }
   }
 

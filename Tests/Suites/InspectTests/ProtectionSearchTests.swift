@@ -76,3 +76,14 @@ import Testing
     #expect(Answer.orders(orders.map(\.withoutProtection), isMore: false).bytes.count < sent.bytes.count)
   }
 }
+
+@Suite(.takesTurns) struct ComparedOrderTests {
+  @Test func aQueuedOrderKeepsItsFlag() throws {
+    var order = RestingOrder(
+      dot: .none, instrument: .none, account: AccountID(1), side: .buy, priceTicks: 1, openLots: 1, filledLots: 0,
+      clientOrderID: .none)
+    (order.protection.isTakeProfit, order.isQueued) = (true, true)
+    let queued = Answer.orders([ComparedOrder(order)], isMore: false)
+    #expect(try Answer(bytes: queued.bytes) == queued)
+  }
+}

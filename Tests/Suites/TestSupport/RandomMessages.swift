@@ -2,6 +2,12 @@ import OrderBook
 import Primitives
 import RialtoClient
 
+/// The frames between a client and a node for which `RandomMessages` has values.
+enum ClientFrame: UInt8, CaseIterable {
+  case submit = 0x20, query, subscribe, unsubscribe, ping, ownUpdates
+  case accepted = 0x40, refused, updates, answer, marketSnapshot, marketChange, pong, goodbye
+}
+
 /// Seeded random values of everything that the native protocol carries, both small and extreme.
 struct RandomMessages {
   var random: SeededGenerator
@@ -114,7 +120,9 @@ extension RandomMessages {
     }
   }
 
-  mutating func query() -> ClientQuery {
+  private static func enveloped(_ bytes: [UInt8]) -> Query { try! Query(bytes: [12, UInt8(bytes.count)] + bytes) }
+
+  mutating func query() -> Query {
     switch random.below(16) {
     case 0: .book(symbol(), depth: random.pick(1...ClientLimits.levelsPerSideMax), level())
     case 1: .order(.dot(dot()), level())
@@ -125,7 +133,7 @@ extension RandomMessages {
     case 6: .instruments
     case 7: .finality(level())
     case 8: .fault(.links(list { CutLink(node: NodeID($0.hash()), direction: $0.flag() ? .both : .inbound) }))
-    case 9: .inspect(list(upTo: 60) { UInt8($0.random.below(256)) })
+    case 9: Self.enveloped(list(upTo: 60) { UInt8($0.random.below(256)) })
     case 10:
       .log(
         OriginIndex(UInt32(random.below(UInt64(Limits.originsMax)))), from: 1 + random.below(1 << 40),
@@ -133,13 +141,12 @@ extension RandomMessages {
     case 11: .fault(.corrupt(flag() ? .bitflipBook : .skipFill, seed: number()))
     case 12: .findings
     case 13: .fault(.pause(milliseconds: number()))
-    case 14:
-      .inspect(LogFault(flag() ? .dropEntry : .lostPage, run: 1 + Int(random.below(1_000)), seed: number()).bytes)
+    case 14: .damage(LogFault(flag() ? .dropEntry : .lostPage, run: 1 + Int(random.below(1_000)), seed: number()))
     default: .peers
     }
   }
 
-  mutating func request(_ frame: ClientFrame) -> ClientRequest? {
+  mutating func request(_ frame: ClientFrame) -> Request? {
     switch frame {
     case .submit:
       let commands = [command()] + list(upTo: 20) { $0.command() }
@@ -167,8 +174,8 @@ extension RandomMessages {
   }
 
   mutating func refusal() -> RequestRefusal {
-    let codes = RefusalCause.allCases
-    return RequestRefusal(codes[random.pick(0...codes.count - 1)], text(max: 200))
+    // Those whose bytes are pinned.
+    RequestRefusal(RefusalCause.allCases[random.pick(0...14)], text(max: 200))
   }
 
   mutating func fill() -> OrderFill {
@@ -229,7 +236,7 @@ extension RandomMessages {
       fills: withFills ? list { $0.fill() } : [], fillsOmitted: number(max: 1 << 60))
   }
 
-  mutating func answer() -> ClientAnswer {
+  mutating func answer() -> QueryAnswer {
     switch random.below(14) {
     case 0:
       return .book(
@@ -256,12 +263,12 @@ extension RandomMessages {
         }, held: random.next() >> 1)
     case 10: return .findings(json: text(max: 1_000))
     case 11: return .damaged(text(max: 1_000))
-    case 12: return .inspection(list(upTo: 60) { UInt8($0.random.below(256)) })
+    case 12: return .record(list(upTo: 60) { UInt8($0.random.below(256)) })
     default: return .subscribed
     }
   }
 
-  mutating func message(_ frame: ClientFrame) -> NodeMessage? {
+  mutating func message(_ frame: ClientFrame) -> Response? {
     switch frame {
     case .accepted: return .accepted(list { $0.run() })
     case .refused:

@@ -10,11 +10,11 @@ package final class ScriptedNode: Sendable {
     private let channel: any Channel
     /// What a script wants to remember.
     package var counter = 0
-    package var held: [ClientRequest] = []
+    package var held: [Request] = []
 
     fileprivate init(channel: any Channel) { self.channel = channel }
 
-    package func send(_ message: NodeMessage) {
+    package func send(_ message: Response) {
       var writer = ByteWriter()
       message.write(to: &writer)
       send(bytes: writer.bytes)
@@ -31,11 +31,11 @@ package final class ScriptedNode: Sendable {
     }
   }
 
-  package typealias Script = @Sendable (ClientRequest, Connection) -> Void
+  package typealias Script = @Sendable (Request, Connection) -> Void
 
   /// What the connections have seen so far.
   fileprivate final class Record: Sendable {
-    let requests = Mutex<[ClientRequest]>([])
+    let requests = Mutex<[Request]>([])
     let closed = Atomic<Int>(0)
   }
 
@@ -48,7 +48,7 @@ package final class ScriptedNode: Sendable {
   package let address: Address
 
   /// Every request, in order, except pings: the library sends those when it has had nothing else to say for long.
-  package var asked: [ClientRequest] {
+  package var asked: [Request] {
     record.requests.withLock { $0.filter { if case .ping = $0 { false } else { true } } }
   }
   package var connectionsClosed: Int { record.closed.load(ordering: .relaxed) }
@@ -62,11 +62,10 @@ package final class ScriptedNode: Sendable {
   /// - Parameters:
   ///   - admission: refuses the handshake.
   ///   - isSilent: takes connections and never says a word.
-  ///   - keepsMoney: if not, clients take it for a node of 0.1.0.
-  ///   - isReleased: clients take it for a node of 0.3.0, if it keeps money.
+  ///   - isOld: clients take it for a node that announces no features.
   package static func start(
-    admission: @escaping @Sendable (Hello) -> Refusal? = { _ in nil }, isSilent: Bool = false, keepsMoney: Bool = false,
-    isReleased: Bool = false, clusterID: Hash256 = clusterID, script: @escaping Script = { _, _ in }
+    admission: @escaping @Sendable (Hello) -> Refusal? = { _ in nil }, isSilent: Bool = false, isOld: Bool = false,
+    clusterID: Hash256 = clusterID, script: @escaping Script = { _, _ in }
   ) async throws -> ScriptedNode {
     let record = Record()
     let server = try await ServerBootstrap(group: MultiThreadedEventLoopGroup.singleton)
@@ -74,9 +73,7 @@ package final class ScriptedNode: Sendable {
       .childChannelInitializer { channel in
         channel.eventLoop.makeCompletedFuture {
           if isSilent { return }
-          let mark = keepsMoney ? Array("rialto.2".utf8) : []
-          let nonce =
-            keepsMoney && !isReleased ? Hello.newNonce() : mark + Array(repeating: 0x55, count: 32 - mark.count)
+          let nonce = isOld ? Array(repeating: 0x55, count: Hello.nonceByteCount) : Hello.newNonce()
           let handler = ScriptedNodeHandler(
             connection: Connection(channel: channel), record: record, nonce: nonce, clusterID: clusterID,
             admission: admission, script: script)
@@ -122,11 +119,13 @@ private final class ScriptedNodeHandler: ChannelInboundHandler {
     while let frame = try? splitter.next() {
       if isReady {
         if frame.type == Features.frameType { continue }
-        guard let request = try? ClientRequest.decode(frame) else {
+        guard let request = try? Request.decode(frame) else {
           connection.send(.goodbye("what was that?"))
           connection.close()
           return
         }
+        // The answers that follow belong to the lane of the requests that follow.
+        if case .lane(let lane, _) = request { connection.send(.lane(lane)) }
         record.requests.withLock { $0.append(request) }
         script(request, connection)
         continue

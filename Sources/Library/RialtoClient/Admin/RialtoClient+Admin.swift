@@ -30,5 +30,5 @@ extension RialtoClient {
 
 extension RequestRefusal {
   package static let listsNoAdminEntries = RequestRefusal(
-    .unsupported, "admin entries are listed only once every node runs version 0.4.0; see `rialto status`")
+    .unsupported, "admin entries are listed only from protocol version 4 on; see `rialto status`")
 }

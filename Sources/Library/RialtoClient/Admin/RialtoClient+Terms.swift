@@ -17,12 +17,6 @@ extension RialtoClient {
   }
 }
 
-extension RequestRefusal {
-  package static var hasNoTerms: RequestRefusal {
-    RequestRefusal(.unsupported, "accounts have terms only once every node runs version 0.4.0; see `rialto status`")
-  }
-}
-
 extension PriceBands {
   /// The width from which `setBands` makes exactly these bounds; nil if there is none.
   package var width: Multiplier? {

@@ -37,10 +37,3 @@ extension RialtoClient {
     try await execute(.rememberTransfers(seconds: seconds), timeoutMilliseconds: timeoutMilliseconds)
   }
 }
-
-extension RequestRefusal {
-  package static let forgetsNoTransfers = RequestRefusal(
-    .unsupported,
-    "a retention of transfer ids needs version 0.6.0 on every node, observers included; `rialto status` names those to "
-      + "upgrade")
-}

@@ -62,9 +62,6 @@ package final class SharedConnection: @unchecked Sendable {
     await supervisor.stop()
     await supervision?.value
     await lease.waitForEnd()
-    while connection.openings > 0 {
-      try? await connection.loop.scheduleTask(in: .milliseconds(10)) {}.futureResult.get()
-    }
   }
 
   /// - Parameter prepare: gets the next node before any call is sent there.

@@ -63,10 +63,7 @@ package struct ClusterLimit: Sendable {
     ClusterLimit(
       name: "keys", unit: "replicated account keys", count: { ($0.keyCount, SharedKeys.keysMax) },
       effect: "no key can be added",
-      advice: { status in
-        status.rules ?? 1 >= 6
-          ? "remove unused keys with `rialto account remove`" : "upgrade all nodes, so that removed keys stop counting"
-      }),
+      advice: { _ in "remove unused keys with `rialto account remove`" }),
     ClusterLimit(
       name: "members", unit: "members", count: { ($0.members.count, Limits.membersMax) }, effect: "no node can join",
       advice: { _ in "remove members with `rialto leave`, and run nodes that only serve reads with --observe" }),

@@ -214,7 +214,7 @@ extension NodeStatus {
     /// How many origins the cluster has used, and how many it may use.
     public var origins: Int?
     public var originsMax: Int?
-    /// The number of replicated keys that count against their limit. Nil unless the node is secure and reports it.
+    /// The number of valid replicated keys. Nil unless the node is secure and reports it.
     package var keyCount: Int?
     /// The newest 64 former members that have neither left nor been expelled. Nil from a node that does not track them.
     /// A member that is down is not listed here, except by an observer: use `missingNodes` for that.

@@ -47,16 +47,8 @@ final class CommandHandler: NodePart {
       return refuse(.wrongAccount, "this connection acts for account \(account); a command names another one")
     }
     if let text = payouts.withdrawalRefusal(submit.engineCommands, of: session) { return refuse(.unsupported, text) }
-    if replica.isReady, replica.viewValue.rules < .version6, case .rememberTransfers? = submit.engineCommands.first {
-      return refuse(.unsupported, RequestRefusal.forgetsNoTransfers.text)
-    }
     let all = submit.engineCommands.indices
-    var runs: [Range<Int>]?
-    if submit.engineCommands.contains(where: \.isReplacement), replica.viewValue.rules < .version6 {
-      let refusal = replica.isReady ? .replacesNoOrders : readiness.notReady
-      runs = refuseGroups(in: [all], of: submit, session, with: refusal, where: \.isReplacement)
-    }
-    runs = access.runsWithinLimits(runs, of: submit, session) {
+    var runs = access.runsWithinLimits(nil, of: submit, session) {
       replica.openOrderCount(of: account) + orders.count(of: account)
     }
     if let refusal = memory.refusal {

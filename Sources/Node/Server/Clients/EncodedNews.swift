@@ -89,7 +89,7 @@ struct EncodedNews {
     for place in summaries.indices.dropFirst() {
       summaries[place].eventsEnd = summaries[place - 1].eventsEnd + summaries[place - 1].eventCount
     }
-    var events = Array(repeating: EncodedEntry.Event(range: 0..<0), count: encoder.written.count)
+    var events = Array(repeating: 0..<0, count: encoder.written.count)
     for (change, event) in encoder.written {
       events[summaries[change].eventsEnd] = event
       summaries[change].eventsEnd += 1
@@ -107,7 +107,7 @@ struct EncodedNews {
     var own = events[..<summary.eventsEnd].suffix(summary.eventCount)
     // A rejected replacement is reported like a rejected cancel. Its order's id stays free, and may be placed next.
     if change.rejection != nil, let rejected = summary.rejected, rejected.order == change.entry {
-      own = own.filter { $0.range.lowerBound != rejected.start }[...]
+      own = own.filter { $0.lowerBound != rejected.start }[...]
     }
     return EncodedEntry(head: head, events: own, bytes: bytes)
   }

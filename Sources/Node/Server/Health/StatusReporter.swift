@@ -193,7 +193,7 @@ final class StatusReporter: NodePart {
   /// Adds the counts that have a limit, most of which `ClusterLimit` reads.
   private func addCounts(to status: inout NodeStatus, asOf stamp: Stamp) {
     status.transfersMax = Limits.transfersMax
-    if configuration.isSecure { status.keyCount = keys.countAgainstLimit }
+    if configuration.isSecure { status.keyCount = keys.validKeyCount }
     status.keyFileFault = keys.fileFault
     guard replica.healthState.serves else { return }
     replica.withBook { book in

@@ -18,6 +18,8 @@ final class KeySharing: NodePart, @unchecked Sendable {
     keyExchange = driver.configuration.sharesKeys ? SharedKeyExchange(driver.configuration, access: access) : nil
   }
 
+  var validKeyCount: Int { access.policy.shared.validKeyCount }
+
   /// Nil unless this member has failed to read or write its file. Anybody may read the text, so it names no path.
   var fileFault: String? {
     guard keyExchange?.file.hasFailed == true else { return nil }

@@ -30,7 +30,7 @@ struct LedgerReader {
     case .transfers(let account, let before, let count):
       return transfers(of: account, before: before, count: count, book).flatMap(judge)
     case .retention: return .success(.retention(RetentionReport(book)))
-    case .usage(let account): return book.hasShares ? .success(.usage(book.usage(of: account))) : .failure(.hasNoTerms)
+    case .usage(let account): return .success(.usage(book.usage(of: account)))
     case .totals(let account):
       let totals = book.balances(of: account).map {
         AccountStatement.Total($0.asset, $0.wrappingTotal)

@@ -52,7 +52,6 @@ import Wire
         try await checkFIX(gateway, planted)
       }
       try await checkQueries(cluster, planted)
-      try await checkReleasedGateways(cluster)
     }
   }
 
@@ -293,28 +292,6 @@ import Wire
     let admin = try await cluster.connect(Self.damaged, with: Self.credential(Self.admin), account: 0)
     #expect(Planted.secrets(in: try await admin.answer(to: .findings).bytes) == Self.quoted)
     #expect(Planted.secrets(in: try await admin.answer(to: .status).bytes) == ["\(Planted.number)", Planted.lockWords])
-  }
-
-  /// A released gateway logs in as an admin, and publishes what it gets. A released `rialto` command keeps the details.
-  private func checkReleasedGateways(_ cluster: TestCluster) async throws {
-    for name in ["gateway", "rerouting gateway", "survey", "rialto"] {
-      let raw = try RawConnection(to: cluster.address(Self.damaged))
-      let (binding, key) = (try await raw.beginTLS(), Self.keys[Self.admin])
-      var handshake = Handshake.client(
-        clusterID: nil, account: 0, name: name, nonce: RawConnection.nonce(), signatures: cluster.key("n1"))
-      let code = ClientEvidence.code(of: .client, key.secret, binding)
-      handshake.binding = binding
-      handshake.gate = ShownEvidence(bytes: ClientEvidence.account(key: key.key, code: code).bytes)
-      try await raw.shake(handshake)
-      for (number, query): (UInt8, Query) in [(1, .status), (2, .findings)] {
-        raw.send(type: Request.Kind.query.rawValue, [number] + query.bytes)
-        let answer = try await raw.find("the answer") { frame -> String? in
-          let text = String(decoding: frame.body.readableBytesView, as: UTF8.self)
-          return text.contains("finding ") ? text : nil
-        }
-        #expect(Planted.secrets(in: try #require(answer).utf8).isEmpty == (name != "rialto"), "\(name): \(query)")
-      }
-    }
   }
 }
 

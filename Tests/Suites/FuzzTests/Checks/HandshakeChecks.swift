@@ -106,7 +106,8 @@ extension WireChecks {
       case .hello: (try? withBytes(of: body) { (raw) throws(Refusal) in try Hello.decode(raw) }) != nil
       case .proof: body.count == Signature.byteCount
       case .welcome: (try? withBytes(of: body) { (raw) throws(CodecError) in try Welcome(body: raw) }) != nil
-      case .refusal, nil: false
+      case .refusal: false
+      case nil: type == Features.frameType && (try? Features(bytes: Array(body))) != nil
       }
     }
 

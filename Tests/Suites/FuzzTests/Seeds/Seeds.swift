@@ -334,7 +334,7 @@ extension Seeds {
     ]
   }
 
-  private static let nonce = Array(repeating: UInt8(9), count: Hello.nonceByteCount)
+  private static let nonce = Array("rialto.2features".utf8) + Array(repeating: UInt8(9), count: 16)
 
   private static func memberHello(_ address: String) -> Hello {
     let key = WireChecks.GuessableSignatures(WireChecks.peerKeyByte).publicKey
@@ -365,7 +365,9 @@ extension Seeds {
     let refusal = part(.refusal, Refusal(.notReady, "starting").body)
     let (whole, refused) = (hello + proof + welcome, hello + refusal)
     let members = WireChecks.Party.allCases.flatMap { party in [[party.rawValue] + whole, [party.rawValue] + refused] }
-    return members + [[WireChecks.Party.responder.rawValue] + part(.hello, Self.clientHello(.zero).body)]
+    let features: [UInt8] = [Features.frameType, UInt8(Features.client.bytes.count)] + Features.client.bytes
+    let clients = [WireChecks.Party.client, .clientOfAnyCluster].map { [$0.rawValue] + whole + features }
+    return members + clients + [[WireChecks.Party.responder.rawValue] + part(.hello, Self.clientHello(.zero).body)]
   }
 }
 
@@ -375,16 +377,16 @@ extension Seeds {
   /// Type and body of the first frame.
   private static func frame(_ bytes: [UInt8]) -> [UInt8] { Array(bytes.dropFirst(Frame.headerByteCount - 1)) }
 
-  private static func bytes(_ message: NodeMessage) -> [UInt8] {
+  private static func bytes(_ message: Response) -> [UInt8] {
     var writer = ByteWriter()
     message.write(to: &writer)
     return writer.bytes
   }
 
   /// As `ShortFrame` reads it.
-  private static func short(_ message: NodeMessage) -> [UInt8] {
-    let body = bytes(message).dropFirst(Frame.headerByteCount)
-    return [message.frame.rawValue, UInt8(body.count)] + body
+  private static func short(_ message: Response) -> [UInt8] {
+    let (type, body) = (bytes(message)[Frame.headerByteCount - 1], bytes(message).dropFirst(Frame.headerByteCount))
+    return [type, UInt8(body.count)] + body
   }
 
   private var requests: [[UInt8]] {
@@ -392,7 +394,7 @@ extension Seeds {
       var messages = RandomMessages(seed: seed)
       return ClientFrame.allCases.compactMap { messages.request($0) }
     }
-    let submits = commands.map { ClientRequest.submit(SubmitRequest(firstRequest: 1, commands: $0)) }
+    let submits = commands.map { Request.submit(SubmitRequest(firstRequest: 1, commands: $0)) }
     return (random + submits).map { request in
       var writer = ByteWriter()
       request.write(to: &writer)

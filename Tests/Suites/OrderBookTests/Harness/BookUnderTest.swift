@@ -30,7 +30,7 @@ extension Oracle: BookUnderTest {
     apply(command, at: dot, stamp: stamp)
   }
   var definitions: [(dot: Dot, instrument: Instrument)] {
-    listings.filter { $0.status != .delisted }.map { ($0.dot, $0.instrument) }
+    listings.filter { $0.tradingStatus != .delisted }.map { ($0.dot, $0.instrument) }
   }
   mutating func hash() -> Hash256 { bookHash() }
   var contradiction: String? { nil }
