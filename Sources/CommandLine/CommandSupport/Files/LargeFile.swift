@@ -1,5 +1,6 @@
 import CZip
 import CZlib
+import Dispatch
 import Glibc
 
 /// Reads a file once, in pieces, and unpacks it if it is a zip archive with one file, or a gzip file.
@@ -76,9 +77,10 @@ package final class LargeFile {
       throw CommandError(
         "\(name) cannot be unpacked: \(String(cString: zip_strerror(archive)))", advice: "unpack it, and name the file")
     }
-    defer { zip_fclose(file) }
+    let pieces = ZipReadAhead(file, pieceBytes: Self.pieceBytes)
+    defer { pieces.close() }
     try readPieces(bytesMax: bytesMax, take) { piece, total in
-      let count = Int(zip_fread(file, &piece, UInt64(Self.pieceBytes)))
+      let count = pieces.next(&piece)
       guard count >= 0 else { throw damaged(packer: "zip", tester: "unzip") }
       percent = Int(UInt64(total + count) * 100 / max(entry.size, 1))
       return count
@@ -112,4 +114,37 @@ package final class LargeFile {
     CommandError(
       "\(name) has more than \(bytesMax >> 20) MiB, the limit for a file of this kind", advice: "is it the right file?")
   }
+}
+
+/// Unpacks the next piece on another thread while the caller parses this one.
+///
+/// libzip inflates in small steps, and so takes a fifth longer than zlib alone.
+private final class ZipReadAhead: @unchecked Sendable {
+  private let queue = DispatchQueue(label: "unzip")
+  private let file: OpaquePointer
+  private var ahead: [UInt8]
+  private var count = 0
+
+  init(_ file: OpaquePointer, pieceBytes: Int) {
+    self.file = file
+    ahead = [UInt8](repeating: 0, count: pieceBytes)
+    start()
+  }
+
+  private func start() {
+    queue.async { [self] in
+      count = ahead.withUnsafeMutableBytes { Int(zip_fread(file, $0.baseAddress!, UInt64($0.count))) }
+    }
+  }
+
+  /// Exchanges a buffer of `pieceBytes` for the next piece.
+  /// - Returns: its length; 0 at the end, and -1 if the file is damaged.
+  func next(_ piece: inout [UInt8]) -> Int {
+    let length = queue.sync { count }
+    swap(&piece, &ahead)
+    if length > 0 { start() }
+    return length
+  }
+
+  func close() { queue.sync { _ = zip_fclose(file) } }
 }
