@@ -106,11 +106,8 @@ package final class BenchCluster: Sendable {
   /// How many writers were dropped between two statuses, at the node that has counted most.
   package static func writersDropped(from before: [NodeStatus], to after: [NodeStatus]) -> UInt64? {
     after.compactMap { new -> UInt64? in
-      guard let old = before.first(where: { $0.name == new.name }) else { return nil }
-      guard let first = old.writersDropped, let last = new.writersDropped else {
-        // An earlier version removes the member instead.
-        return UInt64(new.events.count { $0.kind == .removed && $0.view > old.view })
-      }
+      guard let first = before.first(where: { $0.name == new.name })?.writersDropped, let last = new.writersDropped
+      else { return nil }
       return last - min(first, last)
     }.max()
   }

@@ -39,13 +39,11 @@ struct DetectReport: BenchReport, Sendable {
         }
         let drops = (status.writerChanges ?? []).filter { !$0.writes && $0.at >= start }
         alsoDropped.formUnion(drops.map(\.member).filter { $0 != victim })
-        // An earlier version removes the member instead.
-        let removal = events.first { $0.kind == .removed && $0.origin == origin }
-        let drop = drops.first { $0.member == victim }
-        guard let at = drop?.at ?? removal?.at else { continue }
+        guard let drop = drops.first(where: { $0.member == victim }) else { continue }
+        let at = drop.at
         known += 1
         last = max(last, at - start)
-        view = drop?.view ?? removal?.view ?? 0
+        view = drop.view
         // A closed link leads to a drop without any suspicion.
         noticedMicroseconds = min(noticedMicroseconds ?? .max, at - start)
         givenUpMicroseconds = min(givenUpMicroseconds ?? .max, at - start)

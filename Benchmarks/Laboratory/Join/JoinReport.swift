@@ -35,7 +35,7 @@ struct JoinReport: BenchReport, Sendable {
     /// Collects the joins that these nodes have recorded. A member that only takes a new origin has not joined.
     mutating func see(_ statuses: [NodeStatus], since start: UInt64) {
       for status in statuses {
-        let renewed = status.rules ?? 1 > 1 ? status.events.filter { $0.kind == .removed } : []
+        let renewed = status.events.filter { $0.kind == .removed }
         let added = status.events.filter { event in
           event.kind == .added && event.at >= start
             && !renewed.contains { $0.view == event.view && $0.member == event.member }

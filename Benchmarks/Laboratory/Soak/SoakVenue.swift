@@ -41,12 +41,6 @@ final class SoakVenue: Sendable {
   var removedKeys: [AccountKey] { removed.withLock { $0 } }
   func noteRemoval(of key: AccountKey) { removed.withLock { $0.append(key) } }
 
-  /// Whether every gateway replaces orders atomically. The library can replace one only under protocol version 6.
-  var hasAtomicReplacements: Bool {
-    let label = "\(NativeConnection.name) \(RequestKind.moveStop.rawValue)"
-    return servers.isUpgraded && recorder.read { $0.counts[label] != nil }
-  }
-
   /// Sleeps, but not beyond the end.
   func rest(_ time: Duration) async throws {
     let end = ContinuousClock.now + time

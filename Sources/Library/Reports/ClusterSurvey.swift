@@ -137,7 +137,7 @@ package actor ClusterSurvey {
   private func hasLeft(_ name: String?) -> Bool {
     let statuses = targets.compactMap(\.reading?.status)
     let isKnown = statuses.contains { $0.name == name || $0.knownNodes.contains { $0.name == name } }
-    // Earlier versions cannot distinguish a node that has left from one that has crashed.
+    // Only a node that tracks former members can tell one that has left from one that has crashed.
     return name != nil && !isKnown && statuses.contains { $0.dropped != nil }
   }
 

@@ -52,7 +52,7 @@ package struct WriterSummary: Sendable {
       "\($0) is no writer: it has just started, or held up finality. It writes again once it has kept up"
     }
     let slow = holdingUp.filter { !explained.contains($0) }.map {
-      "\($0) holds up finality: " + (rules == 1 ? "" : "it is dropped as soon as a majority can write without it; ")
+      "\($0) holds up finality: it is dropped as soon as a majority can write without it; "
         + "check its disk, load and network"
     }
     return idle + slow + [upgradeRemark].compactMap(\.self)

@@ -32,7 +32,7 @@ enum BackupPiece: Equatable {
   static let magic = Array("rialto backup\n".utf8)
   static let version: UInt8 = 1
   static let bytesMax = 64 << 20
-  /// Older releases restore only one part. No file that they can read is longer than this.
+  /// A longer file of account keys takes several pieces.
   static let accountsBytesMax = 56 << 20
   private static let nameBytesMax = 128
   private static let columnsMax = 256

@@ -3,7 +3,7 @@ import RialtoClient
 extension RialtoClient {
   /// Slices of a backup that a client may have asked for at once.
   package static let backupWindowMax = 8
-  /// Asking for this slice confirms a backup. Earlier versions answer as for any slice after the end.
+  /// Asking for this slice confirms a backup.
   package static let backupConfirmation = UInt64.max
 
   /// Tells the node that the backup which it has sent over this connection is stored.

@@ -99,7 +99,7 @@ package struct ExportQuestion: Hashable, Sendable, ByteRecord, ByteMessage {
   }
 
   private static let protectionOffset: UInt8 = 2
-  /// The further columns are formats of their own, which earlier versions refuse.
+  /// The further columns are formats of their own.
   private var formatCode: UInt8 { format.rawValue + (addsProtection ? Self.protectionOffset : 0) }
 }
 

@@ -81,12 +81,14 @@ struct ClusterBenchCommandTests {
   func detection() throws {
     let before: [(NodeEvent.Kind, UInt32?, UInt64)] = [(.suspected, 7, 900), (.removed, 7, 950)]
     let one = Self.status(before + [(.suspected, 3, 1_100), (.suspected, 7, 1_400), (.gaveUp, 7, 1_700)])
-    let other = Self.status(before + [(.suspected, 7, 1_300), (.entered, nil, 1_900), (.removed, 7, 1_901)])
+    var other = Self.status(before + [(.suspected, 7, 1_300), (.entered, nil, 1_900)])
+    other.writerChanges = [WriterChange(member: "n7", writes: false, view: 4, at: 1_901)]
     var round = DetectReport.Round(victim: "n7")
     round.take([one, other], of: 7, since: 1_000, nodes: 2)
     #expect(round.noticedMicroseconds == 300 && round.givenUpMicroseconds == 700)
     #expect(round.knownMicroseconds == nil, "one of them has not gone on without it")
-    let late = Self.status(before + [(.gaveUp, 7, 1_700), (.removed, 7, 2_500), (.removed, 4, 2_500)])
+    var late = Self.status(before + [(.gaveUp, 7, 1_700), (.removed, 4, 2_500)])
+    late.writerChanges = [WriterChange(member: "n7", writes: false, view: 4, at: 2_500)]
     round.take([late, other], of: 7, since: 1_000, nodes: 2)
     #expect(round.knownMicroseconds == 1_500 && round.alsoRemoved == [4])
 
@@ -124,12 +126,9 @@ struct ClusterBenchCommandTests {
     #expect(round.knownMicroseconds == 30 && round.view == 4 && round.alsoDropped == ["n3"])
   }
 
-  @Test("dropped writers are counted from one answer to the next; removals stand in for them in an earlier version")
+  @Test("dropped writers are counted from one answer to the next")
   func droppedWriters() {
-    var (old, new) = (Self.status([]), Self.status([(.removed, 2, 10)]))
-    #expect(BenchCluster.writersDropped(from: [old], to: [new]) == 0)
-    old.view = 0
-    #expect(BenchCluster.writersDropped(from: [old], to: [new]) == 1)
+    var (old, new) = (Self.status([]), Self.status([]))
     (old.writersDropped, new.writersDropped) = (2, 5)
     var other = new
     other.name = "other"

@@ -101,7 +101,7 @@ import Testing
   @Test func onlyAnAdminGetsTheBackupOfASecureNodeWithItsAccountKeys() async throws {
     let key = AccountKey.test("trader", account: 1, [.read, .trade])
     try await withSecureCluster(1, keys: [key]) { cluster in
-      let accounts = Data(OlderKeyFile.encode([]))
+      let accounts = Data([KeyRecord]().olderKeyFile)
       try accounts.write(to: URL(fileURLWithPath: cluster.directory("n1") + "/accounts"))
       let trader = try await cluster.connect("n1", with: Credential(key))
       await #expect(throws: ClientError.self) { try await trader.backup { _ in } }

@@ -11,7 +11,7 @@ import Testing
       let agreement = /^agreement   yes, all 2 nodes have the same book and fills, [\d.]+ [mµ]?s after the last order$/
       #expect(run.code == 0 && summary.first?.contains(agreement) == true, "\(run)")
       let throughput = try #require(summary.dropFirst().first)
-      #expect(throughput.contains(/^throughput  [1-9][\d,]* operations accepted per second for /))
+      #expect(throughput.contains(/^throughput  [1-9][\d,]* operations accepted per second for \d/))
       let keptUp = run.output.contains("order history stayed up to date")
       #expect(throughput.hasSuffix(keptUp ? ", with order history up to date" : ", while order history lags"))
       let latency = try #require(summary.last)

@@ -1,6 +1,5 @@
 import Foundation
 import Logging
-import Membership
 import TestSupport
 import Testing
 
@@ -23,11 +22,11 @@ import Testing
       file.noteIntact()
     }
 
-    func store(_ records: [KeyRecord], under rules: Rules = .version6) throws {
+    func store(_ records: [KeyRecord]) throws {
       keys.merge(records)
       while file.stored < keys.serial {
         try #require(!file.hasFailed)
-        file.save(keys, under: rules, now: .now())
+        file.save(keys, now: .now())
         file.close()
       }
     }
@@ -71,13 +70,13 @@ import Testing
     }
   }
 
-  @Test(arguments: [Rules.budgets, .version6]) func aFileThatIsCutOrHasAFlippedBitIsRefused(rules: Rules) throws {
+  @Test(arguments: [false, true]) func aFileThatIsCutOrHasAFlippedBitIsRefused(isOlder: Bool) throws {
     let member = try Member()
-    try member.store(Self.records, under: rules)
-    try member.store([.removal(key: "k0")], under: rules)
+    try member.store(Self.records)
+    try member.store([.removal(key: "k0")])
+    if isOlder { try Data(member.keys.changes(after: 0).olderKeyFile).write(to: member.url) }
     let bytes = try member.bytes
     #expect(member.reload() == member.keys.changes(after: 0))
-    #expect((OlderKeyFile.decode(bytes) != nil) == (rules < .version6))
     for index in bytes.indices {
       var flipped = bytes
       flipped[index] ^= 1 << UInt8(index % 8)
@@ -97,5 +96,15 @@ import Testing
     }
     try member.store([.test("new")])
     #expect(member.reload() == member.keys.changes(after: 0))
+  }
+}
+
+extension [KeyRecord] {
+  /// The file `accounts` as releases up to 0.5.0 wrote it.
+  var olderKeyFile: [UInt8] {
+    var writer = ByteWriter()
+    writer.write([UInt8]("rialto.accounts.1\n".utf8))
+    writer.writeFields(self)
+    return writer.bytes + SHA256().hash(writer.bytes).bytes
   }
 }

@@ -105,7 +105,7 @@ import Wire
   }
 
   private func plant(_ records: [KeyRecord], at name: String, _ cluster: TestCluster) throws {
-    try SecretFile.replace(cluster.directory(name) + "/" + SharedKeyFile.name, bytes: OlderKeyFile.encode(records))
+    try SecretFile.replace(cluster.directory(name) + "/" + SharedKeyFile.name, bytes: records.olderKeyFile)
   }
 
   @Test(arguments: [Rules.budgets, .version6]) func aRemovedKeyMakesRoomFromVersion6On(rules: Rules) async throws {

@@ -110,18 +110,10 @@ struct OrderListOptionsTests {
     #expect(error?.message.contains(message) == true, "\(String(describing: error))")
   }
 
-  private func review(_ options: String, stepLots: Int64 = 1, keepsStop: Bool = false) throws -> ExitReview {
+  private func review(_ options: String, stepLots: Int64 = 1) throws -> ExitReview {
     var listing = Listing(dot: record.dot, instrument: record.instrument, status: TradingStatus.trading)
     listing.terms.quantityStepLots = stepLots
-    var review = try #require(ExitReview(try list("bracket " + options), listing))
-    review.keepsStop = keepsStop
-    return review
-  }
-
-  @Test func underRules5TheExitsShrinkAndTheStopStands() throws {
-    let bracket = try review("buy 1 --price 60 --exit-price 59 --stop 55", stepLots: 10, keepsStop: true)
-    #expect(bracket.shortfall(free: .zero, AccountTerms())?.contains("so they may shrink to 0.998.") == true)
-    #expect(bracket.priceWarnings.first?.hasSuffix("so the book may refuse the target") == true)
+    return try #require(ExitReview(try list("bracket " + options), listing))
   }
 
   @Test func feesThatLeaveTooLittleForTheExitsAreFound() throws {
@@ -129,9 +121,9 @@ struct OrderListOptionsTests {
       try review(options, stepLots: stepLots).shortfall(free: Amount(decimal: free), AccountTerms()) ?? "none"
     }
     let buy = "buy 1 --price 60 --stop 55"
-    #expect(try shortfall(buy).hasSuffix("0.002 BTC more free, or replace the list by one with --exit-quantity 0.998"))
-    #expect(try shortfall(buy + " --post-only").hasSuffix("--exit-quantity 0.999"))
-    #expect(try shortfall(buy, stepLots: 10).hasSuffix("--exit-quantity 0.990"))
+    #expect(try shortfall(buy).hasSuffix("so they may shrink to 0.998. Keep 0.002 BTC more free"))
+    #expect(try shortfall(buy + " --post-only").contains("shrink to 0.999."))
+    #expect(try shortfall(buy, stepLots: 10).contains("shrink to 0.998."))
     #expect(try shortfall(buy, free: "0.002") == "none" && shortfall(buy + " --exit-quantity 0.998") == "none")
     let sell = "sell 1 --price 1000 --take-profit 900 --stop 1100"
     #expect(try shortfall(sell).hasPrefix("the exits need 1100 USD, but the entry leaves only about 998 USD"))
@@ -144,6 +136,6 @@ struct OrderListOptionsTests {
     #expect(try review("sell 1 --price 60 --exit-price 50 --stop 65").priceWarnings == [])
     #expect(try review("buy 1 --price 60 --stop 60").priceWarnings.first?.hasPrefix("--stop 60 is not below") == true)
     let warning = try review("sell 1 --price 60 --exit-price 61 --stop 65").priceWarnings.first
-    #expect(warning?.hasSuffix("so the book may refuse both exits") == true)
+    #expect(warning?.hasSuffix("so the book may refuse the target") == true)
   }
 }

@@ -31,7 +31,7 @@ import Testing
       var capture = whole
       if case .book(_, .rawIfSmall, _) = question, isLarge { capture = brief }
       if case .ledger(let book) = question {
-        guard knowsLedgers else { return .unavailable("it runs an older version") }
+        guard knowsLedgers else { return .unavailable("it has dropped that book") }
         if book == 1 { capture = brief }
       }
       return try Answer(bytes: await BookSearchTests.Held(label: label, capture: capture).ask(question).bytes)
@@ -120,12 +120,7 @@ import Testing
     #expect(try await Self.differences(.adoptRules(.shares), changes[1]).map(\.part) == [.accounts])
   }
 
-  @Test func anOlderNodeIsEqualOnlyWithoutMoney() async throws {
-    var plain = Self.book(of: [.instrument(Instrument(symbol: Symbol("A")!))])
-    let (new, old) = (Node(&plain), Node(&plain, knowsLedgers: false))
-    let equal = try await Self.search(new, old)
-    #expect(equal.verdict == .equal && equal.remarks.isEmpty)
-
+  @Test func aLedgerThatIsNotSentLeavesTheVerdictOpen() async throws {
     var funded = Self.book(accounts: 2)
     let (telling, silent) = (Node(&funded), Node(&funded, knowsLedgers: false))
     #expect(try await Self.search(telling, telling).verdict == .equal)

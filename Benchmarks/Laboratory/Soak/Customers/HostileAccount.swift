@@ -46,7 +46,7 @@ struct HostileAccount: Sendable {
     case .flood: try await node.ask(with: key) { try await flood(order.instrument, $0, name: name) }
     case .garbage:
       var sockets: [BlockingSocket] = []
-      for address in [node.address, node.http] + (node.isOld ? [] : [node.fix]) {
+      for address in [node.address, node.http, node.fix] {
         sockets += try (0..<Self.silentConnections).map { _ in
           try BlockingSocket(host: address.host, port: address.port)
         }

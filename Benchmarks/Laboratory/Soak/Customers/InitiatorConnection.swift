@@ -8,7 +8,7 @@ final class InitiatorConnection: SoakConnection, @unchecked Sendable {
   static let lacking: [RequestKind] = [
     .takeProfit, .trailing, .oco, .oto, .bracket, .replace, .moveStop, .race, .payment, .cancelAfter,
   ]
-  static func serves(_ server: SoakServer) -> Bool { !server.isOld }
+  static func serves(_ server: SoakServer) -> Bool { true }
   /// A gateway answers a request, or ends the session, within ten seconds.
   private static let patienceMilliseconds: UInt64 = 20_000
 

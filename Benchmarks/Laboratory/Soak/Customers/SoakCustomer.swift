@@ -78,8 +78,7 @@ actor SoakCustomer {
     let isAffordable = random.chance(7, of: 8)
     let new = requests.distantStop(in: old.instrument, isAffordable: isAffordable)
     let move = SoakHistory.Move(
-      old: "\(old.clientOrderID)", new: "\(new.clientOrderID)",
-      isAtomic: kind.name == NativeConnection.name || venue.hasAtomicReplacements)
+      old: "\(old.clientOrderID)", new: "\(new.clientOrderID)")
     venue.recorder.record { $0.moves.append(move) }
     let fate = try await deliver(.moveDistant(old, to: new), .moveStop)
     distantStop = fate == .done ? new : isAffordable ? nil : old

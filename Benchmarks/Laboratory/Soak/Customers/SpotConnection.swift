@@ -217,7 +217,6 @@ final class SpotConnection: SoakConnection, @unchecked Sendable {
   // MARK: Answers
 
   private func takeOrders(in body: JSONTree) throws {
-    // Version 0.3.0 answers a late order before it is final.
     if body["rialto"]["final"].integer == 0 { throw BenchError("the answer is tentative") }
     if body["executedQty"].text != nil {
       return take(try Self.order(body), inList: body["orderListId"])

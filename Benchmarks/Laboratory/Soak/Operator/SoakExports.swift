@@ -20,7 +20,7 @@ actor SoakExports {
 
   init(_ venue: SoakVenue) { self.venue = venue }
 
-  private var tables: [String] { ["fills", "orders", "transfers"] + (venue.servers.isUpgraded ? ["admin"] : []) }
+  private let tables = ["fills", "orders", "transfers", "admin"]
   private func path(of table: String) -> String { "\(venue.servers.directory)/\(table).csv" }
 
   func run() async throws {

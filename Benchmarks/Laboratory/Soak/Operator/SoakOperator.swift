@@ -11,8 +11,6 @@ struct SoakOperator: Sendable {
     case instrumentTerms = "terms of an instrument"
     case key = "rotation of a key"
     case secret = "rotation of the cluster secret"
-
-    var needsUpgrade: Bool { [.freeze, .accountTerms, .instrumentTerms].contains(self) }
   }
 
   /// Servers notice a change of keys or of the secret within this time.
@@ -45,7 +43,6 @@ struct SoakOperator: Sendable {
     while !venue.isOver {
       for chore in Chore.allCases.shuffled(using: &random) where !venue.isOver {
         if servers.isUpgraded { try await hasRetention ? reuseExpiredID() : setRetention() }
-        guard servers.isUpgraded || !chore.needsUpgrade else { continue }
         venue.recorder.log("operator: \(chore.rawValue)")
         try await run(chore, for: random.one(of: SoakVenue.traders))
         venue.recorder.count(chore.rawValue)

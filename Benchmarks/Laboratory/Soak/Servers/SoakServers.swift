@@ -55,7 +55,7 @@ final class SoakServers: Sendable {
       ]
       arguments += nodes.flatMap { ["--peer", "\($0.address)"] }
     }
-    arguments += ["--http", "\(server.http)"] + (server.isOld ? [] : ["--fix", "\(server.fix)"])
+    arguments += ["--http", "\(server.http)", "--fix", "\(server.fix)"]
     arguments += ["--tls-cert", server.certificate.path, "--tls-key", server.certificate.path]
     try server.start(server.isOld ? oldProgram ?? program : program, arguments)
   }

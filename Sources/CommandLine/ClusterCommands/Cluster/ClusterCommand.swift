@@ -127,7 +127,7 @@ extension ClusterCommand {
       if running.isEmpty { throw try place.directory.nothingRuns }
       var arguments = ["--to", running.map(\.address).joined(separator: ",")]
       if json { arguments.append("--json") }
-      try await StatusCommand.parse(arguments).show(running, ended: down)
+      try await StatusCommand.parse(arguments).show(running)
     }
   }
 

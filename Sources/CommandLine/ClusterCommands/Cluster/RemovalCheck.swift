@@ -94,8 +94,7 @@ package struct RemovalCheck {
     return status
   }
 
-  /// In earlier versions every member is a writer.
-  private func isWriter(at status: NodeStatus) -> Bool { (status.writers ?? status.members).contains(name) }
+  private func isWriter(at status: NodeStatus) -> Bool { status.writerNames.contains(name) }
 
   private var again: String {
     "If there is a partition, end it with `rialto cluster heal --dir \(directory.path)`; then start it with "

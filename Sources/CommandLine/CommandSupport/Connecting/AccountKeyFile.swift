@@ -11,9 +11,6 @@ import Storage
 /// market-bot   9f2c41d07b5e88a3  7        read trade  orders=100 open=1000 sockets=4
 /// signer       ed25519 MCowBQ…   7        read orders
 /// ```
-///
-/// A public key occupies two words. So earlier versions find no account number in the third word and reject the line,
-/// instead of mistaking the public key for a secret.
 package enum AccountKeyFile {
   private static let form =
     "Each line has a key, its secret, an account, `read`, `orders`, `trade` or `admin`, and limits such as orders=100."

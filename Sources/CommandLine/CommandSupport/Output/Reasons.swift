@@ -41,7 +41,7 @@ extension RejectCause {
     case .tooManyTransfers:
       CommandError(
         "the ledger has no id left for it: payments stop at \(Limits.transfersForPaymentsMax.grouped) ids, "
-          + "deposits at \(Limits.transfersMax.grouped), and withdrawals under protocol version 5 at "
+          + "deposits at \(Limits.transfersMax.grouped), and withdrawals at "
           + Limits.transfersForWithdrawalsMax.grouped,
         advice: "Trading continues. An admin can free old ids with `rialto funds retention`.")
     case .tooManyOrders:

@@ -103,8 +103,7 @@ actor GatewayKeys {
     logger.log(
       level: level,
       """
-      \(client.welcome.nodeName) is an observer, not secure or of an earlier version, so it cannot send this gateway \
-      the cluster's account keys
+      \(client.welcome.nodeName) is an observer or not secure, so it cannot send this gateway the cluster's account keys
       """)
     await gateway.noteKeysArrived()
     while client.isConnected, (try? await Task.sleep(for: .milliseconds(Self.retryMilliseconds))) != nil {}

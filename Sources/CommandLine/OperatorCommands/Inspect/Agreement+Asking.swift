@@ -54,7 +54,7 @@ extension RialtoClient {
   /// - Returns: nil if the node does not report its checkpoints.
   fileprivate func keptCheckpoints(through number: UInt64?) async -> [CheckpointHashes]? {
     if let found = try? await checkpoints(through: number ?? .max) { return found }
-    // A node that refuses reads of history, as version 0.1.0 always does, still answers the queries of `diff`.
+    // A node that refuses reads of history still answers the queries of `diff`.
     let answer = try? await ask(replica: number.map(Question.checkpoint) ?? .overview)
     let found: [Checkpoint?]? =
       switch answer {

@@ -49,7 +49,6 @@ package struct ExplainCommand: AsyncParsableCommand, ReviewsOptions {
     var batch: Divergence.CheckedBatch
     var entry: Entry
     var outcome: OrderOutcome?
-    /// Nil from a node of 0.1.0.
     var effect: EntryEffect?
     var traces: [EntryTrace] = []
     /// If its author has signed the log twice, at the order or before it.

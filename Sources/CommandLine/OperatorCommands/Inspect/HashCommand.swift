@@ -75,7 +75,7 @@ package struct HashCommand: AsyncParsableCommand {
   private func ask(_ client: RialtoClient, _ address: Address) async throws -> (Row, NodeStatus) {
     let source = NodeSource(client: client, address: address)
     guard case .overview(let overview) = try await source.ask(.overview) else {
-      throw CommandError("\(address) does not answer queries about its history", advice: "upgrade it")
+      throw CommandError("\(address) does not answer queries about its history", advice: "ask another node")
     }
     let status = try await client.briefStatus()
     return (Row(source: source, overview: overview, status: status), status)

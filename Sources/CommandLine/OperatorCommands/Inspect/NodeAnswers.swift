@@ -20,9 +20,7 @@ struct NodeAnswers<Row> {
 
   /// A line for each missing node, with what ends that.
   var missingLines: [String] {
-    // Earlier versions cannot record that a node has left.
-    let member = nodes.filter { $0.status.origin != nil && $0.status.dropped != nil }
-      .max { $0.status.view < $1.status.view }
+    let member = nodes.filter { $0.status.origin != nil }.max { $0.status.view < $1.status.view }
     return missing.map { node in
       if nodes.contains(where: { $0.status.name == node.name && $0.status.hasDiskOutage }) {
         return "\(node.name) runs, but cannot write to its disk"
@@ -31,7 +29,7 @@ struct NodeAnswers<Row> {
         return "\(node.name) runs, but the other nodes report it missing; it rejoins once it reaches a majority"
       }
       let place = node.address.isEmpty ? "" : " (\(node.address))"
-      guard let member, !(member.status.writers ?? member.status.members).contains(node.name) else {
+      guard let member, !member.status.writerNames.contains(node.name) else {
         return "\(node.name)\(place) is down or cut off: start it, or repair the network"
       }
       return "\(node.name)\(place) is down or cut off: start it, or, if it will never return, run `rialto leave "

@@ -31,7 +31,7 @@ package struct NodeSource: ReplicaSource {
     } catch let error as CodecError {
       throw SearchError("\(label) gave an answer that this version does not understand: \(error)")
     } catch ClientError.requestRefused(let refusal) where refusal.cause == .unsupported {
-      return .unavailable("\(label) runs an older version: \(refusal.text)")
+      return .unavailable("\(label) cannot answer: \(refusal.text)")
     } catch let error as ClientError {
       throw explained(error)
     }

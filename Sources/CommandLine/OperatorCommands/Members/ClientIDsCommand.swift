@@ -1,7 +1,6 @@
 import ArgumentParser
 import CommandSupport
 import Formats
-import Membership
 import OrderBook
 import Primitives
 import RialtoClient
@@ -50,7 +49,6 @@ package struct ClientIDsCommand: AsyncParsableCommand, ReviewsOptions {
 
   package func run() async throws {
     let client = try await final.nodes.connectToRead()
-    // First, since an older node would take the command for a broken frame.
     var ids = try await Self.memory(at: client)
     if let max {
       let outcome = try await final.outcome(check: "client-ids") {
@@ -68,8 +66,7 @@ package struct ClientIDsCommand: AsyncParsableCommand, ReviewsOptions {
   private static func memory(at client: RialtoClient) async throws -> ClientIDMemory {
     let status = try await client.briefStatus()
     if let ids = ClientIDMemory(status) { return ids }
-    guard status.serves else { throw CommandError("\(status.name) is \(status.health); ask another node") }
-    throw CommandError("\(status.name) runs an older version, which always remembers a million ids; upgrade every node")
+    throw CommandError("\(status.name) is \(status.health); ask another node")
   }
 }
 
@@ -78,15 +75,13 @@ struct ClientIDMemory {
   let count: UInt64
   let countMax: UInt64
   let seconds: UInt64
-  private let hasShares: Bool
 
-  /// Nil for an earlier version, and for a node without a sound book.
+  /// Nil for a node without a sound book.
   init?(_ status: NodeStatus) {
     guard let count = status.clientOrderIDs, let countMax = status.clientOrderIDsMax,
       let seconds = status.clientOrderIDSeconds
     else { return nil }
     (self.count, self.countMax, self.seconds) = (count, countMax, seconds)
-    hasShares = status.rules ?? 1 >= Rules.shares.rawValue
   }
 
   var isShort: Bool { seconds * 1_000 < Limits.clientOrderIDWindowMilliseconds }
@@ -94,7 +89,7 @@ struct ClientIDMemory {
   var line: String {
     let time = isShort ? "only \(seconds) s, not ten minutes" : "ten minutes"
     return "client order ids last \(time) (\(count.grouped) of at most \(countMax.grouped))"
-      + (isShort && hasShares ? ", except for each account's newest \(OwnListLimits().perAccount)" : "")
+      + (isShort ? ", except for each account's newest \(OwnListLimits().perAccount)" : "")
   }
 
   var json: JSONLine {

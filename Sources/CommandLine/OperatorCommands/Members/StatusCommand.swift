@@ -31,15 +31,13 @@ package struct StatusCommand: AsyncParsableCommand {
 
   package func run() async throws { try await show() }
 
-  /// - Parameters:
-  ///   - running: processes of these nodes, if they are known. They say where each one answers HTTP and FIX.
-  ///   - ended: names of nodes whose processes are known to have ended.
-  package func show(_ running: [RunningNode]? = nil, ended: [String] = []) async throws {
-    var survey = try await survey(ended)
+  /// - Parameter running: processes of these nodes, if they are known. They say where each one answers HTTP and FIX.
+  package func show(_ running: [RunningNode]? = nil) async throws {
+    var survey = try await survey()
     // A node that has just started needs a moment, and a node that has caught up may report a stale book hash.
     for _ in 0..<5 where !survey.found.isEmpty && !survey.agreement.holds || survey.isSettling {
       try await Task.sleep(for: .milliseconds(300))
-      survey = try await self.survey(ended)
+      survey = try await self.survey()
     }
     try survey.answers.tellFailures()
     if json {
@@ -67,12 +65,12 @@ package struct StatusCommand: AsyncParsableCommand {
     if !survey.isGood { throw ExitCode.notGood }
   }
 
-  private func survey(_ ended: [String]) async throws -> Survey {
+  private func survey() async throws -> Survey {
     var answers = try await nodes.ask(isWhole: cluster) { client, _ in (client, try await client.status()) }
     let agreement = try await nodes.judge(answers, answers.rows, isWhole: cluster)
     if cluster { answers.nodes += try await nodes.diskOutages(missedIn: answers) }
-    var survey = Survey(answers, agreement, isCluster: cluster, ended: ended)
-    let ready = zip(answers.rows, answers.nodes).first { $1.status.ready && $1.status.rules ?? 1 >= 4 }
+    var survey = Survey(answers, agreement, isCluster: cluster)
+    let ready = zip(answers.rows, answers.nodes).first { $1.status.ready }
     survey.roundedFees = try? await ready?.0.symbolsWithRoundedFees()
     for client in answers.rows { await client.close() }
     return survey
@@ -120,16 +118,13 @@ private struct Survey {
   /// version.
   var roundedFees: [String]?
 
-  init(_ answers: NodeAnswers<RialtoClient>, _ agreement: Agreement, isCluster: Bool, ended: [String]) {
+  init(_ answers: NodeAnswers<RialtoClient>, _ agreement: Agreement, isCluster: Bool) {
     self.answers = answers
     self.agreement = agreement
     self.isCluster = isCluster
     found = answers.nodes.sorted(byName: \.status.name)
     writers = WriterSummary(found.map(\.status))
-    let named = answers.missing
-    // Earlier versions forget a node that has died.
-    let more = found.contains { $0.status.dropped != nil } ? [] : ended.filter { !named.map(\.name).contains($0) }
-    missing = (named + more.map { MissingNode(name: $0, address: "") }).sorted(byName: \.name)
+    missing = answers.missing.sorted(byName: \.name)
   }
 
   var isGood: Bool {

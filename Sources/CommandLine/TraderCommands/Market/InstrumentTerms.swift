@@ -55,7 +55,7 @@ extension Instrument {
   var roundedFeesWarning: String? {
     guard roundsFees, let funding else { return nil }
     return "warning: a buyer's fee is rounded up to a whole lot, \(lot.decimal(Int64(1))) \(funding.base), so small "
-      + "fills pay more than the rate. Once all nodes are upgraded, run `rialto instrument set \(symbol) --fees exact`."
+      + "fills pay more than the rate. Run `rialto instrument set \(symbol) --fees exact`."
   }
 }
 

@@ -1,5 +1,4 @@
 import Inspect
-import Membership
 import RialtoClient
 
 /// Warns if the exits of a bracket may fail to protect its position, because of their prices or a lack of funds. The
@@ -8,9 +7,6 @@ struct ExitReview {
   private let entry: Order
   private let exits: [Order]
   private let listing: Listing
-  /// Under protocol version 5, exits shrink to fit, and a stop survives a refused target. Before that, both exits
-  /// close.
-  var keepsStop = true
 
   /// Nil for a list without held orders.
   init?(_ list: OrderList, _ listing: Listing) {
@@ -23,12 +19,6 @@ struct ExitReview {
   private var asset: Asset? { instrument.funding.map { entry.side == .buy ? $0.base : $0.quote } }
 
   func warnings(at client: RialtoClient) async -> [String] {
-    var review = self
-    review.keepsStop = (try? await client.briefStatus().rules) ?? 0 >= Rules.budgets.rawValue
-    return await review.allWarnings(at: client)
-  }
-
-  private func allWarnings(at client: RialtoClient) async -> [String] {
     guard let asset else { return priceWarnings }
     do throws(ClientError) {
       let terms = try await client.conditions(of: entry.account, in: listing.dot, level: .tentative).usage.terms
@@ -48,8 +38,7 @@ struct ExitReview {
         belongsBelow ? ticks >= entry.priceTicks : ticks <= entry.priceTicks
       else { return nil }
       let option = exit.isStop ? exit.protection.stopWord : "exit-price"
-      let refused = keepsStop ? "the target" : "both exits"
-      let effect = exit.postOnly ? "the book may refuse \(refused)" : "it may close the position at once"
+      let effect = exit.postOnly ? "the book may refuse the target" : "it may close the position at once"
       return "--\(option) \(instrument.tick.decimal(ticks)) is not \(belongsBelow ? "below" : "above") the entry's "
         + "price \(instrument.tick.decimal(entry.priceTicks)), so \(effect)"
     }
@@ -65,14 +54,11 @@ struct ExitReview {
       free.units + proceeds < need.units
     else { return nil }
     let have = Amount(units: free.units + proceeds)
-    let step = keepsStop ? 1 : listing.terms.quantityStepLots
-    let fitting = Int64(have.units / (need.units / UInt128(lots))) / step * step
-    let quantity = instrument.lot.decimal(fitting)
-    let shrinks = keepsStop && fitting > 0
-    let effect = shrinks ? "they may shrink to \(quantity)" : "the position may be left unprotected"
-    let smaller = shrinks || fitting == 0 ? "" : ", or replace the list by one with --exit-quantity \(quantity)"
+    let fitting = Int64(have.units / (need.units / UInt128(lots)))
+    let effect =
+      fitting > 0 ? "they may shrink to \(instrument.lot.decimal(fitting))" : "the position may be left unprotected"
     return "the exits need \(need) \(asset), but the entry leaves only about \(have) \(asset) free after fees, so "
-      + "\(effect). Keep \(Amount(units: need.units - have.units)) \(asset) more free\(smaller)"
+      + "\(effect). Keep \(Amount(units: need.units - have.units)) \(asset) more free"
   }
 
   /// An exit's limit, or else the price that would trigger it right after the entry.

@@ -53,9 +53,7 @@ struct OrderBracketCommand: AsyncParsableCommand {
       --trail or both) they are an OCO, as with `order oco`. A target alone, or a stop-loss alone, is also allowed.
 
       The exits lock funds only when they are placed, and shrink to what the free balance covers then. A buy pays its \
-      fee from what it receives, so it leaves less to sell than was bought. Until every node runs 0.5.0, exits that \
-      the balance does not cover are cancelled instead: the command warns of that, and names an --exit-quantity that \
-      fits.
+      fee from what it receives, so it leaves less to sell than was bought.
 
       Examples:
         rialto order bracket buy 1 BTC-USD --price 60000 --take-profit 70000 \\

@@ -89,7 +89,7 @@ final class SharedKeyExchange {
 
   /// Stores what has changed, and sends what peers lack.
   func tend(_ view: ViewValue, mayStore: Bool, now: NIODeadline) {
-    if mayStore { file.save(access.policy.shared, under: view.rules, now: now) }
+    if mayStore { file.save(access.policy.shared, now: now) }
     peers.removeAll { !$0.link.isOpen }
     for peer in peers where peer.hasOffered {
       if !peer.isTrusted {

@@ -1,7 +1,6 @@
 import Backups
 import Foundation
 import Logging
-import Membership
 import NIOCore
 import Provisioning
 import RialtoClient
@@ -67,7 +66,7 @@ final class SharedKeyFile {
   }
 
   /// Takes the result of the last write, and starts the next one if the keys have changed.
-  func save(_ keys: SharedKeys, under rules: Rules, now: NIODeadline) {
+  func save(_ keys: SharedKeys, now: NIODeadline) {
     if isWriting, let result = slot.result.withLock({ $0.take() }) {
       isWriting = false
       switch result {
@@ -89,10 +88,7 @@ final class SharedKeyFile {
     } else {
       write { [path, mayReplace] () throws(StartError) -> Written in
         guard mayReplace || !FileManager.default.fileExists(atPath: path) else { throw Self.unreadable(path) }
-        let records = keys.changes(after: 0)
-        if rules >= .version6 { return (keys.serial, try KeyLog(records, replacing: path)) }
-        try SecretFile.replace(path, bytes: OlderKeyFile.encode(records))
-        return (keys.serial, nil)
+        return (keys.serial, try KeyLog(keys.changes(after: 0), replacing: path))
       }
     }
   }

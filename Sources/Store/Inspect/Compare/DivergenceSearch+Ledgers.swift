@@ -12,9 +12,6 @@ extension DivergenceSearch {
   mutating func compareLedgers(_ pair: Pair) async throws -> LedgerVerdict {
     let (first, second) = try await ask(pair) { .ledger(book: $0) }
     guard case .ledger(let mine) = first, case .ledger(let theirs) = second else {
-      // A node of 0.1.0 has no ledger, and does not support the query.
-      guard [first, second].contains(where: { if case .ledger(let one) = $0 { one.hashes != nil } else { false } })
-      else { return .differences([]) }
       divergence.remarks.append("ledgers cannot be compared: \(Self.reasons(first, second))")
       isBookUnknown = true
       return .differences([])
@@ -24,8 +21,7 @@ extension DivergenceSearch {
     let mayDiffer =
       mine.hashes != theirs.hashes || pair.left.root != pair.right.root && pair.left.books == pair.right.books
     let doNamesDiffer = pair.left.ids != pair.right.ids || pair.left.stones != pair.right.stones
-    if doNamesDiffer || options.isDeep, common.contains(.rules), !common.contains(.clientIDs), hashing != .rawWithNames
-    {
+    if doNamesDiffer || options.isDeep, !common.contains(.clientIDs), hashing != .rawWithNames {
       return .needs(.rawWithNames)
     }
     if mayDiffer, !common.contains(.balances), hashing == .rawIfSmall { return .needs(.raw) }
@@ -38,9 +34,6 @@ extension DivergenceSearch {
   }
 
   private static func omission(besides compared: [LedgerPart]) -> String? {
-    guard compared.contains(.rules) else {
-      return "a node runs an older version, so client order ids and waiting cancels were compared only by kept hashes"
-    }
     let large = [
       (LedgerPart.balances, "orders, balances, transfers"), (.clientIDs, "client order ids, waiting cancels"),
     ]

@@ -17,7 +17,7 @@ package struct EntryEffect: Hashable, Sendable, ByteRecord {
   package var rates: [FeeRate] = []
   /// Its fees in all its fills; nil if its instrument is not funded.
   package var fees: Amount?
-  /// Nil if it would be empty. Version 0.3.0 neither sends nor reads it.
+  /// Nil if it would be empty.
   package var controls: Controls?
 
   /// How an operator's controls affected the entry: its rebates, and the changes of terms that rejected or cancelled

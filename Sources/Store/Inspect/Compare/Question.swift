@@ -48,7 +48,7 @@ package enum Question: Hashable, Sendable {
   case derivedFills(from: UInt64, count: Int)
   /// The fate of an entry beyond the end of a sealed log.
   case past(Dot)
-  /// The ledger of a captured book. Nodes of 0.1.0 support neither this query nor the cases after it.
+  /// The ledger of a captured book.
   case ledger(book: UInt64)
   /// The digests of a branch's sixteen children.
   case digests(book: UInt64, LedgerBranch)
@@ -198,7 +198,7 @@ package enum BookHashing: UInt8, Hashable, Sendable, CaseIterable, ByteCodable {
   case rawIfSmall = 1
   /// Worked out from every order, balance and transfer.
   case raw = 2
-  /// As `raw`, and it copies the names however many they are. Nodes of 0.4.0 do not know it.
+  /// As `raw`, and it copies the names however many they are.
   case rawWithNames = 3
 }
 

@@ -76,7 +76,6 @@ package struct OrderOutcome: Hashable, Sendable {
   /// The oldest ones.
   package var fills: [AttestedFill]
   package var fillsTotal: UInt64
-  /// Released programs neither send nor read it.
   package var wait: Wait?
 }
 
