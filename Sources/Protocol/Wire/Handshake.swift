@@ -230,9 +230,8 @@ extension Handshake {
 
   /// Validates the peer's hello before anything is signed.
   private func check(_ peer: Hello) throws(Refusal) {
-    // Two nodes compare their protocol versions on their link.
-    guard peer.announcesFeatures || peer.sender.role == own.sender.role else {
-      throw own.sender.role == .client ? .oldNode : .oldClient
+    guard peer.announcesFeatures else {
+      throw own.sender.role == .client ? .oldNode : peer.sender.role == .client ? .oldClient : .oldPeer
     }
     let takesAny = peer.sender.role == .client && peer.clusterID == .zero || acceptsAnyCluster
     guard takesAny || peer.clusterID == own.clusterID else {

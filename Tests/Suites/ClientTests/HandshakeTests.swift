@@ -227,7 +227,7 @@ private func sentTypes(_ actions: [Action]) -> [UInt8] {
     var alice = Fixture.initiator()
     var bob = Fixture.responder()
     let recorded = converse(&alice, &bob).first
-    var later = Fixture.responder(nonce: Array(repeating: 0xb1, count: 32))
+    var later = Fixture.responder(nonce: Fixture.bobNonce.dropLast() + [0xb1])
     _ = later.start()
     var answers: [Action] = []
     for case .send(let type, let body) in recorded { answers += later.receive(type, body) }
@@ -244,6 +244,13 @@ private func sentTypes(_ actions: [Action]) -> [UInt8] {
     bob = Fixture.responder()
     _ = bob.start()
     #expect(refusals(bob.receive(1, Fixture.hello(nonce: Fixture.bobNonce))) == [.badProof])
+  }
+
+  @Test func aNodeWithoutTheMarksIsToldToUpgrade() {
+    for var side in [Fixture.initiator(), Fixture.responder()] {
+      _ = side.start()
+      #expect(side.receive(1, Fixture.hello(nonce: Array(0..<32))) == [.refuse(.oldPeer)])
+    }
   }
 
   /// A proof for a client is none for a member: the verifier's role is part of it.
