@@ -130,9 +130,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The cluster stays on the old protocol version until {{ $labels.peer }} is upgraded"
-          action: >-
-            Upgrade that node and start it. While the cluster is on protocol version 1, an unreachable node stops
-            finality for seconds.
+          action: Upgrade that node and start it.
 
       - alert: RialtoCertificateExpiresSoon
         expr: (rialto_certificate_expiry_timestamp_seconds > 0) - time() < 7 * 86400
