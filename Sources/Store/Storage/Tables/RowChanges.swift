@@ -15,7 +15,7 @@ enum RowChanges {
     );
 
     """ + DerivedTable.all.map(triggers).joined() + """
-      -- A program that also updates audit_state vouches for the rows that it has written.
+      -- If a program also updates audit_state, the rows that it has written stay.
       CREATE TRIGGER IF NOT EXISTS audit_state_written AFTER UPDATE ON audit_state BEGIN DELETE FROM \(table); END;
       """
 
