@@ -151,10 +151,6 @@ extension Payload {
   }
 }
 
-extension SealedBatch {
-  package var hasReplacements: Bool { bytes.first == ProtectionPrefix.replacementsMark }
-}
-
 extension HashChain {
   /// A batch's first prefix, and the rest; nil if it does not begin with a whole one.
   package static func splitPrefix(_ bytes: [UInt8]) -> (prefix: [UInt8], rest: [UInt8])? {

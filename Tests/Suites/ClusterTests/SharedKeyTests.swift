@@ -123,10 +123,11 @@ import Wire
     }
   }
 
-  @Test func aMemberThatWasDownLearnsARemovalBehindMoreThanAReleasedNodeHolds() async throws {
+  @Test func aMemberThatWasDownLearnsARemovalBehindManyOthers() async throws {
     try await withCluster(2) { cluster in
-      let removals = (0...SharedKeys.releasedRecordsMax).map { KeyRecord.removal(key: "k\($0)") }
-      let missed = AccountKey.test("k\(SharedKeys.releasedRecordsMax)", account: 1, .read)
+      let count = SharedKeys.keysMax + 10_000
+      let removals = (0...count).map { KeyRecord.removal(key: "k\($0)") }
+      let missed = AccountKey.test("k\(count)", account: 1, .read)
       try plant(removals, at: "n1", cluster)
       try plant([.test(missed.key)], at: "n2", cluster)
       for name in cluster.names { try await cluster.startSecure(name) }

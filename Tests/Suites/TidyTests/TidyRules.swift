@@ -11,7 +11,7 @@ struct TidyRules {
   /// What a shell may use of the system, besides its arrows.
   static let systemModules = ["Foundation", "FoundationEssentials", "Dispatch", "Glibc", "Synchronization"]
   /// The modules of the product `RialtoClient`, which programs on other systems import.
-  static let libraryTargets = ["RialtoClient", "Client", "OrderBook", "Primitives", "Wire"]
+  static let libraryTargets = ["RialtoClient", "OrderBook", "Primitives", "Wire"]
   static let fileLinesMax = 600
   static let lineColumnsMax = 120
   /// The pages that a new user reads from start to end. All others may be as long as their subject needs.

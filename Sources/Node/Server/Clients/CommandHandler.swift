@@ -48,7 +48,7 @@ final class CommandHandler: NodePart {
     }
     if let text = payouts.withdrawalRefusal(submit.engineCommands, of: session) { return refuse(.unsupported, text) }
     let all = submit.engineCommands.indices
-    var runs = access.runsWithinLimits(nil, of: submit, session) {
+    var runs = access.runsWithinLimits(of: submit, session) {
       replica.openOrderCount(of: account) + orders.count(of: account)
     }
     if let refusal = memory.refusal {

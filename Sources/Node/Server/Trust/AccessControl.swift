@@ -188,13 +188,13 @@ final class AccessControl: NodePart {
   ///   - openOrders: counts the account's orders that rest or wait for the end of the turn.
   /// - Returns: the indices of the other commands, likewise.
   func runsWithinLimits(
-    _ given: [Range<Int>]?, of submit: SubmitRequest, _ session: ClientSession, openOrders: () -> Int
+    of submit: SubmitRequest, _ session: ClientSession, openOrders: () -> Int
   ) -> [Range<Int>]? {
-    guard var allowance = allowances[session.account] else { return given }
+    guard var allowance = allowances[session.account] else { return nil }
     defer { allowances[session.account] = allowance }
     let (account, now) = (session.account, NIODeadline.now())
     var (runs, taken, next): ([Range<Int>], Int, Int) = ([], 0, 0)
-    for index in (given ?? [submit.engineCommands.indices]).joined() where index >= next {
+    for index in submit.engineCommands.indices where index >= next {
       let (command, group) = (submit.engineCommands[index], submit.engineCommands.group(at: index))
       next = group.upperBound
       var excess: AccountAllowance.Excess?
