@@ -6,10 +6,14 @@ The digester counts `package` declarations as API. It reports their removal, and
 
 import json
 import os
+import re
 import subprocess
 import sys
 from pathlib import Path
 from typing import Any
+
+LINES = Path(__file__).with_name("withdrawn.txt").read_text().splitlines()
+WITHDRAWN = {name for line in LINES if not line.startswith("#") for name in line.split()}
 
 
 def digest(*arguments: str) -> None:
@@ -26,7 +30,22 @@ def take(option: str, arguments: list[str]) -> str:
 def keep_public(node: dict[str, Any]) -> dict[str, Any]:
     for key in node.keys() & {"children", "accessors"}:
         node[key] = [child for child in node[key] if not child.get("isInternal") and not is_empty_extension(child)]
+    if node.get("kind") in ("Root", "TypeDecl"):
+        for key in node.keys() & {"children", "conformances"}:
+            node[key] = [child for child in node[key] if not is_withdrawn(child, node["name"])]
     return node
+
+
+def is_withdrawn(node: dict[str, Any], parent: str) -> bool:
+    if node["name"] in WITHDRAWN or f"{parent}.{node['name']}" in WITHDRAWN:
+        return True
+    return node["kind"] != "TypeDecl" and any(names_withdrawn_type(child) for child in node.get("children", []))
+
+
+def names_withdrawn_type(node: dict[str, Any]) -> bool:
+    # A nested type has the names of its parents only in its printed name.
+    names = set(re.findall(r"\w+", node.get("printedName", "")))
+    return bool(names & WITHDRAWN) or any(names_withdrawn_type(child) for child in node.get("children", []))
 
 
 def is_empty_extension(node: dict[str, Any]) -> bool:

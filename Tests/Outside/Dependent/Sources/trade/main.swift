@@ -1,7 +1,4 @@
-import Client
-import OrderBook
-import Primitives
-import Wire
+import RialtoClient
 
 guard CommandLine.arguments.count == 2, let address = Address(CommandLine.arguments[1]) else {
   fatalError("usage: trade host:port")
