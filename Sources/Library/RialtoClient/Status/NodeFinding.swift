@@ -90,9 +90,9 @@ public struct NodeFinding: Codable, Equatable, Sendable {
   public var differencesTotal: UInt64 = 0
   /// A fill that the rebuilt book showed to be missing; nil if none is known.
   public var fill: Fill?
-  /// The oldest corrected rows of each table; nil if the finding is older than version 0.5.0.
+  /// The oldest corrected rows of each table.
   public var correctedRows: [Row]?
-  /// The total number of corrected rows; nil if the finding is older than version 0.5.0.
+  /// The total number of corrected rows.
   public var correctedRowsTotal: UInt64?
   /// A human-readable description of the whole finding.
   public var text: String

@@ -91,7 +91,7 @@ extension NodeStatus {
     public var clockLeadMilliseconds: Int64?
     /// Whether the node is an observer, which only follows the logs; nil if it does not report that.
     public var isObserver: Bool?
-    /// Whether the node is a writer, whose log is open; nil from an earlier version, where every member is a writer.
+    /// Whether the node is a writer, whose log is open.
     public var isWriter: Bool?
   }
 
@@ -148,14 +148,13 @@ extension NodeStatus {
     public var snapshotNumber: UInt64 = 0
     /// How many final entries that snapshot covers; 0 if there is none.
     public var snapshotEntries: UInt64 = 0
-    /// The size of that snapshot, or the limit if a later one has exceeded it. Nil from an earlier version.
+    /// The size of that snapshot, or the limit if a later one has exceeded it.
     package var snapshotBytes: Int?
     /// For each origin, the sequence number up to which entries are no longer retained. It is no longer than `vector`.
     public var logBase: [UInt64] = []
     /// The total of entries that are no longer retained, over all origins; nil if `logBase` lists all origins.
     public var compactedEntries: UInt64?
     /// The node has every order and fill after this time, in milliseconds since 1970; 0 if it has the whole history.
-    /// Nil from an earlier version.
     public var historySinceMilliseconds: UInt64?
     /// The node also holds history up to this earlier time, which only an export reads; nil if it holds none.
     public var historyGapMilliseconds: UInt64?
@@ -163,7 +162,7 @@ extension NodeStatus {
     public var keepMilliseconds: UInt64?
     /// Whether the node is missing history that it should retain, and is requesting it from the other members.
     public var wantsHistory: Bool?
-    /// How many forgotten transfers the node's history lacks. Nil from an earlier version.
+    /// How many forgotten transfers the node's history lacks.
     package var missingTransfers: UInt64?
     /// When the newest backup from this node began, in milliseconds since 1970; 0 if there is none. Nil from an earlier
     /// version.
@@ -177,14 +176,13 @@ extension NodeStatus {
     public var assets: Int?
     /// The number of accounts with an active cancel-after.
     public var cancelAfters: Int?
-    /// The number of instruments, including delisted ones. This field and the next two are nil from an earlier version.
+    /// The number of instruments, including delisted ones.
     package var instrumentCount: Int?
     /// The number of accounts whose terms an admin has changed.
     package var accountsWithTerms: Int?
     /// The number of payout locks and reconciliations that the book has recorded.
     package var incidentRecords: Int?
-    /// The number of client order ids that the book remembers, excluding older ids of open orders. This field and the
-    /// next two are nil from an earlier version.
+    /// The number of client order ids that the book remembers, excluding older ids of open orders.
     public var clientOrderIDs: UInt64?
     /// The number of client order ids that the book has room for.
     public var clientOrderIDsMax: UInt64?
@@ -233,7 +231,7 @@ extension NodeStatus {
     /// Set while a cluster that was reverted to older data awaits reconciliation. It says which entries are lost, and
     /// what to do.
     public var payoutLock: String?
-    /// The bytes of each `Incident` that awaits its reconciliation. Nil from an earlier version.
+    /// The bytes of each `Incident` that awaits its reconciliation.
     package var incidents: [[UInt8]]?
     /// The number of view changes since the node started.
     public var viewChanges: UInt64 = 0
@@ -251,7 +249,7 @@ extension NodeStatus {
     /// Bytes sent to other members.
     public var bytesSent: UInt64 = 0
     public var messagesSent: UInt64 = 0
-    /// The same counts by kind of frame. Earlier versions do not report them.
+    /// The same counts by kind of frame.
     package var bytesByKind: [String: UInt64]?
     package var framesByKind: [String: UInt64]?
     /// Batches that were received more than once.
@@ -262,9 +260,9 @@ extension NodeStatus {
   public struct Condition: Codable, Equatable, Sendable {
     /// Whether the node accepts orders.
     public var ready = false
-    /// Why an order could not become final at this node. Earlier versions do not report it, so use `notReadyReason`.
+    /// Why an order could not become final at this node. See also `notReadyReason`.
     public var obstacle: String?
-    /// Why the node's answers may be out of date. Earlier versions do not report it: use `RialtoClient.staleness`.
+    /// Why the node's answers may be out of date. `RialtoClient.staleness` asks for it alone.
     package var staleness: String?
     /// `sound`, `suspect`, `rebuilding`, `unreconciled`, or the value of `diskFull`. While it is `rebuilding` or
     /// `unreconciled`, the node serves only its status.
@@ -285,14 +283,14 @@ extension NodeStatus {
     public var lastFinding = ""
     public var fsyncP50Microseconds: UInt64 = 0
     public var fsyncP99Microseconds: UInt64 = 0
-    /// How long the current fsync has lasted; 0 if none is running, nil from an earlier version.
+    /// How long the current fsync has lasted; 0 if none is running.
     public var syncMilliseconds: UInt64?
-    /// The turn with the most processor time since the node began to serve. Nil from an earlier version.
+    /// The turn with the most processor time since the node began to serve.
     package var longestTurn: NodeTurn?
     /// The turns of the last one to two minutes with the most processor time, and with the most wall time.
     package var recentLongestTurn: NodeTurn?
     package var recentSlowestTurn: NodeTurn?
-    /// The snapshots that the node has dropped since it started, by cause. Nil from an earlier version.
+    /// The snapshots that the node has dropped since it started, by cause.
     package var droppedSnapshots: [String: UInt64]?
     /// A warning, with advice, that a snapshot should be on disk by now; nil if none is overdue.
     package var overdueSnapshot: String?
@@ -304,7 +302,7 @@ extension NodeStatus {
     /// The number of connections and requests that the node has refused for a missing permission or an exceeded limit,
     /// by reason.
     public var refusals: [String: UInt64]?
-    /// Whether it authenticates its peers and clients; nil from an earlier version.
+    /// Whether it authenticates its peers and clients.
     public var isSecure: Bool?
     /// A warning for operators if the node is not secure and other hosts can reach it.
     public var exposure: String?
@@ -343,7 +341,7 @@ public struct JoinMutexStatus: Codable, Equatable, Sendable {
   public var holder: String?
   /// The holder's name; nil if there is no holder, or if the holder has never been a member.
   public var holderName: String?
-  /// The node that last joined under the mutex; nil if none has, and from an earlier version.
+  /// The node that last joined under the mutex; nil if none has.
   public var lastHolderName: String?
   public var heldMilliseconds: UInt64 = 0
   /// The number of leases that admitted a member since the cluster began, as recorded in every member's view. It equals
@@ -474,9 +472,9 @@ public struct PeerStatus: Codable, Equatable, Sendable {
   public var roundTripMicroseconds: UInt64?
   /// Bytes queued for sending to the peer.
   public var queuedBytes: UInt64
-  /// The peer's public key in hexadecimal; nil from an earlier version.
+  /// The peer's public key in hexadecimal.
   public var publicKey: String?
-  /// Whether the two nodes pass batches to each other; nil from an earlier version.
+  /// Whether the two nodes pass batches to each other.
   public var gossips: Bool?
 
   public init(

@@ -183,10 +183,8 @@ final class AccessControl: NodePart {
 
   /// Refuses the new orders, lists, replacements and payments that go beyond their account's limits. A cancel always
   /// gets through.
-  /// - Parameters:
-  ///   - given: the indices of the commands to check, in runs; nil for all.
-  ///   - openOrders: counts the account's orders that rest or wait for the end of the turn.
-  /// - Returns: the indices of the other commands, likewise.
+  /// - Parameter openOrders: counts the account's orders that rest or wait for the end of the turn.
+  /// - Returns: the indices of the other commands, in runs; nil if the account has no limits.
   func runsWithinLimits(
     of submit: SubmitRequest, _ session: ClientSession, openOrders: () -> Int
   ) -> [Range<Int>]? {
