@@ -9,6 +9,12 @@
 #include <sys/stat.h>
 #include <time.h>
 
+// By default OpenSSL frees its locks at exit, while an event loop may still be closing a connection. Only the first
+// initialisation in a process can turn that off.
+__attribute__((constructor)) static void keep_openssl_at_exit(void) {
+  OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, NULL);
+}
+
 // MARK: Contexts
 
 static SSL_CTX *dropped(SSL_CTX *context) {
