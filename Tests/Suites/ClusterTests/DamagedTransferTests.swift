@@ -122,6 +122,11 @@ import Testing
         }
       }
 
+      let damaged = try await rialto("export", "transfers", "--to", cluster.address("n3").description)
+      #expect(damaged.code == 2 && damaged.output.isEmpty, "seed \(seed): \(damaged)")
+      let sound = try await rialto("export", "transfers", "--to", cluster.address("n1").description)
+      #expect(sound.code == 0 && sound.output.split(separator: "\n").count == transfers.count, "\(sound)")
+
       // The planted defect: a member's query is answered from one disk, without a vote.
       let unchecked = try await RialtoClient.connect(
         to: cluster.address("n3"), account: Self.account, name: ClientSession.peerName)
@@ -130,7 +135,8 @@ import Testing
     }
   }
 
-  @Test func theBookChecksTheRowsOfRememberedTransfers() async throws {
+  /// The third transfer is a withdrawal that the damage hides, and the fourth a rejected one that it shows.
+  @Test(arguments: [2, 3]) func theBookChecksTheRowsOfRememberedTransfers(victim: Int) async throws {
     try await withCluster(1) { cluster in
       try await cluster.start("n1")
       for transfer in transfers.prefix(2) { _ = try await cluster.connect("n1").outcome(of: transfer) }
@@ -139,14 +145,16 @@ import Testing
       let facts = try await facts(at: cluster.connect("n1"))
       try await cluster.stop("n1")
       let path = cluster.directory("n1") + "/" + Store.fileName
-      for rejected in [3, 2] { try execute("\(Self.changes[0]) WHERE id = '\(transfers[rejected].id)'", in: path) }
+      try execute("\(Self.changes[0]) WHERE id = '\(transfers[victim].id)'", in: path)
       try await cluster.start("n1")
       let client = try await cluster.connect("n1")
-      try await eventually("only the three searches for those withdrawals are refused") {
+      try await eventually("only the two searches for that withdrawal are refused") {
         let (wrong, refused) = try await check(facts, at: client)
         #expect(wrong.isEmpty)
-        return refused == 3
+        return refused == 2
       }
+      let export = try await rialto("export", "transfers", "--to", client.address.description)
+      #expect(export.code == 2 && export.output.isEmpty && export.errors.contains("contradicts its book"), "\(export)")
     }
   }
 

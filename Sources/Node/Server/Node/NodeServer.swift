@@ -99,7 +99,7 @@ public final class NodeServer: NodePart, @unchecked Sendable {
     let forgotten = ForgottenTransferReads(driver, finalFeed, orderReads, quorum)
     ledgerReads = LedgerReads(driver, payouts, followers, finalFeed, reads, quorum, hashReads, auditor, forgotten)
     let statementReads = StatementReads(driver, payouts, finalFeed, history, quorum, orderReads, forgotten)
-    let exportReads = ExportReads(driver, tables, health, payouts, readiness, finalFeed, history, reads)
+    let exportReads = ExportReads(driver, tables, health, payouts, readiness, finalFeed, history, reads, forgotten)
     comparisons = Comparisons(driver, disk, tables, present, finalFeed, reads, hashReads)
     let faults = FaultInjection(driver, disk, health, links)
 

@@ -18,16 +18,19 @@ final class ExportReads: NodePart {
   private let finalFeed: FinalFeed
   private let history: HistoryKeeper
   private let reads: Gatekeeper
+  private let forgotten: ForgottenTransferReads
 
   init(
     _ driver: ReplicaDriver, _ tables: TableKeeper, _ health: HealthMonitor, _ payouts: PayoutLock,
-    _ readiness: Readiness, _ finalFeed: FinalFeed, _ history: HistoryKeeper, _ reads: Gatekeeper
+    _ readiness: Readiness, _ finalFeed: FinalFeed, _ history: HistoryKeeper, _ reads: Gatekeeper,
+    _ forgotten: ForgottenTransferReads
   ) {
     (self.driver, self.tables, self.health, self.payouts, self.readiness) = (driver, tables, health, payouts, readiness)
-    (self.finalFeed, self.history, self.reads) = (finalFeed, history, reads)
+    (self.finalFeed, self.history, self.reads, self.forgotten) = (finalFeed, history, reads, forgotten)
   }
 
-  func answer(_ question: ExportQuestion, _ call: ClientCall) {
+  func answer(_ question: ExportQuestion, _ read: ClientRead) {
+    let call = read.call
     finalFeed.collectFinal()
     let reader = ExportReader(
       ExportLineage(configuration.genesis, setBacks: payouts.allSetBacks.map(\.since)),
@@ -35,8 +38,15 @@ final class ExportReads: NodePart {
     // An export promises all rows that were final at its start, so it gets no two seconds of grace without a majority.
     let stall = readiness.doubt ?? (health.reachesMajority(replica) ? "" : readiness.causeOfDoubt)
     reads.readForClient(.bulkRows, call) { store in
-      try store.withTables { try reader.answer(question, from: store) }
-    } then: { [self] found in
+      try store.withTables { () -> (ExportAnswer, [NumberedTransfer]) in
+        let (found, after) = (try reader.answer(question, from: store), question.after.number)
+        guard question.table == .transfers, case .page(let page) = found, page.last.number > after else {
+          return (found, [])
+        }
+        return (found, try store.transfers(from: after + 1, count: Int(page.last.number - after)))
+      }
+    } then: { [self] result in
+      let (found, transfers) = result
       // The command would advise skipping those rows.
       if case .begins = found, history.expectsOlderRows(of: question.table) {
         return call.refuse(.notReady, "this node is still fetching older history; retry later, or ask another node")
@@ -53,7 +63,9 @@ final class ExportReads: NodePart {
         answer = .page(page)
       }
       if found == .behind { tables.prioritize() }
-      call.answer(.record(answer.bytes))
+      forgotten.confirm(transfers, read) { [answer] refusal in
+        if let refusal { call.refuse(refusal) } else { call.answer(.record(answer.bytes)) }
+      }
     }
   }
 

@@ -124,6 +124,23 @@ final class ForgottenTransferReads: NodePart {
     }
   }
 
+  /// Checks consecutive rows of this node's history tables: against the book, or by a vote if it has forgotten them.
+  func confirm(_ rows: [NumberedTransfer], _ read: ClientRead, then: @escaping (RequestRefusal?) -> Void) {
+    let first = replica.withBook { $0.rememberedTransfers.lowerBound }
+    let old = rows.filter { $0.number <= first }
+    let fits = replica.withBook { book in
+      rows.dropFirst(old.count).allSatisfy { book.transfer(number: Int($0.number) - 1) == $0.record }
+    }
+    guard fits else { return then(.contradictsBook) }
+    guard let last = old.last?.number else { return then(nil) }
+    confirm(read, isOwn: true, isEmpty: false) { peer in
+      try await NumberedTransfer.page(downFrom: last, count: old.count, peer).map(\.record)
+        == old.reversed().map(\.record)
+    } then: {
+      then($0)
+    }
+  }
+
   /// Asks whether a majority of the members has the same answer. No hash covers a single row or an index, so a damaged
   /// disk could change a forgotten transfer, or hide it.
   /// - Parameters:

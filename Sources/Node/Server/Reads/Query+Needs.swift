@@ -30,6 +30,16 @@ extension Query {
     }
   }
 
+  /// Whether the query asks for an account's final data without saying how old that may be. A stale node refuses it.
+  var needsCurrentNode: Bool {
+    switch self {
+    case .order(_, .final), .openOrders(_, .final), .lists, .money(.funds(_, _, .final)), .money(.transfers(_, nil, _)),
+      .history(.order), .history(.orders), .history(.accountTrades), .history(.holdings):
+      true
+    default: false
+    }
+  }
+
   /// The item that the query names, if a majority must confirm its absence, because clients act on that "not found".
   func soughtItem(for session: ClientSession) -> SoughtItem? {
     switch self {

@@ -50,7 +50,7 @@ final class QueryRouter: NodePart {
     let read = ClientRead(query: query, call: call) { [self] in
       answer(ClientRead(query: query, call: call, answerConfirmed: nil), $0)
     }
-    reads.admit(query.needs, call) { [self] in answer(read, $0) }
+    reads.admit(quorum.needs(of: query, for: call.session), call) { [self] in answer(read, $0) }
   }
 
   /// - Precondition: the node meets the query's `needs`.
@@ -114,7 +114,7 @@ final class QueryRouter: NodePart {
       case .candidate: call.refuse(.unsupported, "this node has a cluster already")
       case .comparison(let bytes): comparisons.answer(try Question(bytes: bytes), call)
       case .olderHistory(let bytes): exportReads.answer(try OlderHistoryQuestion(bytes: bytes), call)
-      case .export(let bytes): exportReads.answer(try ExportQuestion(bytes: bytes), call)
+      case .export(let bytes): exportReads.answer(try ExportQuestion(bytes: bytes), read)
       case .keys(let bytes): try keys.answer(KeyRequest(bytes: bytes), call)
       case .members(let bytes): call.answer(.record(try members.perform(MemberRequest(bytes: bytes))))
       case .unreadable(_, let error): throw error

@@ -11,6 +11,13 @@ final class QuorumReads {
     (self.readiness, self.reads, self.finalFeed, self.followers) = (readiness, reads, finalFeed, followers)
   }
 
+  /// The query's needs, and a majority's confirmation if it must not get old data. Gateways and members check that
+  /// themselves.
+  func needs(of query: Query, for session: ClientSession) -> ReadNeeds {
+    let isInDoubt = query.needsCurrentNode && !session.confirmsDenials && readiness.currentMilliseconds == nil
+    return isInDoubt ? .majority(book: .whole) : query.needs
+  }
+
   /// Says that the read's item does not exist. If that needs a majority, the node first gets it, and looks again.
   func deny(_ read: ClientRead, send: () -> Void) {
     let session = read.call.session

@@ -94,29 +94,31 @@ final class StatementReads: NodePart {
     } then: { [self] result in
       switch result {
       case .success(let page):
-        guard replica.withBook({ page.fits($0, search) }) else { return call.refuse(.contradictsBook) }
-        send(page, isOwn: true, search, read)
+        let verdict = replica.withBook { page.compare(with: $0, search) }
+        guard verdict != .contradicts else { return call.refuse(.contradictsBook) }
+        send(page, isOwn: true, needsVote: verdict == .cannotTell, search, read)
       case .failure(let lack):
         guard call.session.name != ClientSession.peerName else { return call.refuse(lack) }
         orderReads.askPeers(for: call, history.forward) { [self] outcome in
           guard case .record(let bytes)? = outcome.value,
             case .externalTransfers(let records, let total)? = try? MoneyAnswer(bytes: bytes)
           else { return call.refuse(lack) }
-          send(ExternalPage(records: records, total: total, through: Stamp(.max)), isOwn: false, search, read)
+          let page = ExternalPage(records: records, total: total, through: Stamp(.max))
+          send(page, isOwn: false, needsVote: true, search, read)
         }
       }
     }
   }
 
-  private func send(_ page: ExternalPage, isOwn: Bool, _ search: ExternalTransferSearch, _ read: ClientRead) {
+  private func send(
+    _ page: ExternalPage, isOwn: Bool, needsVote: Bool, _ search: ExternalTransferSearch, _ read: ClientRead
+  ) {
     func finish(unless refusal: RequestRefusal?) {
       if let refusal { return read.call.refuse(refusal) }
       let answer = QueryAnswer.record(MoneyAnswer.externalTransfers(page.records, total: page.total).bytes)
       if page.total > 0 { read.call.answer(answer) } else { quorum.deny(read) { read.call.answer(answer) } }
     }
-    guard read.call.session.name != ClientSession.peerName,
-      let newest = replica.withBook({ $0.newestForgottenStamp }), search.since <= newest.milliseconds
-    else { return finish(unless: nil) }
+    guard needsVote, read.call.session.name != ClientSession.peerName else { return finish(unless: nil) }
     // The others may have newer transfers already.
     var same = search
     same.until = min(search.until, max(search.since, page.through.milliseconds))
@@ -137,23 +139,46 @@ private struct ExternalPage: Sendable {
   /// The timestamp of the newest entry in those tables.
   let through: Stamp
 
-  /// Whether the book has the same records, as far as it remembers them, and none that a search by id has missed.
-  func fits(_ book: borrowing MatchingEngine, _ search: ExternalTransferSearch) -> Bool {
-    let forgotten = book.newestForgottenStamp ?? .zero
-    for record in records where record.stamp > forgotten {
-      guard book.transfer(record.transfer.id, owner: nil) == record else { return false }
+  enum Verdict { case agrees, contradicts, cannotTell }
+
+  /// How many of an account's newest transfers are compared on the event loop.
+  private static let comparedMax = 4_096
+
+  /// Whether the book has the same records, as far as it remembers them, and none that the tables have missed.
+  func compare(with book: borrowing MatchingEngine, _ search: ExternalTransferSearch) -> Verdict {
+    let forgotten = book.newestForgottenStamp
+    for record in records where record.stamp > forgotten ?? .zero {
+      guard book.transfer(record.transfer.id, owner: nil) == record else { return .contradicts }
     }
-    guard total == 0, let id = search.id, let known = book.transfer(id, owner: nil) else { return true }
-    let (transfer, time) = (known.transfer, known.stamp.milliseconds)
-    let isWanted =
-      transfer.account == search.account && (transfer.kind == .deposit) == search.isDeposit
-      && search.asset ?? transfer.asset == transfer.asset && search.since <= time && time <= search.until
-    return !isWanted || known.rejectCause != nil || known.stamp >= through
+    let (known, isWhole) = candidates(in: book, search)
+    let wanted = known.filter { search.matches($0) && $0.stamp < through }
+    guard total >= wanted.count else { return .contradicts }
+    return isWhole && forgotten.map { $0.milliseconds < search.since } ?? true ? .agrees : .cannotTell
+  }
+
+  /// The remembered transfers among which the search's results lie, unless there are too many.
+  private func candidates(
+    in book: borrowing MatchingEngine, _ search: ExternalTransferSearch
+  ) -> (records: [TransferRecord], isWhole: Bool) {
+    if let id = search.id { return (book.transfer(id, owner: nil).map { [$0] } ?? [], true) }
+    let end = book.rememberedTransfers.upperBound
+    let newest = book.transferNumbers(of: search.account, below: end, count: Self.comparedMax).compactMap {
+      book.transfer(number: $0)
+    }
+    return (newest, newest.count < Self.comparedMax || newest.contains { $0.stamp.milliseconds < search.since })
+  }
+}
+
+extension ExternalTransferSearch {
+  fileprivate func matches(_ record: TransferRecord) -> Bool {
+    let (transfer, time) = (record.transfer, record.stamp.milliseconds)
+    return record.rejectCause == nil && transfer.kind == (isDeposit ? .deposit : .withdrawal)
+      && transfer.account == account && asset ?? transfer.asset == transfer.asset && since <= time && time <= until
   }
 }
 
 extension RequestRefusal {
-  fileprivate static let contradictsBook = RequestRefusal(
+  static let contradictsBook = RequestRefusal(
     .notReady, "this node's history contradicts its book; ask another node, and check this one with `rialto verify`")
 }
 
