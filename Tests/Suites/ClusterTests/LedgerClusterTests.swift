@@ -62,9 +62,11 @@ import Testing
       try await eventually("the minority has spent it all, tentatively") {
         try await third.funds(level: .tentative).balances == [Balance(1, usd, free: 0, locked: 600)]
       }
-      #expect(try await third.funds().balances == [Balance(1, usd, free: 1_000)])
+      let final = try await third.funds(level: .atLeast(.zero, waitMilliseconds: 1))
+      #expect(final.balances == [Balance(1, usd, free: 1_000)])
       #expect(try await refusalCode { _ = try await third.transfer(id: lost.id, owner: nil) } == .notReady)
-      #expect(try await third.transfers().records.count == 1)
+      let end = try await third.transferRetention().remembered
+      #expect(try await third.transfers(before: end).records.count == 1)
 
       try await expectWriters(cluster, ["n1", "n2"])
       #expect(try await first.outcome(of: Transfer(.withdrawal, 900, of: 1, id: "majority")).rejection == nil)

@@ -30,7 +30,7 @@ import Testing
       #expect(final.isFinal && final.asks.map(\.quantityLots) == [3], "without what is tentative")
       #expect(final.bookHash != book.bookHash)
       #expect(try await client.openOrders().map(\.dot) == [old.dot, maker.dot])
-      #expect(try await client.openOrders(level: .final).map(\.dot) == [old.dot])
+      #expect(try await client.openOrders(level: .atLeast(old.stamp, waitMilliseconds: 1)).map(\.dot) == [old.dot])
       #expect(try await client.order(.dot(taker.dot)).isFinal == false)
       #expect(try await refusalCode { _ = try await client.order(.dot(taker.dot), level: .final) } == .notReady)
       #expect(try await client.trades().isEmpty)

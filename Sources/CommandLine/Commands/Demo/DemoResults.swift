@@ -48,8 +48,10 @@ struct DemoResults {
   }
 
   private static func read(_ account: AccountID, at client: RialtoClient) async throws -> Account {
-    let funds = try await client.funds(of: account)
-    var (transfers, next) = ([Transfer](), UInt64?.none)
+    // A stale node answers only reads that say how far they reach.
+    let funds = try await client.funds(of: account, level: .atLeast(.zero, waitMilliseconds: 1))
+    let known = try await client.transferRetention()
+    var (transfers, next) = ([Transfer](), UInt64?.some(known.forgotten + known.remembered))
     repeat {
       let page = try await client.transfers(of: account, before: next, count: TransferPage.countMax)
       transfers += page.records.filter { $0.rejectCause == nil && $0.stamp <= funds.stamp }.map(\.transfer)

@@ -70,7 +70,7 @@ extension ExplainCommand.Lifecycle {
   mutating func addProtection(from source: NodeSource) async throws {
     if let outcome, outcome.wait?.trackingStamp ?? .zero != .zero, !outcome.status.isTerminal {
       // Only the book has the extreme price, and a node reveals it only to the order's account.
-      let ticks = try? await source.client.order(.dot(dot), level: .final).extremeTicks
+      let ticks = try? await source.client.order(.dot(dot), level: .atLeast(.zero, waitMilliseconds: 1)).extremeTicks
       extremeTicks = ticks == 0 ? nil : ticks
     }
     var found: ExplainCommand.ListHistory

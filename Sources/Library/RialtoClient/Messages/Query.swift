@@ -4,7 +4,7 @@
 public enum ReadLevel: Hashable, Sendable, ByteCodable {
   /// 0: reads everything that the node has applied, including results that a rollback may still undo.
   case tentative
-  /// 1: reads only final results, which no node ever rolls back.
+  /// 1: reads only final results, which no node ever rolls back. A stale node refuses to read an account so.
   case final
   /// 2: waits until the entries of all nodes up to this timestamp are final, and then reads final results. The node
   /// refuses the read with `timedOut` if the wait expires. Pass the timestamp of an existing entry: a timestamp that is
