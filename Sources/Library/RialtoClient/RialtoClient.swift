@@ -41,6 +41,7 @@ public final class RialtoClient: Sendable {
   private let outbox: Outbox
   private let ownUpdates: OwnUpdates
   private let subscriptionIDs = Atomic<UInt64>(1)
+  let allowsUnfunded = Atomic(false)
 
   init(_ route: Route, account: AccountID, updates: OwnUpdates) {
     self.route = route

@@ -46,6 +46,20 @@ import Wire
     }
   }
 
+  @Test func aProgramWithAKeyDefinesAMarketWithoutMoneyOnlyOnRequest() async throws {
+    try await withMarket { cluster, _ in
+      let admin = try await cluster.administrator()
+      var funded = Instrument(symbol: try #require(Symbol("B-C")))
+      funded.funding = Funding(base: try #require(Asset("B")), quote: try #require(Asset("C")))
+      #expect(try await admin.execute(Command.instrument(funded)).rejectCause == nil)
+      let plain = Command.instrument(Instrument(symbol: try #require(Symbol("PLAIN"))))
+      #expect(try await refusalCode { _ = try await admin.execute(plain) } == .malformed)
+      #expect(try await "\(admin.submit([plain]))".contains("allowUnfundedInstruments"))
+      admin.allowUnfundedInstruments()
+      #expect(try await admin.execute(plain).rejectCause == nil)
+    }
+  }
+
   @Test func withoutTheSecretNobodyConnects() async throws {
     try await withMarket { cluster, _ in
       for credential in [

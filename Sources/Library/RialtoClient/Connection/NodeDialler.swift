@@ -9,6 +9,8 @@ final class NodeLink: Sendable {
   let clusterID: Hash256
   /// The node's.
   let features: Features
+  /// The client has logged in with a credential.
+  let hasKey: Bool
   let channel: any Channel
   let outbox: Outbox
   let ended: EventLoopFuture<Void>
@@ -16,13 +18,13 @@ final class NodeLink: Sendable {
   private let lane: UInt64
 
   fileprivate init(
-    address: Address, welcome: Welcome, nodeKey: PublicKey, clusterID: Hash256, features: Features,
+    address: Address, welcome: Welcome, nodeKey: PublicKey, clusterID: Hash256, features: Features, hasKey: Bool,
     channel: any Channel, outbox: Outbox, ended: EventLoopFuture<Void>, handler: NIOLoopBound<ClientHandler>,
     lane: UInt64 = 0
   ) {
     (self.address, self.welcome, self.nodeKey, self.clusterID) = (address, welcome, nodeKey, clusterID)
     (self.features, self.channel, self.outbox, self.ended) = (features, channel, outbox, ended)
-    (self.handler, self.lane) = (handler, lane)
+    (self.hasKey, self.handler, self.lane) = (hasKey, handler, lane)
   }
 
   /// How many accounts the connection takes. The node allows more lanes, since some belong to no account.
@@ -49,7 +51,8 @@ final class NodeLink: Sendable {
       return then(.failure(outbox.endReason ?? .closed))
     }
     let link = NodeLink(
-      address: address, welcome: welcome, nodeKey: nodeKey, clusterID: clusterID, features: features, channel: channel,
+      address: address, welcome: welcome, nodeKey: nodeKey, clusterID: clusterID, features: features, hasKey: hasKey,
+      channel: channel,
       outbox: opened.outbox, ended: opened.ended, handler: handler, lane: opened.id)
     then(.success(RialtoClient(.direct(link), account: account, updates: OwnUpdates(callback: onUpdates))))
   }
@@ -106,7 +109,8 @@ struct NodeDialler: Sendable {
     }
     let link = NodeLink(
       address: address, welcome: welcome, nodeKey: key, clusterID: established.clusterID,
-      features: established.features, channel: opened.channel, outbox: opened.outbox, ended: opened.channel.closeFuture,
+      features: established.features, hasKey: credential != nil, channel: opened.channel, outbox: opened.outbox,
+      ended: opened.channel.closeFuture,
       handler: opened.handler)
     return RialtoClient(.direct(link), account: account, updates: updates)
   }

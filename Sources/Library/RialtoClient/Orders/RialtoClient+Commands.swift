@@ -1,3 +1,5 @@
+import Synchronization
+
 /// The commands that programs can send.
 extension RialtoClient {
   /// Submits commands in the given order, and waits until the node has accepted or refused each of them.
@@ -12,7 +14,8 @@ extension RialtoClient {
   ///   taken effect; `tooManyWaiting`, after which none has.
   @_disfavoredOverload
   public func submit(_ commands: [Command], after: Stamp = .zero) async throws(ClientError) -> [Outcome] {
-    try await submit(commands.map(EngineCommand.init), after: after)
+    if let refusal = refusal(ofUnfunded: commands) { return commands.map { _ in .refused(refusal) } }
+    return try await submit(commands.map(EngineCommand.init), after: after)
   }
 
   /// Submits commands without waiting, for load generators. It needs no task per request, and many requests share a
@@ -23,6 +26,9 @@ extension RialtoClient {
   public func submit(
     _ commands: [Command], after: Stamp = .zero, onOutcome: @escaping @Sendable (Int, Outcome) -> Void
   ) {
+    if let refusal = refusal(ofUnfunded: commands) {
+      return commands.indices.forEach { onOutcome($0, .refused(refusal)) }
+    }
     submit(commands.map(EngineCommand.init), after: after, onOutcome: onOutcome)
   }
 
@@ -36,7 +42,22 @@ extension RialtoClient {
   public func execute(
     _ command: Command, timeoutMilliseconds: UInt64 = 10_000
   ) async throws(ClientError) -> FinalOutcome {
-    try await execute(EngineCommand(command), timeoutMilliseconds: timeoutMilliseconds)
+    if let refusal = refusal(ofUnfunded: [command]) { throw .requestRefused(refusal) }
+    return try await execute(EngineCommand(command), timeoutMilliseconds: timeoutMilliseconds)
+  }
+
+  /// Lets this client define instruments without `funding`, whose trades move no money. A client that has logged in
+  /// with a credential refuses to do so otherwise.
+  public func allowUnfundedInstruments() { allowsUnfunded.store(true, ordering: .relaxed) }
+
+  private func refusal(ofUnfunded commands: [Command]) -> RequestRefusal? {
+    for case .instrument(let instrument) in commands where instrument.funding == nil {
+      guard link.hasKey, !allowsUnfunded.load(ordering: .relaxed) else { return nil }
+      return RequestRefusal(
+        .malformed,
+        "trades in \(instrument.symbol) would move no money; set its `funding`, or call `allowUnfundedInstruments()`")
+    }
+    return nil
   }
 
   /// Sets how many client order ids the cluster remembers, and waits until the change is final. Requires the scope
