@@ -18,7 +18,7 @@ final class CancelOnDisconnect: @unchecked Sendable {
     var renewedAtMilliseconds = Uptime.milliseconds
     /// When that renewal fires, by the cluster's time; nil if a later one may have taken effect.
     var deadlineMilliseconds: UInt64?
-    /// A session was lost while others remain. No renewal may follow before its orders are cancelled.
+    /// A session was lost while others remain, or follow it. No renewal may follow before its orders are cancelled.
     var owesCancel = false
     /// Commands go one at a time, so that none undoes a later one.
     var lastCommand: Task<APIError?, Never>?
@@ -42,31 +42,35 @@ final class CancelOnDisconnect: @unchecked Sendable {
   ) async throws(APIError) {
     _ = await watches[client.account]?.lastCommand?.value
     guard isWanted else { return }
-    try await awaitTimer(for: client)
+    let isAbandoned = try await awaitTimer(for: client)
     guard !client.connection.hasEnded else { return }
     watches[client.account, default: Watch()].clients.append(client)
+    if isAbandoned { watches[client.account]?.owesCancel = true }
     let renewal = enqueue(for: client.account) { [self] (_) throws(APIError) in try await renew(client.account) }
     if let error = await renewal.value { throw error }
   }
 
   /// Waits until no other gateway holds the timer: it has turned the timer off, or its renewal is overdue.
+  /// - Returns: whether the timer is about to fire. A new session must not save the orders of the lost one.
   private func awaitTimer(
     for client: FIXClient, isolation: isolated (any Actor)? = #isolation
-  ) async throws(APIError) {
+  ) async throws(APIError) -> Bool {
     let (account, timer) = (client.account, UInt64(Self.timerMilliseconds))
     var first: UInt64?
     while !client.connection.hasEnded, watches[account]?.clients.isEmpty ?? true {
       try await freshness.requireMajority(for: account)
       guard let deadline = try await deadline(of: account), deadline != watches[account]?.deadlineMilliseconds,
         watches[account]?.clients.isEmpty ?? true
-      else { return }
+      else { return false }
       guard deadline == first ?? deadline else { throw .timerOfOtherGateway }
       first = deadline
       let left = deadline - min(deadline, freshness.now.milliseconds)
+      if left < timer - UInt64(Self.overdueMilliseconds) { return true }
       // No gateway sets a longer timer, so the client has set that one itself.
-      if left < timer - UInt64(Self.overdueMilliseconds) || left > timer + Limits.stampAheadMillisecondsMax { return }
+      if left > timer + Limits.stampAheadMillisecondsMax { return false }
       try? await Task.sleep(for: .milliseconds(Self.pollMilliseconds))
     }
+    return false
   }
 
   /// - Parameter hasLoggedOut: nil if its session never began. The timer then stays: it may be that of a lost session.

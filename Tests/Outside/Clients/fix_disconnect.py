@@ -97,16 +97,18 @@ def the_old_gateway_returns(cluster):
 def the_node_dies(cluster):
     market = Market(cluster)
     kept = {"connected": Customer(market, at=1), "logged out": Customer(market, at=1)}
-    kept |= {"without the option": Customer(market, options=""), "moved": Customer(market)}
+    kept |= {"without the option": Customer(market, options="")}
     kept["logged out"].client.log_out()
-    lost = Customer(market)
+    lost, moved = Customer(market), Customer(market)
     os.kill(cluster.pids[0], signal.SIGKILL)
-    kept["moved"].client = Socket(cluster.nodes[1]).log_on(kept["moved"].key, "8013=Y")
+    moved.client = Socket(cluster.nodes[1], market.symbol).log_on(moved.key, "8013=Y")
+    assert moved.open_count() == 0
+    market.order("BUY", 1, 1, moved.key)
     # This timer fires after every timer that was set before the node died.
     clock = Customer(market, options="", at=2)
     cluster.nodes[2].call("POST", "/rialto/v1/cancelAfter", clock.key, timeout=10_000)
     clock.wait_for_cancels()
-    assert lost.open_count() == 0
+    assert (lost.open_count(), moved.open_count()) == (0, 1)
     for name, customer in kept.items():
         assert customer.open_count() == 2, name
 
