@@ -8,7 +8,7 @@ extension MarketData {
   /// The market of an instrument, which may have been defined a moment ago.
   func market(_ instrument: InstrumentName) async throws(APIError) -> Market {
     if catalog.markets[instrument] == nil { try await synchronize(withInstruments: true) }
-    guard let known = catalog.markets[instrument] else { throw .symbol }
+    guard let known = catalog.markets[instrument] else { throw await unknownSymbol() }
     return known
   }
 
@@ -16,7 +16,7 @@ extension MarketData {
     if let known = catalog.liveMarket(name) { return known }
     // It may have been defined a moment ago.
     try await synchronize(withInstruments: true)
-    guard let known = catalog.markets[name] else { throw .symbol }
+    guard let known = catalog.markets[name] else { throw await unknownSymbol() }
     return known
   }
 

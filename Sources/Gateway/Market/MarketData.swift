@@ -71,6 +71,17 @@ actor MarketData: LoopActor {
   var isRunning: Bool { connectionTask?.isCancelled == false }
   var unreachable: APIError { upstream.unreachable(refusal) }
 
+  /// The error for an instrument that the node does not know. A stale node may have missed its definition.
+  func unknownSymbol() async -> APIError {
+    if upstream.connection.isKnownCurrent { return .symbol }
+    do throws(APIError) {
+      let cause = try await silence.unlessSilent { [upstream] _ in await upstream.connection.staleness() }
+      return cause.map(APIError.stale) ?? .symbol
+    } catch {
+      return error
+    }
+  }
+
   /// - Parameter address: nil for any node.
   func client(at address: Address?) -> RialtoClient? { address ?? node == node ? client : nil }
 

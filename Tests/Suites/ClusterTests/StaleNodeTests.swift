@@ -43,7 +43,7 @@ import Testing
   @Test func oldStateDoesNotPassForThePresent() async throws {
     try await withCluster(3) { cluster in
       try await cluster.startAll()
-      _ = try await cluster.defineInstrument()
+      let instrument = try await cluster.defineInstrument()
       let (third, unknown) = (try await cluster.connect("n3"), try #require(TransferID("unknown")))
       try await cluster.withOwnGateway(at: "n3") { gateway, http in
         let order = "symbol=\(TestCluster.symbol)&orderId=\(try await http.place("BUY", 1, at: 5, as: 7)["orderId"])"
@@ -77,6 +77,14 @@ import Testing
           #expect(reply.status == 503 && reply["msg"].contains("n3: this node hears no majority"), "\(path): \(reply)")
         }
         #expect(try await http.get("depth").status == 200)
+        #expect(try await http.ask("GET", "depth", "symbol=UNHEARD", as: 7).status == 503)
+        let reads: [() async throws -> Any] = [
+          { try await third.funds() }, { try await third.transfers() }, { try await third.holdings() },
+          { try await third.openOrders(level: .final) }, { try await third.openLists() },
+          { try await third.finalOrders(of: instrument) }, { try await third.finalTrades(of: instrument) },
+        ]
+        for read in reads { #expect(try await refusalCode { _ = try await read() } == .notReady) }
+        #expect(try await third.funds(level: .tentative).balances.isEmpty)
         let account = ["--account", "7", "--to", third.address.description]
         let found = try await rialto(["funds", "history", "--id", "d"] + account)
         #expect(found.code == 2 && found.errors.contains("n3 may be out of date"), "\(found)")
