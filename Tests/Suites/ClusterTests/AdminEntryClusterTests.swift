@@ -70,7 +70,8 @@ import Testing
       try #require(lines.count == 455 && whole.errors.isEmpty, "\(whole.errors)")
       let refusal = try await export("n2").errors
       #expect(refusal.contains("still fetching older history") && !refusal.contains("skip"), "\(refusal)")
-      #expect(try await export("n2", "--after", "454").output == lines[454] + "\n")
+      let cursor = try #require(lines[453].split(separator: "\"").first { $0.hasPrefix("454@") })
+      #expect(try await export("n2", "--after", String(cursor)).output == lines[454] + "\n")
 
       for name in ["n1", "n2"] { try await cluster.stop(name) }
       try await cluster.start("n2", snapshotSeconds: 1, configure: { $0.keepMilliseconds = 2_000 })

@@ -25,12 +25,11 @@ import Testing
       let all = try await export("orders --format csv --to \(node)")
       let lines = all.output.split(separator: "\n")
       try #require(all.code == 0 && lines.count == 7 && lines[0].hasPrefix("number,cursor,time,id,"), "\(all)")
-      let rest = try await export("orders --format csv --no-header --after 4 --to \(node)")
-      #expect(rest.output.split(separator: "\n") == Array(lines.suffix(2)))
+      let part = try await export("orders --format csv --after 4 --to \(node)")
       let cursor = lines[4].split(separator: ",")[1]
-      #expect(rest.code == 0 && rest.errors.contains("is taken for \(cursor)"), "\(rest)")
-      let whole = try await export("orders --format csv --no-header --after \(cursor) --to \(node)")
-      #expect(whole.output == rest.output && whole.errors.isEmpty, "\(whole)")
+      #expect(part.code == 2 && part.output.isEmpty && part.errors.contains("cursor is \(cursor)"), "\(part)")
+      let rest = try await export("orders --format csv --no-header --after \(cursor) --to \(node)")
+      #expect(rest.output.split(separator: "\n") == Array(lines.suffix(2)) && rest.errors.isEmpty, "\(rest)")
       // The reader leaves while nothing is written.
       let first = try await shell(#"set -o pipefail; "$0" export fills --follow --to "$1" | head -n 1"#, ["\(node)"])
       #expect(first.code == 0 && first.errors.isEmpty && first.output.hasPrefix(#"{"number":1,"#), "\(first)")

@@ -30,15 +30,15 @@ final class ExportSink {
     signal(SIGPIPE, SIG_IGN)
   }
 
-  /// - Throws: `ExitCode.good` if the reader has closed the pipe.
+  /// - Throws: `ExitCode.good` if the reader has closed the pipe; `CommandError` if the cursor lacks its tag.
   func writePage(_ page: ExportPage) throws {
+    if page.last.number == question.after.number, page.last != question.after, !"\(question.after)".contains("@") {
+      throw CommandError(
+        "--after \(question.after) is only a part of a cursor, so it could be a row of another cluster",
+        advice: "Give the whole cursor of your last row. In this cluster, that row's cursor is \(page.last).")
+    }
     if writesHeader, !hasBegun { try write(question.columns.joined(separator: ",") + "\n") }
     hasBegun = true
-    if page.last.number == question.after.number, page.last != question.after {
-      note(
-        "warning: --after \(question.after) cannot be checked, and is taken for \(page.last). If it comes from another "
-          + "cluster or a lost history, this export skips rows; give the last row's whole cursor")
-    }
     if !page.omission.isEmpty, exchange(&omission, with: page.omission) != page.omission {
       note("warning: \(page.omission)")
     }
