@@ -232,9 +232,10 @@ import Testing
         "DROP TRIGGER transfers_updated; UPDATE transfers SET to_account = 2 WHERE number = 7")
       let damaged = try Verification.run(NodeFile(cluster.directory("n2"), genesis: cluster.genesis))
       #expect(damaged.damages.map(\.kind) == [.forgottenTransfers])
-      let restore = try await rialto("restore", cluster.directory("n2"), "--data", cluster.directory("restored"))
-      #expect(
-        restore.code == 0 && (restore.output + restore.errors).contains("do not give the book's hash"), "\(restore)")
+      let restore = ["restore", cluster.directory("n2"), "--data", cluster.directory("restored")]
+      let (refused, forced) = (try await rialto(restore), try await rialto(restore + ["--unverified"]))
+      #expect(refused.code == 1 && refused.errors.contains("--unverified"), "\(refused)")
+      #expect(forced.code == 0 && (forced.output + forced.errors).contains("do not give the book's hash"), "\(forced)")
     }
   }
 }

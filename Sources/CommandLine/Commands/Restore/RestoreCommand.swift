@@ -47,8 +47,8 @@ struct RestoreCommand: ParsableCommand, ReviewsOptions {
   var firstOrigin: Int?
   @Flag(
     help: """
-      Restore a damaged copy without its damaged account keys, or without the log before its newest intact snapshot, \
-      if the rest is intact.
+      Restore a damaged copy without its damaged account keys, without the log before its newest intact snapshot, or \
+      with damaged rows of forgotten transfers, if the rest is intact.
       """)
   var unverified = false
   @Flag(help: "Print the result as one JSON object on one line.") var json = false
@@ -107,8 +107,8 @@ struct RestoreCommand: ParsableCommand, ReviewsOptions {
     options.threads = ProcessInfo.processInfo.activeProcessorCount
     let file = try NodeFile(work, genesis: genesis)
     defer { file.store.close() }
-    // A wrong row of the history must not keep the money from being restored.
-    func isFatal(_ damage: Damage) -> Bool { damage.kind != .forgottenTransfers }
+    // The balances do not depend on those rows, and the copy may be the last one.
+    func isFatal(_ damage: Damage) -> Bool { damage.kind != .forgottenTransfers || !unverified }
     let damages = try Verification.runShowingProgress(file, options).damages
     guard let damage = damages.first(where: isFatal) else {
       return damages.first.map { "warning: \(source) is damaged: \($0.text)" }
