@@ -43,7 +43,7 @@ import Testing
     #expect(refusal("instrument set A-B --maker-fee 0 --account 8").contains("for all accounts"))
   }
 
-  @Test(arguments: ["node --data d --keep", "order place buy 1 --price 1 --expire", "client-ids --timeout"])
+  @Test(arguments: ["order place buy 1 --price 1 --expire", "client-ids --timeout"])
   func theRefusalOfATimeListsTheUnits(line: String) {
     #expect(refusal(line + " 6M").contains("m (minutes), h or d (days)"))
   }
@@ -51,6 +51,7 @@ import Testing
   @Test(arguments: ["node --data d --keep", "funds retention --force"])
   func anAgeInMinutesOrMonthsIsRefused(line: String) {
     #expect(refusal(line + " 6m").contains("give 180d for months, or 360s for minutes"))
+    #expect(refusal(line + " 6M").contains("s, h or d. A month is 30d"))
     #expect(refusal(line + " 360s") == "" && refusal(line + " 180d") == "")
   }
 

@@ -40,7 +40,9 @@ package struct TimeSpan: Hashable, Sendable, CustomStringConvertible {
 
   /// Parses an age after which data is deleted. Months are as likely there as minutes, so `m` is refused.
   package static func age(_ text: String) throws -> TimeSpan {
-    let span = try parse(text)
+    guard let span = TimeSpan(argument: text) else {
+      throw ValidationError("'\(text)' is not an age: give a whole number above 0 and s, h or d. A month is 30d.")
+    }
     guard text.hasSuffix("m") else { return span }
     let count = span.milliseconds / 60_000
     throw ValidationError("'\(text)' is ambiguous: give \(count * 30)d for months, or \(count * 60)s for minutes.")

@@ -39,9 +39,6 @@ extension FundsCommand {
     /// - Returns: 0 for ever.
     private static func parse(_ text: String) throws -> UInt64 {
       if text == "forever" { return 0 }
-      guard TimeSpan(argument: text) != nil else {
-        throw ValidationError("'\(text)' is neither `forever` nor a duration: \(TimeSpan.advice).")
-      }
       let span = try TimeSpan.age(text)
       guard span.milliseconds % 1_000 == 0, span.milliseconds / 1_000 <= TransferRetention.secondsMax else {
         throw ValidationError(
