@@ -169,9 +169,10 @@ import Testing
       }
       let stranger = try await cluster.connect("n3", account: 2)
       for name in [OrderReference.dot(void), .client(id)] {
-        let text = try await refusal { _ = try await stranger.order(name) }
-        // Until the log is sealed, every id beyond its end gets the second answer, also one that was never issued.
-        #expect(text == "no such order of account 2" || String(describing: text).contains("is unknown here"))
+        // Until the log is sealed, every id beyond its end may still take effect, also one that was never issued.
+        try await eventually("the stranger finds no order") {
+          try await refusal { _ = try await stranger.order(name) } == "no such order of account 2"
+        }
       }
       try await expectExplained(cluster, void: void, again: again, cutOffView: cutOffView)
     }

@@ -89,8 +89,8 @@ struct OrderLookup {
       {
         throw RequestRefusal(
           .notFound,
-          "\(named) is unknown here, but may still take effect: the node that issues such ids has been dropped, and "
-            + "resubmits its orders when it returns")
+          "\(named) is unknown here, but may still take effect: the node that issues such ids was dropped, and may "
+            + "not have resubmitted all its orders yet")
       }
       throw RequestRefusal(.notFound, missingText(isFinal: isFinal))
     }
