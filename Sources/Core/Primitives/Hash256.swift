@@ -38,7 +38,7 @@ public struct Hash256: Hashable, Comparable, Sendable, CustomStringConvertible {
   /// As `init(hex:)`. It allocates nothing.
   package init?(digits: UnsafeRawBufferPointer) {
     var words: (UInt64, UInt64, UInt64, UInt64) = (0, 0, 0, 0)
-    guard withUnsafeMutableBytes(of: &words, { decode(hex: digits, into: $0) }) else { return nil }
+    guard withUnsafeMutableBytes(of: &words, { readHex(digits, into: $0) }) else { return nil }
     self = withUnsafeBytes(of: words) { Hash256(bytes: $0) }
   }
 
@@ -84,7 +84,7 @@ extension Array where Element == UInt8 {
   public init?(hex: String) {
     var bytes = [UInt8](repeating: 0, count: hex.utf8.count / 2)
     let isValid = [UInt8](hex.utf8).withUnsafeBytes { digits in
-      bytes.withUnsafeMutableBytes { decode(hex: digits, into: $0) }
+      bytes.withUnsafeMutableBytes { readHex(digits, into: $0) }
     }
     guard isValid else { return nil }
     self = bytes
@@ -92,7 +92,7 @@ extension Array where Element == UInt8 {
 }
 
 /// - Returns: whether `digits` are hexadecimal digits that fill `bytes` exactly.
-private func decode(hex digits: UnsafeRawBufferPointer, into bytes: UnsafeMutableRawBufferPointer) -> Bool {
+private func readHex(_ digits: UnsafeRawBufferPointer, into bytes: UnsafeMutableRawBufferPointer) -> Bool {
   guard digits.count == 2 * bytes.count else { return false }
   guard let source = digits.baseAddress, let target = bytes.baseAddress else { return true }
   Sodium.start()

@@ -90,7 +90,7 @@ private struct JSONScanner {
   private mutating func value(depth: Int) -> JSONValue? {
     skipSpace()
     let start = position
-    package let content: JSONValue.Content?
+    let content: JSONValue.Content?
     switch next {
     case UInt8(ascii: "{"): content = depth < Self.depthMax ? object(depth: depth + 1) : nil
     case UInt8(ascii: "["): content = depth < Self.depthMax ? array(depth: depth + 1) : nil
