@@ -11,7 +11,7 @@ extension Side: ByteCodable {}
 extension TimeInForce: ByteCodable {}
 
 extension AccountID: ByteRecord {
-  package init(coding field: inout FieldCoder<Self>) throws(CodecError) { try self.init(field(\.value)) }
+  public init(coding field: inout FieldCoder<Self>) throws(CodecError) { try self.init(field(\.value)) }
 }
 
 extension Symbol: ByteCodable {
