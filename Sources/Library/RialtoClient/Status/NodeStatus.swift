@@ -195,8 +195,7 @@ extension NodeStatus {
     public var view: UInt64
     /// The names of the view's members, including members that are down.
     public var members: [String] = []
-    /// The members that accept orders, and for which finality waits. This field and the next seven are nil from an
-    /// earlier version.
+    /// The members that accept orders, and for which finality waits.
     public var writers: [String]?
     /// The members that have delayed finality for longer than `--drop-after`.
     public var holdingUp: [String]?
@@ -434,8 +433,7 @@ extension KeyedDecodingContainer {
   }
 }
 
-/// Records that a member has stopped or resumed writing. It is not a `NodeEvent`, because older clients reject unknown
-/// kinds of event.
+/// Records that a member has stopped or resumed writing.
 public struct WriterChange: Codable, Hashable, Sendable {
   public var member: String
   /// Whether the member is a writer from this view on.

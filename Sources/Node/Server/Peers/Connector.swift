@@ -68,7 +68,7 @@ final class Connector: NodePart, ConnectionOwner, @unchecked Sendable {
       return driver.input(.dialFailed(text, isRefused: false))
     }
     logger.debug("dialling", metadata: ["address": "\(text)", "at": "\(chosen)"])
-    let usesTLS = configuration.isSecure || place.ip?.isLoopback != true && !dials.takePlain(text)
+    let usesTLS = configuration.isSecure || place.ip?.isLoopback != true
     Sockets.dial(place, group: group, timeoutMilliseconds: Self.dialMilliseconds) { [self] channel in
       let connection = Connection(dialedAddress: text, owner: self) { [self] connection in
         Handshake.member(
@@ -132,9 +132,7 @@ final class Connector: NodePart, ConnectionOwner, @unchecked Sendable {
       stopIfShutOut(by: refusal, wasDialled: connection.dialedAddress != nil)
     }
     guard let dialed = connection.dialedAddress, !phase.isStopping else { return }
-    if connection.tlsError == .notSpoken, !configuration.isSecure {
-      dials.tryPlain(dialed)
-    } else if connection.refusal?.code == .yourself {
+    if connection.refusal?.code == .yourself {
       // All nodes may be given the same list of peers, which then includes each of them.
       dials.meet(configuration.key.publicKey, at: connection.remote)
     } else if [Denial.plainNode.refusal, Denial.plainNodeAtNewcomer.refusal].contains(connection.ownRefusal) {

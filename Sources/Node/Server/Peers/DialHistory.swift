@@ -15,18 +15,8 @@ final class DialHistory {
   private var turns: [String: Int] = [:]
   /// The last warning about each address, so that it is not repeated.
   private var warnings: [String: String] = [:]
-  /// Addresses of nodes whose version predates TLS.
-  private var plain: Set<String> = []
 
   init(logger: Logger) { self.logger = logger }
-
-  func tryPlain(_ text: String) {
-    if plain.count >= Limits.peerAddressesMax { plain.removeAll() }
-    plain.insert(text)
-  }
-
-  /// True once after `tryPlain`: by the next time, that node may have been upgraded.
-  func takePlain(_ text: String) -> Bool { plain.remove(text) != nil }
 
   func meet(_ key: PublicKey, at address: Address?) {
     guard let address else { return }
