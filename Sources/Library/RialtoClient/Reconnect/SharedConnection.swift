@@ -153,7 +153,7 @@ package struct AccountLane {
     _ commands: [EngineCommand], for waiter: any FinalityWaiter, until deadline: NIODeadline,
     onOutcome: @escaping (Outcome, any FinalityWaiter) -> Void
   ) {
-    if let refusal = client.refusal(of: commands) { return onOutcome(.refused(refusal), waiter) }
+    guard commands.hasWholeGroups else { return onOutcome(.refused(.partOfList), waiter) }
     router.route(awaited: AwaitedCommand(commands, for: waiter, until: deadline, router, onOutcome: onOutcome))
   }
 
