@@ -44,7 +44,7 @@ actor AccountRoutes: LoopActor {
       json["uid"] = account.value
       json.object("rialto") { json in
         json.array("ledgerAssets") { for name in marketData.catalog.assets.inLedger.sorted() { $0.element(name) } }
-        json.write(cancelTime: funds?.deadline?.milliseconds)
+        json.write(cancelTime: funds.deadline?.milliseconds)
         terms.writeControls(to: &json)
         json["accountText"] = account.description
       }
