@@ -18,17 +18,17 @@ extension FieldCoder {
 // MARK: Logs
 
 extension Checkpoint: ByteCodable {
-  package init(from reader: inout ByteReader) throws(CodecError) { try self.init(from: &reader, SHA256()) }
+  public init(from reader: inout ByteReader) throws(CodecError) { try self.init(from: &reader, SHA256()) }
 }
 
 extension Origin: ByteRecord {
-  package init(coding field: inout FieldCoder<Self>) throws(CodecError) {
+  public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
     try self.init(node: field(\.node), incarnation: field.varint(\.incarnation, "incarnation"))
   }
 }
 
 extension OrderKey: ByteRecord {
-  package init(coding field: inout FieldCoder<Self>) throws(CodecError) {
+  public init(coding field: inout FieldCoder<Self>) throws(CodecError) {
     try self.init(stamp: field(\.stamp), origin: field(\.origin))
   }
 }
