@@ -85,7 +85,7 @@ extension Listing {
       "\(instrument.symbol)", "tick \(instrument.tick.decimal(Int64(1)))", "lot \(instrument.lot.decimal(Int64(1)))",
       "\(dot)",
     ]
-    if status != .trading || instrument.funding != nil { parts.append(tradingStatus.word) }
+    if tradingStatus != .trading || instrument.funding != nil { parts.append(tradingStatus.word) }
     if let funding = instrument.funding { parts += ["funded: \(funding.base) for \(funding.quote)"] + funding.terms }
     if instrument.roundsFees { parts.append("fees rounded up") }
     return (parts + stepsAndBands).joined(separator: "  ")

@@ -5,6 +5,7 @@ import NIOCore
 import NIOPosix
 import RialtoClient
 import Runtime
+import Storage
 
 /// Streams one backup from a running node to a client. A dedicated thread reads the SQLite file, one chunk for each
 /// request.
