@@ -15,14 +15,14 @@ import Wire
     cluster.directory(name) + "/" + Store.fileName
   }
 
-  /// A commit notices the loss of the journal, and an idle node that of its file too.
-  @Test(arguments: ["", "/" + Store.fileName, "/journal"]) func aNodeWhoseFilesAreGoneStops(part: String) async throws {
+  @Test(arguments: ["", "/" + Store.fileName, "/" + Store.fileName + "-wal", "/journal"], [true, false])
+  func aNodeWhoseFilesAreGoneStops(part: String, isIdle: Bool) async throws {
     try await withCluster(1) { cluster in
       try await cluster.startAll()
       let client = try await cluster.connect("n1")
       try await client.done(.rememberIDs(atMost: 1_000))
       try FileManager.default.moveItem(atPath: cluster.directory("n1") + part, toPath: cluster.path + "/elsewhere")
-      if part != "/" + Store.fileName {
+      if !isIdle {
         await #expect(throws: ClientError.self) { try await client.execute(.rememberIDs(atMost: 2_000)) }
       }
       #expect(try await cluster.waitUntilStopped("n1")?.contains("was removed or moved") == true)

@@ -17,13 +17,13 @@ final class Lifecycle {
   fileprivate var onReload: (_ damage: StoreError?) -> Void = { _ in }
   private let disk: NodeDisk
   private let logger: Logger
-  /// The node's SQLite file and its journal.
+  /// The node's SQLite file, the write-ahead log of that, and the journal.
   private let paths: [String]
   private var nextLook = NIODeadline.distantPast
 
   init(_ disk: NodeDisk, _ logger: Logger) {
     (self.disk, self.logger) = (disk, logger)
-    paths = [disk.path, disk.path.dropLast(Store.fileName.count) + JournalFiles.directoryName]
+    paths = [disk.path, disk.path + "-wal", disk.path.dropLast(Store.fileName.count) + JournalFiles.directoryName]
   }
 
   var isAboutToStop: Bool { phase.isStopping || leaving.isHandingOver }

@@ -16,6 +16,8 @@ package final class JournalFiles: @unchecked Sendable {
   let path: String
   /// The segment that was written last. Only the writing thread uses it.
   private var open: (segment: Int, file: RawFile)?
+  /// The SQLite file that the journal continues, and its write-ahead log. No commit can be read without them.
+  private var base: [String] = []
 
   /// - Parameter directory: the node's.
   init(in directory: String) { path = directory + "/" + Self.directoryName }
@@ -42,6 +44,8 @@ package final class JournalFiles: @unchecked Sendable {
     } else if errno != EEXIST {
       throw .system(path)
     }
+    base = ["", "-wal"].map { path.dropLast(Self.directoryName.count) + Store.fileName + $0 }
+    base.removeAll { access($0, F_OK) != 0 }
     drop(try segments())
     guard access(path, W_OK | X_OK) == 0 else { throw .notWritable(path: path, reason: "permission denied") }
     _ = try file(of: 0)
@@ -65,13 +69,14 @@ package final class JournalFiles: @unchecked Sendable {
   }
 
   /// With a sync, the bytes are on disk when this returns.
-  /// - Throws: `full`; `io`, after which the bytes may or may not be on disk; `missing` if the segment was removed.
+  /// - Throws: `full`; `io`, after which the bytes may or may not be on disk; `missing` if a file was removed.
   func write(_ bytes: [UInt8], to segment: Int, at offset: Int, syncs: Bool = true) throws(StoreError) {
     let file = try file(of: segment)
     try file.write(bytes[...], at: offset)
     guard syncs else { return }
     try file.sync()
     try file.checkPresence()
+    for part in base where access(part, F_OK) != 0 && errno == ENOENT { throw .missing(path: part) }
   }
 
   private func file(of segment: Int) throws(StoreError) -> RawFile {
