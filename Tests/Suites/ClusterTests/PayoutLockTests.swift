@@ -97,21 +97,26 @@ import Testing
     try await withCluster(2) { cluster in
       try await cluster.startAll()
       let client = try await cluster.connect("n1")
-      for sent in [Transfer(.deposit, 9, of: 1, id: "d"), Transfer(.withdrawal, 2, of: 1, id: "old")] {
+      let large = Transfer(.withdrawal, 20, of: 1, id: "retried")
+      for sent in [Transfer(.deposit, 29, of: 1, id: "d"), Transfer(.withdrawal, 2, of: 1, id: "old"), large] {
         try await client.done(.transfer(sent))
       }
       try await client.done(.rememberTransfers(seconds: 1))
-      try await eventually("both are forgotten") { try await client.transferRetention().forgotten == 2 }
+      try await eventually("all are forgotten") { try await client.transferRetention().forgotten == 3 }
+      #expect(try await client.execute(.transfer(large)).rejectCause == .insufficientFunds)
       try await lock(cluster.server("n1"), at: 100)
       try await eventually("n2 is locked") { try await cluster.connect("n2").briefStatus().payoutLock != nil }
-      func book(_ amount: String, _ id: String) async throws -> CommandOutcome {
-        let words = ["funds", "withdraw", amount, "USD", "--account", "1", "--id", id, "--paid-out", "--to"]
+      func book(_ amount: String, _ id: String, account: String = "1") async throws -> CommandOutcome {
+        let words = ["funds", "withdraw", amount, "USD", "--account", account, "--id", id, "--paid-out", "--to"]
         return try await rialto(words + [cluster.address("n1").description])
       }
       let (again, other, lost) = try await (book("2", "old"), book("3", "old"), book("1", "lost"))
       #expect(again.code == 0 && again.output.contains("a repeat"), "\(again)")
       #expect(other.code == 1 && other.errors.contains("belongs to another transfer"), "\(other)")
       #expect(lost.code == 0, "\(lost)")
+      let (retried, mistyped) = try await (book("20", "retried"), book("2", "old", account: "2"))
+      #expect(retried.code == 0 && retried.output.contains("a repeat"), "\(retried)")
+      #expect(mistyped.code == 1 && mistyped.errors.contains("belongs to another transfer"), "\(mistyped)")
       #expect(try await client.funds().balances == [Balance(1, usd, free: 6)])
     }
   }

@@ -28,11 +28,23 @@ extension RialtoClient {
     paidOut withdrawal: Transfer, timeoutMilliseconds: UInt64
   ) async throws(ClientError) -> TransferOutcome {
     try await bookPaidOutWithdrawals()
-    guard let first = try await transfer(id: withdrawal.id, owner: nil, of: withdrawal.account) else {
+    guard let first = try await earlierUse(ofIDOf: withdrawal) else {
       return try await transfer(withdrawal, timeoutMilliseconds: timeoutMilliseconds)
     }
     let isSame = first.transfer == withdrawal
     return TransferOutcome(record: first, isRepeat: isSame, rejection: isSame ? first.rejectCause : .duplicateID)
+  }
+
+  /// A forgotten id may have been used several times. The account's successful withdrawal counts before all others.
+  private func earlierUse(ofIDOf withdrawal: Transfer) async throws(ClientError) -> TransferRecord? {
+    guard let newest = try await transfer(id: withdrawal.id, owner: nil) else { return nil }
+    if newest.transfer == withdrawal, newest.rejectCause == nil { return newest }
+    var search = ExternalTransferSearch(account: withdrawal.account, isDeposit: false)
+    search.id = withdrawal.id
+    guard case .externalTransfers(let paid, _) = try await askAboutMovements(.externalTransfers(search)) else {
+      throw .mismatchedAnswer
+    }
+    return paid.first { $0.transfer == withdrawal } ?? newest
   }
 
   /// Reconciles each incident that the node names now, and waits until that is final. A later incident keeps its lock.

@@ -68,7 +68,7 @@ final class StatementReads: NodePart {
 
   func answer(_ search: ExternalTransferSearch, _ read: ClientRead) {
     let call = read.call
-    if !search.isDeposit, payouts.withheldSince != nil { return call.refuse(.withheld) }
+    if !search.isDeposit, payouts.withheldSince != nil, !call.session.booksPaidOut { return call.refuse(.withheld) }
     finalFeed.collectFinal()
     let entries = replica.finalEntries
     let newest = replica.withBook { book -> Stamp in
@@ -122,7 +122,9 @@ final class StatementReads: NodePart {
     // The others may have newer transfers already.
     var same = search
     same.until = min(search.until, max(search.since, page.through.milliseconds))
+    let booksPaidOut = read.call.session.booksPaidOut
     forgotten.confirm(read, isOwn: isOwn, isEmpty: page.total == 0) { [same] peer in
+      if booksPaidOut { try await peer.bookPaidOutWithdrawals() }
       guard case .externalTransfers(let records, let total) = try await peer.askAboutMovements(.externalTransfers(same))
       else { return false }
       return records == page.records && total == page.total
