@@ -62,10 +62,17 @@ import Testing
     #expect(#expect(throws: CommandError.self) { try read(path) }?.message.contains("damaged or truncated") == true)
   }
 
+  @Test func aRecordingThatIsNoTextIsRefusedWithAdvice() async throws {
+    let directory = try TemporaryDirectory()
+    let path = try await make(#"open(f, 'wb').write(b'ARROW1\0\0' + bytes(range(256)))"#, in: directory)
+    let run = try await shell(#""$0" demo --port 0 --market "A-USD=$1""#, [path])
+    #expect(run.code == 2 && run.errors.contains("convert a file of another format, such as Feather"), "\(run)")
+  }
+
   @Test func aPackedFlowFileReplaysLikeThePlainOne() async throws {
     let directory = try TemporaryDirectory()
     let script = #"""
-      set -e; cd "$1"; "$0" flow --count 200 --seed 1 --out f.csv >/dev/null
+      set -e; cd "$1"; "$0" flow random --count 2000 --seed 1 --out f.csv >/dev/null
       python3 -m zipfile -c f.zip f.csv; gzip -k f.csv
       "$0" replay f.csv --trades plain
       for file in f.zip f.csv.gz; do

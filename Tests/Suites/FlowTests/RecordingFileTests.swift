@@ -120,12 +120,6 @@ func readRecording(_ bytes: some Sequence<UInt8>, pieceBytes: Int = .max) throws
     #expect(error?.description.hasPrefix(message) == true, "\(String(describing: error))")
   }
 
-  /// Not an argument of the test above: a NUL in a test's arguments cuts its line in the log.
-  @Test func aFeatherFileIsRefusedWithAdvice() {
-    aBadRowIsNamed(
-      text: "ARROW1\0\0", message: "1: the file has neither candles nor trades; it must be CSV or JSON")
-  }
-
   @Test func jsonIsReadAcrossPiecesAndPages() throws {
     func page(_ rows: Range<Int>) -> String {
       "{\"data\": [" + rows.map { #"{"\u0074ime": \#(1_700_000_000 + $0), "price": 5}"# }.joined(separator: ",\n")

@@ -75,8 +75,7 @@ struct RecordingColumns {
       }
       (rows, above) = (following, splits.isEmpty ? above : splits)
     }
-    let unknown = "the file has neither candles nor trades; it must be CSV or JSON in UTF-8, and " + needed
-    let reason = firstLine == nil ? "the file has no rows" : unknown
+    let reason = firstLine == nil ? "the file has no rows" : "the file has neither candles nor trades; " + needed
     throw incomplete ?? FlowFileError(line: firstLine ?? 1, column: nil, .other(reason))
   }
 

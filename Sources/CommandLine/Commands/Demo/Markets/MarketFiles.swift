@@ -62,7 +62,8 @@ enum MarketFiles {
       describe(recording, path, reader)
       return recording
     } catch let error as FlowFileError {
-      throw CommandError("\(path):\(error)")
+      let formats = "the demo reads CSV and JSON in UTF-8; convert a file of another format, such as Feather or Parquet"
+      throw CommandError("\(path):\(error)", advice: reader.rowCount == 0 ? formats : nil)
     }
   }
 
