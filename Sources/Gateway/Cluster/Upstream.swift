@@ -36,6 +36,8 @@ final class Upstream: Sendable {
       if home == nil, let found = GatewayFault(refusal) {
         fault.withLock { if $0 != .restored { $0 = found } }
         text = found.logLine(of: refusal, at: node)
+      } else if refusal == .oldNode {
+        text = "cannot use \(node): \(refusal.text)"
       } else if refusal.code != .cluster {
         return
       }
