@@ -39,7 +39,8 @@ def keep_public(node: dict[str, Any]) -> dict[str, Any]:
 def is_withdrawn(node: dict[str, Any], parent: str) -> bool:
     if node["name"] in WITHDRAWN or f"{parent}.{node['name']}" in WITHDRAWN:
         return True
-    return node["kind"] != "TypeDecl" and any(names_withdrawn_type(child) for child in node.get("children", []))
+    signature = [] if node["kind"] == "TypeDecl" else node.get("children", [])
+    return any(names_withdrawn_type(child) for child in signature)
 
 
 def names_withdrawn_type(node: dict[str, Any]) -> bool:
