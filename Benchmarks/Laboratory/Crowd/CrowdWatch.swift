@@ -43,7 +43,12 @@ struct CrowdWatch {
     let end = start + .seconds(seconds)
     var samples = ReplicateSamples()
     while true {
-      let sample = try await ReplicateSamples.Sample(look().map { NodeProgress($0) }, figures(), since: start)
+      let progress = try await look().map {
+        NodeProgress(
+          finalEntries: $0.entries - min($0.entries, $0.tentative), behindEntries: $0.auditLag,
+          restingOrders: $0.restingOrders, isLocked: $0.tablesLock != nil)
+      }
+      let sample = try ReplicateSamples.Sample(progress, figures(), since: start)
       samples.all.append(sample)
       if samples.all.count % Self.samplesPerNote == 0 { Output.note(sample.progress(of: seconds)) }
       guard ContinuousClock.now < end else { return (samples, try cpu() - cpuBefore) }
