@@ -12,7 +12,7 @@ import Testing
 /// grant, the request to the sponsor, the wedge, the promises, the value, its acceptance, the decision and the first
 /// heartbeat. The tests try a death every 8 ms, which covers each step and the gaps between the steps.
 @Suite(.takesTurns) struct DyingJoinerTests {
-  static let moments: [UInt64] = Array(stride(from: 4, through: 260, by: 8))
+  static let moments: [UInt64] = Array(stride(from: 4, through: 284, by: 8))
 
   private func text(_ milliseconds: UInt64) -> String { "\(milliseconds) ms" }
 

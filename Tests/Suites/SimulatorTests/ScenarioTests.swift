@@ -125,7 +125,7 @@ import Testing
       ("void-tail-comes-again", .forgetsFirstDot), ("crash-while-the-tail-comes-again", .forgetsVoidTail),
       ("cut-link", .noRelay), ("one-way-link", .noRelay), ("clock-back", .ownClockAlone),
       ("clock-far-ahead", .ownClockAlone), ("clocks-back-and-restarts", .startsByClocks),
-      ("stamped-far-ahead", .digestOfHeld), ("double-spend", .overdraws), ("double-spend", .repeatsTransfers),
+      ("stamps-far-ahead-are-dropped", .digestOfHeld), ("double-spend", .overdraws), ("double-spend", .repeatsTransfers),
       ("double-spend", .mintsFees), ("cancel-after", .outlivesCancelAfter),
       ("triggered-stop-keeps-its-money", .freesTriggeredStops), ("upgrade", .adoptsRulesEarly),
       ("upgrade", .neverAdoptsRules), ("upgrade", .raisesRulesEarly),
