@@ -46,7 +46,8 @@ import Wire
     }
   }
 
-  @Test(arguments: withBackups)
+  /// The first release stored no view before its first view change, so its cluster counts as one of version 2.
+  @Test(arguments: ["46244c0-three"] + withBackups)
   func aQuorumContinuesWithoutTheLastMember(name: String) async throws {
     let cluster = try await RecordedCluster(name)
     try await cluster.running(["n1", "n2"], genesis: "genesis.json") { servers in
@@ -61,9 +62,8 @@ import Wire
     }
   }
 
-  @Test(arguments: ["46244c0-three", "0d73651-three"])
-  func aClusterOfTheFirstReleaseWaitsForTheLastMember(name: String) async throws {
-    let cluster = try await RecordedCluster(name)
+  @Test func aClusterOfVersion1WaitsForTheLastMember() async throws {
+    let cluster = try await RecordedCluster("0d73651-three")
     try await cluster.running(["n1", "n2"], genesis: "genesis.json") { servers in
       try await eventually("n1 names the member that it waits for") {
         try await cluster.status(of: servers[0]).contains("start n3 with this release, or use `rialto restore`")
