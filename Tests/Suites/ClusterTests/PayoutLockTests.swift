@@ -130,23 +130,19 @@ import Testing
     }
   }
 
-  @Test(arguments: [Rules.shares, .budgets, .newest]) func eachIncidentLocksAllNodesUntilItIsReconciled(
-    rules: Rules
-  ) async throws {
+  @Test func eachIncidentLocksAllNodesUntilItIsReconciled() async throws {
     try await withCluster(1) { cluster in
-      func start(_ name: String, peers: [String], _ rules: Rules) async throws -> NodeServer {
-        let server = try await cluster.start(name, peers: peers, configure: { $0.rulesMax = rules })
+      func start(_ name: String, peers: [String]) async throws -> NodeServer {
+        let server = try await cluster.start(name, peers: peers)
         try await eventually("\(name) takes orders") { (try? await cluster.connect(name).status().ready) == true }
         return server
       }
-      var first = try await start("n1", peers: [], rules)
+      var first = try await start("n1", peers: [])
       _ = try await cluster.connect("n1").transfer(transfer(.deposit, id: 1))
       try await lock(first, at: 100)
       try await cluster.stop("n1")
-      first = try await start("n1", peers: [], rules)
-      let second = try await start("n2", peers: ["n1"], rules)
-      // Under rules 4, n2 stands for an older program.
-      let server = rules >= .budgets ? second : first
+      first = try await start("n1", peers: [])
+      let server = try await start("n2", peers: ["n1"])
       let client = try await cluster.connect(server.name)
       func expectLock() async throws {
         try await eventually("it is locked") { try await client.briefStatus().payoutLock != nil }
@@ -169,7 +165,7 @@ import Testing
       let logged = try await server.loop.submit {
         server.replica.withBook { $0.incidentRecords.map(\.isReconciliation) }
       }.get()
-      #expect(logged == (rules >= .budgets ? [false, true, false, true] : []))
+      #expect(logged == [false, true, false, true])
       for forged in [EngineCommand.lockPayouts(incident(at: 300)), .reconcile(incident(at: .max - 5))] {
         await #expect(throws: ClientError.self) { try await client.execute(forged) }
       }

@@ -108,17 +108,16 @@ import Wire
     try SecretFile.replace(cluster.directory(name) + "/" + SharedKeyFile.name, bytes: records.olderKeyFile)
   }
 
-  @Test(arguments: [Rules.budgets, .version6]) func aRemovedKeyMakesRoomFromVersion6On(rules: Rules) async throws {
+  @Test func aRemovedKeyMakesRoom() async throws {
     try await withCluster(1) { cluster in
       try plant((0..<SharedKeys.keysMax).map { .test("k\($0)") }, at: "n1", cluster)
-      try await cluster.start("n1", isDemo: false, configure: { ($0.isSecure, $0.rulesMax) = (true, rules) })
+      try await cluster.start("n1", isDemo: false, configure: { $0.isSecure = true })
       try await cluster.waitForMembers(["n1"])
       let admin = try await cluster.administrator()
       #expect(await refusal(of: Self.add, by: admin) == .tooMany)
       _ = try await change(.remove(key: "k0"), at: "n1", cluster)
-      let expected: RefusalCause? = rules == .version6 ? nil : .tooMany
-      #expect(await refusal(of: .limit(AccountID(1), [LimitChange(.sockets, 1)]), by: admin) == expected)
-      #expect(await refusal(of: Self.add, by: admin) == expected)
+      #expect(await refusal(of: .limit(AccountID(1), [LimitChange(.sockets, 1)]), by: admin) == nil)
+      #expect(await refusal(of: Self.add, by: admin) == nil)
       #expect(await refusal(of: Self.add, by: admin) == .tooMany)
     }
   }

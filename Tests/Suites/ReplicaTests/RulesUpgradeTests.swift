@@ -70,7 +70,7 @@ import Testing
     isolateLast(in: cluster)
     cluster.run(milliseconds: 9_000)
     #expect(rules(cluster) == [.version6, stored] && refusal(of: .tick, cluster) == nil)
-    #expect(cluster.nodes[0].replica.status.members.count == 3 && !cluster.nodes[2].replica.isReady)
+    #expect(cluster.nodes[0].replica.status.members.count == 3 && !cluster.nodes[2].replica.status.isReady)
     bringBackLast(in: cluster)
     #expect(rules(cluster) == [.newest] && isAdopted(.version6(.standard), .newest, in: cluster))
   }
@@ -103,7 +103,7 @@ import Testing
     cluster.restart(1)
     var checks = 0
     for _ in 0..<6_000 where cluster.nodes[0].replica.adoptedRules < .newest {
-      #expect(cluster.nodes[0].replica.isReady)
+      #expect(cluster.nodes[0].replica.status.isReady)
       if cluster.nodes[0].replica.viewValue.rules == .newest {
         #expect(refusal(of: .tick, cluster) == nil)
         checks += 1
