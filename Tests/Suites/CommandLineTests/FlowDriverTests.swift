@@ -270,7 +270,7 @@ extension ScriptedNode {
     orders: [OrderDetail] = [], keepsLog: Bool = true, _ deed: @escaping @Sendable (_ frame: Int) -> Deed
   ) async throws -> ScriptedNode {
     let frames = Atomic<Int>(0)
-    return try await start { request, connection in
+    let script: Script = { request, connection in
       switch request {
       case .query(let number, .status), .query(let number, .briefStatus):
         let status = NodeStatus(
@@ -298,9 +298,10 @@ extension ScriptedNode {
           connection.send(.refused(RefusedRun(firstRequest: first, count: count, refusal: refusal)))
         case .hangUp: connection.close()
         }
-      case .query, .unsubscribe, .ping, .ownUpdates: break
+      default: break
       }
     }
+    return try await start(script: script)
   }
 
   fileprivate func connect() async throws -> RialtoClient {
