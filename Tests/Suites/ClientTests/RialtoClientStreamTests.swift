@@ -111,7 +111,7 @@ struct RialtoClientStreamTests {
           connection.send(.marketChange(Self.change(number, 50_001)))
         }
       case .ping(let nonce): connection.send(.pong(nonce: nonce))
-      case .submit, .query, .unsubscribe, .ownUpdates: break
+      default: break
       }
     }) { client, node in
       let market = try await client.subscribe(symbol: Self.symbol)

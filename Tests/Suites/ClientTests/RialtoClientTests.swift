@@ -176,7 +176,7 @@ struct RialtoClientTests {
       received.add(submit.engineCommands.count)
       guard open >= Limits.clientRequestsInFlightMax || connection.counter == total else { return }
       for case .submit(let held) in connection.held {
-        unanswered.add(-held.commands.count)
+        unanswered.add(-held.engineCommands.count)
         connection.accept(held)
       }
       connection.held = []
@@ -237,7 +237,7 @@ struct RialtoClientTests {
       switch request {
       case .query: connection.close()
       case .subscribe(let subscribe): connection.send(.answer(request: subscribe.request, .subscribed))
-      case .submit, .unsubscribe, .ping, .ownUpdates: break
+      default: break
       }
     }) { client, _ in
       let market = try await client.subscribe(symbol: nil)
@@ -284,7 +284,7 @@ struct RialtoClientTests {
           for case .submit(let held) in connection.held { connection.accept(held) }
           connection.held = []
         case .ping(let nonce): connection.send(.pong(nonce: nonce))
-        case .query, .subscribe, .unsubscribe, .ownUpdates: break
+        default: break
         }
       }
     ) { client, _ in
