@@ -53,8 +53,8 @@ struct LoadTapeTests {
         events.removeAll()
         let dot = Dot(origin: OriginIndex(0), sequence: sequence)
         engine.apply(command, at: dot, stamp: Stamp(milliseconds: Self.milliseconds + sequence), into: &events)
-        for case .rejected in events.events { wrong += 1 }
-        for case .filled in events.events { fills[fills.count - 1] += 1 }
+        for case .rejected in events.run(from: events.start, to: events.end) { wrong += 1 }
+        for case .filled in events.run(from: events.start, to: events.end) { fills[fills.count - 1] += 1 }
       }
       if commands.count != frame.count || cancels != frame.cancels { wrong += 1 }
       if sequence == UInt64(1 + (6_400 + tape.accounts.count) * fills.count) {
