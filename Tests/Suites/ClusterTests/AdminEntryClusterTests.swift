@@ -23,7 +23,7 @@ import Testing
       let order = EngineCommand.limit(instrument, .buy, 1, 1)
       _ = try await first.submit([order, .transfer(Transfer(.deposit, 9, of: 1, id: "d")), order, payment("a"), order])
       _ = try await customer.execute(payment("b"), for: alice.name, timeoutMilliseconds: 60_000)
-      let last = try await second.execute(payment("c"), for: alice.name, timeoutMilliseconds: 60_000).acceptance.dot
+      _ = try await second.execute(payment("c"), for: alice.name, timeoutMilliseconds: 60_000)
 
       let rows = try await first.adminEntries().entries.reversed()
       #expect(rows.map(\.id?.description) == [nil, "d", "a", "c"])

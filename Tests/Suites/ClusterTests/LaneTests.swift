@@ -10,14 +10,9 @@ import Testing
 /// Several accounts on one connection.
 @Suite(.takesTurns, .endsIfItHangs) struct LaneTests {
   private func lane(_ account: UInt64, of client: RialtoClient) async throws -> RialtoClient {
-    let (link, timeouts) = (client.link, ClientTimeouts(connectMilliseconds: 1, requestMilliseconds: 1))
-    let unused = NodeDialler(
-      account: client.account, name: "", group: link.channel.eventLoop, timeouts: timeouts, credential: nil)
-    return try await withCheckedThrowingContinuation { waiter in
-      link.channel.eventLoop.execute {
-        link.openLane(for: AccountID(account), unused, onUpdates: { _ in }, then: { waiter.resume(with: $0) })
-      }
-    }
+    let link = client.link
+    let lane = try await link.channel.eventLoop.submit { link.openLane(for: AccountID(account)) { _ in } }.get()
+    return try #require(lane)
   }
 
   private func refusal(_ outcome: Outcome) -> RefusalCause? {

@@ -308,7 +308,7 @@ import Testing
     func entry(_ number: UInt64, _ events: Int) -> EncodedEntry {
       EncodedEntry(
         head: AccountEntry(entry: Dot(origin: OriginIndex(1), sequence: number), stamp: Stamp(number)),
-        events: ArraySlice(repeating: EncodedEntry.Event(range: 0..<writer.count), count: events), bytes: writer.bytes)
+        events: ArraySlice(repeating: 0..<writer.count, count: events), bytes: writer.bytes)
     }
     let sizes = [0, 500, 12, 1, 600, 1_024, 1_025, 0, 3]
     let updates = EncodedUpdate.parts(of: sizes.enumerated().map { entry(UInt64($0.offset) + 1, $0.element) })

@@ -120,7 +120,7 @@ import Testing
       let newest = try await client.outcome(of: reuse).record
       try await cluster.stop("n1")
       let lost = try await client.transfer(id: reuse.id, owner: nil, preferring: AccountID(1))
-      #expect(lost.record == newest && lost.doubt?.code == .notReady)
+      #expect(lost.record == newest && lost.doubt?.cause == .notReady)
       let own = try await client.transfer(id: reuse.id, owner: nil, preferring: AccountID(3))
       #expect(own.record == newest && own.doubt == nil)
     }
