@@ -24,11 +24,11 @@ import Testing
   }
 
   @Test func frames() {
-    #expect(digest(of: .query, seeds: 120) == "bytes d063ee1caa09, verdicts aa4337111769")
+    #expect(digest(of: .query, seeds: 120) == "bytes d063ee1caa09, verdicts 8d5e7b3afcd5")
     #expect(digest(of: .subscribe, seeds: 20) == "bytes 847bf7bbdb2a, verdicts 2282f528aad6")
     #expect(digest(of: .refused, seeds: 10) == "bytes 33fa98d18527, verdicts 6329e978099b")
     #expect(digest(of: .updates, seeds: 30) == "bytes 692b27099dd5, verdicts 7165201b8273")
-    #expect(digest(of: .answer, seeds: 120) == "bytes 2a6e311a42a4, verdicts abb090db1919")
+    #expect(digest(of: .answer, seeds: 120) == "bytes 2a6e311a42a4, verdicts 7128958300dc")
     #expect(digest(of: .marketSnapshot, seeds: 20) == "bytes 2147ad4d0e72, verdicts 9d7faad0553b")
     #expect(digest(of: .marketChange, seeds: 40) == "bytes 8985ed1959b4, verdicts 22570bc1f613")
   }

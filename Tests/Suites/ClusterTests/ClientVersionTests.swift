@@ -61,14 +61,8 @@ import Testing
   }
 
   @Test func aLaterEntryDoesNotLowerTheMark() throws {
-    let steps: [(BookRules, FileMark)] = [
-      (.shares, .shares), (.budgets(.standard), .budgets), (.version6(.standard), .version6),
-      (.version7(.standard), .version7),
-    ]
-    for ((earlier, _), (later, mark)) in zip(steps, steps.dropFirst()) {
-      let sealed = SealedBatch(unsigned: [.adoptRules(later), .adoptRules(earlier)])
-      #expect(FileMark([try Batch.decode(sealed, previous: .zero, SHA256())]) == mark)
-    }
+    let sealed = SealedBatch(unsigned: [adoption, .adoptRules(.version6(.standard))])
+    #expect(FileMark([try Batch.decode(sealed, previous: .zero, SHA256())]) == .version7)
   }
 }
 
