@@ -168,7 +168,8 @@ struct ClusterBenchCommandTests {
 
   @Test("who has joined is told by those who saw it, each once")
   func joinsSeen() {
-    let one = Self.status([(.added, 4, 900), (.added, 5, 1_100), (.removed, 5, 1_200), (.entered, nil, 1_300)])
+    var one = Self.status([(.added, 4, 900), (.added, 5, 1_100), (.removed, 5, 1_200), (.entered, nil, 1_300)])
+    one.events[2].view += 1
     // It has entered no view with member 5.
     let other = Self.status([(.added, 6, 1_400)])
     var storm = JoinReport.Storm()
@@ -177,7 +178,6 @@ struct ClusterBenchCommandTests {
     #expect(storm.joined == [5, 6, 7])
     // n4 takes a new origin in the view that admits s1.
     var renewal = Self.status([(.removed, 3, 1_600), (.added, 8, 1_600), (.added, 9, 1_600)])
-    renewal.rules = 2
     for (index, name) in ["n4", "n4", "s1"].enumerated() { renewal.events[index].member = name }
     storm.see([renewal], since: 1_000)
     #expect(storm.joined == [5, 6, 7, 9])

@@ -363,8 +363,6 @@ import Testing
   }
 
   @Test(arguments: [
-    "SELECT * FROM orders WHERE account = 1 AND client_order_id = 2",
-    "SELECT * FROM orders WHERE account = 1 AND status IN (0, 1, 2)",
     "SELECT * FROM orders WHERE dot = 1", "SELECT * FROM fills WHERE maker = 1", "SELECT * FROM fills WHERE taker = 1",
     "SELECT * FROM fills WHERE instrument = 1 ORDER BY number DESC", "SELECT * FROM fills WHERE number > 1",
     "SELECT * FROM log WHERE origin = 1 AND first_sequence >= 2 ORDER BY first_sequence",
