@@ -66,8 +66,14 @@ import Testing
       case .book:
         .book(
           BookSummary(id: 1, stamp: .zero, finalVector: .zero, root: .zero, ids: .zero, stones: .zero, books: []))
+      case .ledger: Self.emptyBook().answer(question)
       default: .unavailable("not told")
       }
+    }
+
+    private static func emptyBook() -> BookCapture {
+      var engine = MatchingEngine()
+      return BookCapture(BookImage(&engine, levels: []), id: 1, stamp: .zero, finalVector: .zero)
     }
   }
 
