@@ -96,8 +96,6 @@ package enum Defect: Sendable {
   case noFlush
   /// Takes the place of the member that its previous disk was.
   case ignoresToken
-  /// Proposes although it hears no majority.
-  case proposesAlone
   /// Ends a forked log at the longest promised head, like any other log.
   case ignoresForks
 
@@ -285,7 +283,7 @@ package enum Defect: Sendable {
     case .digestOfHeld, .noScrub, .servesWhileRebuilding, .believesRebuild, .accusesAtOnce, .rebuildsNothing,
       .believesNextBatch, .wedgeTimesOut, .noTakeover, .floorNotCarried, .promiseNotDurable, .acceptedNotDurable,
       .reusesBallot, .ignoresAccepted, .baseWithoutAcks, .tooFewSigners, .leaseNotFenced, .noFlush, .ignoresToken,
-      .proposesAlone, .ignoresForks:
+      .ignoresForks:
       true
     default: false
     }
@@ -343,7 +341,6 @@ package enum Defect: Sendable {
         .identity: hook { (me: OriginIndex?, node: (ViewValue, PublicKey)) in me ?? Self.byKey(nil, node)?.origin },
         .admission: hook(Self.byKey),
       ]
-    case .proposesAlone: return [.majority: yes]
     case .ignoresForks: return [.forks: always([OriginIndex]())]
 
     case .reopensSpentLog: return [.spent: no]

@@ -55,8 +55,9 @@ import Wire
       try await cluster.trade(at: servers[1])
       try await cluster.waitForRules(.version6, at: servers)
       try await cluster.running(["n3"], genesis: "genesis.json", beside: servers) { last in
-        try await cluster.waitForTentativeOrders(of: cluster.facts.members, at: servers + last)
         try await cluster.waitForRules(.newest, at: servers + last)
+        // The order that only n3 held is void, and too old to take effect when it is resubmitted.
+        try await cluster.waitForTentativeOrders(of: ["n1", "n2"], at: servers + last)
         try await cluster.waitForAgreement(of: servers + last)
       }
     }

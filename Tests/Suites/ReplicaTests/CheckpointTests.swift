@@ -38,6 +38,7 @@ import Testing
       } else {
         engine.apply(nil, at: item.dot, stamp: item.entry.stamp, into: &tape)
       }
+      interval.addEvents(tape.run(from: tape.start, to: tape.end), budgetsSince: engine.budgetsSince)
       for case .filled(let fill) in tape.all { interval.addFill(FillAttestation(fill)) }
     }
     close()

@@ -15,7 +15,7 @@ import Testing
     let taker = Order(instrument: instrument, account: AccountID(2), side: .sell, priceTicks: 9, quantityLots: 2)
     cluster.submit([.order(maker)], to: 0, reports: true)
     cluster.submit([.order(taker)], to: 0, reports: true)
-    let makerDot = Dot("0-2")!
+    let makerDot = Dot("0-3")!
     cluster.submit([.cancel(Cancel(account: AccountID(1), target: .dot(makerDot)))], to: 0, reports: true)
     cluster.submit([.cancel(Cancel(account: AccountID(1), target: .dot(makerDot)))], to: 0, reports: true)
     let told = cluster.nodes[0].reports.map {
@@ -24,22 +24,22 @@ import Testing
     }
     #expect(
       told == [
-        "0-2 open open 5 filled 0 reason 0",
-        "0-2 open open 5 filled 0 reason 0 final",
-        "0-3 filled open 0 filled 2 reason 0",
-        "0-2 partiallyFilled open 3 filled 2 reason 0",
-        "0-3 filled open 0 filled 2 reason 0 final",
-        "0-2 partiallyFilled open 3 filled 2 reason 0 final",
-        "0-2 cancelled open 3 filled 2 reason \(CancelCause.requested.rawValue)",
-        "0-4 done open 0 filled 0 reason 0",
-        "0-4 done open 0 filled 0 reason 0 final",
-        "0-2 cancelled open 3 filled 2 reason \(CancelCause.requested.rawValue) final",
-        // 0-5 is the fill, which is final by now.
-        "0-6 rejected open 0 filled 0 reason \(RejectCause.notOpen.rawValue)",
-        "0-6 rejected open 0 filled 0 reason \(RejectCause.notOpen.rawValue) final",
+        "0-3 open open 5 filled 0 reason 0",
+        "0-3 open open 5 filled 0 reason 0 final",
+        "0-4 filled open 0 filled 2 reason 0",
+        "0-3 partiallyFilled open 3 filled 2 reason 0",
+        "0-4 filled open 0 filled 2 reason 0 final",
+        "0-3 partiallyFilled open 3 filled 2 reason 0 final",
+        "0-3 cancelled open 3 filled 2 reason \(CancelCause.requested.rawValue)",
+        "0-5 done open 0 filled 0 reason 0",
+        "0-5 done open 0 filled 0 reason 0 final",
+        "0-3 cancelled open 3 filled 2 reason \(CancelCause.requested.rawValue) final",
+        // 0-6 is the fill, which is final by now.
+        "0-7 rejected open 0 filled 0 reason \(RejectCause.notOpen.rawValue)",
+        "0-7 rejected open 0 filled 0 reason \(RejectCause.notOpen.rawValue) final",
       ])
     let fills = cluster.nodes[0].reports.filter { !$0.newFills.isEmpty }
-    #expect(fills.map(\.entry) == [Dot("0-3")!, Dot("0-2")!], "each is told once")
+    #expect(fills.map(\.entry) == [Dot("0-4")!, Dot("0-3")!], "each is told once")
     #expect(fills.map { $0.newFills.map(\.isMaker) } == [[false], [true]])
     #expect(cluster.nodes[0].reports.allSatisfy { !$0.isCorrection })
   }

@@ -75,7 +75,7 @@ import Testing
       .digest(digests[1]), .vector(VersionVector([1, 0, 300])), .served(origin: two, through: 5), .prune([one, two]),
       .addresses([AddressRecord(origin: one, bootMilliseconds: 5, address: "h:80", signature: signature)]),
     ]
-    try check(messages, "bytes 2159488c9c3d, verdicts dc3a0da78268")
+    try check(messages, "bytes 9fadaf808d7b, verdicts 8943fa2c2edf")
   }
 
   @Test func snapshotsAndFailureDetection() throws {
@@ -93,7 +93,7 @@ import Testing
     ]
     try check(
       kinds.map { .detector(DetectorMessage(view: 7, kind: $0)) },
-      "bytes 09aeaf22d102, verdicts 5f25e64ceaa8")
+      "bytes ed5281625e48, verdicts d598621bfc2f")
   }
 
   @Test func viewChange() throws {

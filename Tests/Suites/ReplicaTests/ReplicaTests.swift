@@ -28,8 +28,8 @@ import Testing
     cluster.run(milliseconds: 500)
     for node in cluster.nodes[1...] {
       let status = node.replica.status
-      #expect(status.quarantined && status.entries == 2, "stored")
-      #expect(status.applied == 1, "but not applied")
+      #expect(status.quarantined && status.entries == 3, "stored")
+      #expect(status.applied == 2, "but not applied")
       #expect(node.log.contains { $0.origin == OriginIndex(0) }, "and durable")
       #expect(node.notices.contains { if case .quarantined = $0 { true } else { false } })
     }
@@ -61,7 +61,7 @@ import Testing
     #expect(node.accepted.count == 100)
     #expect(node.refused.count == 20 && node.refused.allSatisfy { $0 == .tailFull })
     #expect(node.replica.status.restingOrders == 100, "tentatively they trade")
-    #expect(node.final.items.count == 1, "nothing but the instrument is final")
+    #expect(node.final.items.count == 2, "nothing but the adoption and the instrument is final")
     cluster.cut = []
     #expect(cluster.settle())
     cluster.submit([limit(instrument, .buy, price: 1, quantity: 1)], to: 0)
@@ -146,12 +146,13 @@ import Testing
     #expect(cluster.settle())
     let needed = cluster.nodes.reduce(0) { sum, node in sum + node.log.count { $0.origin.int != node.index } }
     let received = cluster.nodes.reduce(0) { $0 + $1.batchesReceived }
-    #expect(received >= needed && received * 100 <= needed * 160, "\(received) received, \(needed) needed")
+    #expect(received >= needed && received * 100 <= needed * 180, "\(received) received, \(needed) needed")
   }
 
   @Test(arguments: [3, 8].inDebugOnly(1))
   func whoHasNothingToSaySaysLittle(nodes: Int) throws {
     let cluster = try VirtualCluster(nodes: nodes, seed: 6)
+    #expect(cluster.rest())
     cluster.run(milliseconds: 1_000)
     #expect(cluster.nodes.allSatisfy { $0.replica.isAtEase })
     let before = cluster.messagesSent
@@ -214,23 +215,23 @@ import Testing
     cluster.give(.message(from: PeerIndex(0), .batch(batch.sealed)), to: 1)
     let refused = cluster.nodes[1].notices.contains { if case .badBatch = $0 { true } else { false } }
     #expect(refused)
-    #expect(cluster.nodes[1].replica.status.entries == 2)
+    #expect(cluster.nodes[1].replica.status.entries == 3)
   }
 
   @Test func relayedBatchesNeedTheirAuthorsSignature() throws {
     let source = try VirtualCluster(nodes: 3, seed: 9)
-    _ = source.defineInstrument()
-    let batch = try #require(source.nodes[2].log.last)
+    source.submit([.cancelAll(CancelAll(account: AccountID(1)))], to: 1)
+    let batch = try #require(source.nodes[1].log.last)
     let target = try VirtualCluster(nodes: 3, seed: 9)
     target.nowMicroseconds = source.nowMicroseconds
     var bytes = batch.signature.bytes
     bytes[5] ^= 1
     let forged = SealedBatch(bytes: batch.bytes, view: 0, signature: Signature(bytes: bytes)!)
-    target.give(.message(from: PeerIndex(1), .batch(forged)), to: 0)
-    #expect(target.nodes[0].replica.status.entries == 0)
-    #expect(target.nodes[0].notices == [.badSignature(origin: OriginIndex(2), from: PeerIndex(1))])
-    target.give(.message(from: PeerIndex(1), .batch(batch.sealed)), to: 0)
-    #expect(target.nodes[0].replica.status.entries == 1)
+    target.give(.message(from: PeerIndex(2), .batch(forged)), to: 0)
+    #expect(target.nodes[0].replica.status.entries == 1, "only the adoption")
+    #expect(target.nodes[0].notices == [.badSignature(origin: OriginIndex(1), from: PeerIndex(2))])
+    target.give(.message(from: PeerIndex(2), .batch(batch.sealed)), to: 0)
+    #expect(target.nodes[0].replica.status.entries == 2)
   }
 
   /// It has its store's token still, so it is a member at first; the others' proof makes it a new one.

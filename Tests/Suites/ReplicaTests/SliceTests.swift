@@ -69,7 +69,10 @@ import Testing
       cluster.run(milliseconds: 1)
       let (shown, unsettled) = (node.replica.viewStamp, node.replica.orderedLog.tail.first?.key.stamp)
       #expect(shown < unsettled ?? Stamp(.max), "final reads would lack an entry")
-      if node.replica.audit.closing != nil, node.replica.hasBacklog { tails.append(node.replica.orderedLog.tail.count) }
+      guard node.replica.audit.closing != nil, node.replica.hasBacklog else { continue }
+      // The checkpoints of the other nodes may be in the tail, too.
+      let origins = (0..<node.replica.orderedLog.tail.count).map { node.replica.orderedLog.tail[$0].dot.origin }
+      tails.append(origins.count { $0 == cluster.origin(0) })
     }
     #expect(tails.first == 1 && tails.last == (taken == 20 ? 1 : 0), "\(tails)")
     #expect(cluster.rest())

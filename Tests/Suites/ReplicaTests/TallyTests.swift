@@ -84,6 +84,8 @@ import Testing
     cluster.run(milliseconds: 500)
     for node in 0..<8 { #expect(order(at: node) <= 100) }
     cluster.run(milliseconds: 4_000)
+    // One late tally makes a writer fall back for a moment.
+    for _ in 0..<10 where members.contains(where: { $0.replica.gossip.hasFallenBack }) { cluster.run(milliseconds: 20) }
     #expect(members.allSatisfy { $0.replica.view == view && !$0.replica.gossip.hasFallenBack })
   }
 

@@ -12,8 +12,10 @@ import Testing
   private let cluster: VirtualCluster
   private let instrument: Dot
 
-  init() throws {
-    cluster = try VirtualCluster(nodes: 3, seed: 1, dropsLateWriters: false)
+  init() throws { try self.init(budget: .standard) }
+
+  private init(budget: StepBudget) throws {
+    cluster = try VirtualCluster(nodes: 3, seed: 1, dropsLateWriters: false, stepBudget: budget)
     instrument = cluster.defineInstrument()
   }
 
@@ -31,12 +33,6 @@ import Testing
     (0..<count).flatMap { _ in [order(.sell, 1_000) { $0.displayLots = 1 }, order(.buy, 1_000, of: 2)] }
   }
 
-  private func adopt(_ rules: BookRules) {
-    let stamp = cluster.nodes[0].replica.clock.proposal()
-    _ = cluster.nodes[0].replica.log(.adoptRules(rules), at: stamp)
-    cluster.run(milliseconds: 50)
-  }
-
   private func fills(_ node: VirtualCluster.Node) -> UInt64 { node.replica.finalFills }
 
   @Test func aBatchOfSweepsTakesManyTurnsAlsoAtARestart() {
@@ -52,7 +48,7 @@ import Testing
     var replica = Replica(configuration: settings, signatures: cluster.keys[1])
     var effects: [Effect] = []
     let now = cluster.now(cluster.nodes[1])
-    for batch in cluster.nodes[1].log.prefix(2) { replica.step(.recover(batch), now: now, &effects) }
+    for batch in cluster.nodes[1].log.prefix(3) { replica.step(.recover(batch), now: now, &effects) }
     var totals: [UInt64] = []
     while !replica.applyRecovered(before: nil, now: now, &effects) { totals.append(replica.finalFills) }
     totals.append(replica.finalFills)
@@ -74,8 +70,8 @@ import Testing
     #expect(cluster.nodes.map(fills) == [4_000, 4_000, 4_000])
   }
 
-  @Test func failingFillOrKillsCountAlthoughTheyChangeNothing() {
-    adopt(.budgets(StepBudget(slicedSteps: 100, stepsMax: 1_000)))
+  @Test mutating func failingFillOrKillsCountAlthoughTheyChangeNothing() throws {
+    self = try Self(budget: StepBudget(slicedSteps: 100, stepsMax: 1_000))
     cluster.submit(Array(repeating: order(.sell, 1), count: 1_001), to: 0)
     #expect(cluster.settle())
     let before = cluster.nodes.map { $0.replica.orderedLog.engine.work }
@@ -106,7 +102,7 @@ import Testing
     for batch in batches { try replay.add(batch, &observer) }
     let isReplayed = try replay.apply(below: nil, effortEnd: Effort.perTurnMax, &observer)
     let rebuild = Rebuild(
-      purpose: .check, cluster: id, chainStarts: [.zero, .zero, .zero], target: [24, 0, 1], closedThrough: .zero,
+      purpose: .check, cluster: id, chainStarts: [.zero, .zero, .zero], target: [24, 0, 2], closedThrough: .zero,
       from: nil, SHA256())
     rebuild.load(LogPiece(rebuild: 0, batches: batches, isEnd: true))
     let isRebuilt = rebuild.advance(cluster.nodes[0].replica.checkpoints, FollowedOrders())
@@ -124,8 +120,8 @@ import Testing
 
   /// With the small budget, ticks run most of the stops.
   @Test(arguments: [100, StepBudget.standard.stepsMax])
-  func theOwnerOfStopsIsChargedAndTheSellerIsNot(stepsMax: Int) {
-    adopt(.version6(StepBudget(slicedSteps: 4, stepsMax: stepsMax)))
+  mutating func theOwnerOfStopsIsChargedAndTheSellerIsNot(stepsMax: Int) throws {
+    self = try Self(budget: StepBudget(slicedSteps: 4, stepsMax: stepsMax))
     let stop = order(.sell, 1, of: 3) { ($0.type, $0.stopPriceTicks) = (.stopLimit, 9) }
     cluster.submit([order(.buy, 999)] + Array(repeating: stop, count: 300), to: 0)
     #expect(cluster.settle())
@@ -159,8 +155,8 @@ import Testing
   }
 
   @Test(arguments: [false, true])
-  func oneWriterTicksUntilTheQueueIsEmpty(isLoaded: Bool) {
-    adopt(.budgets(StepBudget(slicedSteps: 4, stepsMax: 10)))
+  mutating func oneWriterTicksUntilTheQueueIsEmpty(isLoaded: Bool) throws {
+    self = try Self(budget: StepBudget(slicedSteps: 4, stepsMax: 10))
     let stop = order(.buy, 1, of: 3) { ($0.type, $0.stopPriceTicks) = (.stopLimit, 9) }
     cluster.submit([order(.sell, 99)] + Array(repeating: stop, count: 40) + [order(.buy, 1, of: 2)], to: 1)
     for step in 0..<200 {

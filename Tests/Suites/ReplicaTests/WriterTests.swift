@@ -46,17 +46,16 @@ import Testing
     #expect(cluster.nodes[2].refused == [.notReady])
   }
 
-  @Test func aWriterHasMoreTimeForAnOrderThatTriggersVeryManyStops() throws {
-    guard case .order(let bid) = order else { preconditionFailure("it is an order") }
-    var (stop, ask) = (bid, bid)
-    (stop.type, stop.priceTicks, stop.stopPriceTicks) = (.stop, 0, bid.priceTicks)
-    (ask.side, ask.quantityLots) = (.sell, 20_001)
-    cluster.submit([.order(ask)], to: 0)
-    for _ in 0..<10 { cluster.submit(Array(repeating: .order(stop), count: 2_000), to: 0) }
+  @Test func aWriterHasMoreTimeForAnEntryWithVeryManyEvents() throws {
+    for _ in 0..<25 {
+      cluster.submit(Array(repeating: order, count: 2_000), to: 0)
+      cluster.run(milliseconds: 20)
+    }
     #expect(cluster.rest())
     muteThird(true)
+    cluster.submit([.cancelAll(CancelAll(account: AccountID(1), instrument: .none))], to: 0)
     let took = try #require(trade(for: 1_000) { status(0).writers.count == 2 })
-    #expect((200...400).contains(took))
+    #expect((150...300).contains(took))
   }
 
   @Test func aWriterThatHearsNothingIsDroppedAlthoughItPromises() throws {

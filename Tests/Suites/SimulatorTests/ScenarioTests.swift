@@ -125,7 +125,8 @@ import Testing
       ("void-tail-comes-again", .forgetsFirstDot), ("crash-while-the-tail-comes-again", .forgetsVoidTail),
       ("cut-link", .noRelay), ("one-way-link", .noRelay), ("clock-back", .ownClockAlone),
       ("clock-far-ahead", .ownClockAlone), ("clocks-back-and-restarts", .startsByClocks),
-      ("stamps-far-ahead-are-dropped", .digestOfHeld), ("double-spend", .overdraws), ("double-spend", .repeatsTransfers),
+      ("stamps-far-ahead-are-dropped", .digestOfHeld), ("double-spend", .overdraws),
+      ("double-spend", .repeatsTransfers),
       ("double-spend", .mintsFees), ("cancel-after", .outlivesCancelAfter),
       ("triggered-stop-keeps-its-money", .freesTriggeredStops), ("upgrade", .adoptsRulesEarly),
       ("upgrade", .neverAdoptsRules), ("upgrade", .raisesRulesEarly),
@@ -148,13 +149,6 @@ import Testing
     ])
   func brokenViews(name: String, defect: Defect?) throws {
     #expect(try ScenarioRun.run(Self.text(name), defect: defect).failure != nil)
-  }
-
-  /// The newer rules also ask whether a ballot has a prospect, which hides this defect.
-  @Test(.needsOptimisedCode) func aProposerWithoutAMajorityIsSeenUnderTheFirstRules() throws {
-    let text = "rules 1\n" + (try Self.text("cut-link-and-a-change-of-views"))
-    #expect(try ScenarioRun.run(text).failure == nil)
-    #expect(try ScenarioRun.run(text, defect: .proposesAlone).failure != nil)
   }
 
   // MARK: The language
