@@ -43,7 +43,8 @@ extension Gossip {
   }
 
   /// Repairs the broadcast trees after the link to `parent` is lost or released. For each log whose batches arrived
-  /// through `parent`, asks the remaining neighbours to push that log again. The fastest link then stays in the tree, and the others are pruned again.
+  /// through `parent`, asks the remaining neighbours to push that log again. The fastest link then stays in the tree,
+  /// and the others are pruned again.
   mutating func moveTrees(from parent: PeerIndex) {
     guard !authorReachesAll else { return }
     let origins = view.members.filter { $0.int < parents.count && parents[$0.int] == parent }
