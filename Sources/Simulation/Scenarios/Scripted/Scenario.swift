@@ -27,8 +27,8 @@ import Simulator
 ///
 /// **Steps** follow. Each has a time after `at`, and the times must not decrease. At time 0, all nodes run, know each
 /// other and accept orders. They are in view 1, and each log begins with a checkpoint; in the last node's log, the
-/// entry that adopts the protocol version precedes that. Times are whole or decimal numbers: `300 us`, `20 ms`, `1.5
-/// s`. `#` begins a comment.
+/// entry that adopts the protocol version precedes that. Times are whole or decimal numbers: `300 us`, `20 ms`,
+/// `1.5 s`. `#` begins a comment.
 ///
 /// A step may wait for a condition, for up to 20 s after its time: `at 4 s once n1 is member 3 then crash n1`. Any
 /// expectation may serve as the condition. It is checked every 50 µs, so the step hits even a short-lived state in the
