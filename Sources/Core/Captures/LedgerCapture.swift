@@ -43,7 +43,7 @@ package struct LedgerSummary: Hashable, Sendable, ByteRecord {
   package var hashes: LedgerHashes?
   /// False if the balances, transfers and accounts' terms were too many to copy unasked.
   package var isWhole: Bool
-  /// By `LedgerPart`. A node of 0.3.0 or 0.4.0 leaves the accounts out if none has terms.
+  /// By `LedgerPart`. The last parts may be missing.
   package var parts: [LedgerDigest]
 
   package subscript(part: LedgerPart) -> LedgerDigest { parts.dropFirst(Int(part.rawValue)).first ?? LedgerDigest() }

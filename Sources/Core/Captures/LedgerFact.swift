@@ -6,7 +6,7 @@ import Primitives
 /// It has more cases than the public `LedgerImage.Part`, which cannot be extended.
 package enum LedgerPart: UInt8, Hashable, Sendable, CaseIterable, ByteCodable {
   case listings, transfers, balances, deadlines, supplies, accounts
-  // One for each `ItemGroup`. Tables and nodes of version 0.4.0 have none.
+  // One for each `ItemGroup`. Tables have none.
   case rules, markets, accountCopies, orders, clientIDs, nameLists
 
   /// Causes come before their effects.

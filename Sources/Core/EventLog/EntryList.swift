@@ -30,10 +30,10 @@ public struct EntryList: RandomAccessCollection, Sendable {
     }
   }
 
-  /// Whether version 0.1.0 knows every command.
+  /// Whether an entry adopts protocol version 7.
   /// - Complexity: O(entries that are not packed).
-  package var isOfFirstRules: Bool {
-    others.allSatisfy { if case .command(let command) = $0 { command.isOfFirstRules } else { true } }
+  package var needsVersion7: Bool {
+    others.contains { if case .command(let command) = $0 { command.needsVersion7 } else { false } }
   }
 
   @inlinable public var startIndex: Int { 0 }

@@ -40,18 +40,7 @@ package enum FileMark: UInt8, Comparable, CaseIterable, Sendable {
 
   /// The mark that a file needs before it takes these batches.
   package init(_ batches: [Batch]) {
-    let needsVersion7 = batches.lazy.map(\.entries).contains { entries in
-      !entries.isOfFirstRules
-        && entries.withPacked { packed, count in
-          (0..<count).contains { place in
-            guard packed[place].otherPlace != nil, case .command(let command) = entries[place].payload else {
-              return false
-            }
-            return command.needsVersion7
-          }
-        }
-    }
-    self = needsVersion7 ? .version7 : .version6
+    self = batches.contains(where: \.entries.needsVersion7) ? .version7 : .version6
   }
 
   /// The mark that a file needs before it takes a snapshot of this book.

@@ -44,8 +44,6 @@ import Primitives
     }
   }
 
-  package var setsIDLimit: Bool { if case .rememberIDs = self { true } else { false } }
-
   package var isAdoption: Bool { if case .adoptRules = self { true } else { false } }
 
   package var locksPayouts: Bool { if case .lockPayouts = self { true } else { false } }
@@ -57,20 +55,7 @@ import Primitives
   /// Whether only a cluster on protocol version 7 may log the command: release 0.6.0 cannot read it.
   package var needsVersion7: Bool { if case .adoptRules(.version7) = self { true } else { false } }
 
-  /// Whether only a cluster on protocol version 6 or later may log the command: release 0.5.0 cannot read it.
-  package var needsVersion6: Bool {
-    switch self {
-    case .adoptRules(.version6), .adoptRules(.version7), .replace, .rememberTransfers: true
-    default: false
-    }
-  }
-
-  /// Whether only a cluster on protocol version 5 or later may log the command: release 0.4.0 cannot read it.
-  package var needsBudgets: Bool {
-    if case .adoptRules(.budgets) = self { true } else { isOfIncident || needsVersion6 }
-  }
-
-  /// Whether only a cluster on protocol version 4 may log the command: release 0.3.0 cannot read it.
+  /// Whether the command exists only from protocol version 4 on.
   package var needsShares: Bool {
     switch self {
     case .adoptRules, .account, .list, .lockPayouts, .reconcile, .replace, .rememberTransfers: true
@@ -80,20 +65,6 @@ import Primitives
     case .instrument(let instrument): instrument.funding?.hasNegativeRate == true
     case .amend(let amend): amend.renames
     case .cancel, .cancelAll, .transfer, .cancelAfter, .tick, .rememberIDs: false
-    }
-  }
-
-  /// Whether version 0.1.0 can read it.
-  package var isOfFirstRules: Bool {
-    switch self {
-    case .instrument(let instrument): instrument.funding == nil
-    case .order(let order): order.quoteValue == 0 && order.protection.isNone
-    case .amend(let amend): !amend.renames
-    case .cancel, .cancelAll: true
-    case .transfer, .change, .cancelAfter, .tick, .rememberIDs, .rememberTransfers, .adoptRules, .account, .list,
-      .lockPayouts, .reconcile,
-      .replace:
-      false
     }
   }
 }

@@ -41,9 +41,6 @@ extension Replica {
   /// The newest rules that a peer's program knows; nil while it has said nothing.
   public func rules(of peer: PeerIndex) -> Rules? { peers.rules(of: peer) }
 
-  /// Whether the book has a limit of client order ids, for which its file gets a mark.
-  package var hasSetIDLimit: Bool { orderedLog.engine.hasSetIDLimit }
-
   // MARK: Versions
 
   /// Tells a peer this node's version, until it answers.
