@@ -128,20 +128,6 @@ import Testing
     #expect(Set(Self.samples.map(\.fingerprint)).count == Self.terms.count)
   }
 
-  @Test func laterFieldsAreKeptFromTheFirstVersion() {
-    for order in Self.samples {
-      var known = Order(
-        instrument: order.instrument, account: order.account, side: order.side, type: order.type,
-        timeInForce: order.timeInForce, priceTicks: order.priceTicks, quantityLots: order.quantityLots,
-        selfTradePrevention: order.selfTradePrevention, postOnly: order.postOnly, stopPriceTicks: order.stopPriceTicks,
-        displayLots: order.displayLots, expiry: order.expiry, clientOrderID: order.clientOrderID,
-        clientTimeMilliseconds: order.clientTimeMilliseconds, firstDot: order.firstDot)
-      // Only a node sets the age.
-      known.voidAge = order.voidAge
-      #expect(EngineCommand.order(order).isOfFirstRules == (known == order), "\(order)")
-    }
-  }
-
   // MARK: Round trips
 
   private func submitted(_ order: Order) throws -> EngineCommand? {

@@ -17,6 +17,10 @@ import Wire
 /// `Tests/Fixtures/Released` has a node's directory and the expected answers for each release.
 @Suite(.takesTurns, .endsIfItHangs) struct ReleasedDirectoryTests {
   private static let releases = Repository.fixture("Released").path
+  /// The upgrade wakes a stop of 0.5.0, as `aDirectoryKeepsItsSweepAndItsStops` checks.
+  private static let showingStalledStop = [
+    ["book", "ADA-USD", "--final"], ["order", "show", "--final", "--account", "1"],
+  ]
 
   /// - Parameter isKilled: first, starts on it are killed at ever later moments, until one has listened.
   @Test(
@@ -37,16 +41,19 @@ import Wire
     #expect(changes == [])
 
     if isKilled { try await killStarts(directory) }
-    // The upgrade changes the book hash in the answers, so the node first keeps the release's protocol version.
+    // The upgrade changes the book hash in the answers, so the node first keeps the release's protocol version. But a
+    // killed start may have upgraded it.
     let stored: [String: Rules] = ["8891448b": .writers, "7fd8f151": .shares, "19ec85d8": .budgets]
-    let server = try await start(directory, rules: stored[release] ?? .first)
+    let server = try await start(directory, rules: isKilled ? .newest : stored[release] ?? .first)
     try await attempt {
-      if release.hasSuffix("journal") { try await waitUntilAllIsFinal(at: server) }
+      if isKilled || release.hasSuffix("journal") { try await waitUntilAllIsFinal(at: server) }
       for question in try Self.lines("\(recorded)/answers.json") {
         let arguments = try #require(question["arguments"] as? [String])
+        var expected = try #require(question["answer"] as? [String: Any])
+        if isKilled { expected["book_hash"] = nil }
+        if isKilled, release == "19ec85d8", Self.showingStalledStop.contains(arguments) { continue }
         let answer = try await rialto(arguments + ["--json", "--to", server.address.description])
-        let changes = try answer.changes(since: #require(question["answer"]))
-        #expect(changes == [], "\(arguments)")
+        #expect(try answer.changes(since: expected) == [], "\(arguments)")
       }
     } finally: {
       server.stop()

@@ -103,7 +103,7 @@ import Testing
     if kind == "hash" { ack.head.hash = .zero }
     let holders = MemberSet(rawValue: ["minority": 0x0F, "strangers": 0xFF0F][kind] ?? 0x1F)
     let tally = Tally(
-      view: view.number - (kind == "view" ? 1 : 0), turn: 0, heard: [],
+      view: view.number + (kind == "view" ? 1 : 0), turn: 0, heard: [],
       beats: view.writers.map { WriterBeat(writer: $0, promise: stamp, sequence: 0) },
       acks: [SharedAck(ack, by: holders)])
     cluster.give(.message(from: cluster.peer(kind == "observer" ? 8 : 1), .tally(tally)), to: 0)

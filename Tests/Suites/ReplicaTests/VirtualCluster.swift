@@ -131,8 +131,8 @@ final class VirtualCluster {
 
   /// - Parameter observers: nodes after the members that only follow, and are linked to nobody.
   /// - Parameter rules: the newest version that the programs support.
-  /// - Parameter stored: the version that view 0 names. By default it is `rules`, so the cluster stays in that view, and
-  ///   is ready on return: the last member has then logged the adoption.
+  /// - Parameter stored: the version that view 0 names. By default it is `rules`, so the cluster stays in that view,
+  ///   and is ready on return: the last member has then logged the adoption.
   init(
     nodes members: Int, observers: Int = 0, fanout: Int = 3, seed: UInt64,
     tentativeEntriesMax: Int = Limits.tentativeEntriesMax, snapshotSeconds: UInt64 = 0, defect: Defect? = nil,
