@@ -18,7 +18,7 @@ import Testing
       let old = try await cluster.rawClient(to: "n1", features: version6.subtracting(.version6))
       old.send(.query(request: 1, .status))
       let first = try await old.find("an answer") { try Response.decode($0) }
-      #expect(first == .goodbye(Refusal.oldClient.text))
+      #expect(first == .refused(RefusedRun(firstRequest: 1, refusal: .init(.unsupported, Refusal.oldClient.text))))
       #expect(try await old.end() == .closed)
 
       let unmarked = Handshake.client(

@@ -74,7 +74,9 @@ final class ClientSession {
     do throws(CodecError) {
       switch (try Request.decode(frame), features.isEmpty) {
       case (.features(let named), true) where named.contains(.version6): features = named
-      case (_, true): drop(Refusal.oldClient.text)
+      // Its first request gets the refusal, since not every program shows the text of a goodbye.
+      case (.features, true): break
+      case (_, true): refuseOldClient(frame)
       case (.features, false): drop("protocol error: only the first frame may name features")
       case (let request, false): return request
       }
@@ -83,6 +85,13 @@ final class ClientSession {
       if let refusal { send(.refused(refusal)) } else { drop("protocol error: \(error)") }
     }
     return nil
+  }
+
+  private func refuseOldClient(_ frame: Frame) {
+    let text = Refusal.oldClient.text
+    let run = frame.body.withUnsafeReadableBytes { Request.refusal(type: frame.type, body: $0, .invalid(field: "")) }
+    if let run { refuse(run.firstRequest, count: run.count, RequestRefusal(.unsupported, text)) }
+    drop(text)
   }
 
   /// - Returns: false if the request numbers do not ascend.
