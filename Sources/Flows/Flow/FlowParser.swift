@@ -145,7 +145,8 @@ struct FlowParser {
       let field = rows.trimmed(fields[Self.columnCount + 1 + place])
       if let first = instruments[place], rows.bytes[first].elementsEqual(rows.bytes[field]) { continue }
       if field.isEmpty || rows.isMissing(field) { continue }
-      if let first = instruments[place], rows.word(first) != rows.word(field) {
+      // Different invalid bytes are read as the same character.
+      if let first = instruments[place], rows.word(first) != rows.word(field) || rows.text(field).contains("\u{fffd}") {
         throw rows.error(
           header.names[header.instrumentPositions[place]], field, .secondInstrument(first: rows.text(first)))
       }

@@ -15,6 +15,12 @@ struct ForeignFileTests {
     let error = failure(one + "L,3,BBB,S,99,5\n")
     #expect(error?.line == 5 && error?.column == column && error?.value == "BBB")
     #expect(error?.problem == .secondInstrument(first: "aaa"))
+    func windows1252(_ letters: [UInt8]) -> [UInt8] {
+      Array("op,id,\(column),side,price,qty\n".utf8)
+        + letters.enumerated().flatMap { Array("L,\($0 + 1),CAF".utf8) + [$1] + Array(",B,100,5\n".utf8) }
+    }
+    #expect(try FlowFile.parse(windows1252([0xC9, 0xC9])).count == 2)
+    #expect(throws: FlowFileError.self) { try FlowFile.parse(windows1252([0xC9, 0xC8])) }
   }
 
   @Test func allMissingColumnsAreNamed() {
