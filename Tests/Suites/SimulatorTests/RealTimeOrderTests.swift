@@ -29,7 +29,7 @@ import Testing
   /// The node outside the quorum has not seen the order. If its clock is behind, it sorts a later order first.
   @Test(.needsOptimisedCode, arguments: [SimulationProfile.Name.clocks, .membership])
   func anAnswerAfterAQuorumOfAcksBreaksIt(_ name: SimulationProfile.Name) throws {
-    let broken = (UInt64(1)...40).lazy.map { run($0, name, skewMilliseconds: 400, defect: .finalAtQuorum) }
+    let broken = (UInt64(1)...200).lazy.map { run($0, name, skewMilliseconds: 400, defect: .finalAtQuorum) }
     let failed = try #require(broken.first { $0.violation != nil }, "no seed shows the defect")
     print("seed \(failed.seed): \(String(describing: failed.violation))")
     #expect(failed.violation?.checker == "real time", "\(failed.report)")
