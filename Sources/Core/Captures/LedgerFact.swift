@@ -2,8 +2,6 @@ import OrderBook
 import Primitives
 
 /// A section of a `LedgerImage` that is compared separately. The raw value is part of the wire format.
-///
-/// It has more cases than the public `LedgerImage.Part`, which cannot be extended.
 package enum LedgerPart: UInt8, Hashable, Sendable, CaseIterable, ByteCodable {
   case listings, transfers, balances, deadlines, supplies, accounts
   // One for each `ItemGroup`. Tables have none.

@@ -4,12 +4,12 @@ import Primitives
 /// The prefix of a batch that contains protective orders, order lists, or amends with a new client order id: `0xF1 ·
 /// length u32 · records`.
 ///
-/// Customers share batches, and older binaries must still be able to read and verify the batches that hold their own
-/// orders. So the batch itself encodes each such command as the closest older command, and a record in the prefix adds
-/// the missing fields: `index varint · protection`, `index varint · 0 · list entry` for a tick, or `index varint · 16 ·
-/// id` for an amend. Like an `AuthorPrefix`, this prefix is a separate link in the hash chain.
+/// Stored batches fix this layout. The batch itself encodes each such command as the closest plain command, and a
+/// record in the prefix adds the missing fields: `index varint · protection`, `index varint · 0 · list entry` for a
+/// tick, or `index varint · 16 · id` for an amend. Like an `AuthorPrefix`, this prefix is a separate link in the hash
+/// chain.
 ///
-/// Release 0.5.0 reads that prefix, but no replacement. So replacements have a prefix of their own, which comes first:
+/// Replacements have a prefix of their own, which comes first:
 /// `0xF2 · length u32 · (index varint · first entry id)…`. The batch itself encodes each as its cancel.
 struct ProtectionPrefix: Sendable {
   static let mark: UInt8 = 0xF1
@@ -67,7 +67,7 @@ struct ProtectionPrefix: Sendable {
     return out.bytes
   }
 
-  /// Moves the part of an entry that released programs cannot read into this prefix.
+  /// Moves the fields that the batch itself cannot encode into this prefix.
   /// - Returns: the rest.
   mutating func strip(from payload: Payload, at place: Int) -> Payload {
     switch payload {

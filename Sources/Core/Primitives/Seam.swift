@@ -12,7 +12,7 @@
     // Time
     case time, promisedTime, clockReading, floor
     // View changes
-    case identity, admission, joinMutex, majority, wedge, takeover, round, promises, forks, proposal, adopted
+    case identity, admission, joinMutex, wedge, takeover, round, promises, forks, proposal, adopted
     case successor, base, quorum, decision, sendAfter
     // Writers
     case promisers, spent, patience, drop, offer, rise, adoption

@@ -10,7 +10,7 @@ import Storage
 /// with a checksum of its row's key.
 /// - Source: `docs/internals/history.md`, "Cursors of another history".
 package struct ExportLineage: Sendable {
-  /// A tag with a checksum keeps this many digits of its cluster's tag. Released clients read no longer tags.
+  /// A tag with a checksum keeps this many digits of its cluster's tag. A whole tag has a fixed length.
   private static let clusterDigits = 3
 
   /// Oldest first. The rows after `after` carry the tag, up to the next restore.

@@ -111,7 +111,7 @@ import Testing
     var metrics = MetricsText()
     metrics.add(Self.status("n1"))
     let lines = metrics.text.split(separator: "\n")
-    for line in ["rialto_writer 1", "rialto_view_writers 3", "rialto_rules 1", "rialto_origins_max 4096"] {
+    for line in ["rialto_writer 1", "rialto_view_writers 3", "rialto_rules 1", "rialto_origins_max 65536"] {
       #expect(lines.contains(line[...]), "\(line)")
     }
   }

@@ -120,7 +120,10 @@ extension RandomMessages {
     }
   }
 
-  private static func enveloped(_ bytes: [UInt8]) -> Query { try! Query(bytes: [12, UInt8(bytes.count)] + bytes) }
+  private static func enveloped(_ bytes: [UInt8]) -> Query {
+    guard let query = try? Query(bytes: [12, UInt8(bytes.count)] + bytes) else { preconditionFailure("\(bytes)") }
+    return query
+  }
 
   mutating func query() -> Query {
     switch random.below(16) {

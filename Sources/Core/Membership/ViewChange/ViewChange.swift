@@ -255,7 +255,7 @@ public struct ViewChange: Sendable {
   var accepted: AcceptedRecord? { records.accepted?.view == view.number ? records.accepted : nil }
 
   /// Whether a ballot has any prospect.
-  public var hearsMajority: Bool { seam(.majority, electorsHeard >= view.majority) }
+  public var hearsMajority: Bool { electorsHeard >= view.majority }
 
   /// Whether this node may propose: as a member of its view.
   var isProposing: Bool { me != nil && entering == nil && mayVote }

@@ -155,7 +155,7 @@ extension Replica {
   /// - Returns: nil if this node knows of no address that leads the reader there.
   public func address(of origin: OriginIndex, onSameHost isSameHost: Bool = true) -> String? {
     if let known = addresses.book.address(of: origin, onSameHost: isSameHost) { return known }
-    // A node of an earlier version may name a wildcard; its connection shows more.
+    // Without a record, the peer's connection shows its address.
     guard let peer = peer(of: origin) else { return nil }
     let shown = peers.ends(of: peer).there
     return shown.isEmpty || !isSameHost && HostReach(address: shown) != .network ? nil : shown
@@ -190,7 +190,7 @@ extension Replica {
   mutating func receive(addresses records: [AddressRecord], from peer: PeerIndex?) {
     var news: [AddressRecord] = []
     if let me, let record = records.first(where: { $0.origin == me }) { correct(record) }
-    // Nodes of earlier versions forward every address that they receive.
+    // A loopback address is useful only on its sender's host.
     let isSameHost = peer.map { peers.ends(of: $0).isSameHost } ?? true
     for record in records
     where record.origin != me && addresses.book.isNews(record) && record.leads(onSameHost: isSameHost) {

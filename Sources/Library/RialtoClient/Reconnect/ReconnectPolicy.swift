@@ -1,8 +1,8 @@
 /// Makes a client fail over to another node of its cluster when its current node stops, does not respond, is
 /// partitioned or is not ready.
 ///
-/// The client resolves its host names again for each attempt. It never uses a node of another cluster. If its first
-/// node supported funds, it never uses a node whose version does not. It stays with a node until that node fails.
+/// The client resolves its host names again for each attempt. It never uses a node of another cluster. It stays
+/// with a node until that node fails.
 ///
 /// | in flight | after the failover |
 /// |---|---|

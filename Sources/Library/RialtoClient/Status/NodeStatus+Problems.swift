@@ -12,10 +12,8 @@ public struct MissingNode: Codable, Hashable, Sendable {
   package static func among(_ statuses: [NodeStatus]) -> [MissingNode] {
     let view = statuses.map(\.view).max()
     let newest = statuses.filter { $0.view == view }
-    // Earlier versions forget a node once the view has dropped it.
-    let sources = newest.contains { $0.dropped != nil } ? newest.filter { $0.dropped != nil } : newest
-    let members = sources.filter { $0.origin != nil }
-    let lists = (members.isEmpty ? sources : members).map(\.missingNodes)
+    let members = newest.filter { $0.origin != nil }
+    let lists = (members.isEmpty ? newest : members).map(\.missingNodes)
     return (lists.first ?? []).filter { node in
       lists.allSatisfy { $0.contains { $0.name == node.name } }
         && !newest.contains { $0.name == node.name && $0.origin != nil }
@@ -37,7 +35,6 @@ extension NodeStatus {
   /// Why an order could not become final at this node now; nil if it could.
   public var notReadyReason: String? {
     if let obstacle = self.obstacle { return obstacle }
-    // Earlier versions give no reason.
     let waiting = self.awaited.map { "; it waits for \($0)" } ?? ""
     if self.isFinalityStopped { return "finality has stopped at this node" + waiting }
     if self.ready { return nil }

@@ -1,7 +1,5 @@
-/// Writers and origins, also for a node whose version does not report them.
+/// Writers and origins.
 extension NodeStatus {
-  /// The limit of a cluster on protocol version 1.
-  private static let firstOriginsMax = 4_096
   /// A member that does not write yet counts as starting for this long.
   private static let startSeconds: UInt64 = 5
 
@@ -9,7 +7,7 @@ extension NodeStatus {
   package var writerNames: [String] { self.writers ?? self.members }
 
   package var originCounts: (used: Int, max: Int) {
-    (self.origins ?? self.vector.count, self.originsMax ?? Self.firstOriginsMax)
+    (self.origins ?? self.vector.count, self.originsMax ?? Limits.originsMax)
   }
 
   /// Whether it is a member that does not write, and has no other fault.

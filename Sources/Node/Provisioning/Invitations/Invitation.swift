@@ -95,7 +95,7 @@ package struct Invitation: Sendable {
 
   package var line: String {
     let bytes = seed + introduction.bytes
-    let text = Data(bytes + SHA256().hash(bytes).bytes.prefix(Self.checkByteCount)).base64EncodedString()
+    let text = (bytes + Array(SHA256().hash(bytes).bytes.prefix(Self.checkByteCount))).base64
     return Self.prefix + text.compactMap { $0 == "=" ? nil : $0 == "+" ? "-" : $0 == "/" ? "_" : $0 }
   }
 
@@ -106,7 +106,7 @@ package struct Invitation: Sendable {
     guard compact.hasPrefix(Self.prefix) else { return nil }
     var text = String(compact.dropFirst(Self.prefix.count).map { $0 == "-" ? "+" : $0 == "_" ? "/" : $0 })
     text += String(repeating: "=", count: (4 - text.utf8.count % 4) % 4)
-    guard let all = Data(base64Encoded: text).map([UInt8].init) else { return nil }
+    guard let all = [UInt8](base64: text) else { return nil }
     let bytes = Array(all.dropLast(Self.checkByteCount))
     seed = Array(bytes.prefix(Ed25519.seedByteCount))
     guard SHA256().hash(bytes).bytes.prefix(Self.checkByteCount) == all.suffix(Self.checkByteCount),

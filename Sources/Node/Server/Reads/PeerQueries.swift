@@ -89,7 +89,7 @@ extension HistoryQuestion {
   /// Sends the same query to a peer.
   func forward(to client: RialtoClient) async throws -> QueryAnswer {
     let answer = try await client.record(.history(self))
-    // A member of an earlier version answers like this if it also joined from a snapshot.
+    // A member that also joined from a snapshot may lack the order's timestamp.
     if case .order(let order, _) = try HistoryAnswer(bytes: answer), order?.detail.stamp ?? .zero == .zero {
       throw ClientError.requestRefused(RequestRefusal(.notFound, "no such order"))
     }
