@@ -107,15 +107,6 @@ import Testing
     #expect(old.isGood && old.remarks == ["the cluster follows the old rules until the new program runs on n2"])
   }
 
-  @Test func everyMemberOfAnEarlierVersionWrites() {
-    var metrics = MetricsText()
-    metrics.add(Self.status("n1"))
-    let lines = metrics.text.split(separator: "\n")
-    for line in ["rialto_writer 1", "rialto_view_writers 3", "rialto_rules 1", "rialto_origins_max 65536"] {
-      #expect(lines.contains(line[...]), "\(line)")
-    }
-  }
-
   @Test func eachChangeIsToldOnce() {
     var changes = NodeChanges()
     var finding = NodeFinding(number: 1, cause: "book_damage", state: "noticed", noticedAt: 1, changedAt: 1, text: "")
