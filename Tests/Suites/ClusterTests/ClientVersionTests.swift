@@ -19,7 +19,7 @@ import Testing
       old.send(.query(request: 1, .status))
       let first = try await old.find("an answer") { try Response.decode($0) }
       #expect(first == .refused(RefusedRun(firstRequest: 1, refusal: .init(.unsupported, Refusal.oldClient.text))))
-      #expect(try await old.end() == .closed)
+      #expect(try await old.end() == .goodbye(Refusal.oldClient.text))
 
       let unmarked = Handshake.client(
         clusterID: nil, account: 1, name: "old", nonce: Array(repeating: 1, count: 32), signatures: cluster.key("n1"))
