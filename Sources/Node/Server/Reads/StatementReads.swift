@@ -146,7 +146,7 @@ private struct ExternalPage: Sendable {
   /// How many of an account's newest transfers are compared on the event loop.
   private static let comparedMax = 4_096
 
-  /// Whether the book has the same records, as far as it remembers them, and none that the tables have missed.
+  /// Whether the book has the same records, as far as it remembers them, and none that the history tables lack.
   func compare(with book: borrowing MatchingEngine, _ search: ExternalTransferSearch) -> Verdict {
     let forgotten = book.newestForgottenStamp
     for record in records where record.stamp > forgotten ?? .zero {

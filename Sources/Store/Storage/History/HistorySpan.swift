@@ -30,7 +30,7 @@ extension StoreSchema {
     CREATE TABLE IF NOT EXISTS \(spanOrdersTable) (  -- orders that were open where a span ends
       dot INTEGER PRIMARY KEY, \(orderColumns)
     );
-    -- Another program has emptied the tables.
+    -- Another program has emptied the history tables.
     CREATE TRIGGER IF NOT EXISTS spans_restarted AFTER UPDATE ON audit_state WHEN NEW.entries = 0 BEGIN
       DELETE FROM \(spansTable); DELETE FROM \(spanOrdersTable);
     END;

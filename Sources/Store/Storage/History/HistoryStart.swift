@@ -36,7 +36,7 @@ extension StoreSchema {
       trades_hash BLOB,                        -- state of the hash of all trades
       fetch BLOB                               -- how far the fetch of older rows has come
     );
-    -- Another program has emptied the tables.
+    -- Another program has emptied the history tables.
     CREATE TRIGGER IF NOT EXISTS history_restarted AFTER UPDATE ON audit_state WHEN NEW.entries = 0 BEGIN
       DELETE FROM \(historyTable);
     END;
