@@ -19,7 +19,7 @@ let commandLine = modules(
 
 let node = modules(
   in: "Sources/Node",
-  hot("Server", on: "Backups", "Exporting", "Runtime", "Present"),
+  hot("Server", on: "Backups", "Exporting", "Runtime", "ReadModel"),
   cold("Backups", on: "Provisioning", "Inspect"),
   cold("Exporting", on: "RialtoClient", "Formats", "Storage", "Membership"),
   cold("Provisioning", on: "RialtoClient", "Formats", "Storage", "Membership", "Transport", "Logging"))
@@ -58,7 +58,7 @@ let core = modules(
   hot("Gossip", on: "Membership"),
   hot("Membership", on: "EventLog"),
   hot("Journal", on: "EventLog"),
-  hot("Present", on: "EventLog", "CMemory", "DequeModule"),
+  hot("ReadModel", on: "EventLog", "CMemory", "DequeModule"),
   hot("Captures", on: "OrderBook"),
   hot("EventLog", on: "OrderBook"),
   hot("OrderBook", on: "Primitives", "CMemory"),

@@ -11,8 +11,8 @@ extension ConvergeCommand {
 
   private struct Run: Sendable {
     let outcome: ConvergenceOutcome
-    let tablesBehind: UInt64
-    var cut: CutOutcome?
+    let historyBehind: UInt64
+    var cut: PartitionOutcome?
   }
 
   /// A run with `--partition-length` has neither part: its nodes drop nobody, and Serf would have no partition.
@@ -44,9 +44,9 @@ extension ConvergeCommand {
     let plan = run.outcome.plan
     report.outcomes.append(run.outcome)
     if let cut = run.cut { report.cuts.append(cut) }
-    if run.tablesBehind >= report.workload.tables?.behindEntries ?? 0 {
+    if run.historyBehind >= report.workload.historyLag?.behindEntries ?? 0 {
       let perSecond = plan.rate * ConvergenceRun.orders(batchBytes: plan.batchBytes)
-      report.workload = .limitOrders("all resting", behind: run.tablesBehind, perSecond: perSecond)
+      report.workload = .limitOrders("all resting", behind: run.historyBehind, perSecond: perSecond)
     }
     guard includes(.serf) else { return }
     do {
@@ -72,10 +72,10 @@ extension ConvergeCommand {
       try await cluster.waitForMembers()
       let outcome = try await cluster.askAll(RealConvergence(plan: plan, cluster: cluster).run)
       if outcome.real?.writersDropped != 0 { NodeLogs.noteDrop() }
-      var run = Run(outcome: outcome, tablesBehind: cluster.tablesBehind)
+      var run = Run(outcome: outcome, historyBehind: cluster.historyBehind)
       guard cuts else { return run }
       run.cut = try await cluster.askAll { clients in
-        var cut = try await CutRun(cluster, clients, seed: plan.seed)
+        var cut = try await PartitionRun(cluster, clients, seed: plan.seed)
         return try await cut.run()
       }
       return run

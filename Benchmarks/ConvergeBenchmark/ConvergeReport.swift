@@ -17,7 +17,7 @@ package struct ConvergeReport: BenchReport {
   let isChecked: Bool
   var outcomes: [ConvergenceOutcome] = []
   var repairs: [RepairMeasurement.Outcome] = []
-  var cuts: [CutOutcome] = []
+  var cuts: [PartitionOutcome] = []
   var systems: [SystemSpread] = []
   /// Why Serf could not be measured.
   var serfError: String?
@@ -116,7 +116,7 @@ package struct ConvergeReport: BenchReport {
       ProgramTurns.describeRatios)
     fields.list("systems", "Propagation time, compared with Serf", of: \.systems, SystemSpread.describe)
     fields.detail("serf_error", isOptional: true) { $0.serfError }
-    fields.list("cuts", "A network partition, while both sides receive orders", of: \.cuts, CutOutcome.describe)
+    fields.list("cuts", "A network partition, while both sides receive orders", of: \.cuts, PartitionOutcome.describe)
   }
 
   package var ownLines: [String] {

@@ -101,14 +101,14 @@ public struct ConvergenceRun {
     var ticks = (0..<plan.nodes).map { _ in generator.below(plan.tickMicroseconds) }
     let tickOrder = ticks.indices.sorted { (ticks[$0], $0) < (ticks[$1], $1) }
     ticks = tickOrder.map { ticks[$0] }
-    var tickPlace = 0
+    var tickIndex = 0
     var tickBase: UInt64 = 0
     let lastWrite = writes.last ?? begin
     let healed = plan.partition.map { firstWritten + $0.startMicroseconds + $0.lengthMicroseconds } ?? 0
     let deadline = max(lastWrite, healed) + ConvergencePlan.drainRounds * plan.gossip.roundMicroseconds
     var steps = 0
     while outstanding > 0 || nextWrite < writes.count {
-      let tickTime = tickBase + ticks[tickPlace]
+      let tickTime = tickBase + ticks[tickIndex]
       let writeTime = nextWrite < writes.count ? writes[nextWrite] : .max
       let time = min(tickTime, writeTime, network.nextTime ?? .max)
       guard time <= deadline else { break }
@@ -122,12 +122,12 @@ public struct ConvergenceRun {
         write(nextWrite, warmUp: warmUp)
         nextWrite += 1
       } else {
-        let node = tickOrder[tickPlace]
+        let node = tickOrder[tickIndex]
         nodes[node].tick(nowMicroseconds: now, &actions)
         carryOut(node)
-        tickPlace += 1
-        if tickPlace == plan.nodes {
-          tickPlace = 0
+        tickIndex += 1
+        if tickIndex == plan.nodes {
+          tickIndex = 0
           tickBase += plan.tickMicroseconds
         }
       }

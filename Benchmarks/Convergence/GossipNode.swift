@@ -48,9 +48,9 @@ struct NodeLog {
   }
 
   mutating func keepOrphan(_ batch: SealedBatch, first: UInt64, last: UInt64, from source: PeerIndex) {
-    let place = orphans.firstIndex { $0.first >= first } ?? orphans.count
-    let isKnown = place < orphans.count && orphans[place].first == first
-    if !isKnown { orphans.insert((first, last, batch, source), at: place) }
+    let index = orphans.firstIndex { $0.first >= first } ?? orphans.count
+    let isKnown = index < orphans.count && orphans[index].first == first
+    if !isKnown { orphans.insert((first, last, batch, source), at: index) }
     if orphans.count > Limits.orphanBatchesPerOriginMax { orphans.removeLast() }
   }
 

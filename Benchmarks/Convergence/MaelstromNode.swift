@@ -54,8 +54,8 @@ public struct MaelstromNode {
     for action in actions {
       guard case .send(let peer, let message) = action else { continue }
       let text = "\"" + Data([message.frameType] + message.body).base64EncodedString() + "\""
-      if let place = frames.firstIndex(where: { $0.peer == peer }) {
-        frames[place].texts.append(text)
+      if let index = frames.firstIndex(where: { $0.peer == peer }) {
+        frames[index].texts.append(text)
       } else {
         frames.append((peer, [text]))
       }
@@ -99,17 +99,17 @@ public struct MaelstromNode {
 
   private mutating func start(_ body: [String: Any], _ source: String, _ request: Int?) {
     guard let own = body["node_id"] as? String, let all = body["node_ids"] as? [String],
-      let place = all.firstIndex(of: own), (1...Limits.membersMax).contains(all.count)
+      let position = all.firstIndex(of: own), (1...Limits.membersMax).contains(all.count)
     else { return fail(source, request, Failure.malformed, "init needs node_id among 1 to 128 node_ids") }
     name = own
     names = all
     let members = all.indices.map { OriginIndex(UInt32($0)) }
     let sha = SHA256()
     var node = GossipNode(
-      me: members[place], view: View(number: 0, members: members),
+      me: members[position], view: View(number: 0, members: members),
       chainStarts: all.map { sha.hash(Array("rialto maelstrom \($0)".utf8)) }, configuration: configuration,
-      seed: seed &+ UInt64(place), reader: BatchReader(remembers: false))
-    for index in all.indices where index != place { node.linkUp(PeerIndex(UInt32(index)), isMember: true) }
+      seed: seed &+ UInt64(position), reader: BatchReader(remembers: false))
+    for index in all.indices where index != position { node.linkUp(PeerIndex(UInt32(index)), isMember: true) }
     self.node = node
     reply(source, request, "init_ok")
   }
@@ -130,12 +130,12 @@ public struct MaelstromNode {
   }
 
   private mutating func gossip(_ body: [String: Any], _ source: String, _ now: UInt64) {
-    guard let place = names.firstIndex(of: source), let frames = body["frames"] as? [String] else { return }
+    guard let index = names.firstIndex(of: source), let frames = body["frames"] as? [String] else { return }
     for frame in frames {
       guard let bytes = Data(base64Encoded: frame).map({ [UInt8]($0) }), let type = bytes.first else { continue }
       let message = bytes[1...].withUnsafeBytes { raw in try? PeerMessage(frameType: type, body: raw) }
       guard let message else { continue }
-      node?.receive(message, from: PeerIndex(UInt32(place)), nowMicroseconds: now, &actions)
+      node?.receive(message, from: PeerIndex(UInt32(index)), nowMicroseconds: now, &actions)
     }
   }
 

@@ -56,10 +56,10 @@ public enum Topology: Hashable, Sendable, CustomStringConvertible {
       }
     case .random(let links):
       var order = Array(0..<count)
-      for place in stride(from: count - 1, to: 0, by: -1) {
-        order.swapAt(place, Int(generator.below(UInt64(place + 1))))
+      for index in stride(from: count - 1, to: 0, by: -1) {
+        order.swapAt(index, Int(generator.below(UInt64(index + 1))))
       }
-      for place in 0..<count { link(order[place], order[(place + 1) % count]) }
+      for index in 0..<count { link(order[index], order[(index + 1) % count]) }
       for node in 0..<count {
         while found[node].count < min(links, count - 1) { link(node, Int(generator.below(UInt64(count)))) }
       }

@@ -195,13 +195,13 @@ struct EngineABI: ~Copyable {
   /// The order that an id names, or none.
   /// - Parameter forgets: it is about to leave the book.
   @inline(__always) private func find(_ id: UInt64, forgets: Bool) -> Dot {
-    let place = Int(truncatingIfNeeded: id % Self.recentCount)
-    let newest = recent[place]
+    let index = Int(truncatingIfNeeded: id % Self.recentCount)
+    let newest = recent[index]
     if newest & 0xFFFF_FFFF == id {
-      if forgets { recent[place] = Self.nobody }
+      if forgets { recent[index] = Self.nobody }
       return Dot(origin: Self.origin, sequence: newest &>> 32)
     }
-    let isKept = hasMadeWay[place] && id < namedCount
+    let isKept = hasMadeWay[index] && id < namedCount
     return Dot(origin: Self.origin, sequence: isKept ? UInt64(named[Int(truncatingIfNeeded: id)]) : 0)
   }
 

@@ -86,9 +86,9 @@ struct Population: ~Copyable {
   /// - Parameter nearest: nil for all levels.
   mutating func planChanges(_ changes: Int, nearest: Int?) {
     for _ in 0..<changes / 2 {
-      var place = Int(random.below(UInt64(resting.count)))
-      while let nearest, !isNear(restingLevels[place], nearest) { place = Int(random.below(UInt64(resting.count))) }
-      plan(cancelAt: place)
+      var index = Int(random.below(UInt64(resting.count)))
+      while let nearest, !isNear(restingLevels[index], nearest) { index = Int(random.below(UInt64(resting.count))) }
+      plan(cancelAt: index)
       planReplacement()
     }
   }
@@ -149,9 +149,9 @@ struct Population: ~Copyable {
     plan(orderAt: vacated.removeLast())
   }
 
-  private mutating func plan(cancelAt place: Int) {
-    let sequence = resting[place]
-    forget(place)
+  private mutating func plan(cancelAt index: Int) {
+    let sequence = resting[index]
+    forget(index)
     plan(
       .cancel(
         Cancel(
@@ -173,15 +173,15 @@ struct Population: ~Copyable {
 
   // MARK: Bookkeeping
 
-  /// Takes the order in `place` out of the lists; its level waits for another one.
-  private mutating func forget(_ place: Int) {
-    places[Int(resting[place])] = Self.absent
-    vacated.append(restingLevels[place])
+  /// Takes the order in `index` out of the lists; its level waits for another one.
+  private mutating func forget(_ index: Int) {
+    places[Int(resting[index])] = Self.absent
+    vacated.append(restingLevels[index])
     let last = resting.count - 1
-    if place != last {
-      resting[place] = resting[last]
-      restingLevels[place] = restingLevels[last]
-      places[Int(resting[place])] = UInt32(place)
+    if index != last {
+      resting[index] = resting[last]
+      restingLevels[index] = restingLevels[last]
+      places[Int(resting[index])] = UInt32(index)
     }
     resting.removeLast()
     restingLevels.removeLast()

@@ -86,7 +86,7 @@ package struct BuiltHistory: Sendable {
         Genesis.Member(publicKey: $1.publicKey, name: "n\($0 + 1)", token: StoreToken(UInt64($0) + 1))
       })
     self.keys = keys.sorted { $0.publicKey.nodeID < $1.publicKey.nodeID }
-    var writer = HistoryWriter(shape, genesis: genesis, keys: self.keys)
+    var writer = LogBuilder(shape, genesis: genesis, keys: self.keys)
     batches = try writer.write()
     entries = batches.reduce(0) { $0 + UInt64($1.entries.count) }
     let kept = try Self.keep(batches, shape, genesis, self.keys[0], in: directory)
@@ -120,7 +120,7 @@ package struct BuiltHistory: Sendable {
     let finalThrough = Checkpoint.lastStamp(last)
     let interval = shape.snapshotSeconds
     let newest = try read(batches, genesis, key, finalThrough, interval, skipped) { run in
-      try store.tables.writeAudit(run)
+      try store.history.writeHistory(run)
     }
     let earlier = Checkpoint.lastStamp(max(1, (last / interval) * interval - 1))
     if interval > 0 {
@@ -188,7 +188,7 @@ package struct BuiltHistory: Sendable {
 }
 
 /// Writes the logs one second at a time: new commands, and the entries that result from the previous second's commands.
-private struct HistoryWriter: HistoryObserver {
+private struct LogBuilder: HistoryObserver {
   private let shape: BuiltHistory.Shape
   private let genesis: Genesis
   private let keys: [Ed25519]
@@ -310,15 +310,15 @@ private struct HistoryWriter: HistoryObserver {
     if shape.hasTerms, generator.chance(1, of: 20) { return RandomMoney.terms(instruments, &generator) }
     let choice = generator.below(100)
     if choice < 35, !placed.isEmpty {
-      let place = Int(generator.below(UInt64(placed.count)))
-      let target = placed[place]
+      let index = Int(generator.below(UInt64(placed.count)))
+      let target = placed[index]
       if choice < 8 {
         return .amend(
           Amend(
             account: target.account, target: .dot(target.dot), targetStamp: target.stamp,
             priceTicks: price(), quantityLots: 1 + Int64(generator.below(40)), quantityMeaning: .open))
       }
-      placed.remove(at: place)
+      placed.remove(at: index)
       return .cancel(Cancel(account: target.account, target: .dot(target.dot), targetStamp: target.stamp))
     }
     let instrument = instruments[Int(generator.below(UInt64(instruments.count)))]

@@ -58,7 +58,7 @@ package struct FileFaults {
   ) throws -> LogRow {
     // A batch that is not final may exist in two versions for a while, and no file can tell which is right.
     let final = Checkpoint.lastStamp(max(1, try store.reader.checkpoints().last?.number ?? 1))
-    let places = try store.reader.batchPlaces()
+    let places = try store.reader.batchPositions()
     let fitting = places.indices.filter { index in
       places[index].place.firstStamp <= final
         && accepts(places[index].origin, index + 1 == places.count || places[index + 1].origin != places[index].origin)
@@ -124,8 +124,8 @@ package struct FileFaults {
       let rows = try store.reader.logRows(of: origin, after: first.firstSequence - 1, max: count + 1).dropLast()
       guard rows.count > 1, let last = rows.last else { continue }
       var gone = 0
-      for (place, row) in rows.enumerated() {
-        if kind == .dropRun || kind == .mixedRun && place > 0 && generator.chance(1, of: 2) {
+      for (index, row) in rows.enumerated() {
+        if kind == .dropRun || kind == .mixedRun && index > 0 && generator.chance(1, of: 2) {
           try store.faults.removeRow(row)
           gone += 1
         } else {
@@ -276,7 +276,7 @@ package struct FileFaults {
     fill.number = count + 1
     fill.quantityLots += 1 + Int64(generator.below(9))
     if generator.chance(1, of: 2) {
-      fill.stamp = Stamp(store.reader.auditPosition.stamp.value + generator.below(1_000))
+      fill.stamp = Stamp(store.reader.historyPosition.stamp.value + generator.below(1_000))
     }
     try store.faults.edit(
       """

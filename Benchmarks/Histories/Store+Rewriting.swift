@@ -5,7 +5,7 @@ import Storage
 
 extension StoreReader {
   /// The index entry of every stored batch, by origin and first sequence.
-  func batchPlaces() throws -> [(origin: OriginIndex, place: LogPlace)] {
+  func batchPositions() throws -> [(origin: OriginIndex, place: BatchLocation)] {
     try origins().flatMap { origin in try places(of: origin, after: 0, max: .max).map { (origin, $0) } }
   }
 

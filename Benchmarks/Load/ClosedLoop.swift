@@ -33,11 +33,11 @@ package enum ClosedLoop {
     var before: (server: ProcessFigures, load: UInt64)?
     var latency = LatencyHistogram()
     for _ in 0..<inFlight { try channel.place(at: Timing.microseconds()) }
-    var underWay = inFlight
-    while underWay > 0 {
+    var outstanding = inFlight
+    while outstanding > 0 {
       try channel.readAnswers { sent, now in
         if now >= start, before == nil { before = (try ProcessFigures(pid), CPUTime.ofProcess()) }
-        guard now < end else { return underWay -= 1 }
+        guard now < end else { return outstanding -= 1 }
         if now >= start { latency.record(now - sent) }
         try channel.place(at: now)
       }

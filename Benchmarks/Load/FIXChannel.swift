@@ -95,10 +95,10 @@ package final class FIXChannel: OrderChannel {
       while let message = try nextMessage(on: index) {
         try Self.check(message)
         let id = message[.clOrdID]
-        guard let place = sessions[index].unanswered.firstIndex(where: { $0.id == id }),
-          sessions[index].unanswered[place].rests || Self.endsOrder(message)
+        guard let position = sessions[index].unanswered.firstIndex(where: { $0.id == id }),
+          sessions[index].unanswered[position].rests || Self.endsOrder(message)
         else { continue }
-        let sent = sessions[index].unanswered.remove(at: place).sentMicroseconds
+        let sent = sessions[index].unanswered.remove(at: position).sentMicroseconds
         try answered(sent, now)
       }
     }

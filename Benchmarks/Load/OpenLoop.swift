@@ -55,12 +55,12 @@ package struct OpenLoop: Sendable {
         wait = min(wait, next - min(next, Timing.microseconds()))
       }
       for connection in poller.readable(waitMicroseconds: wait) {
-        try system.receive(on: connection) { take($0, isStored: $1, now: Timing.microseconds()) }
+        try system.receive(on: connection) { record($0, isStored: $1, now: Timing.microseconds()) }
       }
     }
   }
 
-  mutating func take(_ numbers: Range<Int>, isStored: Bool, now: UInt64) {
+  mutating func record(_ numbers: Range<Int>, isStored: Bool, now: UInt64) {
     for number in numbers { unanswered.remove(number) }
     guard isStored else { return result.failed += numbers.count }
     if times != nil { for number in numbers { times?.requests[number].answered = Timing.wallMicroseconds() } }

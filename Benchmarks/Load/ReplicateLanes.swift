@@ -143,9 +143,9 @@ struct ReplicateLanes {
   }
 
   /// Hands over the messages that have come, after waiting that long for the first.
-  mutating func receive(waitMicroseconds: UInt64, _ take: (Response, _ connection: Int) throws -> Void) throws {
+  mutating func receive(waitMicroseconds: UInt64, _ record: (Response, _ connection: Int) throws -> Void) throws {
     for connection in poller.readable(waitMicroseconds: waitMicroseconds) {
-      for message in try sockets[connection].receive() { try take(message, connection) }
+      for message in try sockets[connection].receive() { try record(message, connection) }
     }
   }
 }

@@ -25,7 +25,7 @@ struct ReplicateSchedule {
   /// How many are due before that time.
   func count(before time: UInt64) -> Int { time <= start ? 0 : Int((Double(time - start) / step).rounded(.up)) }
 
-  func due(_ place: Int) -> Double { Double(start) + Double(place) * step }
+  func due(_ index: Int) -> Double { Double(start) + Double(index) * step }
 }
 
 /// Orders with consecutive request numbers, due one after the other.
@@ -40,7 +40,7 @@ struct ReplicateFrame: Hashable {
   var isReported = false
 
   var endRequest: UInt64 { firstRequest + UInt64(count) }
-  func due(_ place: Int) -> UInt64 { UInt64(firstDue + Double(place) * step) }
+  func due(_ index: Int) -> UInt64 { UInt64(firstDue + Double(index) * step) }
 
   /// Those of them that are due within a time.
   func places(dueIn window: Range<UInt64>) -> Range<Int> {
@@ -68,7 +68,7 @@ struct ReplicateFrame: Hashable {
 /// query can only be sent after the acceptance, so its response would arrive later than a report.
 package struct ReplicateLedger {
   /// At most this many finality queries may be outstanding per node.
-  static let questionsMax = 64
+  static let queriesMax = 64
   /// Orders time out if they are not final this long after the measuring window.
   package static let patienceMicroseconds: UInt64 = 60_000_000
 
@@ -93,8 +93,8 @@ package struct ReplicateLedger {
     /// Cancels and amends whose order had ended; and operations that the book rejected for any other reason.
     package var tooLate = 0
     package var rejected = 0
-    /// Nil unless the tables paced the load.
-    package var worstLag: TablesPace.Lag?
+    /// Nil unless the history tables paced the load.
+    package var worstLag: HistoryPace.Lag?
     /// How many accounts took part.
     package var accounts = 0
 
@@ -110,7 +110,7 @@ package struct ReplicateLedger {
     fileprivate var unanswered: Deque<ReplicateFrame> = []
     /// Accepted and not final everywhere.
     fileprivate var tentative = StampedOrders()
-    fileprivate var questions: Set<UInt64> = []
+    fileprivate var queries: Set<UInt64> = []
     /// When each read was due.
     fileprivate var reads: [UInt64: UInt64] = [:]
     /// The final frontier that the node reported, and the stamp that it was last asked about.
@@ -159,18 +159,18 @@ package struct ReplicateLedger {
   /// accepted anywhere. Nil if there is nothing to ask, or too much has been asked.
   func stampToAsk(_ lane: Int) -> Stamp? {
     let isNew = newestStamp > lanes[lane].frontier && newestStamp > lanes[lane].asked
-    return isNew && lanes[lane].questions.count < Self.questionsMax ? newestStamp : nil
+    return isNew && lanes[lane].queries.count < Self.queriesMax ? newestStamp : nil
   }
 
   mutating func asked(_ request: UInt64, _ stamp: Stamp, of lane: Int) {
-    lanes[lane].questions.insert(request)
+    lanes[lane].queries.insert(request)
     lanes[lane].asked = stamp
   }
 
   // MARK: Answered
 
   /// - Throws: `BenchError` if the connection is over, or the node answers what it was not asked.
-  mutating func take(_ message: Response, from lane: Int, connection: Int = 0, now: UInt64) throws {
+  mutating func record(_ message: Response, from lane: Int, connection: Int = 0, now: UInt64) throws {
     switch message {
     case .accepted(let runs):
       for run in runs {
@@ -187,7 +187,7 @@ package struct ReplicateLedger {
     case .refused(let run):
       if lanes[lane].reads.removeValue(forKey: run.firstRequest) != nil {
         outcome.readsFailed += 1
-      } else if lanes[lane].questions.remove(run.firstRequest) != nil {
+      } else if lanes[lane].queries.remove(run.firstRequest) != nil {
         // Not final that far in the time that the node had for it: it is asked again.
         lanes[lane].asked = .zero
       } else {
@@ -197,7 +197,7 @@ package struct ReplicateLedger {
         outcome.refused += run.count
       }
     case .answer(let request, .finality(let stamp)):
-      lanes[lane].questions.remove(request)
+      lanes[lane].queries.remove(request)
       lanes[lane].frontier = max(lanes[lane].frontier, stamp)
     case .answer(let request, .book):
       if let due = lanes[lane].reads.removeValue(forKey: request), window.contains(due) {
@@ -205,18 +205,18 @@ package struct ReplicateLedger {
       }
     case .goodbye(let reason): throw BenchError("a node ended the connection: \(reason)")
     case .updates(let updates):
-      for update in updates where update.flags.contains(.final) { take(final: update, connection, now) }
+      for update in updates where update.flags.contains(.final) { record(final: update, connection, now) }
     case .answer, .marketSnapshot, .marketChange, .pong, .lane, .position, .unknown: break
     }
   }
 
   private mutating func awaitReports(of orders: ReplicateFrame, in run: AcceptedRun, _ connection: Int) {
     let measured = orders.places(dueIn: window)
-    for place in 0..<orders.count {
-      let dot = run.acceptance(Int(orders.firstRequest - run.firstRequest) + place).dot
-      let (reported, due) = (earlyReports.removeValue(forKey: dot), orders.due(place))
+    for index in 0..<orders.count {
+      let dot = run.acceptance(Int(orders.firstRequest - run.firstRequest) + index).dot
+      let (reported, due) = (earlyReports.removeValue(forKey: dot), orders.due(index))
       newestDots[connection] = dot
-      guard measured.contains(place) else { continue }
+      guard measured.contains(index) else { continue }
       if let reported {
         outcome.finality.record(reported - min(reported, due))
       } else {
@@ -225,7 +225,7 @@ package struct ReplicateLedger {
     }
   }
 
-  private mutating func take(final update: OrderUpdate, _ connection: Int, _ now: UInt64) {
+  private mutating func record(final update: OrderUpdate, _ connection: Int, _ now: UInt64) {
     if let reason = update.rejectCause {
       if reason == .notOpen || reason == .unknownOrder { outcome.tooLate += 1 } else { outcome.rejected += 1 }
     }
@@ -275,7 +275,7 @@ extension LatencyHistogram {
 extension ReplicateLedger.Lane {
   /// The lowest number among the requests that are unanswered or not final.
   var oldestRequest: UInt64? {
-    [unanswered.first?.firstRequest, tentative.oldestRequest, questions.min(), reads.keys.min()].compactMap { $0 }.min()
+    [unanswered.first?.firstRequest, tentative.oldestRequest, queries.min(), reads.keys.min()].compactMap { $0 }.min()
   }
 
   /// Takes consecutive requests out of those that wait, wherever they stand: a refusal overtakes acceptances, which
@@ -285,15 +285,15 @@ extension ReplicateLedger.Lane {
     var next = firstRequest
     let end = firstRequest + UInt64(count)
     while next < end {
-      let place = unanswered.partitionPoint { $0.endRequest > next }
-      guard place < unanswered.count, unanswered[place].firstRequest <= next else {
+      let index = unanswered.partitionPoint { $0.endRequest > next }
+      guard index < unanswered.count, unanswered[index].firstRequest <= next else {
         throw BenchError("a node answers what it was not asked, or twice")
       }
-      let frame = unanswered[place]
+      let frame = unanswered[index]
       let places = Int(next - frame.firstRequest)..<Int(min(end, frame.endRequest) - frame.firstRequest)
-      unanswered.remove(at: place)
-      if places.upperBound < frame.count { unanswered.insert(frame.part(places.upperBound..<frame.count), at: place) }
-      if places.lowerBound > 0 { unanswered.insert(frame.part(0..<places.lowerBound), at: place) }
+      unanswered.remove(at: index)
+      if places.upperBound < frame.count { unanswered.insert(frame.part(places.upperBound..<frame.count), at: index) }
+      if places.lowerBound > 0 { unanswered.insert(frame.part(0..<places.lowerBound), at: index) }
       answered.append(frame.part(places))
       next = min(end, frame.endRequest)
     }

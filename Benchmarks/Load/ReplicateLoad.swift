@@ -45,7 +45,7 @@ package struct ReplicateLoad: ~Copyable {
   private let orders: ReplicateSchedule?
   private let reads: ReplicateSchedule?
   private let newOrdersMax: Int
-  private let pacer: TablesPacer?
+  private let pacer: HistoryPacer?
   private var ordersSent = 0
   private var readsSent = 0
   private var lastAsks: [UInt64]
@@ -60,7 +60,7 @@ package struct ReplicateLoad: ~Copyable {
   package init(
     _ addresses: [Address], credential: Credential?, flow: LoadFlow, instrument: Dot, symbol: Symbol, rate: Int?,
     window: Int, warmUpSeconds: Int, seconds: Int, readsPerSecond: Int, seed: UInt64, ids: LoadIDs = .random,
-    pacer: TablesPacer? = nil, crowd: Int? = nil, newOrders: Int? = nil
+    pacer: HistoryPacer? = nil, crowd: Int? = nil, newOrders: Int? = nil
   ) throws {
     self.symbol = symbol
     self.pacer = pacer
@@ -102,12 +102,12 @@ package struct ReplicateLoad: ~Copyable {
       if notes.isEmpty, now >= deadline || ledger.isDone && unsent == nil { break }
       let nextFrame = submit(now)
       read(now)
-      let nextQuestion = ask(now)
+      let nextQuery = ask(now)
       lanes.look(at: ledger, now: now)
       lanes.pingSilent(now: now)
       try lanes.flush()
       let idle = lanes.isFlushed && reads == nil ? Self.idleMicroseconds.long : Self.idleMicroseconds.short
-      try receive(until: min(nextFrame, nextQuestion, now + idle))
+      try receive(until: min(nextFrame, nextQuery, now + idle))
     }
     let end = Timing.microseconds() + Self.lastReportsMicroseconds
     while Timing.microseconds() < end { try receive(until: end) }
@@ -187,7 +187,7 @@ package struct ReplicateLoad: ~Copyable {
   private mutating func receive(until time: UInt64) throws {
     let nodes = lastAsks.count
     try lanes.receive(waitMicroseconds: time - min(time, Timing.microseconds())) { message, connection in
-      try ledger.take(message, from: connection % nodes, connection: connection, now: Timing.microseconds())
+      try ledger.record(message, from: connection % nodes, connection: connection, now: Timing.microseconds())
     }
     ledger.settle(now: Timing.microseconds())
   }

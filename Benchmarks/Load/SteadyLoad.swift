@@ -81,7 +81,7 @@ package final class SteadyLoad: Sendable {
     for address in addresses {
       clients.append(
         try await RialtoClient.connect(
-          to: address, account: PairedFlow.account, name: "bench", onUpdates: { [weak self] in self?.take($0) }))
+          to: address, account: PairedFlow.account, name: "bench", onUpdates: { [weak self] in self?.record($0) }))
     }
     let all = clients
     defer { Task { for client in all { await client.close() } } }
@@ -125,7 +125,7 @@ package final class SteadyLoad: Sendable {
   private func send(_ attempt: Attempt, to clients: [RialtoClient]) {
     let order = state.withLock { attempt.place < $0.forgotten ? nil : $0.sent[attempt.place - $0.forgotten].order }
     guard let order else { return }
-    clients[attempt.node % clients.count].submit([.order(order)]) { [self] _, outcome in take(outcome, of: attempt) }
+    clients[attempt.node % clients.count].submit([.order(order)]) { [self] _, outcome in record(outcome, of: attempt) }
   }
 
   private func retry(_ clients: [RialtoClient]) {
@@ -136,7 +136,7 @@ package final class SteadyLoad: Sendable {
     for attempt in attempts { send(attempt, to: clients) }
   }
 
-  private func take(_ outcome: Outcome, of attempt: Attempt) {
+  private func record(_ outcome: Outcome, of attempt: Attempt) {
     let now = Timing.wallMicroseconds()
     state.withLock { state in
       let index = attempt.place - state.forgotten
@@ -159,12 +159,12 @@ package final class SteadyLoad: Sendable {
     }
   }
 
-  private func take(_ updates: [OrderUpdate]) {
+  private func record(_ updates: [OrderUpdate]) {
     let now = Timing.wallMicroseconds()
     state.withLock { state in
       for update in updates where update.flags.contains(.final) {
-        if let place = state.tentative.removeValue(forKey: update.entry) {
-          if place >= state.forgotten { state.sent[place - state.forgotten].finish(update, now: now) }
+        if let index = state.tentative.removeValue(forKey: update.entry) {
+          if index >= state.forgotten { state.sent[index - state.forgotten].finish(update, now: now) }
         } else if update.entry.sequence > state.newest[update.entry.origin] ?? 0, state.early.count < Self.earlyMax {
           state.early[update.entry] = update
         }

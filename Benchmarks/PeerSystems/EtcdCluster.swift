@@ -81,17 +81,17 @@ public final class EtcdCluster: PeerServers, SteadyPeer, @unchecked Sendable {
     let connection = try connected()
     let puts = min(Self.putsPerTransaction, window)
     var count = 0
-    var underWay = 0
+    var inFlight = 0
     while true {
-      while underWay + puts <= window, shouldContinue() {
+      while inFlight + puts <= window, shouldContinue() {
         try connection.begin("/etcdserverpb.KV/Txn", transaction(value, puts: puts))
-        underWay += puts
+        inFlight += puts
         count += puts
       }
-      guard underWay > 0 else { return count }
+      guard inFlight > 0 else { return count }
       let answer = Protobuf(bytes: try connection.awaitAnswer())
       guard answer.field(2)?.number == 1 else { throw BenchError("etcd has refused a transaction") }
-      underWay -= puts
+      inFlight -= puts
     }
   }
 

@@ -37,12 +37,12 @@ public final class NatsCluster: PeerServers, SteadyPeer, @unchecked Sendable {
     let routePorts = Array(ports.suffix(Self.memberCount))
     let dialled = try route(routePorts)
     let routes = dialled.map { "nats://127.0.0.1:\($0)" }.joined(separator: ", ")
-    try launch { index, place in
+    try launch { index, position in
       let configuration = """
         server_name: n\(index + 1)
         listen: "127.0.0.1:\(clientPorts[index])"
         jetstream {
-          store_dir: "\(place)"
+          store_dir: "\(position)"
           \(sync == .always ? "sync_interval: always" : "")
         }
         cluster {
@@ -53,7 +53,7 @@ public final class NatsCluster: PeerServers, SteadyPeer, @unchecked Sendable {
         }
 
         """
-      let path = place + "/nats.conf"
+      let path = position + "/nats.conf"
       try configuration.write(toFile: path, atomically: true, encoding: .utf8)
       return [program, "-c", path]
     }
@@ -61,10 +61,10 @@ public final class NatsCluster: PeerServers, SteadyPeer, @unchecked Sendable {
       let any = try NatsConnection(port: clientPorts[0], inbox: Self.inbox)
       return try any.createStream(Self.stream, subject: Self.subject, replicas: Self.memberCount)
     }
-    guard let place = Int(leader.dropFirst()), (1...Self.memberCount).contains(place) else {
+    guard let position = Int(leader.dropFirst()), (1...Self.memberCount).contains(position) else {
       throw BenchError("the stream's leader is '\(leader)', which is not one of the servers")
     }
-    let leading = try NatsConnection(port: clientPorts[place - 1], inbox: Self.inbox)
+    let leading = try NatsConnection(port: clientPorts[position - 1], inbox: Self.inbox)
     version = leading.version
     connections = [leading]
     try await retry("NATS JetStream takes no writes") { try write(Self.value) }

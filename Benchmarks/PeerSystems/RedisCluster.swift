@@ -72,19 +72,19 @@ public final class RedisCluster: PeerServers, PeerSystem, @unchecked Sendable {
     // Each connection has a batch in flight: its writes, and one `WAIT` for all of them.
     let lanes = min(sockets.count, window)
     let batch = window / lanes
-    var isUnderWay = [Bool](repeating: false, count: lanes)
+    var isInFlight = [Bool](repeating: false, count: lanes)
     var count = 0
     var lane = 0
     while true {
-      if isUnderWay[lane] {
+      if isInFlight[lane] {
         try awaitBatch(of: batch, on: sockets[lane])
-        isUnderWay[lane] = false
+        isInFlight[lane] = false
       }
       if shouldContinue() {
         try send(batch, of: value, on: sockets[lane])
-        isUnderWay[lane] = true
+        isInFlight[lane] = true
         count += batch
-      } else if !isUnderWay.contains(true) {
+      } else if !isInFlight.contains(true) {
         return count
       }
       lane = (lane + 1) % lanes

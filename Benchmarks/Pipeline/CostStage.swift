@@ -105,9 +105,9 @@ public struct CostReport: Sendable {
   public internal(set) var history: [HistoryPoint] = []
 
   mutating func add(_ stage: CostStage, _ nanoseconds: UInt64, floor: UInt64) {
-    guard let place = figures.firstIndex(where: { $0.stage == stage }) else { return }
-    figures[place].nanoseconds.append(nanoseconds)
-    figures[place].floorNanoseconds.append(floor)
+    guard let index = figures.firstIndex(where: { $0.stage == stage }) else { return }
+    figures[index].nanoseconds.append(nanoseconds)
+    figures[index].floorNanoseconds.append(floor)
   }
 
   /// Picoseconds of one operation: the median of the repetitions.

@@ -21,7 +21,7 @@ struct StageDisk {
     let store = try Self.open(path)
     defer { store.close() }
     let journal = try store.log.beginJournal(reserves: true)
-    var places: [JournalPlace] = []
+    var places: [JournalPosition] = []
     let start = CPUTime.ofProcess()
     for first in stride(from: 0, to: batches.count, by: CostReport.commitBatches) {
       let some = Array(batches.dropFirst(first).prefix(CostReport.commitBatches))

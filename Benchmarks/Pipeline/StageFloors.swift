@@ -88,10 +88,10 @@ struct StageFloors {
   func merge() -> UInt64 {
     var lists: [[UInt64]] = [[], [], []]
     for (number, batch) in work.batches.enumerated() {
-      for place in batch.entries.indices { lists[number % 3].append(batch.entries.stamp(at: place).value) }
+      for index in batch.entries.indices { lists[number % 3].append(batch.entries.stamp(at: index).value) }
     }
     let count = lists.reduce(0) { $0 + $1.count }
-    for place in lists.indices { lists[place].append(.max) }
+    for index in lists.indices { lists[index].append(.max) }
     let (first, second, third) = (lists[0], lists[1], lists[2])
     var (a, b, c) = (0, 0, 0)
     var sum: UInt64 = 0

@@ -36,9 +36,9 @@ struct StageWork {
     var sequence: UInt64 = 1
     var batches: [Batch] = []
     var requests: [[UInt8]] = []
-    for (place, bytes) in encoded.enumerated() {
+    for (index, bytes) in encoded.enumerated() {
       hash = HashChain.link(previous: hash, bytes: bytes, sha)
-      let list = decoded[place]
+      let list = decoded[index]
       let head = Head(sequence: sequence + UInt64(list.count) - 1, hash: hash)
       let message = HashChain.signedHead(cluster: .zero, origin: origin, view: 0, head: head)
       batches.append(
@@ -151,11 +151,11 @@ struct StageWork {
     for (number, batch) in batches.enumerated() {
       let start = CPUTime.now()
       batch.entries.withPacked { entries, count in
-        for place in 0..<count {
-          let entry = entries + place
+        for index in 0..<count {
+          let entry = entries + index
           if entry.pointee.otherPlace == nil {
             engine.apply(entry, into: &tape)
-          } else if case .command(let command) = batch.entries[place].payload {
+          } else if case .command(let command) = batch.entries[index].payload {
             engine.apply(command, at: entry.pointee.entryDot, stamp: entry.pointee.entryStamp, into: &tape)
           }
         }

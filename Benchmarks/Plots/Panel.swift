@@ -112,14 +112,15 @@ public struct Panel: Sendable {
     let bar = max(2, min(60, group * 4 / 5 / max(1, series.count)))
     // Names that would run into each other stand in two rows.
     let isCrowded = categories.contains { $0.count * 6 > group }
-    for (place, name) in categories.enumerated() {
-      let middle = Drawing.left + group * place + group / 2
+    for (position, name) in categories.enumerated() {
+      let middle = Drawing.left + group * position + group / 2
       drawing.label(
-        name, x: middle, y: bottom + (isCrowded && place % 2 == 1 ? 27 : 15), size: group < 90 || isCrowded ? 10 : 12,
+        name, x: middle, y: bottom + (isCrowded && position % 2 == 1 ? 27 : 15),
+        size: group < 90 || isCrowded ? 10 : 12,
         anchor: "middle")
       let first = middle - bar * series.count / 2
       for (index, item) in series.enumerated() {
-        guard place < item.values.count, let value = item.values[place] else { continue }
+        guard position < item.values.count, let value = item.values[position] else { continue }
         let height = yAxis.shows(value) ? max(1, yAxis.place(value)) : 0
         let x = first + bar * index
         drawing.box(x, bottom - height, width: bar - 1, height: height, fill: Drawing.colour(index))

@@ -3,13 +3,13 @@ import Workloads
 
 /// The goals of all benchmarks. Each is a limit that a figure should not exceed.
 package enum Goal: CaseIterable, Sendable {
-  case steadyMedian, steadyTail, tablesLag, drops, singleMedian, singleTail, commit
+  case steadyMedian, steadyTail, historyLag, drops, singleMedian, singleTail, commit
   case httpDelay, followers, fixRate, fixLatency
   case noticed, known, termGap, killGap, gap, longGaps, sickMedian, joined, acceptedDuringJoin, leaseDelay
   case deadJoinerPause
   case roundsOf25, roundsOf100, roundsOfMore, copies, wireBytes, loss, realMedian, realSlowest
   case diffExchanges, diffBytes, diffTime
-  case money, stops, crowdTurn, crowdTablesLag
+  case money, stops, crowdTurn, crowdHistoryLag
   case backupRate, backupLatency, backupTime, backupMemory, growthCost, growthBytes, firstAnswer, medianAnswer
   case levelling
   case natsPeak, natsFunded, natsKept, natsPaired, pairedCPU, pairedReapplied, pairedBytes, pairedTail, doubleTail
@@ -31,7 +31,7 @@ package enum Goal: CaseIterable, Sendable {
     // Speed beside other systems
     case .steadyMedian: ("final_us_p50, ahead of *", .percent(100))
     case .steadyTail: ("final_us_p99, within 1.5 times *", .percent(150))
-    case .tablesLag: ("audit_lag_ms_max", .fixed(Workload.Tables.millisecondsMax))
+    case .historyLag: ("audit_lag_ms_max", .fixed(Workload.HistoryLag.millisecondsMax))
     case .drops: ("writers_dropped", .fixed(0))
     case .singleMedian: ("final_p50_us, *'s", .percent(100))
     case .singleTail: ("final_p99_us, *'s", .percent(100))
@@ -76,7 +76,7 @@ package enum Goal: CaseIterable, Sendable {
     // A hundred times the stops no longer fit the processor's caches.
     case .stops: ("*, hashed *: percent of the cost beside *", .fixed(200))
     case .crowdTurn: ("longest turn, µs of CPU", .fixed(20_000))
-    case .crowdTablesLag: ("tables behind, ms", .fixed(Workload.Tables.millisecondsMax))
+    case .crowdHistoryLag: ("tables behind, ms", .fixed(Workload.HistoryLag.millisecondsMax))
 
     // Long histories
     case .backupRate: ("percent fewer orders during a backup", .fixed(20))

@@ -22,7 +22,7 @@ package final class BenchCluster: Sendable {
 
   package var names: [String] { nodes.names }
   /// The most entries that the tables of a node lacked, in all statuses so far.
-  package var tablesBehind: UInt64 { lag.load(ordering: .relaxed) }
+  package var historyBehind: UInt64 { lag.load(ordering: .relaxed) }
 
   package func address(_ name: String) throws -> Address {
     guard let address = nodes.process(name).flatMap({ Address($0.address) }) else {
@@ -49,7 +49,7 @@ package final class BenchCluster: Sendable {
   }
 
   /// Asks these nodes, or all, concurrently. Leaves out those that do not answer.
-  /// - Parameter isBrief: without the hash of the fills, for which a node reads its tables.
+  /// - Parameter isBrief: without the hash of the fills, for which a node reads its history tables.
   @discardableResult package func statuses(_ asked: [String]? = nil, isBrief: Bool = false) async throws -> [NodeStatus]
   {
     let found = try await answers(of: asked ?? names) { try await isBrief ? $0.briefStatus() : $0.status() }
@@ -66,7 +66,7 @@ package final class BenchCluster: Sendable {
   }
 
   private func answers<Value: Sendable>(
-    of names: [String], to question: @escaping @Sendable (RialtoClient) async throws -> Value
+    of names: [String], to query: @escaping @Sendable (RialtoClient) async throws -> Value
   ) async throws -> [Value] {
     for name in names where clients.withLock({ $0[name] })?.isConnected != true {
       let client = try? await nodes.connect(name, account: Self.account)
@@ -76,7 +76,7 @@ package final class BenchCluster: Sendable {
     let found = await withTaskGroup(of: (String, Value?).self) { group in
       for name in names {
         guard let client = clients.withLock({ $0[name] }) else { continue }
-        group.addTask { (name, try? await question(client)) }
+        group.addTask { (name, try? await query(client)) }
       }
       return await group.reduce(into: [String: Value]()) { $0[$1.0] = $1.1 }
     }

@@ -89,11 +89,11 @@ package struct Experiment: Sendable {
 
 /// The directory in which a benchmark keeps its files.
 package enum Scratch {
-  package static let temporary = ScratchPlace.path("rialto-bench")
+  package static let temporary = ScratchLocation.path("rialto-bench")
 
   /// The given directory, or the temporary one. Warns if it is not on a disk.
   package static func place(_ given: String?) -> String {
-    ScratchPlace.warnIfInMemory(given ?? temporary)
+    ScratchLocation.warnIfInMemory(given ?? temporary)
     return given ?? temporary
   }
 

@@ -7,7 +7,7 @@ import Synchronization
 /// Keeps the node logs of the clusters that this process has run. The logs need keeping because a benchmark's verdict
 /// is known only after the clusters' files are removed.
 package enum NodeLogs {
-  private static let copies = ScratchPlace.path("logs")
+  private static let copies = ScratchLocation.path("logs")
   private static let state = Mutex((clusters: 0, hasDrop: false))
 
   /// A cluster has dropped a writer that had no fault.
@@ -32,7 +32,7 @@ package enum NodeLogs {
   static func keepIfNeeded(hasFailed: Bool) {
     let (clusters, hasDrop) = state.withLock { exchange(&$0, with: (0, false)) }
     guard clusters > 0, hasFailed || hasDrop else { return }
-    let place = ScratchPlace.parent + "/rialto-" + URL(fileURLWithPath: copies).lastPathComponent
+    let place = ScratchLocation.parent + "/rialto-" + URL(fileURLWithPath: copies).lastPathComponent
     let outcome = rename(copies, place) == 0 ? "are in \(place)" : "could not be kept in \(place)"
     Output.note("\(hasDrop ? "a writer was dropped" : "the run failed"); the nodes' logs \(outcome)")
   }

@@ -89,7 +89,7 @@ extension BenchCommand {
     func plan(peers: Set<String>) -> [BenchStep] {
       var comparison = ComparisonPlan(hasBefore: before != nil, longRate: long, hasKept: only.contains("kept"))
       comparison.rounds = rounds ?? (quick ? 1 : comparison.rounds)
-      if only.contains("long") { comparison.longRate = long ?? ComparisonPlan.tablesRate }
+      if only.contains("long") { comparison.longRate = long ?? ComparisonPlan.historyRate }
       return BenchStep.plan(isQuick: quick, seed: seed, peers: peers, comparison: comparison)
     }
 

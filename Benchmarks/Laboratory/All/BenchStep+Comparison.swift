@@ -12,10 +12,10 @@ struct ComparisonPlan: Hashable, Sendable {
   /// In each round at a fixed rate. With fewer orders, a single stall of the machine would decide the p99.
   static let steadyOrdersMin = 4_000
   /// The default rate of the long run, in orders per second.
-  static let tablesRate = 100_000
+  static let historyRate = 100_000
   static let longSeconds = 600
   /// Every step that a report can have.
-  static let whole = ComparisonPlan(rounds: roundsMax, hasBefore: true, longRate: tablesRate, hasKept: true)
+  static let whole = ComparisonPlan(rounds: roundsMax, hasBefore: true, longRate: historyRate, hasKept: true)
 
   var rounds = 3
   var hasBefore = false
@@ -63,7 +63,7 @@ struct ComparisonPlan: Hashable, Sendable {
   }
 
   /// The steps that fill the disk. They run once, after all others.
-  func tablesSteps(isQuick: Bool, seed: UInt64, peers: Set<String>) -> [BenchStep] {
+  func historySteps(isQuick: Bool, seed: UInt64, peers: Set<String>) -> [BenchStep] {
     let paced = "bench replicate --search-tables --warm-up \(isQuick ? 4 : 8) --no-drain --seconds"
     let (short, nats) = ("\(paced) \(isQuick ? 3 : 20)", peers.contains("nats") ? " --peer nats" : "")
     var steps: [BenchStep] = []

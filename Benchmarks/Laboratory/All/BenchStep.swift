@@ -90,7 +90,7 @@ struct BenchStep: Hashable, Sendable {
       "diff", "diff --entries 100000 --runs 10 --scale 10000,30000,100000,300000,1000000",
       quick: "diff --entries 20000 --runs 2 --scale 10000,30000,100000")
     if !isQuick { steps += ofWholeRunsOnly.map { BenchStep($0, $1, seed: seed) } }
-    return steps + comparison.tablesSteps(isQuick: isQuick, seed: seed, peers: peers)
+    return steps + comparison.historySteps(isQuick: isQuick, seed: seed, peers: peers)
   }
 
   private static let ofWholeRunsOnly: KeyValuePairs = [

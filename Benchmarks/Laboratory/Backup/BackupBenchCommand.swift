@@ -83,7 +83,7 @@ extension BenchCommand {
       let unanswered = times.unanswered(in: 0..<UInt64.max)
       if unanswered > 0 { report.failures.append("\(unanswered.counted("order")) got no final answer") }
       report.failures += try await cluster.disagreement()
-      report.tablesBehind = cluster.tablesBehind
+      report.historyBehind = cluster.historyBehind
       return report
     }
 

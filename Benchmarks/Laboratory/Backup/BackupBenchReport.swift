@@ -35,10 +35,10 @@ struct BackupBenchReport: BenchReport, Sendable {
   let without: Flow
   let during: Flow
   var sizes: [Size] = []
-  var tablesBehind: UInt64?
+  var historyBehind: UInt64?
   var failures: [String] = []
 
-  var workload: Workload { .limitOrders("\(rate) per second", behind: tablesBehind, perSecond: rate) }
+  var workload: Workload { .limitOrders("\(rate) per second", behind: historyBehind, perSecond: rate) }
 
   private static var commands: [(name: String, run: KeyPath<Size, TimedCommand>)] {
     [("backup", \.backup), ("verify", \.verify), ("restore", \.restore)]

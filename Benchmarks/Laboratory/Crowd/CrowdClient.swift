@@ -8,7 +8,7 @@ import Synchronization
 /// A client that keeps querying a cluster as an operator and a customer would, with the real commands and over HTTP.
 struct CrowdClient: Sendable {
   /// A named query. Its closure takes the name of a node, and returns the query's duration in microseconds.
-  private typealias Question = (name: String, ask: @Sendable (String) async throws -> UInt64)
+  private typealias NamedQuery = (name: String, ask: @Sendable (String) async throws -> UInt64)
 
   private static let commandSecondsMax = 600
 
@@ -17,39 +17,39 @@ struct CrowdClient: Sendable {
   let trades: FirstTrades
 
   /// Sends each query at least once. Queries that are in flight at the end may finish.
-  func keepAsking(seconds: Int) async throws -> [QuestionTimes] {
+  func keepAsking(seconds: Int) async throws -> [QueryTimes] {
     let (end, tenth) = (ContinuousClock.now + .seconds(seconds), Duration.seconds(seconds) / 10)
-    async let long = ask(longQuestions, pause: tenth, until: end)
-    return try await ask(shortQuestions, pause: min(tenth, .milliseconds(250)), until: end) + long
+    async let long = ask(longQueries, pause: tenth, until: end)
+    return try await ask(shortQueries, pause: min(tenth, .milliseconds(250)), until: end) + long
   }
 
   private func ask(
-    _ questions: [Question], pause: Duration, until end: ContinuousClock.Instant
-  ) async throws -> [QuestionTimes] {
-    var times = questions.map { QuestionTimes($0.name) }
+    _ queries: [NamedQuery], pause: Duration, until end: ContinuousClock.Instant
+  ) async throws -> [QueryTimes] {
+    var times = queries.map { QueryTimes($0.name) }
     for turn in 0... {
-      let (round, index) = turn.quotientAndRemainder(dividingBy: questions.count)
+      let (round, index) = turn.quotientAndRemainder(dividingBy: queries.count)
       guard round == 0 || ContinuousClock.now + pause < end else { break }
       try await Task.sleep(for: pause)
       let node = cluster.names[(round + index) % cluster.names.count]
-      try await times[index].record { try await questions[index].ask(node) }
+      try await times[index].record { try await queries[index].ask(node) }
     }
     return times
   }
 
-  private var shortQuestions: [Question] {
+  private var shortQueries: [NamedQuery] {
     let show = "order show --client-id \(FirstTrades.clientIDs[1]) --account \(trades.early)"
     let commands = [
       command("status", "status --cluster"), command("hash", "hash --cluster"), command("funds audit", "funds audit"),
       command("order show", show),
     ]
     return commands
-      + trades.earlyQuestions.map { question -> Question in
-        (question.name, { try await question.ask(cluster.gateway($0)) })
+      + trades.earlyQueries.map { query -> NamedQuery in
+        (query.name, { try await query.ask(cluster.gateway($0)) })
       }
   }
 
-  private var longQuestions: [Question] {
+  private var longQueries: [NamedQuery] {
     let cursor = Mutex("0")
     let rows = cluster.nodes.directory.path + "/fills.jsonl"
     let export: @Sendable (String) async throws -> UInt64 = { node in
@@ -63,7 +63,7 @@ struct CrowdClient: Sendable {
     return [("export", export), command("backup", "backup -", into: "/dev/null")]
   }
 
-  private func command(_ name: String, _ words: String, into path: String? = nil) -> Question {
+  private func command(_ name: String, _ words: String, into path: String? = nil) -> NamedQuery {
     (name, { try await run(words, at: $0, into: path) })
   }
 

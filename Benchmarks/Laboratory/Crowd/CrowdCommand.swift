@@ -82,10 +82,10 @@ extension BenchCommand {
       let options = "--rate \(rate) --warm-up 0 --seconds \(seconds) --accounts \(accounts)"
       let load = try await cluster.sendMarket(record.dot, seed: seed, options: options) {
         report.began = Timing.wallMicroseconds()
-        async let questions = client.keepAsking(seconds: seconds)
+        async let queries = client.keepAsking(seconds: seconds)
         (report.run.samples, report.run.cpuMicroseconds) = try await watch.follow(seconds: seconds)
         Output.note("waiting for the last answers")
-        report.questions = try await questions
+        report.queries = try await queries
       }
       report.run.load = load
       report.disagreement = try await cluster.disagreement()
@@ -102,7 +102,7 @@ extension BenchCommand {
         try await client.submitAll(Crowd.deposits(instrument, accounts: Int(other.value)...Int(other.value)))
         for (frame, first) in stride(from: 1, through: accounts, by: Self.depositAccountsPerFrame).enumerated() {
           if frame % Self.depositFramesPerPause == 0 {
-            try await cluster.waitForTables(within: Self.depositsAheadMax)
+            try await cluster.waitForHistory(within: Self.depositsAheadMax)
             try await watch.look()
           }
           if first % 100_000 == 1 { Output.note("funded \((first - 1).grouped) of \(accounts.grouped) accounts") }
@@ -110,7 +110,7 @@ extension BenchCommand {
           try await client.submitAll(Crowd.deposits(instrument, accounts: first...last))
         }
       }
-      try await cluster.waitForTables()
+      try await cluster.waitForHistory()
     }
   }
 }

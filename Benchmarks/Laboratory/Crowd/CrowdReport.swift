@@ -10,7 +10,7 @@ struct CrowdReport: BenchReport, Sendable {
   /// When the load began, in microseconds since 1970.
   var began: UInt64 = 0
   var nodes: [CrowdWatch.Node] = []
-  var questions: [QuestionTimes] = []
+  var queries: [QueryTimes] = []
   var disagreement: [String] = []
 
   var workload: Workload {
@@ -25,24 +25,24 @@ struct CrowdReport: BenchReport, Sendable {
   var failures: [String] {
     let drops = run.writersDropped ?? 0
     return run.failures + (drops == 0 ? [] : ["a healthy writer was dropped \(drops.counted("time"))"])
-      + questions.compactMap(\.failure) + disagreement
+      + queries.compactMap(\.failure) + disagreement
   }
 
   private var longestTurnMicroseconds: UInt64? { nodes.compactMap { $0.longest?.processorMicroseconds }.max() }
 
   var goals: [Goal.Verdict] {
-    Goal.crowdTurn.judge(longestTurnMicroseconds) + Goal.crowdTablesLag.judge(run.samples.tablesBehindMillisecondsMax)
+    Goal.crowdTurn.judge(longestTurnMicroseconds) + Goal.crowdHistoryLag.judge(run.samples.historyBehindMillisecondsMax)
   }
 
   private var minutes: [(number: Int, bytes: UInt64, behind: UInt64)] {
-    zip(run.samples.byMinute(\.residentBytes), run.samples.byMinute(\.tablesBehindEntries)).enumerated().map {
+    zip(run.samples.byMinute(\.residentBytes), run.samples.byMinute(\.historyBehindEntries)).enumerated().map {
       ($0 + 1, $1.0, $1.1)
     }
   }
 
   static func describe(_ fields: inout Fields<Self>) {
     fields.list("nodes", "Nodes", of: { report in report.nodes.map { ($0, report.began) } }, describeNode)
-    fields.list("questions", "Queries", of: \.questions) { fields in QuestionTimes.describe(&fields) { $0 } }
+    fields.list("questions", "Queries", of: \.queries) { fields in QueryTimes.describe(&fields) { $0 } }
     fields.list("minutes", "The most of any node, by minute", of: \.minutes) { fields in
       fields.add("minute", "minute") { $0.number }
       fields.add("rss", "memory", .bytesAsMiB) { $0.bytes }
@@ -63,7 +63,7 @@ struct CrowdReport: BenchReport, Sendable {
     fields.add("cpu_percent", "cores, all nodes", .hundredths, help: "of one core, all nodes") {
       $0.run.cores($0.run.cpuMicroseconds)
     }
-    fields.add("audit_lag_ms_max", "order history lag, max", .ms) { $0.run.samples.tablesBehindMillisecondsMax }
+    fields.add("audit_lag_ms_max", "order history lag, max", .ms) { $0.run.samples.historyBehindMillisecondsMax }
     fields.add("longest_turn_cpu_us", "longest turn of all nodes, CPU", .usAsMs) { $0.longestTurnMicroseconds }
     fields.add("writers_dropped", "writers dropped") { $0.run.writersDropped }
     fields.add("sent", "operations sent") { $0.run.load.sent }

@@ -46,7 +46,7 @@ struct LiveDiffReport: BenchReport {
   struct Row: Sendable {
     var kind: LiveDamage
     var runs: [Run] = []
-    var tablesBehind: UInt64?
+    var historyBehind: UInt64?
 
     var found: [UInt64] { runs.compactMap(\.foundMilliseconds) }
     var healed: [UInt64] { runs.compactMap(\.healedMilliseconds) }
@@ -63,7 +63,7 @@ struct LiveDiffReport: BenchReport {
 
   var workload: Workload {
     let rate = LiveDiffRun.rate
-    return .limitOrders("\(rate) per second", behind: rows.compactMap(\.tablesBehind).max(), perSecond: rate)
+    return .limitOrders("\(rate) per second", behind: rows.compactMap(\.historyBehind).max(), perSecond: rate)
   }
 
   private var wrong: [Run] { rows.flatMap(\.runs).filter { !$0.wrong.isEmpty } }

@@ -54,7 +54,7 @@ struct LiveDiffRun {
       Output.note("\(kind.name), run \(number) of \(plan.runs): \(run.text)")
       if !run.canContinue { break }
     }
-    row.tablesBehind = cluster.tablesBehind
+    row.historyBehind = cluster.historyBehind
     return row
   }
 
@@ -147,9 +147,9 @@ struct LiveDiffRun {
 
   /// Reads the node's log too, since some injections take effect later.
   private func truth(_ run: Run, _ logEnd: Int) -> LiveDiffTruth {
-    let told = String(decoding: logText(run.victim).utf8.dropFirst(logEnd), as: UTF8.self)
+    let reported = String(decoding: logText(run.victim).utf8.dropFirst(logEnd), as: UTF8.self)
     return LiveDiffTruth(
-      kind.like, done: run.done, log: told, origin: run.origin, isPlaceKnown: kind.kind != .neighbours(.lostPage))
+      kind.like, done: run.done, log: reported, origin: run.origin, isPlaceKnown: kind.kind != .neighbours(.lostPage))
   }
 
   /// Whether a flipped bit was of an order that is not open any more, as the victim itself says.

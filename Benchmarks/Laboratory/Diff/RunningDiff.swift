@@ -20,8 +20,8 @@ struct RunningDiff {
 
   func run(_ sizes: [Int]) async throws -> DiffBenchReport {
     var report = DiffBenchReport(isRunning: true)
-    for (place, size) in sizes.enumerated() {
-      let directory = scratch + "/\(place)"
+    for (index, size) in sizes.enumerated() {
+      let directory = scratch + "/\(index)"
       defer { try? FileManager.default.removeItem(atPath: directory) }
       Output.progress("builds \(size.grouped) entries")
       let start = ContinuousClock.now
@@ -31,7 +31,7 @@ struct RunningDiff {
       try FileManager.default.createDirectory(atPath: cluster.path, withIntermediateDirectories: true)
       let history = try BuiltHistory(shape, in: cluster.node("left").path)
       try adopt(history, history.keys[0], cluster, "left")
-      if place == 0 {
+      if index == 0 {
         (report.entries, report.fills) = (history.entries, history.fills)
         report.buildSeconds = (ContinuousClock.now - start) / .seconds(1)
       }

@@ -80,25 +80,25 @@ extension BenchCommand {
         }
         var size = try await grow(from: placed, to: target, instrument, cluster)
         placed = size.orders
-        for question in pair.busyQuestions + pair.earlyQuestions + pair.unknownQuestions {
-          var times = QuestionTimes(question.name)
+        for query in pair.busyQueries + pair.earlyQueries + pair.unknownQueries {
+          var times = QueryTimes(query.name)
           for _ in 0..<repetitions {
-            try await times.record { try await question.ask(cluster.gateway(cluster.names[0])) }
+            try await times.record { try await query.ask(cluster.gateway(cluster.names[0])) }
           }
-          size.questions.append(times)
+          size.queries.append(times)
         }
-        size.questions.append(try await lookUpUnknownIDs(of: pair.busy, cluster))
-        report.failures += size.load.failures + size.questions.compactMap(\.failure)
+        size.queries.append(try await lookUpUnknownIDs(of: pair.busy, cluster))
+        report.failures += size.load.failures + size.queries.compactMap(\.failure)
         report.sizes.append(size)
       }
       report.failures += try await cluster.disagreement()
-      report.tablesBehind = cluster.tablesBehind
+      report.historyBehind = cluster.historyBehind
       return report
     }
 
-    private func lookUpUnknownIDs(of account: AccountID, _ cluster: BenchCluster) async throws -> QuestionTimes {
+    private func lookUpUnknownIDs(of account: AccountID, _ cluster: BenchCluster) async throws -> QueryTimes {
       let client = try await cluster.nodes.connect(cluster.names[0], account: account)
-      var times = QuestionTimes("busy account: unknown client id, native")
+      var times = QueryTimes("busy account: unknown client id, native")
       for id in (0..<repetitions).compactMap({ ClientOrderID("unknown-\($0)") }) {
         try await times.record {
           let start = Timing.microseconds()
@@ -114,7 +114,7 @@ extension BenchCommand {
       return times
     }
 
-    /// Sends orders until the history has `target` of them, and waits until the tables have them all.
+    /// Sends orders until the history has `target` of them, and waits until the history tables have them all.
     private func grow(
       from placed: Int, to target: Int, _ instrument: Dot, _ cluster: BenchCluster
     ) async throws -> GrowthReport.Size {
@@ -130,7 +130,7 @@ extension BenchCommand {
       var before = try GrowthReport.Counters(cluster)
       let options = "--paced --warm-up 0 --seconds 86400 --orders \(target - placed)"
       let load = try await cluster.sendMarket(instrument, seed: seed, options: options) { before = try .init(cluster) }
-      try await cluster.waitForTables()
+      try await cluster.waitForHistory()
       return try GrowthReport.Size(
         orders: placed + load.orders, load: load, before: before, after: .init(cluster),
         fileBytes: DiskFigures.bytes(in: cluster.nodes.directory.node(cluster.names[0]).path))

@@ -11,17 +11,17 @@ struct GrowthReport: BenchReport, Sendable {
   struct Counters: Sendable {
     let microseconds = Timing.microseconds()
     let cpuNanoseconds: UInt64?
-    /// Nil if the program does not name the tables' thread, or the kernel does not count for threads.
-    let tablesNanoseconds: UInt64?
-    let tablesBytes: UInt64?
+    /// Nil if the program does not name the history tables' thread, or the kernel does not count for threads.
+    let historyNanoseconds: UInt64?
+    let historyBytes: UInt64?
 
     init(_ cluster: BenchCluster) throws {
       let pids = cluster.names.compactMap { cluster.nodes.process($0)?.pid }
       func mean(_ values: [UInt64]) -> UInt64? { values.isEmpty ? nil : values.reduce(0, +) / UInt64(pids.count) }
       let tables = pids.flatMap { ThreadFigures.all(of: $0, namePrefix: "tables") }
       cpuNanoseconds = mean(try pids.map { try ProcessFigures($0).cpuMicroseconds * 1_000 })
-      tablesNanoseconds = mean(tables.compactMap(\.cpuNanoseconds))
-      tablesBytes = mean(tables.compactMap(\.writtenBytes))
+      historyNanoseconds = mean(tables.compactMap(\.cpuNanoseconds))
+      historyBytes = mean(tables.compactMap(\.writtenBytes))
     }
   }
 
@@ -32,7 +32,7 @@ struct GrowthReport: BenchReport, Sendable {
     let before: Counters
     let after: Counters
     let fileBytes: UInt64
-    var questions: [QuestionTimes] = []
+    var queries: [QueryTimes] = []
 
     var perSecond: Int { load.accepted * 1_000_000 / Int(max(1, after.microseconds - before.microseconds)) }
 
@@ -44,7 +44,7 @@ struct GrowthReport: BenchReport, Sendable {
 
   let nodes: Int
   var sizes: [Size] = []
-  var tablesBehind: UInt64 = 0
+  var historyBehind: UInt64 = 0
   var failures: [String] = []
 
   var workload: Workload {
@@ -52,7 +52,7 @@ struct GrowthReport: BenchReport, Sendable {
       "random order flow, sent as fast as order history is written",
       accounts: LoadFlow.market.accounts(nodes: nodes).count,
       hasClientOrderIDs: true, gateways: nodes,
-      tables: .init(behind: tablesBehind, operationsPerSecond: sizes.last?.perSecond ?? 0))
+      tables: .init(behind: historyBehind, operationsPerSecond: sizes.last?.perSecond ?? 0))
     if let load = sizes.last?.load { workload.count(cancels: load.cancels, amends: load.amends, of: load.sent) }
     workload.randomIDCharacters = LoadIDs.randomBytes
     return workload
@@ -61,16 +61,16 @@ struct GrowthReport: BenchReport, Sendable {
   var goals: [Goal.Verdict] {
     let costs = sizes.compactMap { $0.perOperation(\.cpuNanoseconds) }
     let percent = costs.dropFirst().max().map { $0 * 100 / max(1, costs[0]) }
-    let bytes = sizes.compactMap { $0.perOperation(\.tablesBytes) }
-    let times = sizes.flatMap(\.questions).map(\.microseconds)
+    let bytes = sizes.compactMap { $0.perOperation(\.historyBytes) }
+    let times = sizes.flatMap(\.queries).map(\.microseconds)
     return Goal.growthCost.judge(percent)
       + Goal.growthBytes.judge(bytes.max())
       + Goal.firstAnswer.judge(times.compactMap(\.first).max())
       + Goal.medianAnswer.judge(times.map(\.median).max())
   }
 
-  private var questions: [(orders: Int, times: QuestionTimes)] {
-    sizes.flatMap { size in size.questions.map { (size.orders, $0) } }
+  private var queries: [(orders: Int, times: QueryTimes)] {
+    sizes.flatMap { size in size.queries.map { (size.orders, $0) } }
   }
 
   static func describe(_ fields: inout Fields<Self>) {
@@ -83,9 +83,9 @@ struct GrowthReport: BenchReport, Sendable {
       fields.add("operations_per_second", "operations per second") { $0.perSecond }
       fields.add("cpu_ns", "CPU per operation", .ns) { $0.perOperation(\.cpuNanoseconds) }
       fields.add("tables_cpu_ns", "CPU per operation, order history thread", .ns) {
-        $0.perOperation(\.tablesNanoseconds)
+        $0.perOperation(\.historyNanoseconds)
       }
-      fields.add("tables_bytes", "bytes written to SQLite per operation") { $0.perOperation(\.tablesBytes) }
+      fields.add("tables_bytes", "bytes written to SQLite per operation") { $0.perOperation(\.historyBytes) }
       fields.table.note =
         "'Bytes written to SQLite' counts writes to its write-ahead log and to its main file, which also holds the "
         + "stored log and snapshots. It excludes writes to Rialto's journal."
@@ -95,9 +95,9 @@ struct GrowthReport: BenchReport, Sendable {
           y: ["cpu_ns", "tables_cpu_ns"], quantity: "CPU per operation")
       ]
     }
-    fields.list("questions", "Latency of order history queries", of: \.questions) { fields in
+    fields.list("questions", "Latency of order history queries", of: \.queries) { fields in
       fields.add("orders", "orders") { $0.orders }
-      QuestionTimes.describe(&fields) { $0.times }
+      QueryTimes.describe(&fields) { $0.times }
     }
     fields.addVerdict()
   }

@@ -129,7 +129,7 @@ struct HTTPRun {
   private static let block = 100
   /// FIX takes few turns at single orders, because all its sessions log on for each.
   private static let fixTurns = 4
-  private static let tablesSeconds = 30
+  private static let historySeconds = 30
 
   private typealias FIXPort = (address: Address, orders: FIXOrders)
 
@@ -156,7 +156,7 @@ struct HTTPRun {
       report.rate = try await rate(gateway, process.pid, orders, repeats: false)
     }
     try await cluster.statuses()
-    report.tablesBehind = cluster.tablesBehind
+    report.historyBehind = cluster.historyBehind
     if let fix, !options.skipped.contains(.rate) {
       report.fixRate = try await rate(fix, process.pid, inFlight: report.fixInFlight)
     }
@@ -168,7 +168,7 @@ struct HTTPRun {
       report.nginx = (try await rate(address, nginx.pids[0], orders, repeats: true), single.median / 1_000)
       nginx.stop()
     }
-    // Last: it leaves the tables far behind.
+    // Last: it leaves the history tables far behind.
     if !options.skipped.contains(.followers) { try await followers(gateway, &report) }
     report.failures += try await cluster.disagreement()
     report.bookHash = try await cluster.status(cluster.names[0])?.bookHash ?? ""
@@ -203,7 +203,7 @@ struct HTTPRun {
   private func rate(_ fix: FIXPort, _ pid: Int32, inFlight: Int) async throws -> ServerRate {
     Output.note("the same over FIX, on \(keys.count.counted("session"))")
     // FIX should not pay for the tables of HTTP's orders.
-    _ = try await poll(seconds: Self.tablesSeconds, everyMilliseconds: 200) {
+    _ = try await poll(seconds: Self.historySeconds, everyMilliseconds: 200) {
       try await cluster.statuses(isBrief: true).allSatisfy { $0.auditLag == 0 } ? true : nil
     }
     return try await FIXChannel.with(fix.orders, at: fix.address) { [options] in

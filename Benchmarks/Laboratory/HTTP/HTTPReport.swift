@@ -26,12 +26,12 @@ struct HTTPReport: BenchReport, Sendable {
   var bookHash = ""
   var failures: [String] = []
   /// When the last signed order was answered.
-  var tablesBehind: UInt64?
+  var historyBehind: UInt64?
   /// In the last run of the native flow.
-  var followedTables: Workload.Tables?
+  var followedTables: Workload.HistoryLag?
 
   var workload: Workload {
-    let tables = tablesBehind.map { Workload.Tables(behind: $0, operationsPerSecond: rate?.perSecond ?? 0) }
+    let tables = historyBehind.map { Workload.HistoryLag(behind: $0, operationsPerSecond: rate?.perSecond ?? 0) }
     var workload = Workload.paired(route: .http, gateways: 1, tables: tables)
     (workload.accounts, workload.hasClientOrderIDs) = (accounts, true)
     return workload

@@ -95,7 +95,7 @@ extension BenchCommand {
       Output.note("\(report.entriesHeld.grouped) entries; \(rate) orders a second from here on")
       let load = try await cluster.trade(rate, through: JoinRun.traders, seed: seed, awaited: .accepted) { load in
         try await JoinRun(plan: self, cluster: cluster, load: load).measure(&report)
-        report.tablesBehind = try await cluster.statuses().map(\.auditLag).max()
+        report.historyBehind = try await cluster.statuses().map(\.auditLag).max()
       }
       report.mishaps = try await cluster.disagreement()
       (report.orders, report.unanswered) = load.counts

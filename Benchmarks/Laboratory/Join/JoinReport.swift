@@ -64,7 +64,7 @@ struct JoinReport: BenchReport, Sendable {
 
   let plan: BenchCommand.Join
   /// At the end of the steady load.
-  var tablesBehind: UInt64?
+  var historyBehind: UInt64?
   var entriesHeld: UInt64 = 0
   var rounds: [Round] = []
   var leaseWasHeld: Bool?
@@ -109,7 +109,7 @@ struct JoinReport: BenchReport, Sendable {
 
   var workload: Workload {
     .limitOrders(
-      "\(plan.rate.grouped) per second, after a random order flow", behind: tablesBehind, perSecond: plan.rate)
+      "\(plan.rate.grouped) per second, after a random order flow", behind: historyBehind, perSecond: plan.rate)
   }
 
   static func describe(_ fields: inout Fields<Self>) {

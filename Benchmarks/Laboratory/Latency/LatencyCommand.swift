@@ -113,7 +113,7 @@ extension BenchCommand {
         Output.note("\((done + count).grouped) of \(orders.grouped)")
       }
       report.commits = try await cluster.statuses().map(\.fsyncP50Microseconds)
-      report.tablesBehind = cluster.tablesBehind
+      report.historyBehind = cluster.historyBehind
       report.failures = try await cluster.disagreement()
       return report
     }

@@ -23,9 +23,9 @@ struct OrderLatencyReport: BenchReport, Sendable {
   var commits: [UInt64] = []
   var peers: [Peer] = []
   var failures: [String] = []
-  var tablesBehind: UInt64?
+  var historyBehind: UInt64?
 
-  var workload: Workload { .limitOrders("one at a time", behind: tablesBehind) }
+  var workload: Workload { .limitOrders("one at a time", behind: historyBehind) }
 
   private static func p50(_ values: [UInt64]) -> UInt64 { values.median / 1_000 }
   private static func p99(_ values: [UInt64]) -> UInt64 { (values.percentile(permille: 990) ?? 0) / 1_000 }

@@ -92,7 +92,7 @@ extension BenchCommand {
     @Option(help: "Orders per second to all nodes together.") var rate: Int?
     @Option(
       help:
-        "Without a rate: the most orders in flight at each node. (default: \(underWay) among all nodes)")
+        "Without a rate: the most orders in flight at each node. (default: \(inFlight) among all nodes)")
     var window: Int?
     @Option(help: "Reads of the final book per second during the load, round robin over all nodes.") var reads = 0
     @Flag(help: "Look for the highest rate within the limit.") var search = false
@@ -114,11 +114,11 @@ extension BenchCommand {
 
     /// The default for outstanding orders at all nodes together. It does not grow with the cluster: the more nodes
     /// share a machine, the later each of them is, and peers request late batches again.
-    private static let underWay = 98_304
-    /// A long run with the tables is held against a peer's peak, which needs no more time than this.
+    private static let inFlight = 98_304
+    /// A long run with the history tables is held against a peer's peak, which needs no more time than this.
     private static let peakSecondsMax = 10
 
-    var windowOfNode: Int { window ?? max(512, Self.underWay / nodes) }
+    var windowOfNode: Int { window ?? max(512, Self.inFlight / nodes) }
 
     func validate() throws {
       try require("--nodes", nodes, in: 1...32)
@@ -218,7 +218,7 @@ extension BenchCommand {
     func run() async throws {
       guard let dot = Dot(instrument) else { throw CommandError("'\(instrument)' is no dot") }
       ConnectionLimits.raiseFilesMax()
-      let pacer = paced ? TablesPacer() : nil
+      let pacer = paced ? HistoryPacer() : nil
       let clients = paced ? try await NodeConnector.connect(toAll: to.addresses, account: BenchCluster.account) : []
       let pacing = Task { await pacer?.watch(nodes: clients.count) { clients[$0] } }
       let outcome = try await onThread {

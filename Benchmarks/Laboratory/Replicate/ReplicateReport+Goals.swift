@@ -15,7 +15,7 @@ extension ReplicateReport {
     if plan.workload == .paired { return run.rate == 0 ? pairedGoals(run) + Goal.natsPaired.judge(nats) : [] }
     let drops = Goal.drops.judge(run.writersDropped)
     if plan.searchTables {
-      return Goal.natsKept.judge(nats) + Goal.tablesLag.judge(run.tablesBehindMilliseconds) + drops
+      return Goal.natsKept.judge(nats) + Goal.historyLag.judge(run.historyBehindMilliseconds) + drops
     }
     if run.rate == 0 { return (plan.workload.isFunded ? Goal.natsFunded : .natsPeak).judge(nats) + drops }
     return latencyGoals(run, [(.steadyMedian, 500), (.doubleTail, 990)]) + drops

@@ -22,9 +22,9 @@ struct ReplicateReport: BenchReport, Sendable {
     static let missedPercentMax = 10
     /// How many operations of a thousand the book may reject, apart from cancels and amends that come too late.
     static let rejectedPermilleMax = 1
-    static let tablesMillisecondsMax = Workload.Tables.millisecondsMax
+    static let historyMillisecondsMax = Workload.HistoryLag.millisecondsMax
 
-    /// 0 for the peak. If the tables paced the load, the rate that they allowed.
+    /// 0 for the peak. If the history tables paced the load, the rate that they allowed.
     var rate: Int
     /// A step of a search, which may miss its rate.
     var isTrial = false
@@ -66,17 +66,17 @@ struct ReplicateReport: BenchReport, Sendable {
     /// Processor time of the measured time, in hundredths of a core.
     func cores(_ cpuMicroseconds: UInt64) -> UInt64 { cpuMicroseconds * 100 / max(1, microseconds) }
 
-    var tables: Workload.Tables {
-      load.worstLag.map { Workload.Tables($0) }
-        ?? Workload.Tables(behind: samples.tablesBehindEntriesMax, operationsPerSecond: ordersPerSecond)
+    var tables: Workload.HistoryLag {
+      load.worstLag.map { Workload.HistoryLag($0) }
+        ?? Workload.HistoryLag(behind: samples.historyBehindEntriesMax, operationsPerSecond: ordersPerSecond)
     }
-    var tablesBehindMilliseconds: UInt64? { load.worstLag?.milliseconds ?? samples.tablesBehindMillisecondsMax }
+    var historyBehindMilliseconds: UInt64? { load.worstLag?.milliseconds ?? samples.historyBehindMillisecondsMax }
 
     /// By the same measure as other systems.
     var reachesRate: Bool {
       load.lost == 0 && load.refused == 0 && PeerSteadyRate.reaches(rate, perSecond: ordersPerSecond)
     }
-    var keepsTables: Bool { reachesRate && tablesBehindMilliseconds ?? .max <= Self.tablesMillisecondsMax }
+    var keepsHistory: Bool { reachesRate && historyBehindMilliseconds ?? .max <= Self.historyMillisecondsMax }
 
     var title: String { rate == 0 ? "at the peak" : "at \(rate.grouped) orders a second" }
 
@@ -119,7 +119,7 @@ struct ReplicateReport: BenchReport, Sendable {
   let plan: BenchCommand.Replicate
   var runs: [Run] = []
   var highestWithinLimit: Int?
-  var highestWithTables: Int?
+  var highestWithHistory: Int?
   var peers: [PeerRate] = []
   var bookHash = ""
   var tradesHash = ""
@@ -184,7 +184,7 @@ extension ReplicateReport {
     fields.list("runs", "Runs", of: \.runs, describeRun)
     fields.add("highest_within_limit", "highest rate within --limit-ms", isOptional: true) { $0.highestWithinLimit }
     fields.add("highest_with_tables", "highest throughput with order history up to date", isOptional: true) {
-      $0.highestWithTables
+      $0.highestWithHistory
     }
     fields.list(
       "peers", "Systems", of: { all in all.peers.map { ($0, all.runs.first?.ordersPerSecond ?? 0) } }, describePeer)
@@ -252,7 +252,7 @@ extension ReplicateReport {
     }
     fields.add("audit_lag_max", "order history lag, max, entries") { $0.tables.behindEntries }
     fields.add("audit_lag_ms_max", "order history lag, max", .ms, help: "the same in time") {
-      $0.tablesBehindMilliseconds
+      $0.historyBehindMilliseconds
     }
     fields.add("drain_us", "time for order history to catch up", .usAsMs) { $0.drainMicroseconds }
     fields.add("drain_cpu_ns_per_entry", "CPU per entry while catching up, all nodes", .ns) {

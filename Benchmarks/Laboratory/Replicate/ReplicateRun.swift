@@ -27,11 +27,11 @@ struct ReplicateRun: Sendable {
       var run = try await measure(record.dot, rate: nil, plan.seconds)
       run.rate = run.ordersPerSecond
       report.runs.append(run)
-      report.highestWithTables = run.keepsTables ? run.rate : 0
+      report.highestWithHistory = run.keepsHistory ? run.rate : 0
     } else if let rate = plan.rate {
       report.runs.append(try await measure(record.dot, rate: rate, plan.seconds))
     } else {
-      Output.note("the peak: \(plan.windowOfNode.grouped) orders of each node under way")
+      Output.note("the peak: \(plan.windowOfNode.grouped) orders of each node in flight")
       let peak = try await measure(record.dot, rate: nil, plan.seconds)
       report.runs.append(peak)
       if plan.search, peak.load.finals > 0 {
@@ -49,7 +49,7 @@ struct ReplicateRun: Sendable {
     let statuses = try await cluster.statuses()
     report.bookHash = statuses.first?.bookHash ?? ""
     report.tradesHash = statuses.first?.tradesHash ?? ""
-    // The hash covers only the fills that are in the tables.
+    // The hash covers only the fills that are in the history tables.
     if !plan.noDrain, Set(statuses.map(\.tradesHash)).count != 1 {
       report.failures.append("the nodes hold different fills")
     }
@@ -149,7 +149,7 @@ struct ReplicateRun: Sendable {
         + "the audit tables lag by \(run.auditLag.max() ?? 0)")
     if !plan.noDrain { try await drain(&run) }
     run.fileBytes = DiskFigures.bytes(in: cluster.nodes.directory.node(cluster.names[0]).path)
-    // The most is needed while the last orders become final, and while the tables catch up.
+    // The most is needed while the last orders become final, and while the history tables catch up.
     run.peakResidentBytes = try figures().map(\.peakResidentBytes)
     return run
   }
@@ -168,11 +168,11 @@ struct ReplicateRun: Sendable {
     return samples
   }
 
-  /// Waits until the tables for audit have caught up.
+  /// Waits until the history tables have caught up.
   private func drain(_ run: inout ReplicateReport.Run) async throws {
     let before = try figures()
     let start = ContinuousClock.now
-    try await cluster.waitForTables()
+    try await cluster.waitForHistory()
     run.drainMicroseconds = UInt64(start.duration(to: .now).microseconds)
     let spent = growth(of: \.cpuMicroseconds, before, try figures())
     let lag = run.auditLag.reduce(0, +) / UInt64(max(1, run.auditLag.count))

@@ -9,7 +9,7 @@ struct ReplicateSamples: Sendable {
     /// From the start of the measurement.
     var milliseconds: UInt64
     var finalEntries: UInt64
-    var tablesBehindEntries: UInt64
+    var historyBehindEntries: UInt64
     var restingOrders: UInt64
     var residentBytes: UInt64
   }
@@ -19,12 +19,12 @@ struct ReplicateSamples: Sendable {
   /// In the order of their times.
   var all: [Sample] = []
 
-  var tablesBehindEntriesMax: UInt64 { all.map(\.tablesBehindEntries).max() ?? 0 }
+  var historyBehindEntriesMax: UInt64 { all.map(\.historyBehindEntries).max() ?? 0 }
 
-  /// How long the load takes to make as many entries as the tables lacked at worst; nil if it made none.
-  var tablesBehindMillisecondsMax: UInt64? {
+  /// How long the load takes to make as many entries as the history tables lacked at worst; nil if it made none.
+  var historyBehindMillisecondsMax: UInt64? {
     guard let first = all.first, let last = all.last, last.finalEntries > first.finalEntries else { return nil }
-    return tablesBehindEntriesMax * (last.milliseconds - first.milliseconds) / (last.finalEntries - first.finalEntries)
+    return historyBehindEntriesMax * (last.milliseconds - first.milliseconds) / (last.finalEntries - first.finalEntries)
   }
 
   /// The highest value of each minute. Less than half a minute at the end belongs to the minute before.
@@ -43,12 +43,12 @@ extension ReplicateSamples.Sample {
     self.init(
       milliseconds: UInt64(start.duration(to: .now).microseconds / 1_000),
       finalEntries: nodes.map(\.finalEntries).max() ?? 0,
-      tablesBehindEntries: nodes.map(\.behindEntries).max() ?? 0, restingOrders: nodes.map(\.restingOrders).max() ?? 0,
+      historyBehindEntries: nodes.map(\.behindEntries).max() ?? 0, restingOrders: nodes.map(\.restingOrders).max() ?? 0,
       residentBytes: processes.map(\.residentBytes).max() ?? 0)
   }
 
   func progress(of seconds: Int) -> String {
-    "\(milliseconds / 1_000) of \(seconds) s; tables \(tablesBehindEntries.counted("entry")) behind; "
+    "\(milliseconds / 1_000) of \(seconds) s; tables \(historyBehindEntries.counted("entry")) behind; "
       + "\(residentBytes >> 20) MiB"
   }
 }

@@ -66,7 +66,7 @@ struct RetentionRun: Sendable {
         throw BenchFailure("a transfer was refused: \(refusal)")
       }
       point.memoryBytesMax = max(point.memoryBytesMax, try ProcessFigures(pid).anonymousBytes)
-      try await cluster.waitForTables(within: UInt64(2 * plan.rate))
+      try await cluster.waitForHistory(within: UInt64(2 * plan.rate))
       // The load makes up for a second at most, so that no burst follows a stall.
       due = max(due + .seconds(commands.count) / plan.rate, .now - .seconds(1))
       try await Task.sleep(until: due)
@@ -78,7 +78,7 @@ struct RetentionRun: Sendable {
   }
 
   private func restart(_ point: inout RetentionBenchReport.Point) async throws {
-    try await cluster.waitForTables()
+    try await cluster.waitForHistory()
     guard let status = try await cluster.statuses(isBrief: true).first else { throw BenchFailure("n1 does not answer") }
     point.snapshotBytes = UInt64(status.snapshotBytes ?? 0)
     point.replayedEntries = status.entries - min(status.entries, status.snapshotEntries)

@@ -115,7 +115,7 @@ extension ScaleOutcome {
   /// All drops but the one that the fault explains.
   fileprivate var healthyDropped: [String] {
     var names = dropped
-    if let place = names.firstIndex(where: { $0 == victim }) { names.remove(at: place) }
+    if let index = names.firstIndex(where: { $0 == victim }) { names.remove(at: index) }
     return names
   }
 

@@ -36,7 +36,7 @@ struct SickReport: BenchReport, Sendable {
     var returnMicroseconds: UInt64?
     var returnGapMicroseconds: UInt64?
     var lost: Int?
-    var tablesBehind: UInt64?
+    var historyBehind: UInt64?
     var mishaps: [String] = []
 
     var medianPercent: UInt64 { median * 100 / max(1, healthyMedian) }
@@ -54,7 +54,7 @@ struct SickReport: BenchReport, Sendable {
       return found.map { "\(title): \($0)" }
     }
 
-    mutating func take(_ times: AnswerTimes, healthy: Range<UInt64>, sick: Range<UInt64>) {
+    mutating func record(_ times: AnswerTimes, healthy: Range<UInt64>, sick: Range<UInt64>) {
       let (gaps, latencies) = (times.gaps(in: sick), times.latencies(in: sick))
       gap = gaps.max() ?? 0
       longGaps = UInt64(gaps.count { $0 > SickReport.longGapMicroseconds })
@@ -100,7 +100,7 @@ struct SickReport: BenchReport, Sendable {
 
   var workload: Workload {
     .limitOrders(
-      "\(BenchCommand.Sick.rate) per second through two nodes", behind: runs.compactMap(\.tablesBehind).max(),
+      "\(BenchCommand.Sick.rate) per second through two nodes", behind: runs.compactMap(\.historyBehind).max(),
       perSecond: BenchCommand.Sick.rate)
   }
 

@@ -57,12 +57,12 @@ extension BenchCommand.Sick {
       }
     }
     let times = load.times
-    run.take(times, healthy: healthy, sick: sick)
+    run.record(times, healthy: healthy, sick: sick)
     run.returnMicroseconds = UInt64(returning.count)
     run.returnGapMicroseconds = times.gaps(in: returning).max()
     run.unanswered = times.unanswered(in: 0..<UInt64.max)
     run.mishaps += try await cluster.disagreement()
-    run.tablesBehind = cluster.tablesBehind
+    run.historyBehind = cluster.historyBehind
     run.lost = try await lost(load.finalOrders, cluster)
     return run
   }
@@ -99,7 +99,7 @@ extension BenchCommand.Sick {
       sick = try await Timing.period { try await run.fault.last(seconds: seconds) { etcd.signal(victim, $0) } }
     }
     var result = run
-    result.take(times, healthy: healthy, sick: sick)
+    result.record(times, healthy: healthy, sick: sick)
     return result
   }
 }

@@ -31,7 +31,7 @@ enum CrashNote {
     previous.initialize(repeating: sigaction(), count: signalsMax)
     for signal in signals {
       var action = sigaction()
-      action.__sigaction_handler.sa_handler = { CrashNote.tell($0) }
+      action.__sigaction_handler.sa_handler = { CrashNote.report($0) }
       sigaction(signal, &action, &previous[Int(signal)])
     }
     return previous
@@ -59,7 +59,7 @@ enum CrashNote {
   }
 
   /// Then lets happen what would have happened: the instruction traps again.
-  private static func tell(_ signal: Int32) {
+  private static func report(_ signal: Int32) {
     for index in 0..<slotsMax where slots[index].thread == pthread_self() {
       _ = write(STDERR_FILENO, slots[index].text.baseAddress, slots[index].text.count)
     }

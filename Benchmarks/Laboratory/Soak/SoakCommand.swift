@@ -100,7 +100,7 @@ extension BenchCommand {
 
     /// The temporary directory goes with this process.
     private func keep(_ directory: String) {
-      let place = dir ?? "\(ScratchPlace.parent)/rialto-soak-\(UUID().uuidString.prefix(8))"
+      let place = dir ?? "\(ScratchLocation.parent)/rialto-soak-\(UUID().uuidString.prefix(8))"
       if dir != nil || rename(directory, place) == 0 {
         Output.note("the run failed; its files and logs are in \(place)")
       }

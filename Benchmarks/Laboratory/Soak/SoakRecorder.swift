@@ -31,7 +31,7 @@ final class SoakRecorder: Sendable {
   func record(_ change: (inout SoakHistory) -> Void) { state.withLock { change(&$0.history) } }
   func count(_ name: String, _ times: Int = 1) { state.withLock { $0.counts[name, default: 0] += times } }
 
-  func record(_ fill: SoakHistory.ToldFill, from source: SoakHistory.Source) {
+  func record(_ fill: SoakHistory.ReportedFill, from source: SoakHistory.Source) {
     state.withLock { state in
       state.history.fills[fill] = state.history.fills[fill] ?? source
       if fill.id.number > state.lastTrade {

@@ -135,8 +135,8 @@ struct SoakReport: BenchReport, Sendable {
 
   private static func describePeriod(_ fields: inout Fields<SoakSample>) {
     fields.add("second", "until second") { $0.second }
-    for (place, measure) in SoakSample.measures.enumerated() {
-      fields.add(measure.key, measure.label, measure.isBytes ? .bytesAsMiB : .count) { $0.values[place] }
+    for (index, measure) in SoakSample.measures.enumerated() {
+      fields.add(measure.key, measure.label, measure.isBytes ? .bytesAsMiB : .count) { $0.values[index] }
     }
     fields.table.charts = [("Memory and disk", "size", true), ("Open files", "files", false)].map {
       title, quantity, isBytes in

@@ -22,7 +22,7 @@ final class SoakVenue: Sendable {
   let servers: SoakServers
   let market: SoakMarket
   let recorder: SoakRecorder
-  let told = ToldItems()
+  let reported = ReportedItems()
   private let keys: Mutex<[AccountID: AccountKey]>
   private let removed = Mutex<[AccountKey]>([])
   private let hasEnded = Atomic(false)

@@ -25,8 +25,9 @@ struct CascadeRun: Sendable {
   private static let dealer = AccountID(1_000_000)
   /// Covers the checkpoint of the order's second.
   private static let aftermath = Duration.seconds(2)
-  /// The other client stops after this long, even if the tables still lag. An overloaded cluster would never catch up.
-  private static let tablesSecondsMax = 10
+  /// The other client stops after this long, even if the history tables still lag. An overloaded cluster would never
+  /// catch up.
+  private static let historySecondsMax = 10
   private static let warmUp = Duration.milliseconds(500)
 
   let stops: Int
@@ -45,7 +46,7 @@ struct CascadeRun: Sendable {
     try await placeStops(record.dot, dealer, cluster)
     var report = CascadeReport(run: self)
     report.mishaps = try await cluster.disagreement()
-    try await cluster.waitForTables()
+    try await cluster.waitForHistory()
     guard try await cluster.all(isBrief: true, { status, _ in status.fills == accounts }) else {
       throw BenchFailure("the orders that move the price have not made \(accounts.counted("fill"))")
     }
@@ -159,14 +160,14 @@ struct CascadeRun: Sendable {
             try await cluster.all(isBrief: true) { status, _ in status.fills > accounts + stops }
           }
           try await Task.sleep(for: Self.aftermath)
-          _ = try await poll(seconds: Self.tablesSecondsMax, everyMilliseconds: 100) {
+          _ = try await poll(seconds: Self.historySecondsMax, everyMilliseconds: 100) {
             try await cluster.all(isBrief: true) { status, _ in status.auditLag <= Self.rate } ? true : nil
           }
         }
       }
     }
     report.after = try await cluster.statuses(isBrief: true)
-    report.tablesBehind = cluster.tablesBehind
+    report.historyBehind = cluster.historyBehind
     let times = load.times
     report.healthyMedianMicroseconds = times.latencies(in: healthy).percentile(permille: 500)
     report.slowestMicroseconds = times.latencies(in: disturbed).max()

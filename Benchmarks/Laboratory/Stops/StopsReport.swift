@@ -15,7 +15,7 @@ struct CascadeReport: Sendable {
   var healthyMedianMicroseconds: UInt64?
   var slowestMicroseconds: UInt64?
   var unanswered = 0
-  var tablesBehind: UInt64?
+  var historyBehind: UInt64?
   var unsoldAccounts = 0
   var mishaps: [String] = []
   /// A hash of the balances of the stops' accounts.
@@ -56,7 +56,7 @@ struct StopsReport: BenchReport {
     guard let cascade else { return Workload("trades beside trailing stops", accounts: 1_000, route: .none) }
     return Workload(
       "stop orders and limit orders", accounts: cascade.run.accounts + 2,
-      tables: cascade.tablesBehind.map { Workload.Tables(behind: $0, operationsPerSecond: CascadeRun.rate) })
+      tables: cascade.historyBehind.map { Workload.HistoryLag(behind: $0, operationsPerSecond: CascadeRun.rate) })
   }
 
   var failures: [String] {

@@ -6,7 +6,7 @@ import RialtoClient
 
 /// The loads that a cluster can be given.
 extension BenchCluster {
-  private static let tablesSecondsMax = 1_800
+  private static let historySecondsMax = 1_800
 
   /// A client of the first node.
   func singleOrders(seed: UInt64) async throws -> SingleOrders {
@@ -46,8 +46,8 @@ extension BenchCluster {
   }
 
   /// Waits until the history tables of each node lag by at most this many entries, final or not.
-  func waitForTables(within entries: UInt64 = 0) async throws {
-    try await wait(for: "the tables", seconds: Self.tablesSecondsMax, everyMilliseconds: 50) {
+  func waitForHistory(within entries: UInt64 = 0) async throws {
+    try await wait(for: "the tables", seconds: Self.historySecondsMax, everyMilliseconds: 50) {
       for name in names where nodes.process(name)?.isRunning != true { throw BenchFailure("\(name) has ended") }
       return try await all(isBrief: true) { status, _ in status.auditLag + status.tentative <= entries }
     }

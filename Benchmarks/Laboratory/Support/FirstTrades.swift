@@ -7,7 +7,7 @@ import TraderCommands
 /// Trades of two accounts before a load begins, so that queries about old history have known answers.
 struct FirstTrades: Sendable {
   /// A signed request, and a test of its answer.
-  struct Question: Sendable {
+  struct SignedQuery: Sendable {
     let name: String
     let account: AccountID
     let route: String
@@ -43,22 +43,23 @@ struct FirstTrades: Sendable {
     }
   }
 
-  var earlyQuestions: [Question] { questions("early account", early) { $0 == Self.clientIDs.count } }
-  var busyQuestions: [Question] { questions("busy account", busy) { $0 >= Self.clientIDs.count } }
+  var earlyQueries: [SignedQuery] { queries("early account", early) { $0 == Self.clientIDs.count } }
+  var busyQueries: [SignedQuery] { queries("busy account", busy) { $0 >= Self.clientIDs.count } }
 
-  var unknownQuestions: [Question] {
+  var unknownQueries: [SignedQuery] {
     ["allOrders", "myTrades"].map {
-      Question(name: "unknown account: \($0)", account: AccountID(early.value * 2), route: $0) { $0.json == "[]" }
+      SignedQuery(name: "unknown account: \($0)", account: AccountID(early.value * 2), route: $0) { $0.json == "[]" }
     }
   }
 
-  private func questions(_ name: String, _ account: AccountID, isCount: @escaping @Sendable (Int) -> Bool) -> [Question]
-  {
+  private func queries(
+    _ name: String, _ account: AccountID, isCount: @escaping @Sendable (Int) -> Bool
+  ) -> [SignedQuery] {
     // A full page has the newest rows. Any other has all, and so begins with the first trades.
     func list(
       _ route: String, mayLack: Int = 0, isFirst: @escaping @Sendable (JSONTree, _ clientID: String) -> Bool
-    ) -> Question {
-      Question(name: "\(name): \(route)", account: account, route: route) { answer in
+    ) -> SignedQuery {
+      SignedQuery(name: "\(name): \(route)", account: account, route: route) { answer in
         let rows = answer.items
         let times = rows.compactMap { $0["time"].integer }
         let isFull = (0...mayLack).contains(Self.pageRows - rows.count)
@@ -66,8 +67,8 @@ struct FirstTrades: Sendable {
           && (isFull || zip(rows, Self.clientIDs).allSatisfy { isFirst($0, $1) })
       }
     }
-    func lookup(_ kind: String, _ id: String, isRight: @escaping @Sendable (JSONTree) -> Bool) -> Question {
-      Question(
+    func lookup(_ kind: String, _ id: String, isRight: @escaping @Sendable (JSONTree) -> Bool) -> SignedQuery {
+      SignedQuery(
         name: "\(name): \(kind) client id", account: account, route: "order", parameters: "&origClientOrderId=\(id)",
         isRight: isRight)
     }
@@ -85,7 +86,7 @@ struct FirstTrades: Sendable {
   }
 }
 
-extension FirstTrades.Question {
+extension FirstTrades.SignedQuery {
   private static let quotedCharactersMax = 300
 
   /// Asks with the account's demo key.

@@ -27,9 +27,9 @@ package struct LedgerCapture: Sendable {
 
   package func items(in branch: LedgerBranch, max: Int) -> [KeyedItem] {
     var items: [KeyedItem] = []
-    for (place, mark) in marks[Int(branch.part.rawValue)].enumerated() where branch.contains(mark.key) {
+    for (index, mark) in marks[Int(branch.part.rawValue)].enumerated() where branch.contains(mark.key) {
       guard items.count < max else { break }
-      items.append(KeyedItem(key: mark.key, item: image.fact(in: branch.part, at: place)).readable)
+      items.append(KeyedItem(key: mark.key, item: image.fact(in: branch.part, at: index)).readable)
     }
     return items
   }

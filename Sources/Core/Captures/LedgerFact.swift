@@ -41,15 +41,15 @@ extension LedgerImage {
     part.group.map(marks(of:)) ?? Part(rawValue: part.rawValue).map(marks(of:)) ?? accountMarks
   }
 
-  func fact(in part: LedgerPart, at place: Int) -> LedgerFact {
-    if let group = part.group { return .item(ComparedItem(state: item(of: group, at: place))) }
-    return switch Part(rawValue: part.rawValue).map({ item(of: $0, at: place) }) {
+  func fact(in part: LedgerPart, at index: Int) -> LedgerFact {
+    if let group = part.group { return .item(ComparedItem(state: item(of: group, at: index))) }
+    return switch Part(rawValue: part.rawValue).map({ item(of: $0, at: index) }) {
     case .listing(let listing)?: .listing(listing)
     case .transfer(let number, let record)?: .transfer(number: number, record)
     case .balance(let balance)?: .balance(balance)
     case .deadline(let deadline)?: .deadline(deadline)
     case .supply(let asset, let amount)?: .supply(asset, amount)
-    case nil: .account(accounts[place].account, accounts[place].terms)
+    case nil: .account(accounts[index].account, accounts[index].terms)
     }
   }
 }

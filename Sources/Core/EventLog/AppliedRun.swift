@@ -70,7 +70,7 @@ public struct AppliedRun: Sendable {
   }
 
   /// If set, earlier runs may have been wrong or incomplete. The host MUST derive everything after the snapshot again
-  /// from the log, and then call `Replica.noteTablesDerived`.
+  /// from the log, and then call `Replica.noteHistoryDerived`.
   public var rewind: Rewind?
   public private(set) var items: ContiguousArray<Item> = []
   @usableFromInline var words: ContiguousArray<UInt64> = []
@@ -98,9 +98,9 @@ public struct AppliedRun: Sendable {
     let start = words.count
     words.append(contentsOf: tape.words)
     items.append(addingCapacity: places.count) { room in
-      for place in places {
-        let other = entries.packed[place].otherPlace.map { Other(entries.others[$0], entries.author) }
-        room.append(Item(entries.packed[place], other, eventsEnd: start &+ ends[place &- places.lowerBound]))
+      for index in places {
+        let other = entries.packed[index].otherPlace.map { Other(entries.others[$0], entries.author) }
+        room.append(Item(entries.packed[index], other, eventsEnd: start &+ ends[index &- places.lowerBound]))
       }
     }
   }
@@ -145,8 +145,8 @@ public struct AppliedRun: Sendable {
   /// - Complexity: O(events after it).
   package mutating func removeEvent(at index: Int, where isMeant: (EngineEvent) -> Bool) {
     var events = events(at: index)
-    guard let place = events.firstIndex(where: isMeant) else { return }
-    events.remove(at: place)
+    guard let position = events.firstIndex(where: isMeant) else { return }
+    events.remove(at: position)
     var kept: ContiguousArray<UInt64> = []
     for event in events { event.append(to: &kept) }
     let replaced = eventsStart(index)..<items[index].eventsEnd

@@ -57,11 +57,11 @@ public struct CheckpointList: Hashable, Sendable {
     guard let newest = numbers.last, numbers.count > recentMax else { return numbers }
     let recent = numbers.count - recentMax
     var kept: [UInt64] = []
-    for place in 0..<recent {
-      let age = newest - numbers[place]
+    for index in 0..<recent {
+      let age = newest - numbers[index]
       let octave = 63 - age.leadingZeroBitCount
       let block = UInt64(max(0, octave - blocksPerOctaveLog2))
-      if numbers[place] >> block != numbers[place + 1] >> block { kept.append(numbers[place]) }
+      if numbers[index] >> block != numbers[index + 1] >> block { kept.append(numbers[index]) }
     }
     return kept + numbers[recent...]
   }
@@ -95,8 +95,8 @@ public struct CheckpointList: Hashable, Sendable {
   /// - Complexity: O(log kept).
   public func find(_ number: UInt64) -> Finding {
     guard let newest, number <= newest.number else { return .notYet }
-    let place = kept.indices.firstInOrder { kept[$0].number >= number }
-    if place < kept.count, kept[place].number == number { return .kept(kept[place]) }
+    let index = kept.indices.firstInOrder { kept[$0].number >= number }
+    if index < kept.count, kept[index].number == number { return .kept(kept[index]) }
     return number >= allKnownFrom ? .never : .dropped
   }
 

@@ -20,7 +20,7 @@ public struct Entry: Hashable, Sendable {
   }
 
   /// Whether it gets a number as an `AdminEntry`. A payment without an author is its account's own.
-  /// - Parameter adoption: `MatchingEngine.sharesSince`.
+  /// - Parameter adoption: `MatchingEngine.quotasSince`.
   package func isOfAdmin(after adoption: Stamp?) -> Bool {
     guard let adoption, adoption < stamp, payload.takesAuthor else { return false }
     guard case .command(.transfer(let transfer)) = payload else { return true }

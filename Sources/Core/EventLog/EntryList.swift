@@ -24,8 +24,8 @@ public struct EntryList: RandomAccessCollection, Sendable {
   /// Entries as they stand in a log, the first at this sequence.
   public init(_ entries: some Sequence<Entry>, of origin: OriginIndex, from first: UInt64) {
     self.init()
-    for (place, entry) in entries.enumerated() {
-      append(entry.payload, at: Dot(origin: origin, sequence: first + UInt64(place)), entry.stamp)
+    for (index, entry) in entries.enumerated() {
+      append(entry.payload, at: Dot(origin: origin, sequence: first + UInt64(index)), entry.stamp)
       author = entry.author
     }
   }

@@ -45,9 +45,9 @@ public struct EntryMerge: Sendable {
     guard chosen >= 0 else { return nil }
     if let limit, key(chosen) >= limit { return nil }
     let batch = queues[chosen][0]
-    let place = taken[chosen]
+    let index = taken[chosen]
     var item = Item(
-      dot: Dot(origin: batch.origin, sequence: batch.firstSequence + UInt64(place)), entry: batch.entries[place])
+      dot: Dot(origin: batch.origin, sequence: batch.firstSequence + UInt64(index)), entry: batch.entries[index])
     taken[chosen] += 1
     if taken[chosen] == batch.entries.count {
       item.ended = batch

@@ -49,7 +49,7 @@ public struct LogRecovery<Source: LogSource> {
     /// The end of the last intact batch.
     var head: Head
     /// The next index entries. Never empty while the cursor is in `cursors`.
-    var places: ArraySlice<LogPlace> = []
+    var places: ArraySlice<BatchLocation> = []
     /// The first sequence of the last entry that was read from the index.
     var lastPlace: UInt64
 
@@ -119,7 +119,7 @@ public struct LogRecovery<Source: LogSource> {
     return true
   }
 
-  private func verdict(at place: LogPlace, _ cursor: Cursor) throws(Failure) -> LogRow.Verdict {
+  private func verdict(at place: BatchLocation, _ cursor: Cursor) throws(Failure) -> LogRow.Verdict {
     guard place.firstSequence == cursor.head.sequence + 1 else {
       return .damaged(.outOfChain(found: place.firstSequence))
     }

@@ -16,7 +16,7 @@ extension LogRow {
   ///   - previous: the chain hash before this row; nil skips the check of the chain.
   ///   - place: the index entry that led to the row; it must agree as well.
   package func verdict(
-    in log: OriginIndex, after previous: Hash256?, at place: LogPlace? = nil, _ sha: SHA256
+    in log: OriginIndex, after previous: Hash256?, at place: BatchLocation? = nil, _ sha: SHA256
   ) -> Verdict {
     guard let hash, let sealed else { return .damaged(.column("hash, signature")) }
     let batch: Batch

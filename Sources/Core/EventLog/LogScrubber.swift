@@ -34,7 +34,7 @@ public struct LogScrubber: Sendable {
     var last: LogRow?
 
     /// The row at a place is a part of the hole, or not proven yet.
-    mutating func lose(_ row: LogRow?, at place: LogPlace) {
+    mutating func lose(_ row: LogRow?, at place: BatchLocation) {
       self.place = place.firstSequence
       last = row
       last?.bytes = []
@@ -63,7 +63,7 @@ public struct LogScrubber: Sendable {
       if origins.isEmpty { return [] }
     }
     // Read the index again: since the last call the log may have been compacted or cut off.
-    var places: [LogPlace] = []
+    var places: [BatchLocation] = []
     var left = bytesMax
     while left > 0, let origin = origins.last {
       guard let last = end(origin) else {
@@ -124,7 +124,7 @@ public struct LogScrubber: Sendable {
   /// Whether a row is intact, as far as this pass checks. After damage, it must continue a hash that its author has
   /// signed.
   private func isProven(
-    _ row: LogRow, of origin: OriginIndex, at place: LogPlace, after cursor: Cursor,
+    _ row: LogRow, of origin: OriginIndex, at place: BatchLocation, after cursor: Cursor,
     _ isSigned: (OriginIndex, LogRow) -> Bool, _ sha: SHA256
   ) -> Bool {
     guard place.firstSequence == cursor.head.sequence &+ 1, row.firstSequence == place.firstSequence,
@@ -138,7 +138,7 @@ public struct LogScrubber: Sendable {
     }
   }
 
-  private func isDue(_ place: LogPlace) -> Bool {
+  private func isDue(_ place: BatchLocation) -> Bool {
     checksAll || (place.firstSequence &+ passes) % Self.passesPerSignature == 0
   }
 

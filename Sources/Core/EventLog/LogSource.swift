@@ -1,7 +1,7 @@
 import Primitives
 
 /// The index entry of a stored batch.
-public struct LogPlace: Equatable, Sendable {
+public struct BatchLocation: Equatable, Sendable {
   /// The key by which the source finds the row.
   public var row: Int64
   public var firstSequence: UInt64
@@ -66,10 +66,10 @@ public protocol LogSource {
   func origins() throws(Failure) -> [OriginIndex]
 
   /// The first `max` places of an origin whose first sequence is above `sequence`, in ascending order of it.
-  func places(of origin: OriginIndex, after sequence: UInt64, max: Int) throws(Failure) -> [LogPlace]
+  func places(of origin: OriginIndex, after sequence: UInt64, max: Int) throws(Failure) -> [BatchLocation]
 
   /// The row at a place; nil if the index names one that is not there.
-  func row(_ place: LogPlace) throws(Failure) -> LogRow?
+  func row(_ place: BatchLocation) throws(Failure) -> LogRow?
 
   /// Counts an origin's rows that start at `sequence` or later, and the sequences from there through the last one that
   /// they claim. Both are zero if there is no such row.

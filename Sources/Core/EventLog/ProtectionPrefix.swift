@@ -69,21 +69,21 @@ struct ProtectionPrefix: Sendable {
 
   /// Moves the fields that the batch itself cannot encode into this prefix.
   /// - Returns: the rest.
-  mutating func strip(from payload: Payload, at place: Int) -> Payload {
+  mutating func strip(from payload: Payload, at index: Int) -> Payload {
     switch payload {
     case .command(.list(let list)):
-      records.writeFields(place, Protection(), list)
+      records.writeFields(index, Protection(), list)
       return .command(.tick)
     case .command(.replace(let replacement)):
-      replacements.writeVarint(UInt64(place))
+      replacements.writeVarint(UInt64(index))
       replacements.write(replacement.firstDot)
       return .command(.cancel(replacement.cancel))
     case .command(.order(var order)) where !order.protection.isNone:
-      records.writeFields(place, order.protection)
+      records.writeFields(index, order.protection)
       order.protection = Protection()
       return .command(.order(order))
     case .command(.amend(var amend)) where amend.renames:
-      records.writeVarint(UInt64(place))
+      records.writeVarint(UInt64(index))
       records.writeKind(Self.newIDMark, amend.newClientOrderID)
       amend.newClientOrderID = .none
       return .command(.amend(amend))

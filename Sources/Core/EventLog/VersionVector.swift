@@ -8,8 +8,8 @@ public struct VersionVector: Hashable, Sendable, ByteCodable {
 
   /// - Parameter sequences: by place in the register of origins.
   public init(_ sequences: [UInt64] = []) {
-    for (place, sequence) in sequences.enumerated() where sequence > 0 {
-      ends.append(Dot(origin: OriginIndex(UInt32(place)), sequence: sequence))
+    for (index, sequence) in sequences.enumerated() where sequence > 0 {
+      ends.append(Dot(origin: OriginIndex(UInt32(index)), sequence: sequence))
     }
   }
 

@@ -2,7 +2,7 @@ import EventLog
 import Primitives
 
 /// The position of a commit in the journal.
-package struct JournalPlace: Equatable, Sendable {
+package struct JournalPosition: Equatable, Sendable {
   /// Commits count from 1.
   package let number: UInt64
   package let segment: Int
@@ -53,7 +53,7 @@ package enum JournalFrame {
   /// - Parameter bytes: what is at the place.
   /// - Returns: nil if that is not what was written.
   package static func commit(
-    in bytes: ArraySlice<UInt8>, at place: JournalPlace, id: UInt64, _ sha: SHA256
+    in bytes: ArraySlice<UInt8>, at place: JournalPosition, id: UInt64, _ sha: SHA256
   ) -> JournalCommit? {
     bytes.withUnsafeBytes { raw in
       guard let frame = find(in: raw, id: id, after: place.number - 1, sha), frame.number == place.number else {

@@ -7,7 +7,7 @@ import Primitives
 package struct JournalScan {
   private let id: UInt64
   private let filed: UInt64
-  private var found: [JournalPlace] = []
+  private var found: [JournalPosition] = []
   private let sha = SHA256()
 
   /// - Parameter filed: the newest commit that the database tables contain.
@@ -31,20 +31,20 @@ package struct JournalScan {
         offset += 1
         continue
       }
-      found.append(JournalPlace(number: frame.number, segment: segment, offset: offset, byteCount: frame.byteCount))
+      found.append(JournalPosition(number: frame.number, segment: segment, offset: offset, byteCount: frame.byteCount))
       offset += frame.byteCount
     }
   }
 
   /// Whether the journal reaches as far as the database tables. The newest commit is never overwritten, so a journal
   /// that ends earlier was removed, truncated or replaced.
-  package var reachesTables: Bool { filed == 0 || !found.isEmpty }
+  package var reachesHistory: Bool { filed == 0 || !found.isEmpty }
 
   /// Call this after reading all segments.
   /// - Returns: the commits that follow those in the database tables without a gap; and the first lost commit, if later
   ///   ones exist.
-  package func finish() -> (places: [JournalPlace], lost: UInt64?) {
-    var places: [JournalPlace] = []
+  package func finish() -> (places: [JournalPosition], lost: UInt64?) {
+    var places: [JournalPosition] = []
     for place in found.sorted(by: { $0.number < $1.number }) {
       let next = filed + UInt64(places.count) + 1
       if place.number > next { return (places, next) }

@@ -32,7 +32,7 @@ package struct JournalWriter {
 
   /// - Returns: the frame's place, and the frame with zeros to the end of its last page. The kernel need not read a
   ///   page that is written whole.
-  package mutating func frame(_ commit: JournalCommit) -> (place: JournalPlace, bytes: [UInt8]) {
+  package mutating func frame(_ commit: JournalCommit) -> (place: JournalPosition, bytes: [UInt8]) {
     number += 1
     var bytes = JournalFrame.bytes(commit, id: id, number: number, sha, spareBytes: pageBytes)
     let byteCount = bytes.count
@@ -42,7 +42,7 @@ package struct JournalWriter {
       if segment == lastNumbers.count { lastNumbers.append(nil) }
       offset = 0
     }
-    let place = JournalPlace(number: number, segment: segment, offset: offset, byteCount: byteCount)
+    let place = JournalPosition(number: number, segment: segment, offset: offset, byteCount: byteCount)
     lastNumbers[segment] = number
     offset += bytes.count
     return (place, bytes)

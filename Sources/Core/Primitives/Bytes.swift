@@ -201,14 +201,14 @@ public struct ByteReader {
   @usableFromInline mutating func readLongVarint(_ field: StaticName) throws(CodecError) -> UInt64 {
     var (value, next): (UInt64, Int) = (0, position)
     defer { position = next }
-    for place in 0..<10 {
+    for index in 0..<10 {
       guard next < base.count else { throw .truncated(field: field) }
       let byte = base[next]
       next &+= 1
-      value |= UInt64(byte & 0x7f) &<< UInt64(truncatingIfNeeded: 7 &* place)
+      value |= UInt64(byte & 0x7f) &<< UInt64(truncatingIfNeeded: 7 &* index)
       guard byte < 0x80 else { continue }
       // The tenth byte has room for one bit.
-      if byte == 0 && place > 0 || byte > 1 && place == 9 { throw .invalid(field: field) }
+      if byte == 0 && index > 0 || byte > 1 && index == 9 { throw .invalid(field: field) }
       return value
     }
     throw .invalid(field: field)

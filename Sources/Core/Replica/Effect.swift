@@ -57,7 +57,7 @@ public enum Input: Sendable {
   indirect case logDamaged(LogHole)
   /// The scrubber has gone over the whole stored log.
   case logScrubbed
-  /// The host has derived its tables again, and these rows have changed.
+  /// The host has derived its history tables again, and these rows have changed.
   case rowsCorrected(CorrectedRows)
   /// The host cannot read the snapshot of the last `AppliedRun.Rewind`.
   case rewindFailed
@@ -225,9 +225,9 @@ public indirect enum Notice: Equatable, Sendable, CustomStringConvertible {
   case termOver(OriginIndex)
   /// The entries that an origin wrote after the end of its sealed log are void.
   case voided(OriginIndex, after: UInt64, entries: UInt64)
-  /// The void tail of this node's own log is processed: `again` entries were resubmitted, and for `told` entries the
-  /// clients were notified why they were not.
-  case resubmitted(OriginIndex, again: UInt64, told: UInt64)
+  /// The void tail of this node's own log is processed: `again` entries were resubmitted, and for `reported` entries
+  /// the clients were notified why they were not.
+  case resubmitted(OriginIndex, again: UInt64, reported: UInt64)
   /// Entries of a void tail are not on this node's disk any more and cannot be sent again.
   case voidTailLost(OriginIndex, entries: UInt64)
   case diskLost(peer: PeerIndex, held: UInt64, theirs: UInt64)
@@ -304,8 +304,8 @@ public indirect enum Notice: Equatable, Sendable, CustomStringConvertible {
       "this node did not shut down cleanly as \(names.origin(origin)); it continues as a new origin"
     case .voided(let origin, let after, let entries):
       "\(entries.counted("entry")) of \(names.origin(origin)) after \(after) \(entries.are) void: its log ends there"
-    case .resubmitted(let origin, let again, let told):
-      "finished resubmitting the void entries of \(names.origin(origin)): \(again) resubmitted, \(told) rejected"
+    case .resubmitted(let origin, let again, let reported):
+      "finished resubmitting the void entries of \(names.origin(origin)): \(again) resubmitted, \(reported) rejected"
     case .voidTailLost(let origin, let entries):
       "cannot resubmit \(entries.counted("void entry")) of \(names.origin(origin)): missing from disk"
     case .diskLost(let peer, let held, let theirs):

@@ -52,7 +52,7 @@ extension Replica {
     clock.merge(configuration.clockCeiling)
     retireLogs()
     for index in orderedLog.active { orderedLog.logs[index].finishRecovery() }
-    checkPresentBase()
+    checkCurrentBase()
     acknowledgeAll()
     if let me { own.begin(me, after: orderedLog[me].held.sequence) }
     if let me, own.term.isOver { notify(.termOver(me)) }
@@ -87,13 +87,13 @@ extension Replica {
     publish()
     sealOpenBatch()
     storeOwnBatches()
-    takeInBatches()
+    processIncomingBatches()
     passOnBatches()
     checkBases()
     advance()
     timeMembers()
     peers.endTurn()
-    takeCeilingAlong()
+    addCeilingToCommit()
     commitIfDue()
   }
 
@@ -112,7 +112,7 @@ extension Replica {
   }
 
   /// Checks, stores and passes on what came in, and asks for what is missing.
-  private mutating func takeInBatches() {
+  private mutating func processIncomingBatches() {
     var actions = spareActions.take()
     var deliveries = incoming.drainDeliveries()
     accept(deliveries, &actions)
@@ -300,8 +300,8 @@ extension Replica {
 
   /// Empties `actions`, and keeps their storage.
   mutating func emit(_ actions: inout [GossipAction], after commit: CommitNumber = 0) {
-    for place in actions.indices {
-      switch actions[place] {
+    for index in actions.indices {
+      switch actions[index] {
       case .send(let peer, let message): effects.append(.send(to: peer, message, after: commit))
       case .serve(let peer, let range): effects.append(.serve(to: peer, range))
       case .dial(let address): effects.append(.dial(address))

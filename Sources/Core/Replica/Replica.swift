@@ -111,7 +111,7 @@ public struct Replica: ~Copyable {
     orderedLog.engine.seam = seam
     orderedLog.retainedBatchesMax = configuration.retainedBatchesMax
     grow(views.register)
-    for place in register.origins.indices { noteCut(OriginIndex(UInt32(place)), views.value) }
+    for index in register.origins.indices { noteTruncation(OriginIndex(UInt32(index)), views.value) }
     if let me { becomeMember(me) }
     checkAcks()
     if let state = consume state { restore(state) }

@@ -22,7 +22,7 @@ package enum DiskProgress: Sendable {
   case durable
   /// The write is in progress. The host calls `Runtime.commitEnded` when it is durable, and no other write begins
   /// before that.
-  case underWay
+  case inFlight
   /// The host knows, and does not run on.
   case failed
 }

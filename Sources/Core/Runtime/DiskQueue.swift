@@ -24,26 +24,26 @@ struct DiskQueue {
   /// The contents of the next commit.
   var write = DiskWrite()
   /// The commit that the disk is writing.
-  private(set) var underWay: CommitNumber?
+  private(set) var inFlight: CommitNumber?
   private var jobs: [Job] = []
   /// One for each commit that is not durable, ascending; the last may be for the next commit.
   private var milestones: [Milestone] = []
   private var newest: CommitNumber = 0
   /// The newest commit that ends a log, until it is durable.
-  private var cut: CommitNumber?
+  private var truncation: CommitNumber?
   /// The stored log has every final entry up to here.
   private(set) var storedFinal = FinalPosition()
   /// The newest one that was noted.
   private(set) var finalKey = OrderKey.zero
 
-  var isEmpty: Bool { underWay == nil && jobs.isEmpty }
+  var isEmpty: Bool { inFlight == nil && jobs.isEmpty }
   var isFull: Bool { milestones.reduce(0) { $0 + $1.bytes } > Self.bytesMax }
-  var hasCut: Bool { cut != nil || !write.ends.isEmpty }
+  var hasTruncation: Bool { truncation != nil || !write.ends.isEmpty }
 
   /// Makes `write` a commit.
   mutating func commit(_ number: CommitNumber) {
     newest = number
-    if !write.ends.isEmpty { cut = number }
+    if !write.ends.isEmpty { truncation = number }
     reachMilestone(number)
     var whole = exchange(&write, with: DiskWrite())
     // A commit seals logs after it has written its batches, so no later batch may join one that does.
@@ -76,20 +76,20 @@ struct DiskQueue {
 
   /// The oldest job, unless the disk is busy. A commit counts as in flight from this call on.
   mutating func next() -> Job? {
-    guard underWay == nil, !jobs.isEmpty else { return nil }
+    guard inFlight == nil, !jobs.isEmpty else { return nil }
     let job = jobs.removeFirst()
-    if case .commit(let number, _) = job { underWay = number }
+    if case .commit(let number, _) = job { inFlight = number }
     return job
   }
 
   /// The commit that was in flight is durable.
   mutating func finish() -> CommitNumber {
-    guard let number = underWay.take() else { preconditionFailure("a commit is in flight") }
+    guard let number = inFlight.take() else { preconditionFailure("a commit is in flight") }
     while let first = milestones.first, first.commit <= number {
       storedFinal = first.final ?? storedFinal
       milestones.removeFirst()
     }
-    if let cut, cut <= number { self.cut = nil }
+    if let truncation, truncation <= number { self.truncation = nil }
     return number
   }
 }

@@ -37,7 +37,7 @@ extension Runtime {
     settings.snapshots = disk.snapshots
     let bases = snapshot?.bases ?? []
     var finality = RecoveredFinality(
-      origins: settings.records.view.value.origins.count, auditPosition: disk.historyKey,
+      origins: settings.records.view.value.origins.count, historyPosition: disk.historyKey,
       auditedEntries: disk.historyEntries, base: bases)
     settings.finalStamp = settings.seam(
       .finalAtStart, max(finality.finalStamp, closed), with: original.bootMilliseconds)

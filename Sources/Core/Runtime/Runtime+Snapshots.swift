@@ -26,12 +26,12 @@ extension Runtime {
   }
 
   private func writeSnapshot() {
-    guard let (snapshot, waiting) = snapshotUnderWay else { return }
+    guard let (snapshot, waiting) = snapshotInFlight else { return }
     let count = min(waiting.count + Self.piecesPerTick, Self.piecesAtOnceMax)
     let due = snapshot.pieceIndices.dropFirst(waiting.lowerBound).prefix(count)
     if !due.isEmpty {
       let isTaken = host.disk.write(snapshot, pieces: due)
-      snapshotUnderWay?.waiting = isTaken ? due.upperBound..<due.upperBound : due
+      snapshotInFlight?.waiting = isTaken ? due.upperBound..<due.upperBound : due
       return
     }
     // The entries that the snapshot covers must be on disk first.
@@ -39,7 +39,7 @@ extension Runtime {
       host.disk.end(of: OriginIndex(UInt32(place))) >= base.head.sequence
     }
     guard isStored, host.disk.finish(snapshot) else { return }
-    snapshotUnderWay = nil
+    snapshotInFlight = nil
     host.noticed(.snapshotKept(snapshot.info))
     input(.snapshotsKept(host.disk.snapshots))
   }
@@ -51,7 +51,7 @@ extension Runtime {
 
   func dropSnapshots(after number: UInt64) {
     guard host.disk.dropSnapshots(after: number) else { return }
-    if let under = snapshotUnderWay, under.snapshot.info.number > number { snapshotUnderWay = nil }
+    if let under = snapshotInFlight, under.snapshot.info.number > number { snapshotInFlight = nil }
     input(.snapshotsKept(host.disk.snapshots))
   }
 

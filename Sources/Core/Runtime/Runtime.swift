@@ -33,7 +33,7 @@ package final class Runtime<Machine: Host> {
 
   // The log, besides new entries
   /// `waiting` are the pieces that the disk has refused so far. It has taken all earlier ones.
-  var snapshotUnderWay: (snapshot: Snapshot, waiting: Range<Int>)?
+  var snapshotInFlight: (snapshot: Snapshot, waiting: Range<Int>)?
   var lastCompactionMicroseconds: UInt64 = 0
   var reader: Machine.File.Reader?
   var scrub = ScrubPace()
@@ -142,7 +142,7 @@ package final class Runtime<Machine: Host> {
     case .refused(let session, let request, let count, let reason):
       host.refused(session, firstRequest: request, count: count, reason)
     case .report(let session, let reports, _): host.report(reports, to: session)
-    case .keepSnapshot(let snapshot): snapshotUnderWay = (snapshot, 0..<0)
+    case .keepSnapshot(let snapshot): snapshotInFlight = (snapshot, 0..<0)
     case .servePiece(let peer, let info, let offset): servePiece(of: info, at: offset, to: peer)
     case .install(let snapshot, let ends, let records): install(snapshot, ends: ends, records: records)
     case .dropSnapshots(let number): dropSnapshots(after: number)
@@ -163,7 +163,7 @@ package final class Runtime<Machine: Host> {
   }
 
   /// Whether a snapshot is being written.
-  package var isKeepingSnapshot: Bool { snapshotUnderWay != nil }
+  package var isKeepingSnapshot: Bool { snapshotInFlight != nil }
 
   // MARK: Commits
 
@@ -174,7 +174,7 @@ package final class Runtime<Machine: Host> {
   ///
   /// A host SHOULD keep clients' orders back meanwhile, and give them after `commitEnded`. A node promises only while
   /// its own log is durable, so a steady flow of orders would otherwise stop all finality.
-  package var isCommitting: Bool { queue.underWay != nil }
+  package var isCommitting: Bool { queue.inFlight != nil }
 
   /// Whether the disk has everything that it was given.
   package var isDiskIdle: Bool { queue.isEmpty }
@@ -186,7 +186,7 @@ package final class Runtime<Machine: Host> {
   package var hasEffects: Bool { next < effects.count }
 
   /// Whether the replica has cut a log that is still whole on disk.
-  package var isCutting: Bool { queue.hasCut }
+  package var isTruncating: Bool { queue.hasTruncation }
 
   /// The stored log has every final entry up to here. Later ones are final because other nodes have them on disk.
   package var storedFinal: FinalPosition { queue.storedFinal }
@@ -210,7 +210,7 @@ package final class Runtime<Machine: Host> {
     gate = CommitGate()
     queue = DiskQueue()
     isInstalling = false
-    snapshotUnderWay = nil
+    snapshotInFlight = nil
     reader = nil
   }
 }

@@ -30,7 +30,7 @@ final class FlowBook {
   /// Counts from 1. Row n has the timestamp 2n + 1, and orders that are due before it expire at 2n.
   @exclusivity(unchecked) private var rowNumber: UInt64 = 1
   /// Indexed by the sequence number in the order id.
-  @exclusivity(unchecked) private var placeBySequence = SequenceTable<Place>()
+  @exclusivity(unchecked) private var indexBySequence = SequenceTable<Place>()
   /// Slots in the order in which orders took them, including some that have been vacated since.
   @exclusivity(unchecked) private var arrivals: [(arrival: UInt64, sequence: UInt64)] = []
   @exclusivity(unchecked) private var arrivalCount: UInt64 = 0
@@ -42,7 +42,7 @@ final class FlowBook {
   }
 
   /// Resting orders, waiting stops and held orders.
-  var count: Int { placeBySequence.count }
+  var count: Int { indexBySequence.count }
 
   func best(_ side: Side) -> Int64? { engine.levels(of: Self.instrument, side, limit: 1).first?.priceTicks }
 
@@ -53,7 +53,7 @@ final class FlowBook {
   /// - Precondition: the order is in a list.
   func listID(of order: RestingOrder) -> UInt64 { firstID + order.protection.list(of: order.dot).sequence - 1 }
 
-  func isOpen(id: UInt64) -> Bool { placeBySequence[id - firstID + 1] != nil }
+  func isOpen(id: UInt64) -> Bool { indexBySequence[id - firstID + 1] != nil }
 
   /// Nil unless the order is open.
   func order(id: UInt64) -> RestingOrder? { engine.order(Dot(origin: Self.orderOrigin, sequence: id - firstID + 1)) }
@@ -64,7 +64,7 @@ final class FlowBook {
     while !arrivals.isEmpty {
       let index = max(0, arrivals.count - 1 - age)
       let (arrival, sequence) = arrivals[index]
-      let isOpen = placeBySequence[sequence]?.arrival == arrival
+      let isOpen = indexBySequence[sequence]?.arrival == arrival
       if forget || !isOpen { arrivals.remove(at: index) }
       if isOpen { return firstID + sequence - 1 }
     }
@@ -117,18 +117,18 @@ final class FlowBook {
       switch event {
       case .rested(let order, _), .held(let order): enqueue(order)
       case .waiting(let order, _): enqueue(order, stop: engine.order(order))
-      case .cancelled(let order, _, _), .expired(let order, _): placeBySequence[order.sequence] = nil
+      case .cancelled(let order, _, _), .expired(let order, _): indexBySequence[order.sequence] = nil
       case .filled(let fill):
-        if fill.makerOpenLots == 0 { placeBySequence[fill.maker.sequence] = nil }
+        if fill.makerOpenLots == 0 { indexBySequence[fill.maker.sequence] = nil }
         tradedTicks = fill.priceTicks
       case .amended(let order, _, _, _, _):
         // If the order has lost its place, further events say what became of it. The legs of an OCO keep theirs.
         var rest = events
         switch rest.next() {
         case nil, .amended?: break
-        default: placeBySequence[order.sequence] = nil
+        default: indexBySequence[order.sequence] = nil
         }
-      case .triggered(let order), .released(let order): placeBySequence[order.sequence] = nil
+      case .triggered(let order), .released(let order): indexBySequence[order.sequence] = nil
       case .accepted, .refreshed, .reduced, .rejected, .instrumentDefined, .sized, .done, .tracking, .adjusted: break
       }
     }
@@ -137,17 +137,17 @@ final class FlowBook {
   /// A stop vacates its slot at the trade that triggers it, but the tape reports it later, when it enters the book.
   private func removeStops(triggeredAt ticks: Int64, in laterEvents: EngineEvents) {
     for case .triggered(let order) in laterEvents {
-      guard let stop = placeBySequence[order.sequence]?.stop else { continue }
+      guard let stop = indexBySequence[order.sequence]?.stop else { continue }
       let isReached = stop.side == .buy ? ticks >= stop.priceTicks : ticks <= stop.priceTicks
-      if isReached { placeBySequence[order.sequence] = nil }
+      if isReached { indexBySequence[order.sequence] = nil }
     }
   }
 
   private func enqueue(_ order: Dot, stop: RestingOrder? = nil) {
     arrivalCount += 1
-    placeBySequence[order.sequence] = Place(arrival: arrivalCount, stop: stop.map { ($0.side, $0.stopPriceTicks) })
+    indexBySequence[order.sequence] = Place(arrival: arrivalCount, stop: stop.map { ($0.side, $0.stopPriceTicks) })
     arrivals.append((arrivalCount, order.sequence))
     // Drop the vacated slots once they are the majority, so that memory and searches stay bounded.
-    if arrivals.count > 2 * count + 64 { arrivals.removeAll { placeBySequence[$0.sequence]?.arrival != $0.arrival } }
+    if arrivals.count > 2 * count + 64 { arrivals.removeAll { indexBySequence[$0.sequence]?.arrival != $0.arrival } }
   }
 }

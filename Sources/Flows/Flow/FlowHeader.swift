@@ -105,9 +105,9 @@ struct FlowHeader {
   /// R names the rows of a table in a first column, and leaves that column out of the header.
   private mutating func addRowNames(_ rows: FlowRows) {
     var rows = rows
-    guard let fields = try? rows.next(), fields.count == columns.count + 1, let place = columns.firstIndex(of: .op),
-      FlowOperation.Kind(word: rows.word(fields[place])) == nil,
-      FlowOperation.Kind(word: rows.word(fields[place + 1])) != nil
+    guard let fields = try? rows.next(), fields.count == columns.count + 1, let index = columns.firstIndex(of: .op),
+      FlowOperation.Kind(word: rows.word(fields[index])) == nil,
+      FlowOperation.Kind(word: rows.word(fields[index + 1])) != nil
     else { return }
     columns.insert(nil, at: 0)
     names.insert("", at: 0)

@@ -93,8 +93,8 @@ struct FlowParser {
     let slots = UnsafeMutableBufferPointer<Int>.allocate(capacity: header.columns.count)
     _ = slots.initialize(from: header.columns.map { $0?.index ?? Self.columnCount })
     defer { slots.deallocate() }
-    for (place, position) in header.instrumentPositions.enumerated() { slots[position] = Self.columnCount + 1 + place }
-    for (place, column) in header.ledgerPositions.enumerated() { slots[column.position] = firstLedgerSlot + place }
+    for (index, position) in header.instrumentPositions.enumerated() { slots[position] = Self.columnCount + 1 + index }
+    for (index, column) in header.ledgerPositions.enumerated() { slots[column.position] = firstLedgerSlot + index }
     let hasLedgerColumns = !header.ledgerPositions.isEmpty
     var list: ListRows?
     while let row = try rows.next(UnsafeBufferPointer(slots), into: fields) {
@@ -141,16 +141,16 @@ struct FlowParser {
 
   /// - Throws: if the row names another instrument than an earlier one: their orders would trade with each other.
   @inline(never) private mutating func checkInstrument(_ fields: Fields) throws(FlowFileError) {
-    for place in instruments.indices {
-      let field = rows.trimmed(fields[Self.columnCount + 1 + place])
-      if let first = instruments[place], rows.bytes[first].elementsEqual(rows.bytes[field]) { continue }
+    for index in instruments.indices {
+      let field = rows.trimmed(fields[Self.columnCount + 1 + index])
+      if let first = instruments[index], rows.bytes[first].elementsEqual(rows.bytes[field]) { continue }
       if field.isEmpty || rows.isMissing(field) { continue }
       // Different invalid bytes are read as the same character.
-      if let first = instruments[place], rows.word(first) != rows.word(field) || rows.text(field).contains("\u{fffd}") {
+      if let first = instruments[index], rows.word(first) != rows.word(field) || rows.text(field).contains("\u{fffd}") {
         throw rows.error(
-          header.names[header.instrumentPositions[place]], field, .secondInstrument(first: rows.text(first)))
+          header.names[header.instrumentPositions[index]], field, .secondInstrument(first: rows.text(first)))
       }
-      instruments[place] = field
+      instruments[index] = field
     }
   }
 
@@ -309,8 +309,8 @@ extension FlowParser {
   }
 
   @inline(never) private mutating func checkLedgerColumns(_ kind: FlowOperation.Kind, _ fields: Fields) {
-    for (place, (column, _)) in header.ledgerPositions.enumerated() {
-      let field = fields[firstLedgerSlot + place]
+    for (index, (column, _)) in header.ledgerPositions.enumerated() {
+      let field = fields[firstLedgerSlot + index]
       guard !field.isEmpty, !skipped[Int(kind.rawValue)].ledgerColumns.contains(column), !rows.isMissing(field),
         !kind.ledgerColumns.contains(column)
       else { continue }

@@ -112,8 +112,8 @@ struct FlowRows {
   /// - Throws: `tooLarge` if that many rows of `bytesEach` exceed `memoryBytesMax`.
   func countRows(bytesEach: Int, memoryBytesMax: Int) throws(FlowFileError) -> Int {
     var count = 1
-    for place in stride(from: position + 1, to: bytes.count, by: 1) {
-      count &+= isLineEnd(bytes[place]) && !isLineEnd(bytes[place &- 1]) ? 1 : 0
+    for index in stride(from: position + 1, to: bytes.count, by: 1) {
+      count &+= isLineEnd(bytes[index]) && !isLineEnd(bytes[index &- 1]) ? 1 : 0
     }
     guard count * bytesEach <= memoryBytesMax else {
       throw FlowFileError(line: line, column: nil, .tooLarge(bytes: count * bytesEach))

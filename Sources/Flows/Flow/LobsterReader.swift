@@ -154,8 +154,8 @@ struct LobsterReader {
     operations.reserveCapacity(messages.count + entries.count)
     var next = 0
     var takerID = firstTakerID
-    for (place, message) in messages.enumerated() {
-      while next < entries.count, entries[next].place == place {
+    for (index, message) in messages.enumerated() {
+      while next < entries.count, entries[next].place == index {
         operations.append(Self.submission(entries[next].order.first, lots: entries[next].order.lots))
         next += 1
       }

@@ -16,7 +16,7 @@ package struct Workload: Hashable, Sendable {
   }
 
   /// How far the history tables fell behind the log.
-  package struct Tables: Hashable, Sendable {
+  package struct HistoryLag: Hashable, Sendable {
     /// Tables are written in runs, so a few entries always wait.
     private static let entriesUsual: UInt64 = 1_000
     package static let millisecondsMax: UInt64 = 1_000
@@ -34,7 +34,7 @@ package struct Workload: Hashable, Sendable {
       keptUp = behind <= max(Self.entriesUsual, UInt64(clamping: operationsPerSecond))
     }
 
-    package init(_ worst: TablesPace.Lag) {
+    package init(_ worst: HistoryPace.Lag) {
       (behindEntries, behindMilliseconds) = (worst.entries, worst.milliseconds)
       keptUp = worst.milliseconds <= Self.millisecondsMax
     }
@@ -59,18 +59,18 @@ package struct Workload: Hashable, Sendable {
   /// Nodes that had a gateway, which follows the market; nil if that is not known.
   var gateways: Int?
   /// Nil if there are no tables, or no node said.
-  package var tables: Tables?
+  package var historyLag: HistoryLag?
 
   package init(
     _ name: String, accounts: Int = 1, hasClientOrderIDs: Bool = false, route: Route = .native, gateways: Int? = 0,
-    tables: Tables? = nil
+    historyLag: HistoryLag? = nil
   ) {
     self.name = name
     self.accounts = accounts
     self.hasClientOrderIDs = hasClientOrderIDs
     self.route = route
     self.gateways = gateways
-    self.tables = tables
+    self.historyLag = historyLag
   }
 
   package mutating func count(cancels: Int, amends: Int, of operations: Int) {
@@ -87,7 +87,7 @@ package struct Workload: Hashable, Sendable {
       amendsPercent == 0 ? "no amends" : "\(amendsPercent) % amends",
     ]
     let running = gateways.map { $0 == 0 ? ", no gateway" : ", \($0.counted("gateway")) running" } ?? ""
-    let lag = tables?.text ?? "order history not measured"
+    let lag = historyLag?.text ?? "order history not measured"
     let nodes =
       switch route {
       case .none: "in one process, without HTTP or order history"
@@ -107,8 +107,8 @@ package struct Workload: Hashable, Sendable {
     JSONLine([
       "accounts": accounts, "client_order_ids": hasClientOrderIDs, "cancels_percent": cancelsPercent,
       "amends_percent": amendsPercent, "http": route == .http || route == .all, "gateways": gateways,
-      "tables_kept_up": tables?.keptUp, "tables_behind": tables?.behindEntries,
-      "tables_behind_ms": tables?.behindMilliseconds, "random_id_characters": randomIDCharacters, "text": text,
+      "tables_kept_up": historyLag?.keptUp, "tables_behind": historyLag?.behindEntries,
+      "tables_behind_ms": historyLag?.behindMilliseconds, "random_id_characters": randomIDCharacters, "text": text,
     ])
   }
 }

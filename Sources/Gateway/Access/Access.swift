@@ -7,7 +7,7 @@ import Resources
 final class Access: @unchecked Sendable {
   /// The limit on unanswered calls, and each account's quota of them.
   private static let callsMax = 65_536
-  private static let callsShare = CallSession.inFlightMax
+  private static let callsQuota = CallSession.inFlightMax
 
   private let configuration: GatewayConfiguration
   private let upstream: Upstream
@@ -24,7 +24,7 @@ final class Access: @unchecked Sendable {
   private var sockets: [ObjectIdentifier: (keys: [AccountKey], close: () -> Void)] = [:]
   private var socketCounts: [AccountID: Int] = [:]
 
-  private var calls = SharedLimit<CommandHolder>(callsMax, share: callsShare)
+  private var calls = SharedLimit<CommandHolder>(callsMax, quota: callsQuota)
   private(set) var limits: RateLimits
   private(set) var accountLimits: [AccountID: AccountLimits]
   /// Set near the memory limit. The gateway then takes no new sockets and orders, so that the kernel does not kill it.
@@ -193,7 +193,7 @@ final class Access: @unchecked Sendable {
       try countRequest(of: address)
     } catch {
       guard let operation = operation(), operation.permission != .anybody, let key = signer(operation),
-        limits.isWithinShare(key.account, cancels: operation.cancels)
+        limits.isWithinQuota(key.account, cancels: operation.cancels)
       else { throw error }
     }
   }
@@ -202,7 +202,7 @@ final class Access: @unchecked Sendable {
   func begin(_ operation: Operation, of account: AccountID?) throws(APIError) -> CommandHolder? {
     if operation == .placeOrder || operation.placesList { return nil }
     let holder = CommandHolder(account, cancels: operation.cancels)
-    guard calls.take(for: holder) else { throw .crowded }
+    guard calls.acquire(for: holder) else { throw .crowded }
     return holder
   }
 
@@ -301,7 +301,7 @@ extension APIError {
   fileprivate var reason: String? { self == .tooManyStatements ? Self.statementsReason : Self.reasons[code] }
 
   static let tooManyStatements = APIError(
-    429, -1003, "Too many statements are under way; wait until one has ended.", retryAfter: 1)
+    429, -1003, "Too many statements are in flight; wait until one has ended.", retryAfter: 1)
   static let crowded = unavailable("Too many requests are unanswered; wait for their answers.")
   static let withoutTLS = APIError(400, -1002, "This port speaks TLS: use https:// or wss://.")
 }

@@ -27,7 +27,7 @@ struct RateLimits {
   mutating func noteRequest(of account: AccountID) { _ = signed.count(account) }
 
   /// An account that has used the whole limit can still cancel every order that it has placed with it.
-  func isWithinShare(_ account: AccountID, cancels: Bool) -> Bool {
+  func isWithinQuota(_ account: AccountID, cancels: Bool) -> Bool {
     cancels ? signed[account] / 2 < requests.limit : signed[account] * Self.shareParts < requests.limit
   }
 

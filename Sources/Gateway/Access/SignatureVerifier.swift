@@ -7,7 +7,7 @@ import NIOCore
 final class SignatureVerifier: @unchecked Sendable {
   /// The limit on waiting requests, and each account's quota of them. A connection has at most one.
   private static let waitingMax = 2_048
-  private static let waitingShare = 64
+  private static let waitingQuota = 64
   private static let slice = TimeAmount.microseconds(250)
 
   final class Verdict {
@@ -19,7 +19,7 @@ final class SignatureVerifier: @unchecked Sendable {
   }
 
   private let slicer: TimeSlicer
-  private var places = SharedLimit<AccountID>(waitingMax, share: waitingShare)
+  private var places = SharedLimit<AccountID>(waitingMax, quota: waitingQuota)
   private let sha = SHA256()
 
   init(on loop: any EventLoop) { slicer = TimeSlicer(on: loop, slice: Self.slice) }
@@ -34,7 +34,7 @@ final class SignatureVerifier: @unchecked Sendable {
       done()
     }
     guard let signature = parameters.peek("signature").flatMap(Self.bytes) else { return finish(.failure(.signature)) }
-    guard places.take(for: account) else { return finish(.failure(.crowded)) }
+    guard places.acquire(for: account) else { return finish(.failure(.crowded)) }
     let isTaken = slicer.run(for: account) { [self] in
       places.release(account)
       let isValid = key.isValid(signature, of: payload.reduce(into: []) { $0 += $1 })

@@ -53,8 +53,8 @@ struct AccountBook: Sendable {
   /// The current names of the orders that these events will rename.
   func names(replacedBy events: [AccountEvent]) -> [Dot: String] {
     var names: [Dot: String] = [:]
-    for place in events.indices where events[place].kind == .amended {
-      guard let old = orders[events[place].order.dot], old.name != events[place].order.name else { continue }
+    for index in events.indices where events[index].kind == .amended {
+      guard let old = orders[events[index].order.dot], old.name != events[index].order.name else { continue }
       names[old.dot] = old.name
     }
     return names
@@ -64,12 +64,12 @@ struct AccountBook: Sendable {
   /// - Returns: the lists that they start or end, as they are at that moment.
   @discardableResult mutating func apply(_ events: [AccountEvent]) -> [ListDetail] {
     var changed: [ListDetail] = []
-    for place in events.indices {
+    for index in events.indices {
       // Only an order's last state counts, so one that ends on arrival is never stored.
-      let isOutdated = place + 1 < events.count && events[place + 1].order.dot == events[place].order.dot
-      if !isOutdated { record(events[place].order) }
-      if let trade = events[place].trade { record(trade, in: events[place].order.instrument) }
-      if !events[place].order.detail.protection.isNone, let list = lists.apply(events[place]) { changed.append(list) }
+      let isOutdated = index + 1 < events.count && events[index + 1].order.dot == events[index].order.dot
+      if !isOutdated { record(events[index].order) }
+      if let trade = events[index].trade { record(trade, in: events[index].order.instrument) }
+      if !events[index].order.detail.protection.isNone, let list = lists.apply(events[index]) { changed.append(list) }
     }
     return changed
   }
@@ -154,20 +154,20 @@ struct AccountBook: Sendable {
     for (instrument, position) in positions {
       guard let market = markets[instrument], !market.isFunded else { continue }
       let traded = position.traded
-      if let place = places[market.base] {
-        let exponent = balances[place].decimals - market.quantityDecimals
+      if let index = places[market.base] {
+        let exponent = balances[index].decimals - market.quantityDecimals
         func amount(_ lots: UInt128) -> SignedAmount {
           SignedAmount(lots, times: UInt128(market.instrument.lot.mantissa), exponent: exponent)
         }
-        balances[place].total += amount(traded.boughtLots) - amount(traded.soldLots)
-        balances[place].locked += amount(position.lockedLots)
+        balances[index].total += amount(traded.boughtLots) - amount(traded.soldLots)
+        balances[index].locked += amount(position.lockedLots)
       }
-      if let place = places[market.quote] {
-        let exponent = balances[place].decimals - market.moneyDecimals
+      if let index = places[market.quote] {
+        let exponent = balances[index].decimals - market.moneyDecimals
         let unit = UInt128(market.instrument.tick.mantissa) * UInt128(market.instrument.lot.mantissa)
         func amount(_ value: UInt128) -> SignedAmount { SignedAmount(value, times: unit, exponent: exponent) }
-        balances[place].total += amount(traded.soldValue) - amount(traded.boughtValue)
-        balances[place].locked += amount(position.lockedValue)
+        balances[index].total += amount(traded.soldValue) - amount(traded.boughtValue)
+        balances[index].locked += amount(position.lockedValue)
       }
     }
     return balances

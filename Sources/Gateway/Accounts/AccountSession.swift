@@ -223,7 +223,7 @@ final class AccountSession: @unchecked Sendable {
 
   private func load(_ orders: ArraySlice<AccountOrder>) {
     book.add(orders)
-    for place in orders.indices { monitor.noteExpiry(orders[place].detail.expiry, in: self) }
+    for index in orders.indices { monitor.noteExpiry(orders[index].detail.expiry, in: self) }
   }
 
   private func apply(_ update: [UInt8]) {
@@ -250,7 +250,7 @@ final class AccountSession: @unchecked Sendable {
     (changed, isInsideEntry) = (entry.stamp, entry.isTruncated)
     let formerNames = isFollowed ? book.names(replacedBy: entry.events) : [:]
     let lists = book.apply(entry.events)
-    for place in entry.events.indices { monitor.noteExpiry(entry.events[place].order.detail.expiry, in: self) }
+    for index in entry.events.indices { monitor.noteExpiry(entry.events[index].order.detail.expiry, in: self) }
     let submission = entry.isTruncated ? submissions.tentative[entry.entry] : submissions.removeTentative(entry.entry)
     if isFollowed {
       let news = EntryNews(entry: entry, lists: lists, formerNames: formerNames, name: submission?.name)

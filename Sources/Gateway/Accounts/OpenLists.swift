@@ -92,8 +92,8 @@ extension ListDetail {
 
   fileprivate mutating func record(_ order: AccountOrder) {
     changedStamp = max(changedStamp, order.changed)
-    for place in orders.indices where orders[place].dot == order.dot {
-      orders[place].clientOrderID = order.detail.clientOrderID
+    for index in orders.indices where orders[index].dot == order.dot {
+      orders[index].clientOrderID = order.detail.clientOrderID
     }
   }
 }

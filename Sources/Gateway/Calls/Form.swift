@@ -72,9 +72,9 @@ struct Form {
   // MARK: Fields
 
   var places: Range<Int> { fields.indices }
-  func name(at place: Int) -> String { string(fields[place].name) }
-  func value(at place: Int) -> String { string(fields[place].value) }
-  func isRead(at place: Int) -> Bool { fields[place].isRead }
+  func name(at index: Int) -> String { string(fields[index].name) }
+  func value(at index: Int) -> String { string(fields[index].value) }
+  func isRead(at index: Int) -> Bool { fields[index].isRead }
 
   /// The signed bytes: the text as it was sent, without the signatures.
   var signed: Signed {
@@ -119,11 +119,11 @@ struct Form {
         guard let text = text.baseAddress, let names = known.baseAddress else { return }
         for field in fields {
           let (name, count) = (text + field.name.lowerBound, field.name.count)
-          var place = 0
-          while place < known.count, Int(known[place]) != count || memcmp(names + place + 1, name, count) != 0 {
-            place += 1 + Int(known[place])
+          var index = 0
+          while index < known.count, Int(known[index]) != count || memcmp(names + index + 1, name, count) != 0 {
+            index += 1 + Int(known[index])
           }
-          if place == known.count { others.append(string(field.name)) }
+          if index == known.count { others.append(string(field.name)) }
         }
       }
     }

@@ -26,8 +26,8 @@ struct Warnings: Sendable {
     guard case .object(let members) = message.content else { return }
     var expected = ["id", "method", "params"]
     for member in members {
-      if let place = expected.firstIndex(of: member.name) {
-        expected.remove(at: place)
+      if let index = expected.firstIndex(of: member.name) {
+        expected.remove(at: index)
       } else {
         add(ignoring: member.name, because: "a message has one 'id', one 'method' and one 'params'")
       }

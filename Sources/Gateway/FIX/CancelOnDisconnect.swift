@@ -76,8 +76,8 @@ final class CancelOnDisconnect: @unchecked Sendable {
   /// - Parameter hasLoggedOut: nil if its session never began. The timer then stays: it may be that of a lost session.
   func remove(_ client: FIXClient, hasLoggedOut: Bool?) {
     let account = client.account
-    guard let place = watches[account]?.clients.firstIndex(where: { $0 === client }) else { return }
-    watches[account]?.clients.remove(at: place)
+    guard let index = watches[account]?.clients.firstIndex(where: { $0 === client }) else { return }
+    watches[account]?.clients.remove(at: index)
     guard let hasLoggedOut, let watch = watches[account], !hasLoggedOut || watch.clients.isEmpty else { return }
     let (isLast, latest) = (watch.clients.isEmpty, watch.renewedAtMilliseconds + Self.overdueMilliseconds)
     if !isLast { watches[account]?.owesCancel = true }

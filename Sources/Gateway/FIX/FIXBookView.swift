@@ -13,12 +13,12 @@ struct FIXBookView {
   let market: Market
   private let depth: Int
   /// Best first.
-  private var told: [(side: Side, levels: [BookSide.Level])]
+  private var reported: [(side: Side, levels: [BookSide.Level])]
 
   /// - Parameter depth: levels on each side; 0 for all.
   init(_ requestID: String, _ market: Market, sides: [Side], depth: Int) {
     (self.requestID, self.market, self.depth) = (requestID, market, depth == 0 ? .max : depth)
-    told = sides.map { ($0, []) }
+    reported = sides.map { ($0, []) }
   }
 
   /// - Precondition: nothing has been sent to the client yet.
@@ -74,7 +74,7 @@ struct FIXBookView {
   /// Deletions come first, so that the client's book never crosses or exceeds its depth.
   private mutating func advance(to book: LiveBook) -> [Entry] {
     var (deletions, others): ([Entry], [Entry]) = ([], [])
-    for (place, (side, before)) in told.enumerated() {
+    for (index, (side, before)) in reported.enumerated() {
       let levels = Array((side == .buy ? book.bids : book.asks).open.prefix(depth))
       var old = before[...]
       for level in levels {
@@ -90,7 +90,7 @@ struct FIXBookView {
         }
       }
       deletions += old.map { (.delete, side, $0) }
-      told[place].levels = levels
+      reported[index].levels = levels
     }
     return deletions + others
   }

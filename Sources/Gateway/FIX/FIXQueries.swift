@@ -76,13 +76,13 @@ actor FIXQueries: LoopActor {
     let markets =
       only.map { [$0] + marketData.catalog.markets.namesakes(of: $0) } ?? marketData.catalog.markets.includingDelisted
     var rows: [(market: Int, trade: AccountTrade)] = []
-    for (place, market) in markets.enumerated() {
+    for (index, market) in markets.enumerated() {
       var window = period
       while !client.connection.hasEnded {
         let page = try await sessions.ask(client.account) { [window] lane in
           try await lane.ownTrades(in: market, order: .none, window)
         }
-        rows += page.map { (place, $0) }
+        rows += page.map { (index, $0) }
         guard rows.count <= Self.tradesMax else {
           throw .rejected("There are more than \(Self.tradesMax) fills; ask for a shorter time.")
         }

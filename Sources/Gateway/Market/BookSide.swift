@@ -92,13 +92,13 @@ struct BookSide: Sendable {
 
   private mutating func keepBest(_ count: Int, _ update: UInt64) {
     var kept = 0
-    for place in levels.indices.reversed() where levels[place].quantityLots > 0 {
+    for index in levels.indices.reversed() where levels[index].quantityLots > 0 {
       kept += 1
       if kept <= count {
-        rankMin = rank(levels[place].priceTicks)
+        rankMin = rank(levels[index].priceTicks)
       } else {
-        levels[place].quantityLots = 0
-        levels[place].update = update
+        levels[index].quantityLots = 0
+        levels[index].update = update
       }
     }
     openCount = count

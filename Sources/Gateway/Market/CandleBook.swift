@@ -92,7 +92,7 @@ struct CandleBook: Sendable {
   func newest(_ interval: CandleInterval) -> UInt64? { series[interval]?.rows.last?.period }
 
   /// One candle for each of these intervals, from the first trade on.
-  /// - Returns: nil if older trades have to be read first: `question` asks for them from now on.
+  /// - Returns: nil if older trades have to be read first: `query` asks for them from now on.
   mutating func rows(_ interval: CandleInterval, _ periods: ClosedRange<UInt64>) -> [Candle]? {
     if let series = series[interval], series.covers(periods.lowerBound) { return series.rows.filled(periods) }
     wanted[interval] = min(wanted[interval] ?? .max, periods.lowerBound)
@@ -113,9 +113,9 @@ struct CandleBook: Sendable {
     if let whole = parts.first, whole.period == first, whole.count <= Self.edgeTradesMax, !isLacking {
       if edge?.minute != first { edge = Edge(first) }
       guard let edge, edge.window == nil else { return nil }
-      let place = edge.candles.firstIndex { $0.period >= since } ?? edge.candles.count
-      if place > 0 { before = edge.candles[place - 1] }
-      parts = edge.candles[place...] + parts.dropFirst()
+      let index = edge.candles.firstIndex { $0.period >= since } ?? edge.candles.count
+      if index > 0 { before = edge.candles[index - 1] }
+      parts = edge.candles[index...] + parts.dropFirst()
     }
     guard var total = parts.first else { return (Candle(period: 0, after: before), before?.closeTicks) }
     for part in parts.dropFirst() { total.add(part) }
@@ -125,7 +125,7 @@ struct CandleBook: Sendable {
   // MARK: Older trades
 
   /// The trades to read next; nil if nobody waits for any.
-  mutating func question() -> HistoryWindow? {
+  mutating func query() -> HistoryWindow? {
     wanted = wanted.filter { interval, period in series[interval].map { !$0.isCut && !$0.covers(period) } ?? false }
     if let interval = CandleInterval.allCases.first(where: { wanted[$0] != nil }) {
       return series[interval]?.older.window
@@ -133,7 +133,7 @@ struct CandleBook: Sendable {
     return edge?.isLacking == true ? nil : edge?.window
   }
 
-  /// - Parameter page: the answer to `question`.
+  /// - Parameter page: the answer to `query`.
   mutating func backfill(_ page: [StoredFill], for window: HistoryWindow) {
     if window == edge?.window {
       for candle in [Candle](page, length: 1) { edge?.candles.add(candle) }

@@ -63,17 +63,17 @@ struct Markets: Sendable {
   /// - Parameter listings: where two symbols would share a name, the first has it, and the other keeps its separator.
   ///   That holds after the first is delisted, so that no instrument changes its name.
   init(_ listings: [Listing]) {
-    for (place, listing) in listings.enumerated() {
+    for (index, listing) in listings.enumerated() {
       let instrument = listing.instrument
       let symbol = instrument.symbol.description
       let pair = instrument.symbol.pairNames
       let short = pair.map { $0.base + $0.quote } ?? symbol
       let name = self[short].map { $0.instrument.symbol == instrument.symbol } == false ? symbol : short
       let freeNames = [name, symbol].filter { self[$0]?.status ?? .delisted == .delisted }
-      for key in freeNames { byName[key] = place }
-      if self[instrument.symbol]?.status ?? .delisted == .delisted { bySymbol[instrument.symbol] = place }
-      byDot[listing.dot] = place
-      places[instrument.symbol, default: []].append(place)
+      for key in freeNames { byName[key] = index }
+      if self[instrument.symbol]?.status ?? .delisted == .delisted { bySymbol[instrument.symbol] = index }
+      byDot[listing.dot] = index
+      places[instrument.symbol, default: []].append(index)
       // A symbol that is no pair is quoted in ISO 4217's code for no currency.
       includingDelisted.append(
         Market(
@@ -105,7 +105,7 @@ struct Markets: Sendable {
 
   /// Whether another instrument has taken its symbol.
   func isReplaced(_ dot: Dot) -> Bool {
-    guard all.count < includingDelisted.count, let place = byDot[dot] else { return false }
-    return bySymbol[includingDelisted[place].instrument.symbol] != place
+    guard all.count < includingDelisted.count, let index = byDot[dot] else { return false }
+    return bySymbol[includingDelisted[index].instrument.symbol] != index
   }
 }

@@ -55,7 +55,7 @@ extension MarketData {
   /// - Returns: false if nothing was missing.
   private func fillCandles(of instrument: Dot) async throws(ClientError) -> Bool {
     let needsSeed = candleBooks[instrument]?.needsSeed ?? false
-    let window = candleBooks[instrument]?.question()
+    let window = candleBooks[instrument]?.query()
     guard needsSeed || window != nil else { return false }
     guard let client else { throw .closed }
     if needsSeed {

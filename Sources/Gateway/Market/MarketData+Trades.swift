@@ -29,15 +29,15 @@ extension MarketData {
     return Array(rows.drop { $0.first < window.first }.prefix(window.count))
   }
 
-  /// Reads a window to its end, page by page, or until `take` says that it is enough.
+  /// Reads a window to its end, page by page, or until `receive` says that it is enough.
   /// - Throws: -1007 if that takes longer than a request should.
-  func readTrades(of asked: Market, _ window: HistoryWindow, _ take: ([StoredFill]) -> Bool) async throws(APIError) {
+  func readTrades(of asked: Market, _ window: HistoryWindow, _ receive: ([StoredFill]) -> Bool) async throws(APIError) {
     let deadline = ContinuousClock.now + Self.historyTimeout
     var next = window
     next.count = HistoryWindow.countMax
     while true {
       let page = try await trades(of: asked, next)
-      guard take(page), page.count == next.count, let last = page.last else { return }
+      guard receive(page), page.count == next.count, let last = page.last else { return }
       guard .now < deadline else { throw .timeout }
       next.first = last.number + 1
     }

@@ -52,14 +52,14 @@ package struct ClusterReport: Sendable {
     var nodes = (nodes + absent).sorted(byName: \.name)
     agreement = Agreement(nodes.compactMap(\.reading), unreached: nodes.count - statuses.count)
     var judged = Array(zip(agreement.nodes, agreement.bookGroups))[...]
-    for (place, node) in nodes.enumerated() {
-      nodes[place].isMember = newest?.members.contains(node.name) == true
-      nodes[place].isWriter = writers?.writers.contains(node.name) == true
-      nodes[place].holdsUpFinality = writers?.holdingUp.contains(node.name) == true
-      nodes[place].isMissing = missing.contains { $0.name == node.name }
+    for (index, node) in nodes.enumerated() {
+      nodes[index].isMember = newest?.members.contains(node.name) == true
+      nodes[index].isWriter = writers?.writers.contains(node.name) == true
+      nodes[index].holdsUpFinality = writers?.holdingUp.contains(node.name) == true
+      nodes[index].isMissing = missing.contains { $0.name == node.name }
       guard node.reading != nil, let (own, group) = judged.popFirst() else { continue }
-      (nodes[place].verdict, nodes[place].bookHash) = (own.verdict, own.bookHash)
-      nodes[place].bookGroup = group
+      (nodes[index].verdict, nodes[index].bookHash) = (own.verdict, own.bookHash)
+      nodes[index].bookGroup = group
     }
     self.nodes = nodes
   }
@@ -68,7 +68,7 @@ package struct ClusterReport: Sendable {
   package func shown(to audience: Audience) -> ClusterReport {
     if audience.seesDetails(isSecure: nodes.contains { $0.reading?.status.isSecure == true }) { return self }
     var nodes = nodes
-    for place in nodes.indices { nodes[place].reading = nodes[place].reading?.summary }
+    for index in nodes.indices { nodes[index].reading = nodes[index].reading?.summary }
     return ClusterReport(nodes, home: home?.name, isDemo: isDemo)
   }
 
@@ -158,7 +158,7 @@ extension ClusterReport {
 extension ClusterReport.Node {
   fileprivate var json: JSONLine {
     let status = reading?.status
-    let presentHash: String? = bookHash == nil ? nil : status?.history.bookHash
+    let currentHash: String? = bookHash == nil ? nil : status?.history.bookHash
     return JSONLine([
       "name": name, "address": address?.description, "http": http, "state": state.rawValue, "member": isMember,
       "verdict": verdict.rawValue, "view": status?.view, "health": status?.health, "ready": status?.ready,
@@ -168,7 +168,7 @@ extension ClusterReport.Node {
       "not_ready": status?.notReadyReason, "stale": status?.staleness, "writer": isWriter,
       "holding_up": holdsUpFinality,
       "starting": status?.isAboutToWrite ?? false, "origin": status?.identity.origin, "book_group": bookGroup,
-      "present_book_hash": presentHash, "gossips_to": gossipPeers,
+      "present_book_hash": currentHash, "gossips_to": gossipPeers,
     ])
   }
 

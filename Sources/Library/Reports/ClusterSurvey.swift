@@ -69,11 +69,10 @@ package actor ClusterSurvey {
   }
 
   /// Asks every node that is up, all at once. The result leaves out the nodes that give no answer.
-  package func askAll<Value: Sendable>(_ question: @escaping @Sendable (RialtoClient) async -> Value?) async -> [Value]
-  {
+  package func askAll<Value: Sendable>(_ query: @escaping @Sendable (RialtoClient) async -> Value?) async -> [Value] {
     let names = await look().nodes.filter { $0.state == .up }.map(\.name)
     let clients = names.compactMap { name in targets.first { $0.name == name && $0.client != nil }?.client }
-    let tasks = clients.map { client in Task { await question(client) } }
+    let tasks = clients.map { client in Task { await query(client) } }
     var values: [Value] = []
     for task in tasks { if let value = await task.value { values.append(value) } }
     return values

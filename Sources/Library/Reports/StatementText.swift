@@ -143,7 +143,7 @@ package struct StatementText {
   private func row(_ time: String, _ type: String, asset: String? = nil, balance: String? = nil) -> String {
     var row = RowWriter(.csv, columns: Self.csvColumns)
     let values = [time, statement.account.description, type, asset, nil, balance]
-    for place in Self.csvColumns.indices { row.put(text: place < values.count ? values[place] : nil) }
+    for index in Self.csvColumns.indices { row.put(text: index < values.count ? values[index] : nil) }
     row.endRow()
     return row.takeText()
   }

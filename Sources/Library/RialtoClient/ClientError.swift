@@ -27,7 +27,7 @@ public enum ClientError: Error, Equatable, Sendable {
 }
 
 extension ClientError {
-  static let mismatchedAnswer = protocolViolation("the answer does not match the question")
+  static let mismatchedAnswer = protocolViolation("the answer does not match the query")
 
   /// Whether the connection has ended, and a new one may do better.
   package var isLoss: Bool {

@@ -389,12 +389,12 @@ extension RialtoClient {
   /// comes.
   /// - Returns: by what it is ended.
   package func follow(
-    _ content: SubscribeRequest.Content, _ tell: @escaping @Sendable (Result<[UInt8], ClientError>) -> Void
+    _ content: SubscribeRequest.Content, _ notify: @escaping @Sendable (Result<[UInt8], ClientError>) -> Void
   ) async throws(ClientError) -> UInt64 {
     let id = subscriptionIDs.add(1, ordering: .relaxed).oldValue
     let take: @Sendable (Result<FeedMessage, ClientError>) -> Void = { result in
-      if case .success(.update(let bytes)) = result { tell(.success(bytes)) }
-      if case .failure(let error) = result { tell(.failure(error)) }
+      if case .success(.update(let bytes)) = result { notify(.success(bytes)) }
+      if case .failure(let error) = result { notify(.failure(error)) }
     }
     try await call { reply in
       .follow(id: id, { .subscribe(SubscribeRequest(request: $0, symbol: nil, content: content)) }, take, reply)
@@ -409,11 +409,11 @@ extension RialtoClient {
   /// before it reached the node has been delivered. Nothing follows a failure.
   /// - Returns: the id with which to end the subscription.
   package func followLevels(
-    of symbol: Symbol? = nil, _ tell: @escaping @Sendable (Result<MarketEvent, ClientError>) -> Void
+    of symbol: Symbol? = nil, _ notify: @escaping @Sendable (Result<MarketEvent, ClientError>) -> Void
   ) async throws(ClientError) -> UInt64 {
     let id = subscriptionIDs.add(1, ordering: .relaxed).oldValue
     let mailbox = MarketMailbox { event in
-      tell(event)
+      notify(event)
       return true
     }
     try await call { .subscribe(id: id, symbol: symbol, content: .levels, mailbox: mailbox, $0) }

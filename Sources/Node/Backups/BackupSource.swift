@@ -89,11 +89,11 @@ package final class BackupSource {
   package func cut(covering stamp: Stamp) throws -> Bool {
     let number = summary.checkpointNumber
     let end = number > 0 ? Checkpoint.lastStamp(number) : .zero
-    guard max(stamp, store.auditPosition.stamp) <= end, store.snapshots.allSatisfy({ $0.number <= number })
+    guard max(stamp, store.historyPosition.stamp) <= end, store.snapshots.allSatisfy({ $0.number <= number })
     else { return false }
     // A view rests on entries that every member must hold.
-    for (place, head) in view.base.enumerated() where head.sequence > 0 {
-      if try store.lastBatch(of: OriginIndex(UInt32(place)), through: end).last < head.sequence { return false }
+    for (index, head) in view.base.enumerated() where head.sequence > 0 {
+      if try store.lastBatch(of: OriginIndex(UInt32(index)), through: end).last < head.sequence { return false }
     }
     (summary.isCut, summary.finalStamp) = (true, end)
     return true

@@ -34,7 +34,7 @@ package struct ExportLineage: Sendable {
   }
 
   mutating func readUpgrades(from store: StoreReader) throws(StoreError) {
-    first = (try store.sharesSince(), String(store.identity.cluster.description.prefix(ExportCursor.tagDigits)))
+    first = (try store.quotasSince(), String(store.identity.cluster.description.prefix(ExportCursor.tagDigits)))
     checksumsAfter = try store.version6Since()
   }
 

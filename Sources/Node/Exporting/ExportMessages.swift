@@ -73,7 +73,7 @@ package struct ExportMark: Hashable, Sendable, ByteRecord {
 }
 
 /// A request for the rows after a cursor. A node keeps no state between two requests.
-package struct ExportQuestion: Hashable, Sendable, ByteRecord, ByteMessage {
+package struct ExportQuery: Hashable, Sendable, ByteRecord, ByteMessage {
   package var table: ExportTable
   var format: ExportFormat
   package var after: ExportCursor
@@ -140,7 +140,7 @@ package struct ExportPage: Hashable, Sendable, ByteRecord {
   }
 }
 
-/// The answer to an `ExportQuestion`: `kind u8 · fields`.
+/// The answer to an `ExportQuery`: `kind u8 · fields`.
 package enum ExportAnswer: Hashable, Sendable, ByteMessage {
   case page(ExportPage)
   /// The node has searched this far for the cursor. Ask again with the mark.

@@ -4,7 +4,7 @@ import Primitives
 import RialtoClient
 import Storage
 
-/// Answers an `ExportQuestion` from the history tables, with a bounded amount of work.
+/// Answers an `ExportQuery` from the history tables, with a bounded amount of work.
 ///
 /// Fills, transfers and admin entries have stored row numbers. Closed orders are numbered by their position in the
 /// total order of entries. The reader finds such a row by counting back from the last row, so it needs no older
@@ -35,16 +35,16 @@ package struct ExportReader: Sendable {
 
   /// - Precondition: within `StoreReader.withTables`.
   /// - Throws: `StoreError`.
-  package func answer(_ question: ExportQuestion, from store: StoreReader) throws -> ExportAnswer {
+  package func answer(_ query: ExportQuery, from store: StoreReader) throws -> ExportAnswer {
     var reader = self
     try reader.lineage.readUpgrades(from: store)
-    if question.after.number > 0, reader.lineage.isStranger(question.after) { return .diverged(nil) }
+    if query.after.number > 0, reader.lineage.isStranger(query.after) { return .diverged(nil) }
     do {
-      switch question.table {
-      case .fills: return .page(try reader.fills(question, store))
-      case .orders: return .page(try reader.orders(question, store))
-      case .transfers: return .page(try reader.transfers(question, store))
-      case .admin: return .page(try reader.adminEntries(question, store))
+      switch query.table {
+      case .fills: return .page(try reader.fills(query, store))
+      case .orders: return .page(try reader.orders(query, store))
+      case .transfers: return .page(try reader.transfers(query, store))
+      case .admin: return .page(try reader.adminEntries(query, store))
       }
     } catch let detour as Detour {
       return detour.answer
@@ -53,70 +53,70 @@ package struct ExportReader: Sendable {
 
   // MARK: Tables
 
-  private func fills(_ question: ExportQuestion, _ store: StoreReader) throws -> ExportPage {
-    let (after, total) = (question.after.number, store.counts().fills)
-    try checkEnd(question, total: total, store)
+  private func fills(_ query: ExportQuery, _ store: StoreReader) throws -> ExportPage {
+    let (after, total) = (query.after.number, store.counts().fills)
+    try checkEnd(query, total: total, store)
     let span = try store.historySpans().first { $0.last.fills > max(after, $0.first.fills) }
     let beginning = try span.map { (fills: $0.first.fills, stamp: $0.first.stamp) } ?? self.beginning(of: store)
     guard after >= beginning.fills else {
       throw Detour(.begins(after: lineage.cursor(beginning.fills, at: beginning.stamp), beginning.stamp))
     }
     let own = try store.fills(of: .none, after...after, count: 1, fromEnd: false).first
-    let start = try start(question, at: own.map { RowKey($0) } ?? RowKey(endOf: beginning.stamp))
+    let start = try start(query, at: own.map { RowKey($0) } ?? RowKey(endOf: beginning.stamp))
     let rows =
       try span.map { try store.ownedFills(after: after, count: rowsMax, in: $0) }
       ?? store.ownedFills(after: after, count: rowsMax)
     guard rows.count == min(UInt64(rowsMax), (span?.last.fills ?? total) - after),
       rows.last?.fill.number ?? after == after + UInt64(rows.count)
-    else { throw StoreError.damagedAudit(table: "fills", column: "number") }
+    else { throw StoreError.damagedHistory(table: "fills", column: "number") }
     var instruments = Instruments(store: store)
-    return try page(of: rows, question, from: start, span: span, store, key: { RowKey($0.fill) }) { text, row, cursor in
+    return try page(of: rows, query, from: start, span: span, store, key: { RowKey($0.fill) }) { text, row, cursor in
       text.add(row, cursor, try instruments.known(row.fill.instrument))
     }
   }
 
-  private func orders(_ question: ExportQuestion, _ store: StoreReader) throws -> ExportPage {
-    let span = try store.historySpans().first { !$0.isEmpty && $0.endedOrders > question.after.number }
+  private func orders(_ query: ExportQuery, _ store: StoreReader) throws -> ExportPage {
+    let span = try store.historySpans().first { !$0.isEmpty && $0.endedOrders > query.after.number }
     let floor = try span?.first.stamp ?? beginning(of: store).stamp
-    let key = try find(question, in: .endedOrders, floor: floor, span: span, store)
-    let start = try start(question, at: key)
+    let key = try find(query, in: .endedOrders, floor: floor, span: span, store)
+    let start = try start(query, at: key)
     var rows = try store.endedOrders(after: key, count: rowsMax)
     if let span {
       rows.removeAll { $0.changedStamp > span.last.stamp }
-      if rows.isEmpty { throw StoreError.damagedAudit(table: "orders", column: "dot") }
+      if rows.isEmpty { throw StoreError.damagedHistory(table: "orders", column: "dot") }
     }
     var instruments = Instruments(store: store)
-    return try page(of: rows, question, from: start, span: span, store, key: { RowKey($0) }) { text, row, cursor in
-      guard row.stamp != .zero || question.allowsIncomplete else { throw Detour(.incomplete(row.dot)) }
+    return try page(of: rows, query, from: start, span: span, store, key: { RowKey($0) }) { text, row, cursor in
+      guard row.stamp != .zero || query.allowsIncomplete else { throw Detour(.incomplete(row.dot)) }
       // A later entry may define the instrument that such an order named.
       let isUnknown = row.rejectCause == .unknownInstrument
-      let list = question.addsProtection && !row.takenList.isNone ? try store.list(row.takenList) : nil
+      let list = query.addsProtection && !row.takenList.isNone ? try store.list(row.takenList) : nil
       let instrument = isUnknown ? nil : try instruments.known(row.order.instrument)
-      text.add(row, cursor, instrument, list, addsProtection: question.addsProtection)
+      text.add(row, cursor, instrument, list, addsProtection: query.addsProtection)
     }
   }
 
-  private func transfers(_ question: ExportQuestion, _ store: StoreReader) throws -> ExportPage {
-    guard try store.numbersTransfers() else { return try countedTransfers(question, store) }
+  private func transfers(_ query: ExportQuery, _ store: StoreReader) throws -> ExportPage {
+    guard try store.numbersTransfers() else { return try countedTransfers(query, store) }
     return try page(
-      ofNumbered: store.transfers(from: question.after.number &+ 1, count: rowsMax), question,
-      own: store.transfers(downFrom: question.after.number, count: 1).first, total: store.newestTransferNumber(), store,
+      ofNumbered: store.transfers(from: query.after.number &+ 1, count: rowsMax), query,
+      own: store.transfers(downFrom: query.after.number, count: 1).first, total: store.newestTransferNumber(), store,
       mark: { ExportMark($0.number, RowKey($0.record)) }
     ) { $0.add($1.record, $2) }
   }
 
   /// For the file of an earlier version.
-  private func countedTransfers(_ question: ExportQuestion, _ store: StoreReader) throws -> ExportPage {
-    let key = try find(question, in: .transfers, floor: .zero, store)
-    let start = try start(question, at: key)
+  private func countedTransfers(_ query: ExportQuery, _ store: StoreReader) throws -> ExportPage {
+    let key = try find(query, in: .transfers, floor: .zero, store)
+    let start = try start(query, at: key)
     let rows = try store.transfers(after: key, count: rowsMax)
-    return try page(of: rows, question, from: start, store, key: { RowKey($0) }) { $0.add($1, $2) }
+    return try page(of: rows, query, from: start, store, key: { RowKey($0) }) { $0.add($1, $2) }
   }
 
-  private func adminEntries(_ question: ExportQuestion, _ store: StoreReader) throws -> ExportPage {
-    let after = question.after.number
+  private func adminEntries(_ query: ExportQuery, _ store: StoreReader) throws -> ExportPage {
+    let after = query.after.number
     var page = try page(
-      ofNumbered: store.adminEntries(from: after &+ 1, count: rowsMax), question,
+      ofNumbered: store.adminEntries(from: after &+ 1, count: rowsMax), query,
       own: store.adminEntries(downFrom: after, count: 1).first, total: store.adminCount(), store,
       mark: { ExportMark($0.number, RowKey($0)) }
     ) { $0.add($1, $2) }
@@ -129,19 +129,19 @@ package struct ExportReader: Sendable {
   ///   - found: the next rows that the table has after the cursor.
   ///   - own: the cursor's row, if the table has it.
   private func page<Row>(
-    ofNumbered found: [Row], _ question: ExportQuestion, own: Row?, total: UInt64, _ store: StoreReader,
+    ofNumbered found: [Row], _ query: ExportQuery, own: Row?, total: UInt64, _ store: StoreReader,
     mark: (Row) -> ExportMark, add: (inout RowWriter, Row, ExportCursor) throws -> Void
   ) throws -> ExportPage {
-    let after = question.after.number
-    try checkEnd(question, total: total, store)
+    let after = query.after.number
+    try checkEnd(query, total: total, store)
     let rows = found.enumerated().prefix { mark($1).number == after + UInt64($0) + 1 }.map(\.element)
     let next = found.first.map(mark)
-    let nextStamp = next?.time ?? store.auditPosition.stamp
+    let nextStamp = next?.time ?? store.historyPosition.stamp
     guard !rows.isEmpty || after == total else {
       throw Detour(.begins(after: lineage.cursor(next.map { $0.number - 1 } ?? total, at: nextStamp), nextStamp))
     }
-    let start = try start(question, at: own.map { mark($0).key } ?? RowKey(endOf: nextStamp))
-    var page = try page(of: rows, question, from: start, store, key: { mark($0).key }, add: add)
+    let start = try start(query, at: own.map { mark($0).key } ?? RowKey(endOf: nextStamp))
+    var page = try page(of: rows, query, from: start, store, key: { mark($0).key }, add: add)
     if let last = rows.last.map(mark), page.last.number == last.number, last.number < total {
       // If a gap follows, the next answer names it.
       (page.completeThrough, page.hasMore) = (last.time.previous, true)
@@ -150,7 +150,7 @@ package struct ExportReader: Sendable {
   }
 
   private func omittedAdminEntries(_ store: StoreReader) throws -> String {
-    guard let adoption = try store.sharesSince() else {
+    guard let adoption = try store.quotasSince() else {
       return isComplete(store) ? RequestRefusal.listsNoAdminEntries.text : ""
     }
     guard try store.hasUnlistedAdminEntries(before: adoption) else { return "" }
@@ -160,16 +160,16 @@ package struct ExportReader: Sendable {
 
   /// - Parameter add: writes a row. A `Detour` ends the page before that row.
   private func page<Row>(
-    of rows: [Row], _ question: ExportQuestion, from start: ExportPage, span: HistorySpan? = nil, _ store: StoreReader,
+    of rows: [Row], _ query: ExportQuery, from start: ExportPage, span: HistorySpan? = nil, _ store: StoreReader,
     key: (Row) -> RowKey, add: (inout RowWriter, Row, ExportCursor) throws -> Void
   ) throws -> ExportPage {
     var page = start
-    var text = RowWriter(question)
+    var text = RowWriter(query)
     var taken = 0
     for row in rows {
       let mark = ExportMark(page.last.number + 1, key(row))
       guard mark.time <= releasedThrough, text.byteCount < ExportPage.textBytesTarget else { break }
-      let cursor = lineage.cursor(of: mark, in: question.table)
+      let cursor = lineage.cursor(of: mark, in: query.table)
       do {
         try add(&text, row, cursor)
       } catch is Detour where taken > 0 {
@@ -188,7 +188,7 @@ package struct ExportReader: Sendable {
       // The next answer names the gap.
       (page.completeThrough, page.hasMore) = (span.last.stamp, true)
     } else {
-      page.completeThrough = max(store.auditPosition.stamp.previous, isComplete(store) ? final.stamp : .zero)
+      page.completeThrough = max(store.historyPosition.stamp.previous, isComplete(store) ? final.stamp : .zero)
     }
     return page
   }
@@ -198,17 +198,17 @@ package struct ExportReader: Sendable {
   /// Finds the key of the row that has the number of the request's cursor.
   /// - Parameter floor: the history tables have all rows with later timestamps, or those up to the end of `span`.
   private func find(
-    _ question: ExportQuestion, in rows: KeyedRows, floor: Stamp, span: HistorySpan? = nil, _ store: StoreReader
+    _ query: ExportQuery, in rows: KeyedRows, floor: Stamp, span: HistorySpan? = nil, _ store: StoreReader
   ) throws -> RowKey {
-    let (after, bottom) = (question.after.number, RowKey(endOf: floor))
+    let (after, bottom) = (query.after.number, RowKey(endOf: floor))
     if after == 0, floor == .zero { return bottom }
-    let given = question.mark.flatMap { $0.number >= after && ($0.stamp > bottom.stamp || $0.key == bottom) ? $0 : nil }
+    let given = query.mark.flatMap { $0.number >= after && ($0.stamp > bottom.stamp || $0.key == bottom) ? $0 : nil }
     if let given, given.number == after {
       if hasPassed(given, store), try !store.has(given.key, in: rows) { throw lost(given) }
       return given.key
     }
     let total = try span?.endedOrders ?? store.total(of: rows)
-    try checkEnd(question, total: total, store)
+    try checkEnd(query, total: total, store)
     // A mark from a node that is further ahead may be beyond the last row here.
     let top = ExportMark(total, RowKey(endOf: span?.last.stamp ?? Stamp(.max)))
     let start = given.flatMap { $0.number <= total ? $0 : nil } ?? top
@@ -220,25 +220,25 @@ package struct ExportReader: Sendable {
     return mark.key
   }
 
-  private func checkEnd(_ question: ExportQuestion, total: UInt64, _ store: StoreReader) throws {
-    let cursor = question.after
+  private func checkEnd(_ query: ExportQuery, total: UInt64, _ store: StoreReader) throws {
+    let cursor = query.after
     guard cursor.number > total else { return }
-    if let mark = question.mark, mark.number == cursor.number, hasPassed(mark, store) { throw lost(mark) }
+    if let mark = query.mark, mark.number == cursor.number, hasPassed(mark, store) { throw lost(mark) }
     throw Detour(isComplete(store) ? lineage.divergence(ofFuture: cursor) ?? .beyond(rows: total) : .behind)
   }
 
   /// Checks that the request's cursor means the row that has its number here.
   /// - Parameter key: of that row; if the node lacks it, the end of a timestamp that is no older.
   /// - Returns: an empty page that ends at the cursor.
-  private func start(_ question: ExportQuestion, at key: RowKey) throws -> ExportPage {
-    let row = ExportMark(question.after.number, key)
-    var page = ExportPage(last: question.after, mark: row)
+  private func start(_ query: ExportQuery, at key: RowKey) throws -> ExportPage {
+    let row = ExportMark(query.after.number, key)
+    var page = ExportPage(last: query.after, mark: row)
     // A running export has the row's whole key, which says more than its cursor.
-    if let given = question.mark, given.number == row.number, given.isRow, row.isRow {
+    if let given = query.mark, given.number == row.number, given.isRow, row.isRow {
       guard given == row else { throw lost(given) }
       return page
     }
-    switch lineage.check(question.after, against: row, in: question.table) {
+    switch lineage.check(query.after, against: row, in: query.table) {
     case .valid: break
     case .ambiguous(let since): page.omission = ExportLineage.warning(ofSetBack: since)
     case .diverged(let stamp): throw Detour(.diverged(stamp))
@@ -252,7 +252,7 @@ package struct ExportReader: Sendable {
 
   /// Whether the history tables must have the mark's row by now, unless the cluster has lost it.
   private func hasPassed(_ mark: ExportMark, _ store: StoreReader) -> Bool {
-    mark.isRow && mark.time < store.auditPosition.stamp
+    mark.isRow && mark.time < store.historyPosition.stamp
   }
 
   private func lost(_ mark: ExportMark) -> Detour { Detour(.diverged(lineage.setBack(before: mark.time))) }
@@ -272,7 +272,7 @@ private struct Instruments {
 
   mutating func known(_ dot: Dot) throws(StoreError) -> Instrument {
     if let instrument = read[dot] { return instrument }
-    guard let listing = try store.listing(dot) else { throw .damagedAudit(table: "instruments", column: "dot") }
+    guard let listing = try store.listing(dot) else { throw .damagedHistory(table: "instruments", column: "dot") }
     read[dot] = listing.instrument
     return listing.instrument
   }

@@ -27,7 +27,7 @@ extension ExportTable {
   }
 }
 
-extension ExportQuestion {
+extension ExportQuery {
   package static let protectionColumns = [
     "take_profit", "trail_bps", "tracking", "held", "list", "list_kind", "list_role", "list_client_id",
   ]
@@ -37,7 +37,7 @@ extension ExportQuestion {
 
 /// The rows of an export. A row's text depends on nothing that changes later, or differs between nodes.
 extension RowWriter {
-  init(_ question: ExportQuestion) { self.init(question.format == .csv ? .csv : .jsonLines, columns: question.columns) }
+  init(_ query: ExportQuery) { self.init(query.format == .csv ? .csv : .jsonLines, columns: query.columns) }
 
   // MARK: Rows
 

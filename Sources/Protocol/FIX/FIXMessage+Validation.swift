@@ -22,7 +22,7 @@ extension FIXMessage {
     guard type != nil || hasPlausibleType else { return FIXFlaw(.invalidType, .msgType) }
     let layout = layout
     var reached = FIXLayout.Part.header
-    for (place, field) in fields.enumerated() {
+    for (index, field) in fields.enumerated() {
       let (tag, part, value) = (field.tag, FIXLayout.part(of: field.tag), self[field])
       if tag <= 0 { return FIXFlaw(.invalidTag, tag) }
       if value.isEmpty { return FIXFlaw(.emptyValue, tag) }
@@ -32,7 +32,7 @@ extension FIXMessage {
         return FIXFlaw(tag > FIXTag.standardMax ? .invalidTag : .foreignTag, tag)
       }
       // Few tags come here, and each at most twice, so the search is not quadratic.
-      if !FIXLayout.mayRepeat(tag, in: type ?? .heartbeat), fields.firstIndex(where: { $0.tag == tag }) != place {
+      if !FIXLayout.mayRepeat(tag, in: type ?? .heartbeat), fields.firstIndex(where: { $0.tag == tag }) != index {
         return FIXFlaw(.repeatedTag, tag)
       }
       guard let known = FIXTag(rawValue: tag) else { continue }

@@ -17,19 +17,19 @@ package struct FIXMessage: Equatable, Sendable {
   init?(body bytes: [UInt8], isVersion44: Bool) {
     var fields: [Field] = []
     fields.reserveCapacity(24)
-    var place = 0
-    while place < bytes.count {
-      guard let tag = Self.readTag(bytes, &place) else { return nil }
-      let start = place
+    var index = 0
+    while index < bytes.count {
+      guard let tag = Self.readTag(bytes, &index) else { return nil }
+      let start = index
       if let last = fields.last, last.tag == Self.lengthTag(ofData: tag) {
         guard let length = Int(digits: bytes[Int(last.start)..<Int(last.end)]) else { return nil }
-        place += length
+        index += length
       } else {
-        while place < bytes.count, bytes[place] != fieldEnd { place += 1 }
+        while index < bytes.count, bytes[index] != fieldEnd { index += 1 }
       }
-      guard place < bytes.count, bytes[place] == fieldEnd else { return nil }
-      fields.append(Field(tag: tag, start: UInt16(start), end: UInt16(place)))
-      place += 1
+      guard index < bytes.count, bytes[index] == fieldEnd else { return nil }
+      fields.append(Field(tag: tag, start: UInt16(start), end: UInt16(index)))
+      index += 1
     }
     guard let first = fields.first, first.tag == FIXTag.msgType.rawValue else { return nil }
     type = FIXMessageType(rawValue: String(decoding: bytes[Int(first.start)..<Int(first.end)], as: UTF8.self))

@@ -13,9 +13,9 @@ struct FIXSequence: Sendable {
 
   /// - Returns: false if too much waits.
   mutating func keep(_ message: FIXMessage, number: Int) -> Bool {
-    let place = early.lastIndex { $0.number <= number }
-    if let place, early[place].number == number { return true }
-    early.insert((number, message), at: (place ?? -1) + 1)
+    let index = early.lastIndex { $0.number <= number }
+    if let index, early[index].number == number { return true }
+    early.insert((number, message), at: (index ?? -1) + 1)
     earlyBytes += message.byteCount
     return earlyBytes <= FIXLimits.earlyBytesMax
   }

@@ -247,8 +247,8 @@ package struct FIXSession: Sendable {
   private func flaw(inHeaderOf message: FIXMessage, _ now: Moment) -> FIXFlaw? {
     if message.text(.senderCompID) != sender.target { return FIXFlaw(.compID, .senderCompID) }
     if message.text(.targetCompID) != Self.compID { return FIXFlaw(.compID, .targetCompID) }
-    let (sent, present) = (message.time(.sendingTime)?.milliseconds ?? 0, now.time.milliseconds)
-    let isOff = max(sent, present) - min(sent, present) > FIXLimits.clockErrorMillisecondsMax
+    let (sent, current) = (message.time(.sendingTime)?.milliseconds ?? 0, now.time.milliseconds)
+    let isOff = max(sent, current) - min(sent, current) > FIXLimits.clockErrorMillisecondsMax
     return isOff ? FIXFlaw(.sendingTime, .sendingTime) : nil
   }
 

@@ -16,9 +16,9 @@ package struct FIXTime: Equatable, Sendable {
   /// Reads a time with up to twelve decimals, and drops those beyond the millisecond.
   package init?(_ text: ArraySlice<UInt8>) {
     let start = text.startIndex
-    func number(at place: Int, after mark: Unicode.Scalar, max: Int) -> Int? {
-      guard text[start + place - 1] == UInt8(ascii: mark) else { return nil }
-      return Int(digits: text[start + place..<start + place + 2]).flatMap { $0 <= max ? $0 : nil }
+    func number(at index: Int, after mark: Unicode.Scalar, max: Int) -> Int? {
+      guard text[start + index - 1] == UInt8(ascii: mark) else { return nil }
+      return Int(digits: text[start + index..<start + index + 2]).flatMap { $0 <= max ? $0 : nil }
     }
     guard (17...30).contains(text.count), let day = FIXTime(date: text.prefix(8)),
       let hour = number(at: 9, after: "-", max: 23), let minute = number(at: 12, after: ":", max: 59),

@@ -113,7 +113,7 @@ package final class TLSSession {
       guard piece.withUnsafeReadableBytes({ rialto_tls_write(pointer, $0.baseAddress!, $0.count) }) == 0 else {
         throw .last()
       }
-      take(into: &output)
+      drain(into: &output)
     }
     return output
   }
@@ -123,11 +123,11 @@ package final class TLSSession {
   /// The session's own output: its handshake, an alert or its close notification.
   package func takeOutput() -> ByteBuffer {
     var output = ByteBuffer()
-    take(into: &output)
+    drain(into: &output)
     return output
   }
 
-  private func take(into output: inout ByteBuffer) {
+  private func drain(into output: inout ByteBuffer) {
     let count = rialto_tls_waiting(pointer)
     guard count > 0 else { return }
     output.writeWithUnsafeMutableBytes(minimumWritableBytes: count) { room in

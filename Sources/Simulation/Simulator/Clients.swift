@@ -86,12 +86,12 @@ package struct Clients {
   }
 
   /// Called when a node has reported to a client which entries its commands became.
-  mutating func wasTold(_ entries: [Acknowledged], client: Int) {
+  mutating func wasReported(_ entries: [Acknowledged], client: Int) {
     for entry in entries {
       newest[client] = max(newest[client], entry.stamp)
-      protective?.wasTold(entry)
-      renaming?.wasTold(entry)
-      replacing?.wasTold(entry)
+      protective?.wasReported(entry)
+      renaming?.wasReported(entry)
+      replacing?.wasReported(entry)
       guard case .order(let order) = entry.command else { continue }
       taken.append((order.account, entry.dot, entry.stamp))
     }

@@ -27,7 +27,7 @@ struct RenamingTraders {
 
   // MARK: What the nodes say
 
-  mutating func wasTold(_ entry: Acknowledged) {
+  mutating func wasReported(_ entry: Acknowledged) {
     guard case .order(let order) = entry.command else { return }
     let id: [OrderReference] = order.clientOrderID.isNone ? [] : [.client(order.clientOrderID)]
     targets.append(Target(dot: entry.dot, order: order, names: [.dot(entry.dot)] + id))
@@ -38,7 +38,7 @@ struct RenamingTraders {
     for event in item.events {
       switch event {
       case .accepted(let dot):
-        if let place = targets.firstIndex(where: { $0.dot == dot }) { targets[place].isFinal = true }
+        if let index = targets.firstIndex(where: { $0.dot == dot }) { targets[index].isFinal = true }
       case .rejected(let dot, _, _), .cancelled(let dot, _, _), .expired(let dot, _): forget(dot)
       case .filled(let fill):
         if fill.makerOpenLots == 0 { forget(fill.maker) }
@@ -54,8 +54,8 @@ struct RenamingTraders {
 
   mutating func next() -> [Request] {
     guard !targets.isEmpty else { return [] }
-    let place = generator.pick(0...(targets.count - 1))
-    let target = targets[place]
+    let index = generator.pick(0...(targets.count - 1))
+    let target = targets[index]
     switch generator.below(12) {
     case 0: return [Request(commands: [.cancel(Cancel(account: target.order.account, target: pick(target.names)))])]
     case 1..<3 where !sent.isEmpty: return [Request(commands: [.amend(pick(sent))])]
@@ -63,7 +63,7 @@ struct RenamingTraders {
       return [Request(commands: [.order(target.order)])]
     default:
       let amend = rename(target)
-      targets[place].names.append(.client(amend.newClientOrderID))
+      targets[index].names.append(.client(amend.newClientOrderID))
       sent = sent.suffix(Self.recentMax - 1) + [amend]
       return [Request(commands: [.amend(amend)])] + rivals(of: amend)
     }

@@ -60,7 +60,7 @@ extension Simulation {
       fail("stamps", "\(first) has the timestamp \(early), but its client had asked for one after \(after)")
     }
     let client = clients.submissions[submission].client
-    if client != hostileClient { clients.wasTold(entries, client: client) }
+    if client != hostileClient { clients.wasReported(entries, client: client) }
     guard !clients.submissions[submission].isAnswered else { return }
     clients.submissions[submission].isAnswered = true
     if case .instrument? = commands.first, clients.instrument.isNone { clients.instrument = first }

@@ -185,7 +185,7 @@ extension Simulation {
     process.busyUntil = now + (waits ? min(duration, patience) : 0)
     process.syncMicroseconds = duration
     schedule(.synced(node: node.index, boot: process.boot), after: duration)
-    return .underWay
+    return .inFlight
   }
 
   func synced(_ index: Int, _ boot: UInt64) {

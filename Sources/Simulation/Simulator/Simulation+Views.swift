@@ -35,7 +35,7 @@ package struct WorldViews {
     if value.number > newest.number {
       for origin in value.dropped(since: newest) {
         drops[machines[origin.int]] += 1
-        closings[origin] = value.cut(of: origin)
+        closings[origin] = value.truncationPoint(of: origin)
       }
       newest = value
       grow()
@@ -65,7 +65,7 @@ package struct WorldViews {
   func wasClosed(after dot: Dot) -> Bool { !newest.isWriter(dot.origin) || dot.sequence <= closings[dot.origin] ?? 0 }
 
   /// Whether an entry counts for nothing: its log ends before it. A closed log with such an entry never reopens.
-  package func isVoid(_ dot: Dot) -> Bool { newest.cut(of: dot.origin).map { dot.sequence > $0 } ?? false }
+  package func isVoid(_ dot: Dot) -> Bool { newest.truncationPoint(of: dot.origin).map { dot.sequence > $0 } ?? false }
 }
 
 extension ViewValue {

@@ -65,8 +65,8 @@ extension SimulationProfile {
       let killsInFour = [0, 2, 4][generator.pick(0...2)] as UInt64
       let allDown = at + UInt64(nodes) * gap
       let allBack = allDown + UInt64(starts.count) * gap + 8_000_000
-      for (place, node) in stops.enumerated() {
-        let down = at + UInt64(place) * gap
+      for (index, node) in stops.enumerated() {
+        let down = at + UInt64(index) * gap
         let back = starts.firstIndex(of: node).map { allDown + UInt64($0) * gap } ?? allBack
         add(generator.chance(killsInFour, of: 4) ? .crash : .stop, node, at: down, for: back - down)
       }

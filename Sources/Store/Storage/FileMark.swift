@@ -29,7 +29,7 @@ package enum FileMark: UInt8, Comparable, CaseIterable, Sendable {
     case .plain: nil
     case .money: Store.moneyFormat
     case .idLimit: Store.idLimitFormat
-    case .shares: Store.sharesFormat
+    case .shares: Store.quotasFormat
     case .budgets: Store.budgetsFormat
     case .version6: Store.version6Format
     case .version7: Store.version7Format

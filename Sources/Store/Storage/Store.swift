@@ -30,7 +30,7 @@ public final class Store {
   static let journalFormat = 9
   static let moneyFormat = 10
   static let idLimitFormat = 11
-  static let sharesFormat = 12
+  static let quotasFormat = 12
   static let budgetsFormat = 13
   /// The lowest format of a file that this release has opened for writing.
   static let version6Format = 14
@@ -50,14 +50,14 @@ public final class Store {
   /// Shares the writers' connection, so it sees each of their commits at once.
   public let reader: StoreReader
   public let log: StoreLog
-  public let tables: TableWriter
+  public let history: HistoryWriter
 
   private init(_ file: StoreFile, identity: StoreIdentity) {
     self.file = file
     reader = StoreReader(file.database, identity: identity, lender: file)
     let index = IndexWriter(reader)
     log = StoreLog(file, reader, index)
-    tables = TableWriter(file, reader, index, log)
+    history = HistoryWriter(file, reader, index, log)
   }
 
   /// Ends the use of the file. Every later call throws `closed`.
@@ -121,9 +121,9 @@ public final class Store {
         try store.log.raiseMark(to: .version6)
         try StoreSchema.dropAccountFills(of: store.file)
       }
-      try store.tables.numberTransfers()
-      try store.tables.index.noteState()
-      try store.tables.settleHistoryStart()
+      try store.history.numberTransfers()
+      try store.history.index.noteState()
+      try store.history.settleHistoryStart()
       try store.log.settleJournal(in: directory)
     } catch {
       store.close()

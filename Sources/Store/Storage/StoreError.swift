@@ -40,7 +40,7 @@ public enum StoreError: Error, Equatable, Sendable {
   /// A protocol record is not what was written.
   case damagedRecord(key: String)
   /// A row of a derived table holds a value that no version writes.
-  case damagedAudit(table: String, column: String)
+  case damagedHistory(table: String, column: String)
   /// An intact batch holds something that this version does not know.
   case unknownEntry(origin: OriginIndex, sequence: UInt64, detail: CodecError)
 
@@ -151,7 +151,7 @@ extension StoreError: CustomStringConvertible {
       move the directory away as evidence, and start the node in a new one that holds only its key: it joins as a \
       new member and fetches everything from its peers; restore a node without peers from a backup
       """
-    case .damagedAudit(let table, let column):
+    case .damagedHistory(let table, let column):
       "the history table \(table) holds an unknown value in \(column); rebuild the history tables from the log"
     case .unknownEntry(let origin, let sequence, let detail):
       "the intact batch of origin \(origin) at \(sequence) cannot be read: \(detail)"
@@ -176,7 +176,7 @@ extension StoreError: CustomStringConvertible {
       "an applied run has \(found) after \(after)"
     case .sequenceTooLarge(let dot):
       """
-      entry \(dot) is too large for order history (limit \(AuditDot.sequenceMax)); restart the node as a new origin
+      entry \(dot) is too large for order history (limit \(PackedDot.sequenceMax)); restart the node as a new origin
       """
     case .stopped:
       "an earlier write failed; restart the node"

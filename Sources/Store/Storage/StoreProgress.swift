@@ -9,8 +9,8 @@ package struct StoreProgress: Sendable {
   /// Covers filed commits only.
   package internal(set) var heads: [OriginIndex: Head] = [:]
   package internal(set) var snapshots: [SnapshotInfo] = []
-  package internal(set) var auditPosition = OrderKey.zero
-  package internal(set) var counts = AuditCounts()
+  package internal(set) var historyPosition = OrderKey.zero
+  package internal(set) var counts = HistoryCounts()
   /// Changes whenever fills or their orders are rewritten.
   package internal(set) var tradesEdition: UInt64 = 0
   package internal(set) var pageDamage: StoreError?
@@ -18,17 +18,17 @@ package struct StoreProgress: Sendable {
   /// Length of the write-ahead log after the last commit, and how much of it a reader keeps there.
   package internal(set) var walBytes: UInt64 = 0
   package internal(set) var walHeldBytes: UInt64 = 0
-  /// Whether `TableWriter.extendIndex` has work to do.
+  /// Whether `HistoryWriter.extendIndex` has work to do.
   package internal(set) var isIndexing = false
 }
 
 extension StoreProgress {
-  package init(_ store: Store) { self.init(store.file, store.reader, store.log.journal, store.tables.index) }
+  package init(_ store: Store) { self.init(store.file, store.reader, store.log.journal, store.history.index) }
 
   init(_ file: StoreFile, _ reader: StoreReader, _ journal: StoreLog.JournalFiler?, _ index: IndexWriter) {
     self.init(
       filed: journal?.mark.filed ?? 0, synced: journal?.synced ?? 0, heads: reader.heads, snapshots: reader.snapshots,
-      auditPosition: reader.auditPosition, counts: reader.counts(), tradesEdition: reader.tape.edition,
+      historyPosition: reader.historyPosition, counts: reader.counts(), tradesEdition: reader.tape.edition,
       pageDamage: reader.pageDamage, chainStarts: reader.chainStarts,
       walBytes: UInt64(file.checkpointer?.pages ?? 0) * UInt64(Store.pageBytes),
       walHeldBytes: UInt64(file.checkpointer?.heldPages ?? 0) * UInt64(Store.pageBytes), isIndexing: index.isIndexing)

@@ -10,7 +10,7 @@ enum StoreSchema {
   static let snapshotBases = TableSQL("snapshot_bases", in: snapshotSQL)
   static let logBase = TableSQL("log_base", in: snapshotSQL)
   static let checkpoints = TableSQL("checkpoints", in: checkpointsSQL)
-  static let presentPieces = TableSQL("present_pieces", in: presentSQL)
+  static let readModelPieces = TableSQL("present_pieces", in: readModelSQL)
 
   static let preventedSQL = "prevented INTEGER NOT NULL DEFAULT 0"
 
@@ -97,7 +97,7 @@ enum StoreSchema {
     """
 
   /// The node's saved present.
-  static let presentSQL =
+  static let readModelSQL =
     "CREATE TABLE IF NOT EXISTS present_pieces (place INTEGER PRIMARY KEY, bytes BLOB NOT NULL);"
 
   /// It grows at the end of each origin. A condition with `IN` would cost every statement a temporary tree.
@@ -106,8 +106,8 @@ enum StoreSchema {
   static let instrumentsSQL = """
     CREATE TABLE instruments (
       dot INTEGER PRIMARY KEY,
-      origin INTEGER GENERATED ALWAYS AS (dot / \(AuditDot.originFactor)) VIRTUAL,
-      sequence INTEGER GENERATED ALWAYS AS (dot % \(AuditDot.originFactor)) VIRTUAL,
+      origin INTEGER GENERATED ALWAYS AS (dot / \(PackedDot.originFactor)) VIRTUAL,
+      sequence INTEGER GENERATED ALWAYS AS (dot % \(PackedDot.originFactor)) VIRTUAL,
       symbol TEXT NOT NULL,             -- not unique: delisting frees it
       tick_mantissa INTEGER NOT NULL,   -- one tick is tick_mantissa / 10^tick_scale
       tick_scale INTEGER NOT NULL,
@@ -119,7 +119,7 @@ enum StoreSchema {
 
   /// The effects of final entries. An entry id is one integer, origin × 10^14 + sequence, which is readable and serves
   /// as the rowid.
-  static let auditSQL = """
+  static let orderHistorySQL = """
     CREATE TABLE audit_state (
       id INTEGER PRIMARY KEY CHECK (id = 1),
       stamp INTEGER NOT NULL,           -- (stamp, origin): newest entry whose consequences are in these tables
@@ -132,8 +132,8 @@ enum StoreSchema {
     \(instrumentsSQL)
     CREATE TABLE orders (
       dot INTEGER PRIMARY KEY,
-      origin INTEGER GENERATED ALWAYS AS (dot / \(AuditDot.originFactor)) VIRTUAL,
-      sequence INTEGER GENERATED ALWAYS AS (dot % \(AuditDot.originFactor)) VIRTUAL,
+      origin INTEGER GENERATED ALWAYS AS (dot / \(PackedDot.originFactor)) VIRTUAL,
+      sequence INTEGER GENERATED ALWAYS AS (dot % \(PackedDot.originFactor)) VIRTUAL,
       stamp INTEGER NOT NULL,
       account INTEGER NOT NULL,
       client_order_id,                  -- integer, text or nothing
@@ -178,8 +178,8 @@ enum StoreSchema {
     CREATE INDEX fills_by_instrument ON fills (instrument);
     CREATE TABLE rejections (
       dot INTEGER PRIMARY KEY,
-      origin INTEGER GENERATED ALWAYS AS (dot / \(AuditDot.originFactor)) VIRTUAL,
-      sequence INTEGER GENERATED ALWAYS AS (dot % \(AuditDot.originFactor)) VIRTUAL,
+      origin INTEGER GENERATED ALWAYS AS (dot / \(PackedDot.originFactor)) VIRTUAL,
+      sequence INTEGER GENERATED ALWAYS AS (dot % \(PackedDot.originFactor)) VIRTUAL,
       stamp INTEGER NOT NULL,
       kind INTEGER NOT NULL,            -- 1 instrument, 3 cancel, 4 amend, 5 cancel-all, 8 transfer, 9 change,
                                         -- 10 cancel-after, 15 list

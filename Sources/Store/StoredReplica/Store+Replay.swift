@@ -30,8 +30,8 @@ extension StoreLog {
 }
 
 extension SnapshotContents {
-  package var auditSeed: AuditSeed {
-    let counts = AuditCounts(entries: info.entries, orders: finalOrders, fills: finalFills)
-    return AuditSeed(bases: bases, counts: counts, adminEntries: adminEntries, book: engine)
+  package var historySeed: HistorySeed {
+    let counts = HistoryCounts(entries: info.entries, orders: finalOrders, fills: finalFills)
+    return HistorySeed(bases: bases, counts: counts, adminEntries: adminEntries, book: engine)
   }
 }

@@ -94,7 +94,7 @@ extension Oracle {
       if isKnown || isNothing { oracle.reject(dot, .unknownOrder, order) }
       if !isKnown && !isNothing || cancel.target == .dot(order) { oracle.layStone(cancel) }
     }
-    if let place = found { self.cancel(withList: self[place], .requested) }
+    if let position = found { self.cancel(withList: self[position], .requested) }
   }
 
   mutating func apply(_ all: CancelAll, _ dot: Dot, _ stamp: Stamp) {
@@ -119,8 +119,8 @@ extension Oracle {
   mutating func apply(_ amend: Amend, _ dot: Dot, _ key: OrderKey) {
     if rejectsTakenID(of: amend, dot) { return }
     let found = find(amend.target, amend.account, dot) { $0.reject(dot, .unknownOrder, $1) }
-    guard let place = found else { return }
-    var order = self[place]
+    guard let index = found else { return }
+    var order = self[index]
     let hasLimit = order.priceTicks != 0
     if let price = amend.priceTicks, !hasLimit || !Self.isPlausible(price) {
       return reject(dot, .invalidPrice, order.dot)
@@ -135,11 +135,11 @@ extension Oracle {
     var named = (price: amend.priceTicks ?? 0, lots: amend.quantityLots ?? 0)
     if hasBudgets, named.price == order.priceTicks { named.price = 0 }
     if hasBudgets, open == order.openLots { named.lots = 0 }
-    if let cause = books[place.book].offStep(named.price, named.lots) { return reject(dot, cause, order.dot) }
+    if let cause = books[index.book].offStep(named.price, named.lots) { return reject(dot, cause, order.dot) }
     let price = amend.priceTicks ?? order.priceTicks
     if hasLimit && Self.overflows(price, open) { return reject(dot, .notionalOverflow, order.dot) }
     let keepsPlace = price == order.priceTicks && open <= order.openLots && !amend.forfeitsPriority
-    if !keepsPlace && (!order.list.isNone || order.protection.isTrailing && place.isWaiting || order.isQueued) {
+    if !keepsPlace && (!order.list.isNone || order.protection.isTrailing && index.isWaiting || order.isQueued) {
       return reject(dot, .onlyReducible, order.dot)
     }
     if amend.renames && !order.list.isNone { return reject(dot, .onlyReducible, order.dot) }
@@ -148,17 +148,17 @@ extension Oracle {
     order.priceTicks = price
     order.openLots = open
     if amend.renames { order.clientOrderID = amend.newClientOrderID }
-    if !keepsPlace, let reason = refusal(of: order, replacing: self[place], place.book) {
+    if !keepsPlace, let reason = refusal(of: order, replacing: self[index], index.book) {
       return reject(dot, reason, order.dot)
     }
     var otherLeg = otherLeg(of: order)
     otherLeg?.openLots = open
     let changed = [order, otherLeg].compactMap { $0 }
-    if open < openBefore && changed.contains(where: { isReducedTooFar($0, place.book) }) {
+    if open < openBefore && changed.contains(where: { isReducedTooFar($0, index.book) }) {
       return reject(dot, .belowMinimum, order.dot)
     }
-    if order.postOnly && !keepsPlace && wouldTrade(order, place.book) { return reject(dot, .wouldTrade, order.dot) }
-    if books[place.book].status == .postOnly && !place.isWaiting && wouldTrade(order, place.book) {
+    if order.postOnly && !keepsPlace && wouldTrade(order, index.book) { return reject(dot, .wouldTrade, order.dot) }
+    if books[index.book].status == .postOnly && !index.isWaiting && wouldTrade(order, index.book) {
       return reject(dot, .wouldTrade, order.dot)
     }
     for var order in changed {
@@ -168,14 +168,14 @@ extension Oracle {
       noteReduction(of: order, by: openBefore - open, order.isHeld ? .heldAmended : .workingAmended)
       count(.stalledReduced, if: open < openBefore && isStalled(order))
       order.visibleLots = min(order.visibleLots, open)
-      if keepsPlace, let place = self.place(of: order.dot) { self[place] = order }
+      if keepsPlace, let index = self.place(of: order.dot) { self[index] = order }
     }
     if amend.renames, takeID(of: amend, for: order.dot) { return cancel([order], .tombstone) }
     if keepsPlace { return }
-    remove(place)
-    if hasBudgets, order.isStop, !place.isWaiting { return reenter(stop: order, place.book) }
-    guard place.isWaiting else { return enter(order, place.book, depth: 0) }
-    wait(order, place.book, key)
+    remove(index)
+    if hasBudgets, order.isStop, !index.isWaiting { return reenter(stop: order, index.book) }
+    guard index.isWaiting else { return enter(order, index.book, depth: 0) }
+    wait(order, index.book, key)
     events.append(.waiting(order: order.dot, openLots: open))
   }
 

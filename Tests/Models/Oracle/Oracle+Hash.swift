@@ -10,7 +10,7 @@ extension Oracle {
     root.writer.writeFixed(UInt32(books.count))
     for book in books { root.writer.write(node(book)) }
     root.writer.write(idsNode)
-    root.writer.write(budgets != nil ? listTriesNode : hasShares ? listsNode : stonesNode)
+    root.writer.write(budgets != nil ? listTriesNode : hasQuotas ? listsNode : stonesNode)
     if let ledger = ledgerHashes() {
       for hash in [ledger.balances, ledger.transfers, ledger.deadlines] { root.writer.write(hash) }
     }

@@ -20,9 +20,9 @@ extension Oracle {
       vaults += new.map { Vault(asset: $0) }
     }
     var instrument = instrument
-    instrument.funding?.hasExactFees = hasShares
+    instrument.funding?.hasExactFees = hasQuotas
     books.append(Book(dot: dot, instrument: instrument))
-    events.append(.instrumentDefined(entry: dot, hasExactFees: hasShares && instrument.funding != nil))
+    events.append(.instrumentDefined(entry: dot, hasExactFees: hasQuotas && instrument.funding != nil))
   }
 
   mutating func apply(_ change: InstrumentChange, _ dot: Dot) {

@@ -7,7 +7,7 @@ extension Oracle {
   func ledgerHashes() -> LedgerHashes? {
     if vaults.isEmpty && transfers.isEmpty && deadlines.isEmpty { return nil }
     return LedgerHashes(
-      balances: hasShares && budgets == nil ? balanceSumNode : balancesNode, transfers: transfersNode,
+      balances: hasQuotas && budgets == nil ? balanceSumNode : balancesNode, transfers: transfersNode,
       deadlines: deadlinesNode)
   }
 
@@ -15,11 +15,11 @@ extension Oracle {
     var node = HashNode(19)
     var sum: UInt64 = 0
     node.writer.writeFixed(UInt32(vaults.count))
-    for (place, vault) in vaults.enumerated() {
+    for (index, vault) in vaults.enumerated() {
       node.put(padded: vault.asset.description)
       node.writer.writeFixed(vault.supply.narrow)
       for balance in balances(in: vault.asset) {
-        var words = [UInt64(place), balance.account.value]
+        var words = [UInt64(index), balance.account.value]
         for units in [balance.free.units, balance.locked.units] {
           words += [UInt64(truncatingIfNeeded: units), UInt64(units >> 64)]
         }

@@ -86,7 +86,7 @@ extension Oracle {
   private static func words(ofID id: ClientOrderID) -> [UInt64] {
     if id.kind == .integer { return [1, id.integer ?? 0] }
     var words: [UInt64] = [2, 0, 0, 0, 0, 0, UInt64(id.utf8.count)]
-    for (place, byte) in id.utf8.enumerated() { words[1 + place / 8] |= UInt64(byte) << (place % 8 * 8) }
+    for (index, byte) in id.utf8.enumerated() { words[1 + index / 8] |= UInt64(byte) << (index % 8 * 8) }
     return words
   }
 

@@ -152,7 +152,7 @@ extension Oracle {
   /// Whether the minimum forbids reducing an order to this. Its filled lots count.
   func isReducedTooFar(_ order: RestingOrder, _ book: Int) -> Bool {
     let instrument = books[book].instrument
-    guard hasShares, let minimum = instrument.funding?.minNotional ?? minimumOfTrial, let price = price(of: order, book)
+    guard hasQuotas, let minimum = instrument.funding?.minNotional ?? minimumOfTrial, let price = price(of: order, book)
     else { return false }
     return instrument.worth(price, order.openLots + order.filledLots) < Wide(minimum)
   }

@@ -81,7 +81,7 @@ extension Oracle {
       seal(entry, parts, dot)
       return refuse(.sealed)
     }
-    if let reason = takeNames(of: entry, parts, dot, key.stamp) { return refuse(reason) }
+    if let reason = rememberNames(of: entry, parts, dot, key.stamp) { return refuse(reason) }
     let ids = ([entry.clientID] + orders.map(\.clientOrderID)).filter { !$0.isNone }.map(OrderReference.client)
     let isCancelled = !removeStones { $0.account == entry.account && ids.contains($0.target) }.isEmpty || isEntombed
     var open = parts.map { Self.opened($0.order, $0.dot) }
@@ -176,8 +176,8 @@ extension Oracle {
   /// The dots of a copy become names of the first list, and of those of its open orders that have a name already.
   private mutating func repeats(_ first: Taken, _ entry: ListEntry, _ parts: [Part], _ dot: Dot, isEntombed: Bool) {
     var isCancelled = isEntombed
-    for (place, part) in parts.enumerated() {
-      let order = Dot(origin: first.dot.origin, sequence: first.dot.sequence - UInt64(parts.count - place))
+    for (index, part) in parts.enumerated() {
+      let order = Dot(origin: first.dot.origin, sequence: first.dot.sequence - UInt64(parts.count - index))
       reject(part.dot, .repeated, order)
       if liftStone(entry.account, part.order.firstDot) { isCancelled = true }
       guard self.order(order)?.account == entry.account, let named = names(of: order).first else { continue }
@@ -199,7 +199,8 @@ extension Oracle {
   }
 
   /// - Returns: why the list cannot have its client ids.
-  private mutating func takeNames(of entry: ListEntry, _ parts: [Part], _ dot: Dot, _ stamp: Stamp) -> RejectCause? {
+  private mutating func rememberNames(of entry: ListEntry, _ parts: [Part], _ dot: Dot, _ stamp: Stamp) -> RejectCause?
+  {
     let own = (entry.clientID, entry.clientTimeMilliseconds, dot, Content.list(entry.kind, parts.map(\.order)))
     let orders = parts.map {
       ($0.order.clientOrderID, $0.order.clientTimeMilliseconds, $0.dot, Content.order($0.order))

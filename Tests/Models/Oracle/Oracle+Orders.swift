@@ -7,7 +7,7 @@ extension Oracle {
     guard let book = book(order.instrument) else { return reject(dot, .unknownInstrument) }
     if let reason = Self.flaw(order) { return reject(dot, reason) }
     if endsVoid(order, dot, key.stamp) { return }
-    if let (reason, first) = takeNames(order, dot, key.stamp) {
+    if let (reason, first) = rememberNames(order, dot, key.stamp) {
       reject(dot, reason, first)
       if reason == .repeated { cancelRepeated(order, first, isEntombed: isEntombed) }
       return
@@ -58,7 +58,7 @@ extension Oracle {
   /// A cancel that waited for a name of a repeat takes the first order out.
   private mutating func cancelRepeated(_ order: Order, _ first: Dot, isEntombed: Bool) {
     var names = order
-    if hasShares, order.voidAge != 0 { names.clientOrderID = .none }
+    if hasQuotas, order.voidAge != 0 { names.clientOrderID = .none }
     let isCancelled = liftStones(of: names)
     guard isEntombed || isCancelled, let place = place(of: first), self[place].account == order.account else { return }
     cancel(withList: self[place], .tombstone)

@@ -15,7 +15,7 @@ extension Oracle {
   var droppedNames: Int { max(idsSet?.forgotten ?? 0, taken.count - idsMax) }
   /// The own names that have not expired.
   var liveOwnNames: [Int] { ownNames.filter { taken[$0].second + 600 >= second } }
-  var stonesMax: Int { hasShares ? min(idsMax, ownLimits.inAll) : idsMax }
+  var stonesMax: Int { hasQuotas ? min(idsMax, ownLimits.inAll) : idsMax }
 
   mutating func append(_ name: Taken) {
     let before = droppedNames
@@ -25,7 +25,7 @@ extension Oracle {
   }
 
   mutating func keepNames(droppedFrom start: Int) {
-    for index in start..<droppedNames where hasShares && taken[index].second + 600 >= second {
+    for index in start..<droppedNames where hasQuotas && taken[index].second + 600 >= second {
       let account = taken[index].content.account
       if taken[(index + 1)...].count(where: { $0.content.account == account }) >= ownLimits.perAccount { continue }
       let mine = ownNames.indices.filter { taken[ownNames[$0]].content.account == account }
@@ -38,7 +38,7 @@ extension Oracle {
 
   mutating func dropOldestStone() {
     var stone = stones.removeFirst()
-    guard hasShares else { return }
+    guard hasQuotas else { return }
     let mine = ownStones.indices.filter { ownStones[$0].account == stone.account }
     if mine.count == ownLimits.perAccount {
       let lost = ownStones.remove(at: mine[0])
@@ -70,10 +70,10 @@ extension Oracle {
 
   /// At the adoption of rules 5.
   mutating func numberLists() {
-    for place in stones.indices { stones[place].number = UInt64(place + 1) }
-    for place in ownStones.indices { ownStones[place].number = UInt64(place + 1) }
-    for place in ownNames.indices { taken[ownNames[place]].number = UInt64(place + 1) }
-    for place in losses.indices { losses[place].number = UInt64(place + 1) }
+    for index in stones.indices { stones[index].number = UInt64(index + 1) }
+    for index in ownStones.indices { ownStones[index].number = UInt64(index + 1) }
+    for index in ownNames.indices { taken[ownNames[index]].number = UInt64(index + 1) }
+    for index in losses.indices { losses[index].number = UInt64(index + 1) }
   }
 
   /// The lists have nothing that was dropped before they began.

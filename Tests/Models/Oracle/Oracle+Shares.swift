@@ -3,12 +3,12 @@ import Primitives
 
 /// The adoption of newer rules, and the shares of accounts.
 extension Oracle {
-  var hasShares: Bool { adoption != nil }
+  var hasQuotas: Bool { adoption != nil }
   var hasVersion6: Bool { version6 != nil }
   var hasVersion7: Bool { version7 != nil }
 
   mutating func adoptRules(_ stamp: Stamp) {
-    if !hasShares { beginOwnLists() }
+    if !hasQuotas { beginOwnLists() }
     adoption = adoption ?? (stamp, transfers.count)
   }
 
@@ -33,7 +33,7 @@ extension Oracle {
   func exceedsUnbackedShare(_ orders: [RestingOrder], held: Int, _ book: Int) -> Bool {
     let mayWait = !mayEnter(book) || hasBudgets && !books[book].terms.bands.isEmpty
     let new = held + orders.count { $0.type == .stop && $0.side == .buy && (mayWait || !triggersAtOnce($0, book)) }
-    guard hasShares, books[book].instrument.funding != nil, new > 0 else { return false }
+    guard hasQuotas, books[book].instrument.funding != nil, new > 0 else { return false }
     return unbackedOrders(of: orders[0].account) + new > terms(of: orders[0].account).unbackedOrdersMax
   }
 

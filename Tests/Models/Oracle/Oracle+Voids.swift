@@ -32,7 +32,7 @@ extension Oracle {
     if let idsSet, idsSet.second >= since / 1000 { return true }
     let from = UInt64(since / 1000)
     let hasDropped = taken.count >= idsMax && taken.suffix(idsMax).allSatisfy { $0.second >= from }
-    guard hasShares else {
+    guard hasQuotas else {
       return hasDropped || 2 * stones.count >= idsMax && stones.first.map { $0.second >= from } ?? false
     }
     let names = taken.count { $0.content.account == order.account && $0.second >= from }

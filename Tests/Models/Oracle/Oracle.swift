@@ -223,7 +223,7 @@ package struct Oracle: Sendable {
   }
 
   /// - Returns: why the order cannot have its names, and which order has one of them.
-  mutating func takeNames(_ order: Order, _ dot: Dot, _ stamp: Stamp) -> (reason: RejectCause, first: Dot)? {
+  mutating func rememberNames(_ order: Order, _ dot: Dot, _ stamp: Stamp) -> (reason: RejectCause, first: Dot)? {
     let content = Content.order(order)
     // The first dot of an order with an age counts before its id, which another order may have taken since.
     let isKnown = order.voidAge != 0 && isKnown(order)

@@ -65,7 +65,7 @@ struct LoadTapeTests {
     #expect(wrong == 0)
     let texts = ids.prefix(500).filter { $0.integer == nil }.map(\.utf8)
     #expect(texts.map(\.count) == (kind == .random ? Array(repeating: 32, count: 500) : []))
-    for place in 0..<32 where kind == .random { #expect(Set(texts.map { $0[place] }) == Set("0123456789abcdef".utf8)) }
+    for index in 0..<32 where kind == .random { #expect(Set(texts.map { $0[index] }) == Set("0123456789abcdef".utf8)) }
     #expect(fills[0] > 100 && fills == [fills[0], fills[0], fills[0], 0])
   }
 

@@ -19,8 +19,8 @@ struct LongBenchTests {
     if FileManager.default.fileExists(atPath: "/proc/self/io") {
       #expect(sizes.allSatisfy { $0["tables_bytes"] as? Int ?? 0 > 32 })
     }
-    let questions = try #require(result["questions"] as? [[String: Any]])
-    #expect(questions.compactMap { $0["answered"] as? Int } == Array(repeating: 2, count: 22))
+    let queries = try #require(result["questions"] as? [[String: Any]])
+    #expect(queries.compactMap { $0["answered"] as? Int } == Array(repeating: 2, count: 22))
   }
 
   @Test("forgotten transfers are whole after a join, a repair and a restore")
@@ -54,7 +54,7 @@ struct LongBenchTests {
   func fullPages(rows: Int, rightAnswers: Int) throws {
     let items = (1...rows).map { #"{"time":\#($0)}"# }.joined(separator: ",")
     let page = try #require(JSONTree(#"{"page":[\#(items)]}"#))["page"]
-    let routes = FirstTrades(pair: 1).busyQuestions.filter { $0.isRight(page) }.map(\.route)
+    let routes = FirstTrades(pair: 1).busyQueries.filter { $0.isRight(page) }.map(\.route)
     #expect(routes == Array(["allOrders", "myTrades"].suffix(rightAnswers)))
   }
 
@@ -62,35 +62,35 @@ struct LongBenchTests {
   func wrongAnswers() throws {
     let answers = try #require(JSONTree(#"{"busy":{"code":-1003},"empty":[]}"#))
     let trades = FirstTrades(pair: 1)
-    for question in trades.earlyQuestions + trades.busyQuestions {
-      #expect(!question.isRight(answers["busy"]) && !question.isRight(answers["empty"]), "\(question.name)")
+    for query in trades.earlyQueries + trades.busyQueries {
+      #expect(!query.isRight(answers["busy"]) && !query.isRight(answers["empty"]), "\(query.name)")
     }
-    #expect(trades.unknownQuestions.allSatisfy { !$0.isRight(answers["busy"]) })
+    #expect(trades.unknownQueries.allSatisfy { !$0.isRight(answers["busy"]) })
   }
 
   @Test("a short run asks every question; one that fails makes the run fail, and the logs stay", .needsOptimisedCode)
   func crowd() async throws {
-    let place = FileManager.default.temporaryDirectory.path + "/rialto-crowd-\(UUID())"
-    defer { try? FileManager.default.removeItem(atPath: place) }
+    let index = FileManager.default.temporaryDirectory.path + "/rialto-crowd-\(UUID())"
+    defer { try? FileManager.default.removeItem(atPath: index) }
     let script = #"""
       mkdir "$1" && cd "$1" || exit 2
       printf '#!/bin/sh\n[ "$1" = hash ] && exit 3\nexec "%s" "$@"\n' "$0" > program && chmod +x program
       TMPDIR=$1 "$0" bench crowd --rate 2000 --seconds 2 --accounts 1000 --program "$1/program" --json
       """#
-    let outcome = try await shell(script, [place])
+    let outcome = try await shell(script, [index])
     try #require(outcome.code == 1, "\(outcome)")
     let result = try outcome.json()
     #expect(result["accounts_traded"] as? Int == 1_000, "\(outcome)")
     // A busy machine may drop a writer, and some of its void orders are then rejected.
     #expect(result["rejected"] as? Int == 0 || outcome.errors.contains("are void: its log ends there"), "\(outcome)")
     #expect(result["longest_turn_cpu_us"] as? Int ?? 0 > 0)
-    let questions = try #require(result["questions"] as? [[String: Any]])
-    let unanswered = questions.filter { $0["answered"] as? Int == 0 }.compactMap { $0["question"] as? String }
+    let queries = try #require(result["questions"] as? [[String: Any]])
+    let unanswered = queries.filter { $0["answered"] as? Int == 0 }.compactMap { $0["question"] as? String }
     // On a busy machine, `status` may find a member that does not write.
-    #expect(questions.count == 10 && unanswered.filter { $0 != "status" } == ["hash"], "\(outcome)")
+    #expect(queries.count == 10 && unanswered.filter { $0 != "status" } == ["hash"], "\(outcome)")
     let logs = try #require(
-      FileManager.default.contentsOfDirectory(atPath: place).first { $0.hasPrefix("rialto-logs") })
-    #expect(outcome.errors.contains("logs are in \(place)/\(logs)"))
-    #expect(try String(contentsOfFile: "\(place)/\(logs)/cluster1-n3.log", encoding: .utf8).contains("view 1"))
+      FileManager.default.contentsOfDirectory(atPath: index).first { $0.hasPrefix("rialto-logs") })
+    #expect(outcome.errors.contains("logs are in \(index)/\(logs)"))
+    #expect(try String(contentsOfFile: "\(index)/\(logs)/cluster1-n3.log", encoding: .utf8).contains("view 1"))
   }
 }

@@ -43,10 +43,10 @@ struct PeerRateTests {
     var load = OpenLoop(
       schedule: ReplicateSchedule(start: 0, perSecond: 100_000), window: 20..<70, result: PeerSteadyRate(rate: 100_000))
     (load.sent, load.unanswered) = (6, Set(0..<6))
-    load.take(0..<3, isStored: true, now: 45)
+    load.record(0..<3, isStored: true, now: 45)
     #expect(load.stored == 3 && load.result.latency.count == 1 && load.result.latency.longest == 25)
-    load.take(3..<4, isStored: false, now: 50)
-    load.take(5..<6, isStored: true, now: 90)
+    load.record(3..<4, isStored: false, now: 50)
+    load.record(5..<6, isStored: true, now: 90)
     #expect(load.stored == 3 && load.result.latency.longest == 40 && load.result.failed == 1 && !load.isDone)
     load.giveUp()
     #expect(load.result.failed == 3 && load.result.latency.count == 4)

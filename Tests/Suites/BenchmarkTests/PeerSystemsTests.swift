@@ -59,7 +59,7 @@ struct PeerSystemsTests {
       try await system.start()
       let value = [UInt8](repeating: 1, count: 100)
       for _ in 0..<5 { try system.write(value) }
-      // So many questions whether to go on, and no more: each is a chunk of a window at most.
+      // So many queries whether to go on, and no more: each is a chunk of a window at most.
       for window in [32, 2_048] {
         var chunks = 0
         let count = try system.write(value, window: window) {

@@ -17,8 +17,8 @@ struct RealConvergenceTests {
   }
 
   /// A sample every 200 ms; the cut lasts from 0.4 s to 1.4 s.
-  private static func cut(_ hashes: [Int]) -> CutOutcome {
-    var cut = CutOutcome(sides: [2, 3])
+  private static func cut(_ hashes: [Int]) -> PartitionOutcome {
+    var cut = PartitionOutcome(sides: [2, 3])
     (cut.cutMilliseconds, cut.healedMilliseconds) = (400, 1_400)
     cut.samples = hashes.enumerated().map { .init(milliseconds: 200 * ($0 + 1), hashes: $1, isComplete: true) }
     return cut

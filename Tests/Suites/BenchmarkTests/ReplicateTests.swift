@@ -56,21 +56,21 @@ struct ReplicateTests {
     ledger.sent(Self.frame(1, 2, due: 900, step: 100), to: 0)
     ledger.sent(Self.frame(3, 2, due: 1_500, step: 499), to: 0)
     ledger.sent(Self.frame(1, 1, due: 2_000), to: 1)
-    try ledger.take(Self.accepted(1, 10...11), from: 0, now: 1_100)
-    try ledger.take(Self.accepted(3, 12...13), from: 0, now: 2_500)
-    try ledger.take(Self.accepted(1, 14...14), from: 1, now: 2_500)
+    try ledger.record(Self.accepted(1, 10...11), from: 0, now: 1_100)
+    try ledger.record(Self.accepted(3, 12...13), from: 0, now: 2_500)
+    try ledger.record(Self.accepted(1, 14...14), from: 1, now: 2_500)
     #expect(ledger.outcome.accepted == 5 && ledger.outcome.acceptance.count == 3)
     #expect(ledger.outcome.acceptance.longest == 1_000)
 
-    try ledger.take(Self.final(11), from: 0, now: 1_200)
+    try ledger.record(Self.final(11), from: 0, now: 1_200)
     ledger.settle(now: 1_200)
     #expect(ledger.outcome.finals == 0, "the other node has not said so")
-    try ledger.take(Self.final(12), from: 1, now: 1_300)
+    try ledger.record(Self.final(12), from: 1, now: 1_300)
     ledger.settle(now: 1_300)
     #expect(ledger.outcome.finals == 2 && ledger.outcome.finality.count == 1)
     #expect(ledger.outcome.finality.longest == 300)
 
-    for node in 0...1 { try ledger.take(Self.final(14), from: node, now: 9_000) }
+    for node in 0...1 { try ledger.record(Self.final(14), from: node, now: 9_000) }
     ledger.settle(now: 9_000)
     #expect(ledger.isDone && ledger.outcome.finals == 2, "too late for throughput")
     #expect(ledger.outcome.finality.count == 3 && ledger.outcome.finality.longest == 7_500)
@@ -83,20 +83,20 @@ struct ReplicateTests {
   func overtaking() throws {
     var ledger = ReplicateLedger(nodes: 1, window: 0..<100)
     for first: UInt64 in [1, 11, 21] { ledger.sent(Self.frame(first, 10, due: Double(first), step: 1), to: 0) }
-    try ledger.take(Self.refused(21, 10), from: 0, now: 50)
-    try ledger.take(Self.refused(14, 2), from: 0, now: 51)
+    try ledger.record(Self.refused(21, 10), from: 0, now: 50)
+    try ledger.record(Self.refused(14, 2), from: 0, now: 51)
     #expect(ledger.outcome.refused == 12 && ledger.lanes[0].outstanding == 18 && ledger.lanes[0].refusedAt == 51)
-    try ledger.take(Self.accepted(1, 101...113), from: 0, now: 60)
-    try ledger.take(Self.accepted(16, 114...118), from: 0, now: 70)
+    try ledger.record(Self.accepted(1, 101...113), from: 0, now: 60)
+    try ledger.record(Self.accepted(16, 114...118), from: 0, now: 70)
     #expect(ledger.outcome.accepted == 18 && ledger.outcome.acceptance.count == 18)
     #expect(ledger.outcome.acceptance.longest == 59, "the first was due at 1")
     for (first, count) in [(1, 1), (14, 1), (30, 2), (31, 1), (500, 1)] as [(UInt64, Int)] {
-      #expect(throws: BenchError.self, "\(first)") { try ledger.take(Self.refused(first, count), from: 0, now: 80) }
+      #expect(throws: BenchError.self, "\(first)") { try ledger.record(Self.refused(first, count), from: 0, now: 80) }
     }
-    try ledger.take(Self.final(116), from: 0, now: 90)
+    try ledger.record(Self.final(116), from: 0, now: 90)
     ledger.settle(now: 90)
     #expect(ledger.outcome.finals == 16 && ledger.lanes[0].outstanding == 2)
-    try ledger.take(Self.final(200), from: 0, now: 95)
+    try ledger.record(Self.final(200), from: 0, now: 95)
     ledger.settle(now: 95)
     #expect(ledger.outcome.finals == 18 && ledger.isDone)
   }
@@ -106,7 +106,7 @@ struct ReplicateTests {
     var ledger = ReplicateLedger(nodes: 1, window: 100..<200)
     ledger.sent(Self.frame(1, 4, due: 98, step: 1), to: 0)
     ledger.sent(Self.frame(5, 3, due: 150), to: 0)
-    try ledger.take(Self.accepted(1, 1...4), from: 0, now: 110)
+    try ledger.record(Self.accepted(1, 1...4), from: 0, now: 110)
     ledger.read(8, due: 160, from: 0)
     #expect(!ledger.isDone)
     ledger.giveUp(unsent: [Self.frame(0, 1_000_000_000, due: 199, step: 0.25)])
@@ -118,17 +118,17 @@ struct ReplicateTests {
   }
 
   @Test("a node that does not say in time how far everything is final is asked again")
-  func questions() throws {
+  func queries() throws {
     var ledger = ReplicateLedger(nodes: 1, window: 0..<100)
     #expect(ledger.stampToAsk(0) == nil)
     ledger.sent(Self.frame(1, 1, due: 1), to: 0)
-    try ledger.take(Self.accepted(1, 7...7), from: 0, now: 2)
+    try ledger.record(Self.accepted(1, 7...7), from: 0, now: 2)
     #expect(ledger.stampToAsk(0) == Stamp(7))
     ledger.asked(2, Stamp(7), of: 0)
     #expect(ledger.stampToAsk(0) == nil)
-    try ledger.take(Self.refused(2, 1), from: 0, now: 3)
+    try ledger.record(Self.refused(2, 1), from: 0, now: 3)
     #expect(ledger.stampToAsk(0) == Stamp(7) && ledger.outcome.refused == 0)
-    try ledger.take(Self.final(7), from: 0, now: 4)
+    try ledger.record(Self.final(7), from: 0, now: 4)
     #expect(ledger.stampToAsk(0) == nil)
   }
 
@@ -138,8 +138,8 @@ struct ReplicateTests {
     for (request, due) in [(1, 10), (2, 99), (3, 100), (4, 50)] as [(UInt64, UInt64)] {
       ledger.read(request, due: due, from: 0)
     }
-    for request: UInt64 in 1...3 { try ledger.take(.answer(request: request, Self.book), from: 0, now: 500) }
-    try ledger.take(Self.refused(4, 1), from: 0, now: 500)
+    for request: UInt64 in 1...3 { try ledger.record(.answer(request: request, Self.book), from: 0, now: 500) }
+    try ledger.record(Self.refused(4, 1), from: 0, now: 500)
     #expect(ledger.isDone && ledger.outcome.reads.count == 2 && ledger.outcome.reads.longest == 490)
     #expect(ledger.outcome.readsFailed == 1 && ledger.outcome.refused == 0)
   }
@@ -149,10 +149,10 @@ struct ReplicateTests {
     var ledger = ReplicateLedger(nodes: 1, window: 0..<100)
     for first: UInt64 in [1, 3, 5] { ledger.sent(Self.frame(first, 2, due: 1), to: 0) }
     for (first, stamps) in [(3, 30...31), (5, 10...11), (1, 20...21)] as [(UInt64, ClosedRange<UInt64>)] {
-      try ledger.take(Self.accepted(first, stamps), from: 0, now: 2)
+      try ledger.record(Self.accepted(first, stamps), from: 0, now: 2)
     }
     for (stamp, finals) in [(9, 0), (20, 3), (29, 4), (31, 6)] as [(UInt64, Int)] {
-      try ledger.take(Self.final(stamp), from: 0, now: 3)
+      try ledger.record(Self.final(stamp), from: 0, now: 3)
       ledger.settle(now: 3)
       #expect(ledger.outcome.finals == finals)
     }
@@ -173,17 +173,17 @@ struct ReplicateTests {
     reported.isReported = true
     ledger.sent(reported, to: 0)
     ledger.sent(Self.frame(5, 1, due: 10), to: 0, connection: 1)
-    try ledger.take(Self.update(2), from: 0, now: 15)
-    try ledger.take(Self.update(2), from: 0, now: 16)
-    try ledger.take(Self.accepted(1, 1...4), from: 0, now: 20)
-    try ledger.take(Self.accepted(5, 5...5), from: 0, connection: 1, now: 20)
+    try ledger.record(Self.update(2), from: 0, now: 15)
+    try ledger.record(Self.update(2), from: 0, now: 16)
+    try ledger.record(Self.accepted(1, 1...4), from: 0, now: 20)
+    try ledger.record(Self.accepted(5, 5...5), from: 0, connection: 1, now: 20)
     #expect(ledger.outcome.finality.count == 1 && ledger.outcome.finality.longest == 5)
-    try ledger.take(Self.update(3, isFinal: false), from: 0, now: 21)
+    try ledger.record(Self.update(3, isFinal: false), from: 0, now: 21)
     // The first was due before the window, and the last has a later fill.
     for (sequence, now) in [(1, 90), (3, 30), (3, 80)] as [(UInt64, UInt64)] {
-      try ledger.take(Self.update(sequence), from: 0, now: now)
+      try ledger.record(Self.update(sequence), from: 0, now: now)
     }
-    try ledger.take(Self.final(5), from: 0, now: 95)
+    try ledger.record(Self.final(5), from: 0, now: 95)
     ledger.settle(now: 95)
     #expect(ledger.outcome.finals == 5)
     #expect(ledger.outcome.finality.count == 2 && ledger.outcome.finality.longest == 19)
@@ -196,7 +196,7 @@ struct ReplicateTests {
     var ledger = ReplicateLedger(nodes: 1, window: 0..<100)
     ledger.sent(Self.frame(1, 1_000, due: 1), to: 0, cancels: 440, amends: 20)
     for reason: RejectCause in [.notOpen, .unknownOrder, .insufficientFunds] {
-      for isFinal in [false, true] { try ledger.take(Self.update(1, reason, isFinal: isFinal), from: 0, now: 2) }
+      for isFinal in [false, true] { try ledger.record(Self.update(1, reason, isFinal: isFinal), from: 0, now: 2) }
     }
     var run = try Self.run(rate: 0, ledger.outcome)
     run.load.finals = 1
@@ -218,20 +218,20 @@ struct ReplicateTests {
   func samples() {
     var run = ReplicateReport.Run(rate: 1_000, microseconds: 1_000_000)
     run.load.finals = 1_000
-    #expect(run.samples.tablesBehindMillisecondsMax == nil && !run.keepsTables)
+    #expect(run.samples.historyBehindMillisecondsMax == nil && !run.keepsHistory)
     run.samples.all = (0...181).map { second in
       .init(
         milliseconds: second * 1_000, finalEntries: 7_000 + second * 1_100,
-        tablesBehindEntries: second == 9 ? 1_100 : 5,
+        historyBehindEntries: second == 9 ? 1_100 : 5,
         restingOrders: 0, residentBytes: second)
     }
-    #expect(run.samples.tablesBehindMillisecondsMax == 1_000 && run.keepsTables)
+    #expect(run.samples.historyBehindMillisecondsMax == 1_000 && run.keepsHistory)
     #expect(run.samples.byMinute(\.residentBytes) == [59, 119, 181])
     run.load.finals = 970
-    #expect(!run.keepsTables, "the rate was not reached")
+    #expect(!run.keepsHistory, "the rate was not reached")
     run.load.finals = 1_000
-    run.samples.all[100].tablesBehindEntries = 1_102
-    #expect(!run.keepsTables)
+    run.samples.all[100].historyBehindEntries = 1_102
+    #expect(!run.keepsHistory)
   }
 
   static func plan() throws -> BenchCommand.Replicate { try .parse(["--workload", "paired", "--no-latency"]) }

@@ -32,7 +32,7 @@ struct SickTests {
     #expect(times.gaps(in: 100_000..<300_000) == [60_000, 5_000, 5_000, 130_000])
     #expect(times.gaps(in: 200_000..<300_000) == [100_000], "no answer at all")
     var run = Self.run(.stop)
-    run.take(times, healthy: 0..<50_000, sick: 100_000..<300_000)
+    run.record(times, healthy: 0..<50_000, sick: 100_000..<300_000)
     #expect(run.gap == 130_000 && run.longGaps == 2 && run.unanswered == 1)
     #expect(run.median == 60_000 && run.slowest == 220_000 && run.healthyMedian == 2_000)
   }

@@ -163,10 +163,10 @@ struct SimulateCommandTests {
     #expect(again.summary.failures.first?.hash == failure.hash)
     let text = summary.json.text
     let object = try #require(try JSONSerialization.jsonObject(with: Data(text.utf8)) as? [String: Any])
-    let told = try #require((object["violations"] as? [[String: Any]])?.first)
-    #expect(told["seed"] as? Int == Int(failure.recipe.seed))
-    #expect(told["checker"] as? String == violation.checker)
-    #expect(told["replay"] as? String == failure.recipe.command)
+    let reported = try #require((object["violations"] as? [[String: Any]])?.first)
+    #expect(reported["seed"] as? Int == Int(failure.recipe.seed))
+    #expect(reported["checker"] as? String == violation.checker)
+    #expect(reported["replay"] as? String == failure.recipe.command)
   }
 
   @Test func whatIsShrunkFailsInTheSameWay() throws {

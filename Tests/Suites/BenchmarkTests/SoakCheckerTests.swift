@@ -12,14 +12,14 @@ struct SoakCheckerTests {
     try amounts.mapValues(SoakMarket.units)
   }
 
-  private static func fill(_ number: UInt64, _ side: Side) throws -> SoakHistory.ToldFill {
+  private static func fill(_ number: UInt64, _ side: Side) throws -> SoakHistory.ReportedFill {
     try .init(
       id: .init(number: number, side: side), account: side == .buy ? 2 : 1, order: side == .buy ? bid : ask,
       base: "BTC",
       priceTicks: 10_000, lots: 1_000, feeUnits: SoakMarket.units(side == .buy ? "0.002" : "-0.0005"))
   }
 
-  private static func state(_ state: SoakHistory.ToldOrder.State, _ lots: Int64) -> SoakHistory.ToldOrder {
+  private static func state(_ state: SoakHistory.ReportedOrder.State, _ lots: Int64) -> SoakHistory.ReportedOrder {
     .init(id: ask, name: "ask", state: state, filledLots: lots)
   }
 

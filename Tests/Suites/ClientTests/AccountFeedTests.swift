@@ -34,22 +34,23 @@ import Testing
           feed.buffer(.entries([entry]))
         }
       }
-      #expect(feed.interrupt(told: nil) == [.interrupted])
+      #expect(feed.interrupt(reported: nil) == [.interrupted])
       let after = try #require(feed.position).entries
       feed.buffer(.entries(Self.entries.filter { $0.entry.sequence > after }))
       events += feed.release(at: at(4))
-      let told = events.flatMap { event -> [AccountEntry] in if case .entries(let some) = event { some } else { [] } }
-      #expect(told == Self.entries && events.last == .resumed, "after \(end) frames")
+      let reported = events.flatMap { event -> [AccountEntry] in if case .entries(let some) = event { some } else { [] }
+      }
+      #expect(reported == Self.entries && events.last == .resumed, "after \(end) frames")
     }
   }
 
   @Test func aLongRunStaysEncodedAndIsLostWhole() throws {
     var feed = liveFeed()
     let updates = Self.entries.map { AccountUpdate.entries([$0]).bytes }
-    let told: [AccountFeedEvent] = [.entries(Array(Self.entries[..<2])), .moreEntries(Array(updates[2...]))]
+    let reported: [AccountFeedEvent] = [.entries(Array(Self.entries[..<2])), .moreEntries(Array(updates[2...]))]
     for bytes in updates { try feed.buffer(bytes: bytes) }
-    _ = feed.interrupt(told: nil)
-    for expected in [told + [.resumed], told] {
+    _ = feed.interrupt(reported: nil)
+    for expected in [reported + [.resumed], reported] {
       for bytes in updates { try feed.buffer(bytes: bytes) }
       #expect(feed.release(at: at(4)) == expected)
     }
@@ -57,9 +58,9 @@ import Testing
 
   @Test func thePositionOfTheConnectionCountsOnlyOnceTheFeedHasCaughtUp() {
     var feed = liveFeed()
-    _ = feed.interrupt(told: at(7))
+    _ = feed.interrupt(reported: at(7))
     #expect(feed.position == at(7))
-    #expect(feed.interrupt(told: at(9)).isEmpty)
+    #expect(feed.interrupt(reported: at(9)).isEmpty)
     #expect(feed.position == at(7))
   }
 
@@ -91,7 +92,7 @@ import Testing
   @Test func whatANodeHasWithdrawnIsNotResumed() {
     var feed = liveFeed()
     feed.distrust()
-    _ = feed.interrupt(told: at(7))
+    _ = feed.interrupt(reported: at(7))
     #expect(feed.position == nil)
     feed.buffer(Self.open)
     #expect(feed.release(at: at(8)) == [.opened([], through: .zero)])

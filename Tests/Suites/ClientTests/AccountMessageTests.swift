@@ -48,7 +48,7 @@ extension RandomMessages {
       count: random.pick(1...HistoryWindow.countMax))
   }
 
-  mutating func historyQuestion() -> HistoryQuestion {
+  mutating func historyQuery() -> HistoryQuery {
     switch random.below(6) {
     case 0: .order(reference())
     case 1: .orders(instrument: dot(), window())
@@ -109,7 +109,7 @@ extension RandomMessages {
       try check(
         TapeUpdate(through: random.number(), trades: random.list { $0.storedFill() }), \.bytes, TapeUpdate.init(bytes:),
         seed)
-      try check(random.historyQuestion(), \.bytes, HistoryQuestion.init(bytes:), seed)
+      try check(random.historyQuery(), \.bytes, HistoryQuery.init(bytes:), seed)
       try check(random.historyAnswer(), \.bytes, HistoryAnswer.init(bytes:), seed)
     }
   }
@@ -181,12 +181,12 @@ extension RandomMessages {
       number: 300, stamp: Stamp(2), order: Dot("0-1")!, counterparty: Dot("1-4")!, side: .sell, isMaker: true,
       priceTicks: -1, quantityLots: 5)
     #expect(HistoryAnswer.accountTrades([trade]).bytes.hex == "0301ac020200010104030105")
-    #expect(HistoryQuestion.order(.dot(Dot("3-300")!)).bytes.hex == "ff010103ac02")
-    #expect(HistoryQuestion.order(.client(ClientOrderID("a")!)).bytes.hex == "ff01020161")
+    #expect(HistoryQuery.order(.dot(Dot("3-300")!)).bytes.hex == "ff010103ac02")
+    #expect(HistoryQuery.order(.client(ClientOrderID("a")!)).bytes.hex == "ff01020161")
     let window = HistoryWindow(first: 1, since: 2, until: 3, count: 4)
-    #expect(HistoryQuestion.orders(instrument: Dot("0-1")!, window).bytes.hex == "ff02000101020304")
-    #expect(HistoryQuestion.holdings.bytes.hex == "ff05")
-    #expect(HistoryQuestion.checkpoints(through: 300).bytes.hex == "ff06ac02")
+    #expect(HistoryQuery.orders(instrument: Dot("0-1")!, window).bytes.hex == "ff02000101020304")
+    #expect(HistoryQuery.holdings.bytes.hex == "ff05")
+    #expect(HistoryQuery.checkpoints(through: 300).bytes.hex == "ff06ac02")
     #expect(TapeUpdate(through: 300).bytes.hex == "ac0200")
     #expect(
       AccountUpdate.open([], isTruncated: false, trades: 300, through: Stamp(5)).bytes.hex == "010000ac0205")

@@ -164,7 +164,7 @@ import Wire
   func answersInAnyOrder(_ seed: UInt64) throws {
     var random = SeededGenerator(seed: seed)
     let session = session()
-    let told = Mutex<[Int: Outcome]>([:])
+    let reported = Mutex<[Int: Outcome]>([:])
     var total = 0
     var calls: [ClientCall] = []
     for _ in 0..<random.pick(1...20) {
@@ -172,9 +172,9 @@ import Wire
       let count = random.pick(1...300)
       total += count
       let sink = SubmitBatch.Sink.callback { position, outcome in
-        told.withLock { told in
-          #expect(told[start + position] == nil)
-          told[start + position] = outcome
+        reported.withLock { reported in
+          #expect(reported[start + position] == nil)
+          reported[start + position] = outcome
         }
       }
       calls.append(.submit(commands: Array(repeating: anOrder(1), count: count), after: .zero, sink: sink))
@@ -198,7 +198,7 @@ import Wire
     runs.shuffle(using: &random)
     for run in runs { try session.receive(run, nowMilliseconds: 1) }
     #expect(session.inFlight == 0)
-    let outcomes = told.withLock { $0 }
+    let outcomes = reported.withLock { $0 }
     #expect(outcomes.count == total)
     for (position, outcome) in outcomes {
       if case .accepted(let acceptance) = outcome { #expect(acceptance.dot.sequence == UInt64(position + 1)) }

@@ -69,9 +69,9 @@ import Testing
       (.leave, [0]), (.slowSyncs(milliseconds: 300), [0, 0, 0xac, 2]), (.paidOut, [245]),
       (.damage(LogFault(.dropEntry, run: 3, seed: 4)), [0, 2, 3, 4]), (.olderHistory([7]), [246, 7]),
       (.export([7]), [247, 7]), (.backup(slice: 7), [248, 7]), (.keys([7]), [249, 7]), (.candidate, [250]),
-      (.money(.audit(after: nil)), [251, 5, 0]), (.briefStatus, [252]), (.present(.piece(offset: 7)), [253, 2, 7]),
+      (.money(.audit(after: nil)), [251, 5, 0]), (.briefStatus, [252]), (.readModel(.piece(offset: 7)), [253, 2, 7]),
       (.members([7]), [254, 7]), (.history(.holdings), [255, 5]), (.comparison([1]), [1]),
-      (.unreadable([255, 99], .unknown(field: "history question", value: 99)), [255, 99]),
+      (.unreadable([255, 99], .unknown(field: "history query", value: 99)), [255, 99]),
     ]
     for (query, content) in cases {
       let bytes: [UInt8] = [12, UInt8(content.count)] + content

@@ -9,11 +9,11 @@ import Testing
   private static let dot = Dot(origin: OriginIndex(UInt32(Limits.originsMax - 1)), sequence: 1 << 46)
   private static let name = ClientOrderID(String(repeating: "x", count: 36))!
 
-  @Test func questionsAreReadAsTheyAreWritten() throws {
-    let questions: [ListQuestion] = [
+  @Test func queriesAreReadAsTheyAreWritten() throws {
+    let queries: [ListQuery] = [
       .one(.dot(Self.dot)), .one(.client(Self.name)), .open(after: .none), .all(HistoryWindow(first: 7, count: 3)),
     ]
-    for question in questions { #expect(try Query(bytes: Query.lists(question).bytes) == .lists(question)) }
+    for query in queries { #expect(try Query(bytes: Query.lists(query).bytes) == .lists(query)) }
     #expect(throws: CodecError.self) { try Query(bytes: [19, 5]) }
   }
 

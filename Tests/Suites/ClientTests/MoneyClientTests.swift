@@ -17,11 +17,11 @@ import Testing
 
   @Test func goldenBytes() throws {
     let account = AccountID(7)
-    try check(MoneyQuestion.listings(after: Dot("0-1")!, .final), "01000101")
-    try check(MoneyQuestion.funds(account, after: Self.usd, .tentative), "0207010355534400")
-    try check(MoneyQuestion.transfer(Self.deposit.id, owner: account), "0301640107")
-    try check(MoneyQuestion.transfers(account, before: 300, count: 2), "040701ac0202")
-    try check(MoneyQuestion.audit(after: nil), "0500")
+    try check(MoneyQuery.listings(after: Dot("0-1")!, .final), "01000101")
+    try check(MoneyQuery.funds(account, after: Self.usd, .tentative), "0207010355534400")
+    try check(MoneyQuery.transfer(Self.deposit.id, owner: account), "0301640107")
+    try check(MoneyQuery.transfers(account, before: 300, count: 2), "040701ac0202")
+    try check(MoneyQuery.audit(after: nil), "0500")
     let balance = Balance(account: account, asset: Self.usd, free: Amount(units: 5), locked: Amount(units: 6))
     let funds = AccountFunds(account: account, stamp: Stamp(9), balances: [balance], deadline: Stamp(10))
     try check(MoneyAnswer.funds(funds), "020709" + "01070355534405000600" + "010a")

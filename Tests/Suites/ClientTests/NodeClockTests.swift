@@ -21,10 +21,11 @@ struct NodeClockTests {
     return status
   }
 
-  private static func clock(_ told: UInt64?) async throws -> NodeClock {
+  private static func clock(_ reported: UInt64?) async throws -> NodeClock {
     var found: NodeClock?
     try await withClient(script: { request, connection in
-      guard case .query(let number, .briefStatus) = request, let answer = QueryAnswer.status(status(clock: told)) else {
+      guard case .query(let number, .briefStatus) = request, let answer = QueryAnswer.status(status(clock: reported))
+      else {
         return
       }
       connection.send(.answer(request: number, answer))
@@ -60,8 +61,8 @@ struct NodeClockTests {
         node.asked == [
           .ownUpdates(false), .subscribe(SubscribeRequest(request: 1, symbol: nil, content: .ownRejections)),
         ])
-      for await told in client.updates {
-        #expect(told == update)
+      for await reported in client.updates {
+        #expect(reported == update)
         break
       }
     }

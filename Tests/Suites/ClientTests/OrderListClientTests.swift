@@ -77,7 +77,7 @@ import Testing
     let client = try await reconnectingClient(first, second)
     var orders = aBracket().orders
     // The ids of its orders do not make a list safe to repeat.
-    for place in orders.indices { orders[place].clientOrderID = ClientOrderID(UInt64(place + 1)) }
+    for index in orders.indices { orders[index].clientOrderID = ClientOrderID(UInt64(index + 1)) }
     let list = id == nil ? OrderList(.otoco, orders) : aBracket(id)
     var isLost = false
     do {

@@ -40,13 +40,13 @@ import Testing
       { TapeUpdate(through: $0.number(), trades: $0.list(upTo: 2) { $0.storedFill() }).bytes },
       decode: TapeUpdate.init(bytes:))
     #expect(tape == "bytes c77b90d638f3, verdicts ce4dc5e1b92c")
-    let questions = digest({ $0.historyQuestion().bytes }, decode: HistoryQuestion.init(bytes:))
-    #expect(questions == "bytes d2e15bd0a4d4, verdicts 61eb53b0c624")
+    let queries = digest({ $0.historyQuery().bytes }, decode: HistoryQuery.init(bytes:))
+    #expect(queries == "bytes d2e15bd0a4d4, verdicts 61eb53b0c624")
     let answers = digest({ $0.historyAnswer().bytes }, decode: HistoryAnswer.init(bytes:))
     #expect(answers == "bytes 6bb541bb4f69, verdicts 3c85546818c0")
   }
 
-  @Test func presentAndOrdersByTime() throws {
+  @Test func readModelAndOrdersByTime() throws {
     func check<Message: Equatable>(
       _ message: Message, _ bytes: (Message) -> [UInt8], _ decode: ([UInt8]) throws -> Message, _ hex: String
     ) throws {
@@ -54,11 +54,11 @@ import Testing
       #expect(try decode(bytes(message)) == message)
     }
     let dot = Dot("2-3")!
-    try check(.candles(instrument: dot, .hour, before: 300), \.bytes, PresentQuestion.init(bytes:), "01020303ac02")
-    try check(.piece(offset: 300), \.bytes, PresentQuestion.init(bytes:), "02ac02")
+    try check(.candles(instrument: dot, .hour, before: 300), \.bytes, ReadModelQuery.init(bytes:), "01020303ac02")
+    try check(.piece(offset: 300), \.bytes, ReadModelQuery.init(bytes:), "02ac02")
     var window = HistoryWindow(first: 1, since: 2, until: 3, count: 4)
     window.start = Stamp(5)
-    try check(.orders(instrument: dot, window), \.bytes, HistoryQuestion.init(bytes:), "ff0702030102030405")
+    try check(.orders(instrument: dot, window), \.bytes, HistoryQuery.init(bytes:), "ff0702030102030405")
     func trade(_ number: UInt64, _ side: Side, price: Int64, lots: Int64) -> Candle {
       let fill = StoredFill(
         number: number, instrument: dot, maker: dot, taker: dot, priceTicks: price, quantityLots: lots,

@@ -24,11 +24,11 @@ struct ReconnectTests {
 
   /// Submits with a callback, which also tells unknown outcomes.
   private func outcomes(_ commands: [EngineCommand], _ client: RialtoClient) async throws -> [String] {
-    final class Told: Sendable { let all = Mutex<[Int: [Outcome]]>([:]) }
-    let told = Told()
-    client.submit(commands) { position, outcome in told.all.withLock { $0[position, default: []].append(outcome) } }
-    try await eventually("all are answered") { told.all.withLock { $0.count == commands.count } }
-    return commands.indices.flatMap { position in told.all.withLock { $0[position] ?? [] } }.map {
+    final class Reported: Sendable { let all = Mutex<[Int: [Outcome]]>([:]) }
+    let reported = Reported()
+    client.submit(commands) { position, outcome in reported.all.withLock { $0[position, default: []].append(outcome) } }
+    try await eventually("all are answered") { reported.all.withLock { $0.count == commands.count } }
+    return commands.indices.flatMap { position in reported.all.withLock { $0[position] ?? [] } }.map {
       switch $0 {
       case .accepted: "accepted"
       case .refused: "refused"
@@ -88,7 +88,7 @@ struct ReconnectTests {
     #expect(client.isClosed && second.commands.isEmpty)
   }
 
-  // MARK: Requests under way
+  // MARK: Requests in flight
 
   @Test func sendsAgainOnlyWhatTakesEffectOnce() async throws {
     let (first, second) = (try await StandInNode(script: StandInNode.diesAtCommand), try await StandInNode())
@@ -239,9 +239,9 @@ struct ReconnectTests {
     let client = try await reconnectingClient(first, other, older, policy: policy)
     first.set { $0.isDead = true }
     let error = try #require(await #expect(throws: ClientError.self) { try await client.instruments() })
-    var told = events.makeAsyncIterator()
-    guard case .disconnected(first.address, _)? = await told.next() else { throw error }
-    #expect(await told.next() == .gaveUp(error))
+    var reported = events.makeAsyncIterator()
+    guard case .disconnected(first.address, _)? = await reported.next() else { throw error }
+    #expect(await reported.next() == .gaveUp(error))
     #expect(client.isClosed && client.address == first.address)
   }
 
@@ -279,9 +279,9 @@ struct ReconnectTests {
     await client.close()
     await #expect(throws: ClientError.closed) { try await events.next() }
     for sequence: UInt64 in [1, 2] {
-      var told: [UInt64] = []
-      for await update in client.updates { told.append(update.entry.sequence) }
-      #expect(told == [sequence])
+      var reported: [UInt64] = []
+      for await update in client.updates { reported.append(update.entry.sequence) }
+      #expect(reported == [sequence])
     }
   }
 

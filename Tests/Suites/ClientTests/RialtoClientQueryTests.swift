@@ -33,7 +33,7 @@ struct RialtoClientQueryTests {
     stamp: Stamp(3))
   private static let record = InstrumentRecord(dot: Dot("0-1")!, instrument: Instrument(symbol: symbol))
 
-  /// Answers every question; open orders in pages of two, five in all.
+  /// Answers every query; open orders in pages of two, five in all.
   private static func answer(_ number: UInt64, _ query: Query, _ connection: ScriptedNode.Connection) {
     let answer: QueryAnswer?
     switch query {
@@ -52,7 +52,7 @@ struct RialtoClientQueryTests {
     case .finality(let level): answer = level == .atLeast(Stamp(9), waitMilliseconds: 700) ? .finality(Stamp(12)) : nil
     case .fault: answer = .done
     case .findings: answer = .findings(json: "[]")
-    case .comparison(let question): answer = .record(question.reversed())
+    case .comparison(let query): answer = .record(query.reversed())
     case .log(OriginIndex(1), from: .max >> 1, through: .max >> 1): answer = .log([], held: 3)
     case .log(let origin, let from, let through):
       answer = origin.value == 2 && from == 7 && through == 9 ? .log([logged], held: 8) : nil
@@ -66,7 +66,7 @@ struct RialtoClientQueryTests {
     connection.send(.answer(request: number, answer))
   }
 
-  @Test func everyQuestionGetsItsAnswer() async throws {
+  @Test func everyQueryGetsItsAnswer() async throws {
     try await withClient(script: { request, connection in
       switch request {
       case .query(let number, let query): Self.answer(number, query, connection)

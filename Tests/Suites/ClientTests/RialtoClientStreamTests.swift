@@ -43,7 +43,7 @@ struct RialtoClientStreamTests {
         connection.send(.marketSnapshot(Self.snapshot(number, 10)))
         for sequence: UInt64 in [11, 12, 14, 15] { connection.send(.marketChange(Self.change(number, sequence))) }
       } else {
-        // What the first one had under way still comes.
+        // What the first one had in flight still comes.
         connection.send(.marketChange(Self.change(1, 16)))
         connection.send(.marketSnapshot(Self.snapshot(number, 20)))
         connection.send(.marketChange(Self.change(number, 21)))

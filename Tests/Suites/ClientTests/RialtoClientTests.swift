@@ -232,7 +232,7 @@ struct RialtoClientTests {
   // MARK: Endings
 
   @Test func aLostConnectionFailsEverythingThatWaits() async throws {
-    // The first question closes the connection.
+    // The first query closes the connection.
     try await withClient(script: { request, connection in
       switch request {
       case .query: connection.close()
@@ -241,8 +241,8 @@ struct RialtoClientTests {
       }
     }) { client, _ in
       let market = try await client.subscribe(symbol: nil)
-      let told = Mutex<[Outcome]>([])
-      client.submit([anOrder(1), anOrder(2)]) { _, outcome in told.withLock { $0.append(outcome) } }
+      let reported = Mutex<[Outcome]>([])
+      client.submit([anOrder(1), anOrder(2)]) { _, outcome in reported.withLock { $0.append(outcome) } }
       let submitted = Task { try await client.submit([anOrder(3)]) }
       let lost = await #expect(throws: ClientError.self) { try await client.status() }
       guard case .connectionLost? = lost else { Issue.record("\(String(describing: lost))"); return }
@@ -250,7 +250,7 @@ struct RialtoClientTests {
       await #expect(throws: lost!) { try await submitted.value }
       await #expect(throws: lost!) { for try await _ in market {} }
       for await _ in client.updates {}
-      #expect(told.withLock { $0 } == [.unknown(lost!), .unknown(lost!)])
+      #expect(reported.withLock { $0 } == [.unknown(lost!), .unknown(lost!)])
       #expect(!client.isConnected)
       // And what comes later fails at once.
       await #expect(throws: lost!) { try await client.submit([anOrder(4)]) }

@@ -77,7 +77,7 @@ private struct FollowedAccount {
     try await withCluster(3) { cluster in
       try await cluster.start("n1")
       // The tables of one are made from the log.
-      try await cluster.start("n2", peers: ["n1"], auditBacklogMax: 3)
+      try await cluster.start("n2", peers: ["n1"], historyBacklogMax: 3)
       try await cluster.start("n3", peers: ["n1"])
       let instrument = try await cluster.defineInstrument()
       let client = try await cluster.connect("n3", account: Self.account)
@@ -93,11 +93,11 @@ private struct FollowedAccount {
       let orders = try await finalOrders(client, instrument)
       try await eventually("all orders are told") { followed.account.withLock { $0.ordersByNumber } == orders }
 
-      let told = followed.account.withLock { $0 }
-      #expect(told.orders.count == 300 && told.trades.count > 100)
-      #expect(Set(told.entries.map(\.entry)).count == told.entries.count, "an entry was told twice")
-      #expect(told.entries.map(\.stamp) == told.entries.map(\.stamp).sorted())
-      try await expectHistory(client, instrument, told, followed.tape.withLock { $0 })
+      let reported = followed.account.withLock { $0 }
+      #expect(reported.orders.count == 300 && reported.trades.count > 100)
+      #expect(Set(reported.entries.map(\.entry)).count == reported.entries.count, "an entry was told twice")
+      #expect(reported.entries.map(\.stamp) == reported.entries.map(\.stamp).sorted())
+      try await expectHistory(client, instrument, reported, followed.tape.withLock { $0 })
 
       // A client that connects later, to any node, begins with the open orders.
       for name in cluster.names {
@@ -113,7 +113,7 @@ private struct FollowedAccount {
           }
         }
         try await eventually("open orders are told") { late.account.withLock { $0.isWhole } }
-        #expect(late.account.withLock { $0.ordersByNumber } == told.openOrders, "\(name)")
+        #expect(late.account.withLock { $0.ordersByNumber } == reported.openOrders, "\(name)")
       }
     }
   }
@@ -131,10 +131,10 @@ private struct FollowedAccount {
   }
 
   private func expectHistory(
-    _ client: RialtoClient, _ instrument: Dot, _ told: FollowedAccount, _ tape: [StoredFill]
+    _ client: RialtoClient, _ instrument: Dot, _ reported: FollowedAccount, _ tape: [StoredFill]
   ) async throws {
     let orders = try await finalOrders(client, instrument)
-    #expect(orders == told.ordersByNumber)
+    #expect(orders == reported.ordersByNumber)
     var trades: [AccountTrade] = []
     while true {
       let first = (trades.last?.number ?? 0) + 1
@@ -142,7 +142,7 @@ private struct FollowedAccount {
       if page.isEmpty { break }
       trades += page
     }
-    #expect(trades == told.trades)
+    #expect(trades == reported.trades)
     #expect(tape.map(\.number) == Array(1...UInt64(tape.count)))
     #expect(try await client.tradeHistory(of: instrument, HistoryWindow(first: 5, count: 50)) == Array(tape[4..<54]))
     #expect(try await client.tradeHistory(of: instrument, HistoryWindow(count: 50)) == tape.suffix(50))

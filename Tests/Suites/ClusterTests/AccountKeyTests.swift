@@ -92,7 +92,7 @@ import Wire
       ] {
         let asked = Order(
           instrument: instrument, account: AccountID(account), side: .buy, priceTicks: 1, quantityLots: 1)
-        #expect(try await isDenied { _ = try await client.preview(PreviewQuestion(asked)) } != mayAsk)
+        #expect(try await isDenied { _ = try await client.preview(PreviewQuery(asked)) } != mayAsk)
       }
       for client in [reader, blind] { try await client.order(taken.dot, is: .open) }
       #expect(try await blind.book(symbol: TestCluster.symbol, depth: 1).sides.bids.count == 1)

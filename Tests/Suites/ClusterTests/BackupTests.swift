@@ -53,7 +53,7 @@ import Testing
         return copy.0.isCut ? copy : nil
       }
       #expect(summary.finalStamp >= order.stamp && summary.nodeName == "n1")
-      #expect(try file.store.auditPosition.stamp <= summary.finalStamp && file.finalStamp() == summary.finalStamp)
+      #expect(try file.store.historyPosition.stamp <= summary.finalStamp && file.finalStamp() == summary.finalStamp)
       _ = try file.readLog(from: file.bases) { batch in
         #expect(batch.lastStamp <= summary.finalStamp)
         return true

@@ -12,32 +12,32 @@ import Wire
     try await withCluster(3) { cluster in
       try await cluster.startAll()
       let instrument = try await cluster.defineInstrument()
-      let told = UpdateRecorder()
-      let maker = try await cluster.connect("n1", account: 1, onUpdates: told.record)
-      let taker = try await cluster.connect("n2", account: 2, onUpdates: told.record)
+      let reported = UpdateRecorder()
+      let maker = try await cluster.connect("n1", account: 1, onUpdates: reported.record)
+      let taker = try await cluster.connect("n2", account: 2, onUpdates: reported.record)
 
       let sell = try await maker.accepted(.limit(instrument, .sell, 100, 10))
-      try await told.last(of: sell.dot, is: .open)
+      try await reported.last(of: sell.dot, is: .open)
       // The taker's node must have the maker's order first: stamp after it.
       let buy = try await taker.accepted(.limit(instrument, .buy, 100, 4, account: 2), after: sell.stamp)
-      try await told.last(of: sell.dot, is: .partiallyFilled)
-      let filled = try await told.last(of: buy.dot, is: .filled)
+      try await reported.last(of: sell.dot, is: .partiallyFilled)
+      let filled = try await reported.last(of: buy.dot, is: .filled)
       #expect(filled.filledLots == 4 && filled.openLots == 0)
       let second = try await taker.accepted(.limit(instrument, .buy, 101, 6, account: 2), after: buy.stamp)
-      let done = try await told.last(of: sell.dot, is: .filled)
+      let done = try await reported.last(of: sell.dot, is: .filled)
       #expect(done.filledLots == 10 && done.openLots == 0)
-      let fills = told.all(of: sell.dot).flatMap(\.newFills)
+      let fills = reported.all(of: sell.dot).flatMap(\.newFills)
       #expect(fills.map(\.quantityLots) == [4, 6] && fills.map(\.counterparty) == [buy.dot, second.dot])
       #expect(fills.allSatisfy { $0.isMaker && $0.priceTicks == 100 })
 
       let resting = try await maker.accepted(.limit(instrument, .buy, 50, 1), after: second.stamp)
-      try await told.last(of: resting.dot, is: .open)
+      try await reported.last(of: resting.dot, is: .open)
       let cancel = try await maker.accepted(.cancel(resting), after: resting.stamp)
-      let cancelled = try await told.last(of: resting.dot, is: .cancelled)
+      let cancelled = try await reported.last(of: resting.dot, is: .cancelled)
       #expect(cancelled.cancelCause == .requested)
-      try await told.last(of: cancel.dot, is: .done)
+      try await reported.last(of: cancel.dot, is: .done)
       let late = try await maker.accepted(.cancel(resting), after: cancel.stamp)
-      try await told.rejection(of: late.dot, for: .notOpen)
+      try await reported.rejection(of: late.dot, for: .notOpen)
     }
   }
 
@@ -45,14 +45,14 @@ import Wire
     try await withCluster(2) { cluster in
       try await cluster.startAll()
       let instrument = try await cluster.defineInstrument()
-      let told = UpdateRecorder()
+      let reported = UpdateRecorder()
       let owner = try await cluster.connect("n1", account: 1)
-      let other = try await cluster.connect("n2", account: 2, onUpdates: told.record)
+      let other = try await cluster.connect("n2", account: 2, onUpdates: reported.record)
       let order = try await owner.accepted(.limit(instrument, .sell, 100, 10))
 
       // In its own name: taken, and rejected by the book.
       let cancel = try await other.accepted(.cancel(order, account: 2), after: order.stamp)
-      #expect(try await told.rejection(of: cancel.dot, for: .notOwner).other == order.dot)
+      #expect(try await reported.rejection(of: cancel.dot, for: .notOwner).other == order.dot)
       // In the owner's name: not taken.
       guard case .refused(let refusal) = try await other.submit([.cancel(order, account: 1)])[0] else {
         Issue.record("taken in another account's name")
@@ -60,7 +60,7 @@ import Wire
       }
       #expect(refusal.cause == .wrongAccount)
       let all = EngineCommand.cancelAll(CancelAll(account: AccountID(2)))
-      try await told.last(of: try await other.accepted(all, after: order.stamp).dot, is: .done)
+      try await reported.last(of: try await other.accepted(all, after: order.stamp).dot, is: .done)
 
       try await owner.order(order.dot, is: .open)
       #expect(try await other.orderIfAny(.dot(order.dot)) == nil, "another account sees the order")
@@ -73,22 +73,22 @@ import Wire
     try await withCluster(3) { cluster in
       try await cluster.startAll()
       let instrument = try await cluster.defineInstrument()
-      let told = UpdateRecorder()
+      let reported = UpdateRecorder()
       let id = ClientOrderID("my order 7")!
       let command = EngineCommand.limit(instrument, .buy, 100, 5, id: id)
       let first = try await cluster.connect("n1").accepted(command)
       var clients: [RialtoClient] = []
-      for name in cluster.names { clients.append(try await cluster.connect(name, onUpdates: told.record)) }
+      for name in cluster.names { clients.append(try await cluster.connect(name, onUpdates: reported.record)) }
       for client in clients {
         let again = try await client.accepted(command, after: first.stamp)
-        #expect(try await told.rejection(of: again.dot, for: .repeated).other == first.dot)
+        #expect(try await reported.rejection(of: again.dot, for: .repeated).other == first.dot)
         let changed = try await client.accepted(.limit(instrument, .buy, 101, 5, id: id), after: first.stamp)
-        #expect(try await told.rejection(of: changed.dot, for: .duplicateID).other == first.dot)
+        #expect(try await reported.rejection(of: changed.dot, for: .duplicateID).other == first.dot)
         // Another account's ids are its own.
-        let stranger = try await cluster.connect(client.welcome.nodeName, account: 44, onUpdates: told.record)
+        let stranger = try await cluster.connect(client.welcome.nodeName, account: 44, onUpdates: reported.record)
         let own = try await stranger.accepted(
           .limit(instrument, .buy, 90, 1, account: 44, id: ClientOrderID("at \(client.welcome.nodeName)")!))
-        try await told.last(of: own.dot, is: .open)
+        try await reported.last(of: own.dot, is: .open)
       }
       _ = try await clients.expectAgreement()
       for client in clients {
@@ -136,8 +136,8 @@ import Wire
     try await withCluster(2) { cluster in
       try await cluster.startAll()
       let instrument = try await cluster.defineInstrument()
-      let told = UpdateRecorder()
-      let client = try await cluster.connect("n1", onUpdates: told.record)
+      let reported = UpdateRecorder()
+      let client = try await cluster.connect("n1", onUpdates: reported.record)
       let nowhere = Dot(origin: OriginIndex(900), sequence: 12)
       var stale = EngineCommand.limit(instrument, .buy, 10, 1, id: ClientOrderID(5))
       if case .order(var order) = stale {
@@ -178,9 +178,9 @@ import Wire
           continue
         }
         if index % 2 == 1 {
-          try await told.last(of: acceptance.dot, is: .open)
+          try await reported.last(of: acceptance.dot, is: .open)
         } else {
-          try await told.rejection(of: acceptance.dot, for: cases[index / 2].1)
+          try await reported.rejection(of: acceptance.dot, for: cases[index / 2].1)
         }
       }
       let other = try await cluster.connect("n2")

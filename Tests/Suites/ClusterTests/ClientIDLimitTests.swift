@@ -16,7 +16,7 @@ import Testing
       let (began, release) = (DispatchSemaphore(value: 0), DispatchSemaphore(value: 0))
       func mark() throws -> FileMark { try Store.openReadOnly(directory: cluster.directory("n1")).mark() }
       func hasBegun() -> Bool { began.wait(timeout: .now()) == .success }
-      let longRun: TableThread.Chore = { _ in
+      let longRun: HistoryThread.Chore = { _ in
         began.signal()
         release.wait()
       }

@@ -45,7 +45,9 @@ import Testing
       #expect(try logged.flatMap { try SealedBatch($0).commands() } == expected)
 
       let sequence = try BatchHeader(canonicalBytes: adopting.bytes).firstSequence
-      guard case .refused(let run)? = try await ask(.comparison(Question.batch(dot.origin, sequence: sequence).bytes))
+      guard
+        case .refused(let run)? = try await ask(
+          .comparison(ComparisonQuery.batch(dot.origin, sequence: sequence).bytes))
       else { throw TimedOut(description: "no refusal") }
       #expect(run.refusal.text.contains("entry \(dot.origin)-\(sequence); upgrade this client"))
     }
@@ -74,8 +76,8 @@ extension SealedBatch {
   /// The first batch of a log.
   init(unsigned commands: [EngineCommand]) {
     var builder = BatchBuilder(origin: OriginIndex(0), firstSequence: 1)
-    for (place, command) in commands.enumerated() {
-      builder.append(Entry(stamp: Stamp(UInt64(place) + 1), payload: .command(command)))
+    for (index, command) in commands.enumerated() {
+      builder.append(Entry(stamp: Stamp(UInt64(index) + 1), payload: .command(command)))
     }
     self.init(bytes: builder.canonicalBytes(), view: 1, signature: Signature(bytes: Array(repeating: 0, count: 64))!)
   }

@@ -30,7 +30,7 @@ struct CommandFlow: ~Copyable {
   /// Where the logs end, as a snapshot would say now.
   var bases: [LogBase] { sequences.map { LogBase(head: Head(sequence: $0, hash: .zero), stamp: stamp) } }
 
-  func auditSeed(_ counts: AuditCounts) -> AuditSeed { AuditSeed(bases: bases, counts: counts, book: engine) }
+  func historySeed(_ counts: HistoryCounts) -> HistorySeed { HistorySeed(bases: bases, counts: counts, book: engine) }
 
   init(seed: UInt64) {
     (generator, hasLists, isFunded, renames) = (SeededGenerator(seed: seed), seed > 100, seed > 200, seed > 300)

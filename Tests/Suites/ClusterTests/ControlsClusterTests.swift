@@ -47,12 +47,12 @@ import Testing
       #expect(try await clients[1].outcome(of: Transfer(.withdrawal, 1, of: 1, id: "w")).rejectCause == .frozen)
 
       // The entry names no acting account, and the account's streams must still tell what it has ended.
-      var told: AccountEntry?
+      var reported: AccountEntry?
       for try await case .entries(let entries) in events {
-        told = entries.first { $0.entry == freeze.dot }
-        if told != nil { break }
+        reported = entries.first { $0.entry == freeze.dot }
+        if reported != nil { break }
       }
-      #expect(Set(try #require(told).events.map(\.order.detail.cancelCause)) == [.frozen])
+      #expect(Set(try #require(reported).events.map(\.order.detail.cancelCause)) == [.frozen])
       var locked: Amount?
       for try await update in funds {
         locked = update.balances.first { $0.asset == usd }?.locked ?? locked

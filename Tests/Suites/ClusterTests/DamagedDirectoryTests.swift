@@ -81,9 +81,9 @@ import Wire
     // Pages keep remains of what has moved elsewhere, so every copy of it is turned.
     var flips = 0
     var rest = content.startIndex
-    while let place = content.range(of: Data(batch.bytes.prefix(40)), in: rest..<content.endIndex) {
-      content[place.lowerBound + 20] ^= 0x04
-      rest = place.upperBound
+    while let index = content.range(of: Data(batch.bytes.prefix(40)), in: rest..<content.endIndex) {
+      content[index.lowerBound + 20] ^= 0x04
+      rest = index.upperBound
       flips += 1
     }
     try #require(flips > 0)

@@ -56,15 +56,15 @@ import Testing
   }
 
   @Test func aSecondDemoKeepsApartAndLeavesNothingWhenKilled() async throws {
-    let place = try TemporaryDirectory()
-    let first = try await Demo(in: place)
+    let index = try TemporaryDirectory()
+    let first = try await Demo(in: index)
     let leftover = URL(fileURLWithPath: first.start.directory).deletingLastPathComponent().path + "/1"
     try FileManager.default.createDirectory(atPath: leftover + "/n1", withIntermediateDirectories: true)
-    let second = try await Demo(in: place, port: String(try #require(first.start.http.split(separator: ":").last)))
+    let second = try await Demo(in: index, port: String(try #require(first.start.http.split(separator: ":").last)))
     #expect(second.start.http != first.start.http && !FileManager.default.fileExists(atPath: leftover))
 
     // Without the line that names one, commands refuse to choose.
-    let found = try await shell(#"cd "$1" && TMPDIR=$1 "$0" cluster status"#, [place.path])
+    let found = try await shell(#"cd "$1" && TMPDIR=$1 "$0" cluster status"#, [index.path])
     #expect(found.code == 2 && [first, second].allSatisfy { found.errors.contains($0.start.directory) }, "\(found)")
 
     // A node that another command has started, and that cannot react.

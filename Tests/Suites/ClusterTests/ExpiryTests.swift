@@ -46,8 +46,8 @@ import Testing
     try await withCluster(3) { cluster in
       try await cluster.startAll()
       let instrument = try await cluster.defineInstrument()
-      let told = UpdateRecorder()
-      let owner = try await cluster.connect("n1", onUpdates: told.record)
+      let reported = UpdateRecorder()
+      let owner = try await cluster.connect("n1", onUpdates: reported.record)
       var clients: [RialtoClient] = []
       for name in cluster.names { clients.append(try await cluster.connect(name)) }
       let levels = Mutex<[Int64: UInt128]>([:])
@@ -89,8 +89,8 @@ import Testing
         // Unless a node has said something of its own accord.
         #expect(status.entries > before.entries || status.bookHash == before.bookHash)
       }
-      #expect(try await told.last(of: some.dot, is: .expired).openLots == 4)
-      #expect(try await told.last(of: alone.dot, is: .expired).filledLots == 3)
+      #expect(try await reported.last(of: some.dot, is: .expired).openLots == 4)
+      #expect(try await reported.last(of: alone.dot, is: .expired).filledLots == 3)
       // Not even told of, if they came and went between two rounds.
       try await eventually("the levels have been told") { levels.withLock { ($0[11] ?? 0) == 0 && $0[10] == 2 } }
 
@@ -104,10 +104,10 @@ import Testing
         let detail = try await client.order(.dot(alone.dot))
         #expect(detail.status == .expired && detail.openLots == 0 && detail.filledLots == 3 && detail.isFinal)
       }
-      #expect(possible.contains(told.all(of: some.dot).filter { $0.flags.contains(.final) }.map(\.state)))
+      #expect(possible.contains(reported.all(of: some.dot).filter { $0.flags.contains(.final) }.map(\.state)))
       #expect(
-        told.all(of: alone.dot).last?.state == .expired
-          && told.all(of: alone.dot).allSatisfy { !$0.flags.contains(.correction) })
+        reported.all(of: alone.dot).last?.state == .expired
+          && reported.all(of: alone.dot).allSatisfy { !$0.flags.contains(.correction) })
     }
   }
 
@@ -116,13 +116,13 @@ import Testing
     try await withCluster(1) { cluster in
       try await cluster.startAll()
       let instrument = try await cluster.defineInstrument()
-      let told = UpdateRecorder()
-      var client = try await cluster.connect("n1", onUpdates: told.record)
+      let reported = UpdateRecorder()
+      var client = try await cluster.connect("n1", onUpdates: reported.record)
       let (placed, expiry) = try await submit(to: client) { [order(instrument, 20, lots: 3, stop: 15, until: $0)] }
       let stop = placed[0]
       let possible = try await lives(of: stop, until: expiry, at: client)
-      try await told.last(of: stop.dot, is: .expired)
-      #expect(possible.contains(told.all(of: stop.dot).filter { $0.flags.contains(.final) }.map(\.state)))
+      try await reported.last(of: stop.dot, is: .expired)
+      #expect(possible.contains(reported.all(of: stop.dot).filter { $0.flags.contains(.final) }.map(\.state)))
       let entries = try await [client].rested()[0].entries
       for _ in 0..<2 {
         let detail = try await client.order(stop.dot, is: .expired)

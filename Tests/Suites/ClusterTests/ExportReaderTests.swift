@@ -81,28 +81,28 @@ import Testing
     init(_ runs: some Sequence<AppliedRun>) throws {
       folder = try TemporaryDirectory()
       store = try Store.open(directory: folder.path, identity: StoreIdentity(cluster: .zero, node: NodeID(.zero)))
-      for run in runs { try store.tables.writeAudit(run) }
+      for run in runs { try store.history.writeHistory(run) }
     }
 
-    /// Asks until there are no further rows, in small steps, and moves the question on.
+    /// Asks until there are no further rows, in small steps, and moves the query on.
     /// - Returns: the lines, and the last answer.
-    func read(_ question: inout ExportQuestion) throws -> (lines: [String], last: ExportAnswer) {
+    func read(_ query: inout ExportQuery) throws -> (lines: [String], last: ExportAnswer) {
       var reader = ExportReader(lineage, releasedThrough: releasedThrough, final: (0, .zero))
       (reader.rowsMax, reader.stepsMax) = (7, 11)
       var lines: [String] = []
       warning = ""
       while true {
-        let asked = try ExportQuestion(bytes: question.bytes)
+        let asked = try ExportQuery(bytes: query.bytes)
         let answer = try ExportAnswer(
           bytes: store.reader.withTables { try reader.answer(asked, from: store.reader) }.bytes)
         if case .searching(let mark) = answer {
-          question.mark = mark
+          query.mark = mark
           continue
         }
         guard case .page(let page) = answer else { return (lines, answer) }
         warning += page.omission
         lines += page.text.split(separator: "\n").map(String.init)
-        (question.after, question.mark) = (page.last, page.mark)
+        (query.after, query.mark) = (page.last, page.mark)
         if !page.hasMore { return (lines, answer) }
       }
     }
@@ -110,8 +110,8 @@ import Testing
     func read(
       _ table: ExportTable, _ format: ExportFormat = .csv, after: String = "0"
     ) throws -> (lines: [String], last: ExportAnswer) {
-      var question = ExportQuestion(table, format, after: try #require(ExportCursor(after)))
-      return try read(&question)
+      var query = ExportQuery(table, format, after: try #require(ExportCursor(after)))
+      return try read(&query)
     }
   }
 
@@ -159,11 +159,11 @@ import Testing
   func everyCursorResumesAndFollowingGivesTheSameRows(table: ExportTable) throws {
     let (runs, ended) = Self.runs(seed: UInt64(table.rawValue))
     let growing = try Tables([])
-    var question = ExportQuestion(table, .csv, after: ExportCursor(number: 0))
+    var query = ExportQuery(table, .csv, after: ExportCursor(number: 0))
     var followed: [String] = []
     for run in runs {
-      try growing.store.tables.writeAudit(run)
-      followed += try growing.read(&question).lines
+      try growing.store.history.writeHistory(run)
+      followed += try growing.read(&query).lines
     }
     let all = try growing.read(table).lines
     #expect(all.count > 7 && followed == all)
@@ -202,24 +202,24 @@ import Testing
     let (runs, ended) = Self.runs(seed: 7)
     let tables = try Tables(runs)
     try tables.store.file.database.run("UPDATE orders SET stamp = 0 WHERE dot = ?", [ended[9]])
-    var question = ExportQuestion(.orders, .csv, after: ExportCursor(number: 0))
-    let (before, last) = try tables.read(&question)
+    var query = ExportQuery(.orders, .csv, after: ExportCursor(number: 0))
+    let (before, last) = try tables.read(&query)
     #expect(before.count == 9 && last == .incomplete(ended[9]))
-    question.allowsIncomplete = true
-    #expect(try tables.read(&question).lines.count == ended.count - 9)
+    query.allowsIncomplete = true
+    #expect(try tables.read(&query).lines.count == ended.count - 9)
   }
 
   @Test func heldRowsKeepThePageIncomplete() throws {
     let (runs, _) = Self.runs(seed: 4)
     let tables = try Tables(runs)
     tables.releasedThrough = runs[60].items[0].entry.stamp
-    var question = ExportQuestion(.fills, .csv, after: ExportCursor(number: 0))
-    let (early, last) = try tables.read(&question)
+    var query = ExportQuery(.fills, .csv, after: ExportCursor(number: 0))
+    let (early, last) = try tables.read(&query)
     #expect(try early == Tables(runs.prefix(62)).read(.fills).lines)
     guard case .page(let page) = last else { throw CodecError.invalid(field: "page") }
-    #expect(page.completeThrough < tables.store.reader.auditPosition.stamp)
+    #expect(page.completeThrough < tables.store.reader.historyPosition.stamp)
     tables.releasedThrough = Stamp(.max)
-    #expect(try early + tables.read(&question).lines == tables.read(.fills).lines)
+    #expect(try early + tables.read(&query).lines == tables.read(.fills).lines)
   }
 
   @Test(arguments: [ExportTable.fills, .orders, .transfers])
@@ -243,7 +243,7 @@ import Testing
     let (runs, _) = Self.runs(seed: 5)
     let (tables, stamp) = (try Tables(runs), runs[60].items[0].entry.stamp)
     let old = try Tables(runs.prefix(62)).read(table).lines
-    try tables.store.file.write { try tables.store.tables.insert(sharesSince: stamp) }
+    try tables.store.file.write { try tables.store.history.insert(quotasSince: stamp) }
     let (all, next) = (try tables.read(table).lines, old.count + 1)
     #expect(all.starts(with: old) && all[old.count].hasPrefix("\(next),\(next)@00000000,"))
     #expect(try tables.read(table, after: "\(old.count)").lines == Array(all.dropFirst(old.count)))
@@ -321,12 +321,12 @@ import Testing
   @Test(arguments: ExportTable.allCases, [BookRules.shares, .newest])
   func aRunningExportNoticesASetBack(table: ExportTable, rules: BookRules) throws {
     let histories = try SetBack(rules)
-    var question = ExportQuestion(table, .csv, after: ExportCursor(number: 0))
-    let old = try histories.lost.read(&question).lines
+    var query = ExportQuery(table, .csv, after: ExportCursor(number: 0))
+    let old = try histories.lost.read(&query).lines
     // A node that is only behind refuses nothing.
-    var asked = question
+    var asked = query
     if case .diverged = try histories.shared.read(&asked).last { Issue.record("the node is only behind") }
-    let (lines, last) = try histories.current.read(&question)
+    let (lines, last) = try histories.current.read(&query)
     #expect(lines.isEmpty && last == .diverged(nil))
     try #require(histories.current.read(table).lines.count > old.count)
   }

@@ -45,8 +45,8 @@ import Testing
   }
 
   @Test func onlyAnAdminMayExport() {
-    let question = ExportQuestion(.fills, .jsonl, after: ExportCursor(number: 0))
+    let query = ExportQuery(.fills, .jsonl, after: ExportCursor(number: 0))
     let key = AccountKey.test("reader", account: 1, [.read, .trade])
-    #expect(Request.query(request: 1, .export(question.bytes)).scopes(of: key, for: AccountID(1)) == .admin)
+    #expect(Request.query(request: 1, .export(query.bytes)).scopes(of: key, for: AccountID(1)) == .admin)
   }
 }

@@ -64,11 +64,11 @@ import Testing
     #expect(Candidate(signed: bytes, Self.keys[1]) == own)
     #expect(Candidate(signed: own.signed(by: Self.keys[1]), Self.keys[1]) == nil)
     var generator = SeededGenerator(seed: 1)
-    for place in bytes.indices {
+    for index in bytes.indices {
       var changed = bytes
-      changed[place] ^= 1 << UInt8(generator.below(8))
+      changed[index] ^= 1 << UInt8(generator.below(8))
       #expect(Candidate(signed: changed, Self.keys[1]) == nil)
-      #expect(Candidate(signed: Array(bytes.prefix(place)), Self.keys[1]) == nil)
+      #expect(Candidate(signed: Array(bytes.prefix(index)), Self.keys[1]) == nil)
     }
   }
 

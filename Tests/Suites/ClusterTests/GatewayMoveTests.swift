@@ -121,7 +121,7 @@ import Testing
 
   /// The book may seal a void copy just before a later copy takes effect. No cut can be timed so exactly, so the test
   /// supplies that rejection.
-  @Test func aSealedCopyDoesNotAnswerAFIXOrderThatIsUnderWay() async throws {
+  @Test func aSealedCopyDoesNotAnswerAFIXOrderThatIsInFlight() async throws {
     try await withGatewayOfThird { cluster, gateway, http, _ in
       let fix = try await FIXTrader.loggedOn(to: try #require(await gateway.fixAddress))
       #expect(try await http.place("BUY", 1, at: 5, as: 1)["status"] == "NEW")

@@ -9,13 +9,13 @@ import Testing
 @Suite(.takesTurns, .endsIfItHangs) struct GatheringTests {
   @Test func gatheredOrdersBecomeFinalAlsoWhenTheirNodeStops() async throws {
     try await withCluster(3) { cluster in
-      for (place, name) in cluster.names.enumerated() {
+      for (index, name) in cluster.names.enumerated() {
         try await cluster.start(
-          name, peers: Array(cluster.names[..<place]), configure: { $0.gatherMicroseconds = 100_000 })
+          name, peers: Array(cluster.names[..<index]), configure: { $0.gatherMicroseconds = 100_000 })
       }
       let instrument = try await cluster.defineInstrument()
       var clients: [RialtoClient] = []
-      for place in 0..<8 { clients.append(try await cluster.connect(cluster.names[place % 2])) }
+      for index in 0..<8 { clients.append(try await cluster.connect(cluster.names[index % 2])) }
       let server = try cluster.server("n1")
       var sent: [Task<Acceptance, any Error>] = []
       try await eventually("orders wait although the disk is idle") {

@@ -73,9 +73,9 @@ import Testing
           for http in [first, second, first] {
             ids.append(try await send(http, "POST", "orderList/oco", "abovePrice=120&" + oco)["orderListId"])
           }
-          for place in ids.indices {
-            let page = try await first.ask("GET", "allOrderList", "fromId=\(ids[place])", as: 7)
-            #expect(page.column("orderListId") == Array(ids[place...]), "\(page)")
+          for index in ids.indices {
+            let page = try await first.ask("GET", "allOrderList", "fromId=\(ids[index])", as: 7)
+            #expect(page.column("orderListId") == Array(ids[index...]), "\(page)")
           }
         }
       }

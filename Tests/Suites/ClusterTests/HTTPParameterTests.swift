@@ -141,8 +141,8 @@ import Testing
           #expect(try await http.ask(request[0], request[1], examples[0], as: account)["code"] == "-1020")
           continue
         }
-        for (place, var query) in examples.enumerated() {
-          let name = "\(operation)\(place)"
+        for (index, var query) in examples.enumerated() {
+          let name = "\(operation)\(index)"
           if query.contains("LIST") {
             let oco = "symbol=AB&side=SELL&quantity=2&price=20&stopPrice=3&listClientOrderId=\(name)"
             let open = try await done(http, "POST", "order/oco", oco)

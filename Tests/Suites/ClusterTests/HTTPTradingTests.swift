@@ -6,7 +6,7 @@ import RialtoClient
 import TestSupport
 import Testing
 
-@testable import Present
+@testable import ReadModel
 @testable import Server
 @testable import Storage
 
@@ -20,9 +20,9 @@ import Testing
 
   @Test func anAccountTradesWhileTheFileIsLockedAndTheTablesAreFarBehind() async throws {
     try await withCluster(1) { cluster in
-      let server = try await cluster.start("n1", auditBacklogMax: 10)
+      let server = try await cluster.start("n1", historyBacklogMax: 10)
       let instrument = try await cluster.defineInstrument()
-      try await server.loop.submit { server.present.bounds.endedOrders = 5 }.get()
+      try await server.loop.submit { server.readModel.bounds.endedOrders = 5 }.get()
       let lock = try SQLiteConnection(cluster.directory("n1") + "/" + Store.fileName)
       lock.wait(milliseconds: CInt(Patience.milliseconds))
       try lock.run("BEGIN IMMEDIATE")
@@ -83,7 +83,7 @@ import Testing
     try await cluster.stop("n1")
   }
 
-  private func expectThePresent(_ http: HTTPTrader) async throws {
+  private func expectTheReadModel(_ http: HTTPTrader) async throws {
     let account = try await eventually("balances are known") {
       let reply = try await http.ask("GET", "account", as: 7)
       return reply.status == 200 ? reply : nil
@@ -96,21 +96,21 @@ import Testing
     #expect(try await http.get("myTrades", as: 8).rows.count == 10)
   }
 
-  @Test(arguments: [false, true]) func balancesSurviveARestart(losesSavedPresent: Bool) async throws {
+  @Test(arguments: [false, true]) func balancesSurviveARestart(losesSavedReadModel: Bool) async throws {
     try await withCluster(1) { cluster in
       try await tradeUntilCompacted(cluster)
-      if losesSavedPresent {
+      if losesSavedReadModel {
         let file = try SQLiteConnection(cluster.directory("n1") + "/" + Store.fileName)
         try file.run("UPDATE present_pieces SET bytes = zeroblob(length(bytes))")
         file.close()
       }
       try await cluster.start("n1", snapshotSeconds: 1, retainedEntries: 0)
-      try await cluster.withGateway(at: "n1", expectThePresent)
-      #expect(cluster.log.contains("from the history tables") == losesSavedPresent)
+      try await cluster.withGateway(at: "n1", expectTheReadModel)
+      #expect(cluster.log.contains("from the history tables") == losesSavedReadModel)
     }
   }
 
-  @Test func aNodeThatJoinedFromASnapshotKeepsThePresentAndSaysWhatItLacks() async throws {
+  @Test func aNodeThatJoinedFromASnapshotKeepsTheReadModelAndSaysWhatItLacks() async throws {
     try await withCluster(1) { cluster in
       try await tradeUntilCompacted(cluster)
       try await cluster.start("n1", snapshotSeconds: 1, retainedEntries: 0)
@@ -118,10 +118,10 @@ import Testing
       try await eventually("n2 has the present") { cluster.log.contains("open orders from another member") }
       #expect(cluster.log.contains("starting from snapshot"))
       try await cluster.withGateway(at: "n2") { http in
-        try await expectThePresent(http)
+        try await expectTheReadModel(http)
         try await eventually("n1 has the past") { try await http.get("allOrders", as: 7).rows.count == 10 }
         try await cluster.stop("n1")
-        try await expectThePresent(http)
+        try await expectTheReadModel(http)
         let past = try await http.get("allOrders", as: 7)
         #expect(past.status == 503 && past["msg"].contains("history begins at"), "\(past)")
         // A new account has no past.
@@ -158,10 +158,10 @@ import Testing
         #expect(try await http.place("BUY", 3, at: nil, as: 7)["code"] == "-2010")
         for account in 10..<20 {
           let filled = try await withThrowingTaskGroup(of: String.self) { group in
-            for place in 0..<6 {
+            for index in 0..<6 {
               group.addTask {
-                let price = place.isMultiple(of: 2) ? 400 : nil
-                return try await http.place("BUY", 1, at: price, as: account, "&newClientOrderId=o\(place)")["status"]
+                let price = index.isMultiple(of: 2) ? 400 : nil
+                return try await http.place("BUY", 1, at: price, as: account, "&newClientOrderId=o\(index)")["status"]
               }
             }
             return try await group.reduce(0) { $0 + ($1 == "FILLED" ? 1 : 0) }

@@ -33,7 +33,7 @@ final class HistoryTables {
     let counts = whole.store.reader.counts()
     let info = SnapshotInfo(number: 1, checkpointHash: .zero, entries: counts.entries, byteCount: 0, hash: .zero)
     try store.install(
-      Snapshot(info: info, bases: flow.bases, pieces: []), ends: [], records: [], seed: flow.auditSeed(counts),
+      Snapshot(info: info, bases: flow.bases, pieces: []), ends: [], records: [], seed: flow.historySeed(counts),
       checkpoints: checkpoints)
   }
 
@@ -43,15 +43,15 @@ final class HistoryTables {
   ) throws -> (lines: [Substring], resumesAfter: UInt64?) {
     var reader = ExportReader(ExportLineage(nil), releasedThrough: Stamp(.max), final: (0, .zero))
     reader.rowsMax = 50
-    var question = ExportQuestion(table, .csv, after: ExportCursor(number: after))
-    question.addsProtection = addsProtection
+    var query = ExportQuery(table, .csv, after: ExportCursor(number: after))
+    query.addsProtection = addsProtection
     var lines: [Substring] = []
     while true {
-      let answer = try store.reader.withTables { try reader.answer(question, from: store.reader) }
+      let answer = try store.reader.withTables { try reader.answer(query, from: store.reader) }
       if case .begins(let cursor, _) = answer { return (lines, cursor.number) }
       guard case .page(let page) = answer else { return (lines, nil) }
       lines += page.text.split(separator: "\n")
-      (question.after, question.mark) = (page.last, page.mark)
+      (query.after, query.mark) = (page.last, page.mark)
       if !page.hasMore { return (lines, nil) }
     }
   }
@@ -64,7 +64,7 @@ final class HistoryTables {
   /// One step, as if the log were compacted through the stamp.
   func prune(through stamp: Stamp) throws -> Bool {
     store.reader.note(base: LogBase(head: Head(sequence: 1, hash: .zero), stamp: stamp), of: OriginIndex(9))
-    return try store.tables.prune(through: stamp, unneeded: [], keepsVoid: false, rowsMax: 40)
+    return try store.history.prune(through: stamp, unneeded: [], keepsVoid: false, rowsMax: 40)
   }
 
   /// The rows that history after a stamp consists of.
@@ -95,9 +95,9 @@ final class HistoryTables {
     var step = HistoryFetchStep.resume
     while true {
       switch step {
-      case .resume: step = try store.tables.fetchHistory(nil, since: since)
+      case .resume: step = try store.history.fetchHistory(nil, since: since)
       case .ask(let request):
-        #expect(try OlderHistoryQuestion(bytes: OlderHistoryQuestion.rows(request).bytes) == .rows(request))
+        #expect(try OlderHistoryQuery(bytes: OlderHistoryQuery.rows(request).bytes) == .rows(request))
         guard let served = try other.store.reader.historyPage(request) else { return step }
         var page = try HistoryPage(bytes: served.bytes)
         #expect(page == served)
@@ -107,7 +107,7 @@ final class HistoryTables {
           page.next = table.cursor(of: page.rows[149], in: request.part)
         }
         try between(request, &page)
-        step = try store.tables.fetchHistory((request, page), since: since)
+        step = try store.history.fetchHistory((request, page), since: since)
       case .tooEarly, .rejected, .done: return step
       }
     }

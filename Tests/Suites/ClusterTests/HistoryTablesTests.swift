@@ -33,12 +33,12 @@ import Testing
     var stamps: [Stamp] = []
     for round in 0..<6 {
       let run = flow.run(500)
-      for tables in [whole, kept] { try tables.store.tables.writeAudit(run) }
+      for tables in [whole, kept] { try tables.store.history.writeHistory(run) }
       stamps.append(flow.stamp)
       guard round >= 2 else { continue }
       let cutoff = stamps[round - 2]
       while try kept.prune(through: cutoff) {
-        // After every step the tables have all that they claim.
+        // After every step the history tables have all that they claim.
         let since = try kept.store.reader.historyBeginning()?.stamp ?? .zero
         if round == 3 { try #require(try kept.rows(after: since) == whole.rows(after: since)) }
       }
@@ -56,7 +56,7 @@ import Testing
     var lacking = 0
     for _ in 0..<30 {
       let run = flow.run(40)
-      for tables in [whole, kept] { try tables.store.tables.writeAudit(run) }
+      for tables in [whole, kept] { try tables.store.history.writeHistory(run) }
       while try kept.prune(through: Stamp(flow.stamp.value - 1)) {}
       for row in try kept.store.reader.openOrders() {
         let order = try HistoryReader(store: kept.store.reader, beginning: nil).withSums(row)
@@ -74,12 +74,12 @@ import Testing
   ) throws {
     let whole = try Tables()
     var flow = CommandFlow(seed: seed)
-    try whole.store.tables.writeAudit(flow.run(1_200))
+    try whole.store.history.writeHistory(flow.run(1_200))
     let joined = try Tables(joining: flow, whole)
     let began = flow.stamp
     let (ahead, behind) = seed % 2 == 0 ? (whole, joined) : (joined, whole)
     var run = flow.run(15)
-    try ahead.store.tables.writeAudit(run)
+    try ahead.store.history.writeHistory(run)
     var pages = 0
     while try joined.store.reader.historyBeginning() != nil {
       let step = try joined.fetch(from: whole) { _, _ in
@@ -87,12 +87,12 @@ import Testing
         pages += 1
         if pages == 4 { try joined.restart() }
         guard pages > 1 else { return }
-        try behind.store.tables.writeAudit(run)
+        try behind.store.history.writeHistory(run)
         run = flow.run(15)
-        try ahead.store.tables.writeAudit(run)
+        try ahead.store.history.writeHistory(run)
       }
       try #require(step == .done || step == .tooEarly && pages < 50, "\(step)")
-      try behind.store.tables.writeAudit(run)
+      try behind.store.history.writeHistory(run)
     }
     #expect(pages > 10)
     #expect(try joined.rows() == whole.rows())
@@ -100,24 +100,24 @@ import Testing
     #expect(try !joined.store.reader.historyStart().lacksRows(since: .zero))
   }
 
-  @Test func theRequestsForManyOpenOrdersFitIntoQuestions() throws {
+  @Test func theRequestsForManyOpenOrdersFitIntoQueries() throws {
     let (whole, joined) = (try Tables(), try Tables())
     var run = AppliedRun()
-    for place in 1...3_000 as ClosedRange<UInt64> {
-      let dot = Dot(origin: OriginIndex(UInt32(place % 40)), sequence: place * place)
+    for index in 1...3_000 as ClosedRange<UInt64> {
+      let dot = Dot(origin: OriginIndex(UInt32(index % 40)), sequence: index * index)
       let order = Order(
         instrument: CommandFlow.instrument, account: AccountID(1), side: .buy, priceTicks: 1, quantityLots: 1)
-      let entry = Entry(stamp: Stamp(milliseconds: place), payload: .command(.order(order)))
+      let entry = Entry(stamp: Stamp(milliseconds: index), payload: .command(.order(order)))
       run.append(dot: dot, entry: entry, events: [.accepted(order: dot)])
     }
-    for tables in [whole, joined] { try tables.store.tables.writeAudit(run) }
+    for tables in [whole, joined] { try tables.store.history.writeHistory(run) }
     try joined.store.file.write {
       try joined.store.file.database.run("UPDATE orders SET stamp = 0")
-      try joined.store.tables.save(
+      try joined.store.history.save(
         HistoryStart(mark: HistoryMark(stamp: Stamp(milliseconds: 3_000)), lacksStamps: true))
     }
     let step = try joined.fetch(from: whole) { request, _ in
-      #expect(OlderHistoryQuestion.rows(request).bytes.count <= ClientLimits.questionBytesMax)
+      #expect(OlderHistoryQuery.rows(request).bytes.count <= ClientLimits.questionBytesMax)
     }
     #expect(try step == .done && joined.rows() == whole.rows())
   }
@@ -128,7 +128,7 @@ import Testing
     var stamps: [Stamp] = []
     for _ in 0..<4 {
       let run = flow.run(400)
-      for tables in [whole, kept] { try tables.store.tables.writeAudit(run) }
+      for tables in [whole, kept] { try tables.store.history.writeHistory(run) }
       stamps.append(flow.stamp)
     }
     let joined = try Tables(joining: flow, whole)
@@ -141,7 +141,7 @@ import Testing
     #expect(try joined.store.reader.tradesHash().hash != whole.store.reader.tradesHash().hash)
     let hash = try #require(
       try kept.store.reader.tradesHash(continuing: nil, through: joined.store.reader.counts().fills - 5))
-    #expect(try joined.store.tables.adopt(hash))
+    #expect(try joined.store.history.adopt(hash))
     #expect(try joined.store.reader.tradesHash() == whole.store.reader.tradesHash())
 
     // That member has no more, but another one has.
@@ -156,8 +156,8 @@ import Testing
     var stamps: [Stamp] = []
     for round in 0..<4 {
       let run = flow.run(300)
-      for tables in [whole, kept] { try tables.store.tables.writeAudit(run) }
-      if round % 2 == 0 { try archive.store.tables.writeAudit(run) } else { try archive.skip(to: flow, whole) }
+      for tables in [whole, kept] { try tables.store.history.writeHistory(run) }
+      if round % 2 == 0 { try archive.store.history.writeHistory(run) } else { try archive.skip(to: flow, whole) }
       stamps.append(flow.stamp)
     }
     try archive.restart()
@@ -207,12 +207,12 @@ import Testing
     let (whole, wrong) = (try Tables(), try Tables())
     var flow = CommandFlow(seed: 5)
     let run = flow.run(600)
-    for tables in [whole, wrong] { try tables.store.tables.writeAudit(run) }
+    for tables in [whole, wrong] { try tables.store.history.writeHistory(run) }
     let right = checkpoints(of: run)
     try #require(right.kept.count >= 2)
     try wrong.store.log.commit(batches: [], checkpoints: right)
     wrong.store.log.checkpointRows[1].hash = SHA256().hash([1])
-    try whole.store.tables.writeAudit(flow.run(100))
+    try whole.store.history.writeHistory(flow.run(100))
     try wrong.skip(to: flow, whole, checkpoints: right)
     let agreed = try whole.store.reader.mark(at: Checkpoint.lastStamp(right.kept[0].number))
     #expect(
@@ -228,7 +228,7 @@ import Testing
     let whole = try Tables()
     var flow = CommandFlow(seed: 4)
     let run = flow.run(600)
-    try whole.store.tables.writeAudit(run)
+    try whole.store.history.writeHistory(run)
     let joined = try Tables(joining: flow, whole)
     try joined.store.log.commit(batches: [], checkpoints: checkpoints(of: run))
     let open = try #require(flow.openOrders.first).dot
@@ -257,13 +257,13 @@ import Testing
   private func checkpoints(of run: AppliedRun) -> CheckpointList {
     var list = CheckpointList()
     var interval = CheckpointInterval()
-    for (place, item) in run.items.enumerated() {
+    for (index, item) in run.items.enumerated() {
       if let number = interval.number, number != Checkpoint.number(closing: item.entry.stamp) {
         let (previous, fills) = (list.newest?.hash ?? .zero, list.newest?.fills ?? 0)
         list.append(interval.close(previous: previous, bookHash: .zero, fillsBefore: fills, SHA256()))
       }
       interval.addEntry(item.dot, item.entry)
-      for case .filled(let fill) in run.events(at: place) {
+      for case .filled(let fill) in run.events(at: index) {
         interval.addFill(
           FillAttestation(
             maker: fill.maker, taker: fill.taker, priceTicks: fill.priceTicks, quantityLots: fill.quantityLots))
@@ -275,11 +275,11 @@ import Testing
   @Test(arguments: 1...4 as ClosedRange<UInt64>) func changedBytesAreRefusedOrReadTheSame(seed: UInt64) throws {
     let whole = try Tables()
     var flow = CommandFlow(seed: seed)
-    try whole.store.tables.writeAudit(flow.run(60))
+    try whole.store.history.writeHistory(flow.run(60))
     let through = try whole.store.reader.mark(at: flow.stamp)
     let request = HistoryRequest(part: .orders, after: HistoryCursor(), since: .zero, through: through, dots: [1, 9])
-    let (question, page) = (
-      OlderHistoryQuestion.rows(request), try #require(try whole.store.reader.historyPage(request))
+    let (query, page) = (
+      OlderHistoryQuery.rows(request), try #require(try whole.store.reader.historyPage(request))
     )
     var generator = SeededGenerator(seed: seed)
     func changed(_ bytes: [UInt8]) -> [UInt8] {
@@ -288,9 +288,9 @@ import Testing
       return generator.chance(1, of: 4) ? bytes.dropLast() : bytes
     }
     for _ in 0..<300 {
-      let (asked, answered) = (changed(question.bytes), changed(page.bytes))
+      let (asked, answered) = (changed(query.bytes), changed(page.bytes))
       if let read = try? HistoryPage(bytes: answered) { #expect(read.bytes == answered) }
-      guard let read = try? OlderHistoryQuestion(bytes: asked) else { continue }
+      guard let read = try? OlderHistoryQuery(bytes: asked) else { continue }
       #expect(read.bytes == asked)
       if case .rows(let request) = read { _ = try whole.store.reader.historyPage(request) }
     }

@@ -56,7 +56,7 @@ import Testing
       let raw = try await cluster.rawClient(to: "n1", features: Features(rawValue: .max))
       let cases: [(type: UInt8, body: [UInt8], count: Int, text: String)] = [
         (0x3f, [1, 9, 9], 1, "request type 63"), (0x21, [2, 99], 1, "query kind 99"),
-        (0x21, [3, 12, 2, 255, 99], 1, "history question 99"), (0x21, [4, 12, 1, 200], 1, "question 200"),
+        (0x21, [3, 12, 2, 255, 99], 1, "history query 99"), (0x21, [4, 12, 1, 200], 1, "query 200"),
         (0x22, [5, 0, 128], 1, "subscription bits"), (0x22, [6, 0, 0], 1, "subscription bits"),
         (0x20, [7, 0, 2, 0x60, 0x60], 2, "command kind"),
       ]
@@ -113,9 +113,9 @@ import Testing
   private func batch(
     _ cluster: TestCluster, of author: String, signedBy signer: String, first: UInt64 = 1, origin: OriginIndex? = nil
   ) -> SealedBatch {
-    let place = cluster.origin(author)
-    let registered = cluster.genesis.register[place]!
-    var builder = BatchBuilder(origin: origin ?? place, firstSequence: first)
+    let position = cluster.origin(author)
+    let registered = cluster.genesis.register[position]!
+    var builder = BatchBuilder(origin: origin ?? position, firstSequence: first)
     // Read once: a batch lies within one second.
     let milliseconds = nowMilliseconds()
     for index in 0..<10 {
@@ -274,8 +274,8 @@ import Testing
     for round in 0..<12 {
       var flipped = body
       // View, signature, length, header, entries.
-      let place = round < 6 ? round * 13 : generator.pick(0...body.count - 1)
-      flipped[place] ^= 1 << UInt8(generator.below(8))
+      let index = round < 6 ? round * 13 : generator.pick(0...body.count - 1)
+      flipped[index] ^= 1 << UInt8(generator.below(8))
       // Closed for the batch, or for the end of what comes after one that does not concern this node.
       try await cluster.undisturbed("the end") {
         let raw = try await cluster.rawMember("n3", to: "n1")
@@ -283,7 +283,7 @@ import Testing
         raw.finish()
         _ = try await raw.end()
       }
-      #expect(try await source.status().entries == entries, "round \(round), byte \(place)")
+      #expect(try await source.status().entries == entries, "round \(round), byte \(index)")
     }
   }
 

@@ -91,9 +91,9 @@ import Wire
       #expect(Invitation(line: wrapped)?.line == String(line))
       for end in line.indices { #expect(Invitation(line: String(line[..<end])) == nil) }
       // The last character has bits that mean nothing.
-      for place in line.indices.dropLast() {
+      for index in line.indices.dropLast() {
         var changed = line
-        changed[place] = changed[place] == "A" ? "B" : "A"
+        changed[index] = changed[index] == "A" ? "B" : "A"
         #expect(Invitation(line: String(changed)) == nil)
       }
     }

@@ -25,11 +25,11 @@ import Wire
     let acknowledged = AcceptedOrders()
     while client.isConnected {
       await withCheckedContinuation { (continuation: CheckedContinuation<Void, Never>) in
-        for place in 1...100 {
+        for index in 1...100 {
           let (id, command) = flow.order()
           client.submit([command]) { _, outcome in
             if case .accepted(let acceptance) = outcome { acknowledged.add(id, acceptance) }
-            if place == 100 { continuation.resume() }
+            if index == 100 { continuation.resume() }
           }
         }
       }

@@ -87,7 +87,7 @@ import Testing
       try await cluster.startAll()
       let (instrument, direct) = (try await cluster.defineInstrument(), try await cluster.connect("n2", account: 7))
       let follower = try await Follower(at: cluster.address("n1"))
-      try await eventually("it has opened") { follower.told == ["opened 0"] }
+      try await eventually("it has opened") { follower.reported == ["opened 0"] }
       try await cluster.partition([["n1"], ["n2", "n3"]])
       for price: Int64 in 1...3 {
         let order = try await direct.accepted(.limit(instrument, .buy, price, 1, account: 7))
@@ -100,8 +100,8 @@ import Testing
       }.get()
       follower.addresses.withLock { $0 = [server.address] }
       let expected = ["opened 0", "interrupted"] + (remembers ? ["1", "2", "3", "resumed"] : ["opened 3"])
-      try await eventually("it has moved") { follower.told.count >= expected.count }
-      #expect(follower.told == expected)
+      try await eventually("it has moved") { follower.reported.count >= expected.count }
+      #expect(follower.reported == expected)
       await follower.close()
     }
   }
@@ -114,7 +114,7 @@ import Testing
     private var connection: SharedConnection?
     private var lane: AccountLane?
 
-    var told: [String] { events.withLock { $0 } }
+    var reported: [String] { events.withLock { $0 } }
 
     init(at address: Address) async throws {
       addresses = Mutex([address])

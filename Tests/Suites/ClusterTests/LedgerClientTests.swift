@@ -170,11 +170,11 @@ import Testing
       }
       let impostor = try await cluster.connect("n1", with: Credential(keys[0]), account: 2)
       let range = MovementRange(
-        account: AccountID(2), after: MovementPlace(.zero), before: Stamp(.max),
+        account: AccountID(2), after: MovementPosition(.zero), before: Stamp(.max),
         point: LedgerPoint(key: .zero, entries: 0, fills: 0))
       let search = ExternalTransferSearch(account: AccountID(2), isDeposit: true)
-      for question in [MoneyQuestion.totals(AccountID(2)), .movements(range), .externalTransfers(search)] {
-        #expect(try await refusalCode { _ = try await trader.askAboutMovements(question) } == .wrongAccount)
+      for query in [MoneyQuery.totals(AccountID(2)), .movements(range), .externalTransfers(search)] {
+        #expect(try await refusalCode { _ = try await trader.askAboutMovements(query) } == .wrongAccount)
       }
       #expect(try await reader.statement().isVerified)
       let denied: [() async throws -> Void] = [

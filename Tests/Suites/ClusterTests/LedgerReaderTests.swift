@@ -20,12 +20,12 @@ import Testing
     for attested in UInt64(0)...3 {
       let point = LedgerPoint(key: book.newestKey, entries: 0, fills: 0)
       let reader = LedgerReader(stamp: Stamp(3), point: point, attestedThrough: Stamp(attested))
-      var told: [UInt64] = []
+      var reported: [UInt64] = []
       for number in UInt64(1)...3 {
         let answer = reader.answer(.transfer(TransferID(number), owner: nil), for: nil, from: book)
-        if case .success(.transfer(_?)) = answer { told.append(number) }
+        if case .success(.transfer(_?)) = answer { reported.append(number) }
       }
-      #expect(told == Array(1...max(1, attested)))
+      #expect(reported == Array(1...max(1, attested)))
     }
   }
 }

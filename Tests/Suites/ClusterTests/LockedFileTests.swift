@@ -43,7 +43,7 @@ import Testing
           try await node.waitUntilFinal(order, timeoutMilliseconds: UInt64(Patience.milliseconds))
         }
       }
-      // What the tables lack is answered from memory, and the log from the journal.
+      // What the history tables lack is answered from memory, and the log from the journal.
       #expect(try await client.order(.client(id), level: .final).dot == second.dot)
       #expect(try await client.order(.dot(theirs.dot), level: .final).status == .open)
       #expect(try await client.order(.dot(first.dot), level: .final) == other.order(.dot(first.dot), level: .final))

@@ -156,14 +156,14 @@ private struct MirroredBook {
       for price in 1...9 as ClosedRange<Int64> {
         try await client.order(try await client.accepted(.limit(instrument, .buy, price, 2)).dot, is: .open)
         raw.send(.ping(nonce: UInt64(price)))
-        var told: [Int64] = []
+        var reported: [Int64] = []
         while case .frame(let frame) = try await raw.next() {
           let message = try Response.decode(frame)
           if message == .pong(nonce: UInt64(price)) { break }
-          if case .marketSnapshot(let snapshot) = message { told += snapshot.sides.bids.map(\.priceTicks) }
-          if case .marketChange(let change) = message { told += change.levels.map(\.level.priceTicks) }
+          if case .marketSnapshot(let snapshot) = message { reported += snapshot.sides.bids.map(\.priceTicks) }
+          if case .marketChange(let change) = message { reported += change.levels.map(\.level.priceTicks) }
         }
-        #expect(told.contains(price))
+        #expect(reported.contains(price))
       }
     }
   }

@@ -59,7 +59,7 @@ import Testing
     }
 
     func ledger(of account: AccountID) throws -> LedgerTotals {
-      if !run.items.isEmpty { try store.tables.writeAudit(exchange(&run, with: AppliedRun())) }
+      if !run.items.isEmpty { try store.history.writeHistory(exchange(&run, with: AppliedRun())) }
       return LedgerTotals(
         point: LedgerPoint(key: engine.newestKey, entries: entries, fills: store.reader.counts().fills),
         finalThrough: Stamp(milliseconds: milliseconds), totals: .init(of: engine.balances(of: account)))
@@ -69,17 +69,17 @@ import Testing
       of account: AccountID, since: UInt64 = 0, until: UInt64? = nil, at earlier: LedgerTotals? = nil
     ) async throws -> AccountStatement {
       let now = try ledger(of: account)
-      return try await AccountStatement(of: account, since: since, until: until) { (question) throws(ClientError) in
+      return try await AccountStatement(of: account, since: since, until: until) { (query) throws(ClientError) in
         do {
-          return try self.answer(MoneyQuestion(bytes: question.bytes), earlier ?? now)
+          return try self.answer(MoneyQuery(bytes: query.bytes), earlier ?? now)
         } catch {
           throw ClientError.protocolViolation("\(error)")
         }
       }
     }
 
-    private func answer(_ question: MoneyQuestion, _ ledger: LedgerTotals) throws -> MoneyAnswer {
-      guard case .movements(let range) = question else { return .totals(ledger) }
+    private func answer(_ query: MoneyQuery, _ ledger: LedgerTotals) throws -> MoneyAnswer {
+      guard case .movements(let range) = query else { return .totals(ledger) }
       let reader = MovementReader(store: store.reader, range: range, rowsMax: rowsMax)
       return try MoneyAnswer(bytes: store.reader.withTables(reader.answer).bytes)
     }
@@ -90,16 +90,16 @@ import Testing
   ) async throws {
     let venue = try Venue(isIndexed: seed % 2 == 0)
     var moments: [[LedgerTotals]] = []
-    // The third one lies within a stamp, and the tables then move on.
+    // The third one lies within a stamp, and the history tables then move on.
     for count: UInt64 in [200, 400, 502, 600] {
       venue.trade(until: count, seed: seed)
       moments.append(try FundedFlow.accounts.map(venue.ledger))
     }
     var kinds: Set<String> = []
-    for (place, account) in FundedFlow.accounts.enumerated() {
-      let part = try await venue.statement(of: account, since: 1_050, until: 1_100, at: moments[2][place])
-      #expect(part.isVerified && part.opening.held == moments[0][place].totals)
-      #expect(part.closing.held == moments[1][place].totals)
+    for (index, account) in FundedFlow.accounts.enumerated() {
+      let part = try await venue.statement(of: account, since: 1_050, until: 1_100, at: moments[2][index])
+      #expect(part.isVerified && part.opening.held == moments[0][index].totals)
+      #expect(part.closing.held == moments[1][index].totals)
       let all = try await venue.statement(of: account).movements()
       #expect(try await part.movements() == all.filter { (1_050..<1_100).contains($0.stamp.milliseconds) })
       #expect(all.allSatisfy { $0.trade == nil || $0.otherAccount == nil })

@@ -63,7 +63,7 @@ import Testing
 
   @Test func theNewestIsKept() {
     var history = NodeHistory(view: 0, members: Self.members([0, 1]), me: OriginIndex(0))
-    for place in 0..<UInt32(NodeHistory.eventsMax + 10) { history.note(.suspected(OriginIndex(place))) }
+    for index in 0..<UInt32(NodeHistory.eventsMax + 10) { history.note(.suspected(OriginIndex(index))) }
     #expect(history.events.count == NodeHistory.eventsMax)
     #expect(history.events.first?.origin == 10)
   }

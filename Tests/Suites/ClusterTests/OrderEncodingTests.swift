@@ -6,7 +6,7 @@ import TestSupport
 import Testing
 
 @testable import OrderBook
-@testable import Present
+@testable import ReadModel
 @testable import Server
 
 /// Every field of an order survives each of the order's seven encodings. The compiler cannot detect an encoding that
@@ -95,9 +95,9 @@ import Testing
       var book = MatchingEngine()
       let run = place(order, in: &book)
 
-      // 3. The row in the tables.
+      // 3. The row in the history tables.
       let tables = try HistoryTables()
-      try tables.store.tables.writeAudit(run)
+      try tables.store.history.writeHistory(run)
       let row = try #require(try tables.store.reader.order(Self.dot))
       #expect(row.rejectCause == nil && row.order == taken, "tables")
 
@@ -117,9 +117,9 @@ import Testing
       #expect(copy.order == resting && copy.hash == hash, "snapshot")
 
       // 7. The saved present.
-      let present = PresentState()
-      _ = present.apply(run)
-      #expect(try PresentState(bytes: present.bytes).order(Self.dot)?.state.order == taken, "present")
+      let readModel = ReadModelState()
+      _ = readModel.apply(run)
+      #expect(try ReadModelState(bytes: readModel.bytes).order(Self.dot)?.state.order == taken, "present")
     }
   }
 

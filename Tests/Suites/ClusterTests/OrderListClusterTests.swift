@@ -68,12 +68,12 @@ import Testing
       let working = Order(instrument: instrument, account: AccountID(1), side: .buy, priceTicks: 100, quantityLots: 5)
       let outcome = try await client.placed(.otoco(working, then: legs[0], or: legs[1]))
       let fill = try await cluster.connect("n1", account: 2).settled(.limit(instrument, .sell, 100, 5, account: 2))
-      var told: [AccountEntry] = []
+      var reported: [AccountEntry] = []
       for try await case .entries(let entries) in updates {
-        told += entries.filter { !$0.events.isEmpty }
+        reported += entries.filter { !$0.events.isEmpty }
         if entries.contains(where: { $0.entry == fill.dot }) { break }
       }
-      try await body(client, outcome, told)
+      try await body(client, outcome, reported)
     }
   }
 
@@ -87,16 +87,17 @@ import Testing
   }
 
   @Test func anAccountHearsOfReleaseAndTracking() async throws {
-    try await withReleasedBracket { client, outcome, told in
+    try await withReleasedBracket { client, outcome, reported in
       #expect(
-        words(told, outcome) == [
+        words(reported, outcome) == [
           "0 placed", "1 placed held", "2 placed held", "0 traded", "1 released", "2 released waiting",
           "2 tracking waiting",
         ])
       #expect(
-        told[0].entry == outcome.list && told.flatMap(\.events).allSatisfy { $0.order.detail.list == outcome.list })
+        reported[0].entry == outcome.list
+          && reported.flatMap(\.events).allSatisfy { $0.order.detail.list == outcome.list })
       let stop = try await client.order(.dot(outcome.orders[2]))
-      #expect(stop.protection.trailingBasisPoints == 500 && stop.trackingStamp == told[1].stamp)
+      #expect(stop.protection.trailingBasisPoints == 500 && stop.trackingStamp == reported[1].stamp)
     }
   }
 }

@@ -128,7 +128,7 @@ import Testing
           Order(
             instrument: instrument, account: AccountID(1), side: .buy, timeInForce: .goodTillDate, priceTicks: 5,
             quantityLots: 2, expiry: expiry)))
-      // It is in the tables when somebody has asked for it.
+      // It is in the history tables when somebody has asked for it.
       _ = try await client.order(order.dot, is: .expired)
       let path = cluster.directory("n1") + "/" + Store.fileName
       let row = try SQLiteConnection(path).string(

@@ -134,8 +134,8 @@ private struct GateRun {
     return true
   }
 
-  mutating func finish(_ place: Int) {
-    let (worker, account) = running.remove(at: place)
+  mutating func finish(_ index: Int) {
+    let (worker, account) = running.remove(at: index)
     gate.finish(at: worker, of: account)
   }
 

@@ -22,8 +22,8 @@ import Testing
 
       let maker = try await client.accepted(.limit(instrument, .sell, 10, 5))
       let taker = try await client.accepted(.limit(instrument, .buy, 10, 2))
-      let told = try await updates.last(of: taker.dot, is: .filled)
-      #expect(!told.flags.contains(.final), "one node alone makes nothing final")
+      let reported = try await updates.last(of: taker.dot, is: .filled)
+      #expect(!reported.flags.contains(.final), "one node alone makes nothing final")
       let book = try await client.book(symbol: TestCluster.symbol)
       #expect(!book.isFinal && book.asks.map(\.quantityLots) == [3, 3])
       let final = try await client.book(symbol: TestCluster.symbol, level: .final)

@@ -139,7 +139,7 @@ import Testing
 
       // The cluster's time runs at half speed now, and an order's own time must not get ahead of it.
       let client = try await cluster.connect("n1")
-      // A clock is ahead by the time that its question took.
+      // A clock is ahead by the time that its query took.
       let carried = try await eventually("a prompt answer") { () -> NodeClock? in
         let asked = ContinuousClock.now
         let clock = try await client.clock()
@@ -160,14 +160,14 @@ import Testing
       let reader = try SQLiteConnection(cluster.directory("n1") + "/" + Store.fileName)
       try reader.run("BEGIN")
       _ = try reader.integer("SELECT count(*) FROM log")
-      func isTold() async throws -> Bool {
+      func isReported() async throws -> Bool {
         try await client.accepted(.limit(instrument, .buy, 5, 1))
         return try await client.status().warnings.contains { $0.contains("write-ahead log") }
       }
-      try await eventually("the status says it", isTold)
+      try await eventually("the status says it", isReported)
       #expect(cluster.log.contains("a reader keeps a transaction open"))
       reader.close()
-      try await eventually("it is over") { try await !isTold() }
+      try await eventually("it is over") { try await !isReported() }
     }
   }
 }

@@ -47,9 +47,9 @@ import Wire
     let server = try await start(directory, rules: isKilled ? .newest : stored[release] ?? .first)
     try await attempt {
       if isKilled || release.hasSuffix("journal") { try await waitUntilAllIsFinal(at: server) }
-      for question in try Self.lines("\(recorded)/answers.json") {
-        let arguments = try #require(question["arguments"] as? [String])
-        var expected = try #require(question["answer"] as? [String: Any])
+      for query in try Self.lines("\(recorded)/answers.json") {
+        let arguments = try #require(query["arguments"] as? [String])
+        var expected = try #require(query["answer"] as? [String: Any])
         if isKilled { expected["book_hash"] = nil }
         if isKilled, release == "19ec85d8", Self.showingStalledStop.contains(arguments) { continue }
         let answer = try await rialto(arguments + ["--json", "--to", server.address.description])

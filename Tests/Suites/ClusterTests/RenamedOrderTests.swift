@@ -1,7 +1,7 @@
 import Inspect
 import OrderBook
-import Present
 import Primitives
+import ReadModel
 import RialtoClient
 import Server
 import StoredReplica
@@ -15,15 +15,15 @@ import Testing
   @Test(arguments: ([301, 302] as [UInt64]).inDebugOnly(1)) func theTradesHashDoesNotDependOnWhenItIsTaken(
     seed: UInt64
   ) throws {
-    let (tables, present) = (try HistoryTables(), PresentState())
+    let (tables, readModel) = (try HistoryTables(), ReadModelState())
     var flow = CommandFlow(seed: seed)
     for round in 0..<500 {
       let run = flow.run(1 + round % 12)
-      try tables.store.tables.writeAudit(run)
-      _ = (present.apply(run), try tables.store.reader.tradesHash())
+      try tables.store.history.writeHistory(run)
+      _ = (readModel.apply(run), try tables.store.reader.tradesHash())
       for order in flow.openOrders where !order.clientOrderID.isNone {
         let row = try tables.store.reader.order(account: order.account, clientOrderID: order.clientOrderID)
-        try #require(row?.dot == order.dot && row == present.order(order.dot)?.state)
+        try #require(row?.dot == order.dot && row == readModel.order(order.dot)?.state)
       }
     }
     let stepwise = try tables.store.reader.tradesHash()
@@ -37,18 +37,18 @@ import Testing
   @Test(arguments: [false, true]) func aJoinerFetchesThemFromAMemberAheadOrBehind(isAhead: Bool) throws {
     let whole = try HistoryTables()
     var flow = CommandFlow(seed: 303)
-    try whole.store.tables.writeAudit(flow.run(600))
-    while flow.auditSeed(whole.store.reader.counts()).placedIDs.count < 3 {
-      try whole.store.tables.writeAudit(flow.run(1))
+    try whole.store.history.writeHistory(flow.run(600))
+    while flow.historySeed(whole.store.reader.counts()).placedIDs.count < 3 {
+      try whole.store.history.writeHistory(flow.run(1))
     }
     let (joined, open) = (try HistoryTables(joining: flow, whole), flow.openOrders)
     let run = flow.run(60)
-    try (isAhead ? whole : joined).store.tables.writeAudit(run)
+    try (isAhead ? whole : joined).store.history.writeHistory(run)
     try #require(try joined.fetch(from: whole) == .done)
     if isAhead {
       #expect(try open.map { try joined.store.reader.order($0.dot)?.order.clientOrderID } == open.map(\.clientOrderID))
     }
-    for tables in [whole, joined] { try tables.store.tables.writeAudit(run) }
+    for tables in [whole, joined] { try tables.store.history.writeHistory(run) }
     #expect(try joined.rows() == whole.rows())
     #expect(try joined.store.reader.tradesHash() == whole.store.reader.tradesHash())
 

@@ -68,7 +68,7 @@ import Wire
         try await client.accepted(.limit(instrument, .buy, 1, 1))
         let before = acknowledged.count
         var flow = TestFlow(instrument, seed: round)
-        // As much under way as there may be when the kill comes.
+        // As much in flight as there may be when the kill comes.
         for _ in 0..<4_000 {
           let (id, command) = flow.order()
           client.submit([command]) { _, outcome in
@@ -87,7 +87,7 @@ import Wire
       let ends = try await clients.expectAgreement().vector
       let all = acknowledged.all
       #expect(all.count >= 100)
-      // Thousands of questions: many at a time.
+      // Thousands of queries: many at a time.
       try await withThrowingTaskGroup(of: Void.self) { group in
         for part in 0..<32 {
           group.addTask {

@@ -129,7 +129,7 @@ import Testing
     for id in ["later", "latest"] {
       try await succeed("funds deposit 500 USD --account 7 --id \(id)", to: old[0].address)
     }
-    // After a restart, a node knows as final what precedes the last entry of its tables.
+    // After a restart, a node knows as final what precedes the last entry of its history tables.
     try await eventually("the survivor's tables have both") {
       try await run("export transfers --data @n1").output.contains("latest")
     }

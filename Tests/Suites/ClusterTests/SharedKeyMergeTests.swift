@@ -75,7 +75,7 @@ import Testing
     #expect(file.map { keys.key($0.key, orOfFile: byName) } == [both, nil, file[2]])
   }
 
-  @Test func theLongestRequestFitsAQuestion() throws {
+  @Test func theLongestRequestFitsAQuery() throws {
     let label = String(repeating: "k", count: AccountKey.labelBytesMax)
     let request = KeyRequest.add(
       label: label, AccountID(.max), .admin, comment: String(repeating: "c", count: KeyRecord.commentBytesMax),

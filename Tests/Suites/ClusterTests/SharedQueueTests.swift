@@ -17,8 +17,8 @@ import Wire
   private func allPlain(_ runs: [ArraySlice<EngineCommand>], room: Int) -> Load { (runs.joined().count, 0) }
 
   @Test func aFullTableKeepsABoundedReserveForSmallHolders() {
-    var places = SharedLimit<Int>(10, share: 2, reserve: 3)
-    func fill(_ holder: Int) -> Int { (0..<20).count { _ in places.take(for: holder) } }
+    var places = SharedLimit<Int>(10, quota: 2, reserve: 3)
+    func fill(_ holder: Int) -> Int { (0..<20).count { _ in places.acquire(for: holder) } }
     let taken = [1, 2, 3, 4].map(fill)
     #expect(taken == [10, 2, 1, 0])
     places.release(2)

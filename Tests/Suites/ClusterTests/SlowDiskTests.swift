@@ -62,9 +62,9 @@ import Testing
         let order = try await client.accepted(.limit(instrument, .buy, 5, 1))
         try await eventually("the order is final without this disk") { try await slow.status().orders == 1 }
         #expect(try await slow.order(.dot(order.dot), level: .final).status == .open)
-        // Each status asks for the tables.
+        // Each status asks for the history tables.
         try await eventually("the tables have had their chance") { try await slow.status().syncMilliseconds ?? 0 > 600 }
-        #expect(try await server.loop.submit { server.disk.tables.counts.orders }.get() == 0)
+        #expect(try await server.loop.submit { server.disk.history.counts.orders }.get() == 0)
       }
       #expect(try await [client, slow].expectAgreement().orders == 1)
     }
@@ -78,7 +78,7 @@ import Testing
       let (client, slow) = (try await cluster.connect("n1"), try await cluster.connect("n4"))
       try await client.settled(.limit(instrument, .buy, 5, 1))
       _ = try await [client, slow].rested()
-      let stored = try await server.loop.submit { server.disk.tables.auditPosition }.get()
+      let stored = try await server.loop.submit { server.disk.history.historyPosition }.get()
       try await server.withStalled(.journal) {
         let sell = try await cluster.connect("n2").accepted(.limit(instrument, .sell, 5, 1))
         try await slow.waitUntilFinal(sell, timeoutMilliseconds: UInt64(Patience.milliseconds))
@@ -101,7 +101,7 @@ import Testing
       try await server.withStalled(.journal) {
         let unanswered = Task { try await client.submit([.limit(instrument, .buy, 6, 1)]) }
         defer { unanswered.cancel() }
-        try await eventually("a commit is under way") { try await reader.status().syncMilliseconds ?? 0 > 0 }
+        try await eventually("a commit is in flight") { try await reader.status().syncMilliseconds ?? 0 > 0 }
         #expect(try await cluster.stop("n1") == nil)
         #expect(Store.isInUse(directory: cluster.directory("n1")), "the write may still reach the journal")
       }

@@ -17,7 +17,7 @@ import Testing
       let instrument = try await cluster.defineInstrument()
       let (client, server) = (try await cluster.connect("n3"), try cluster.server("n3"))
       _ = try await [client].quiet()
-      // The lock keeps a final fill out of the tables.
+      // The lock keeps a final fill out of the history tables.
       let lock = try SQLiteConnection(cluster.directory("n3") + "/" + Store.fileName)
       lock.wait(milliseconds: CInt(Patience.milliseconds))
       try lock.run("BEGIN IMMEDIATE")
@@ -46,7 +46,7 @@ import Testing
       try await cluster.startAll()
       let closed = try ReservedPort()
       let places = [closed.address, try cluster.address("n1")]
-      let sink = ExportSink(ExportQuestion(.fills, .jsonl, after: ExportCursor(number: 0)), writesHeader: false)
+      let sink = ExportSink(ExportQuery(.fills, .jsonl, after: ExportCursor(number: 0)), writesHeader: false)
       try await NodeExport([closed.address], sink, follows: false) { _ in places }.run()
       #expect(sink.hasBegun)
     }

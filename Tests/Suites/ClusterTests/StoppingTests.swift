@@ -44,15 +44,15 @@ import Testing
       try await cluster.startAll()
       let instrument = try await cluster.defineInstrument()
       try await expectWriters(cluster, cluster.names)
-      for (place, name) in cluster.names.enumerated() {
-        if place < 3 {
+      for (index, name) in cluster.names.enumerated() {
+        if index < 3 {
           try await cluster.connect("n5").accepted(.limit(instrument, .buy, 7, 1))
-          _ = try await agreement(cluster, Array(cluster.names[place...]))
+          _ = try await agreement(cluster, Array(cluster.names[index...]))
         }
         try await cluster.stop(name)
       }
       let back = ["n1", "n2", "n3"]
-      for (place, name) in back.enumerated() { try await cluster.start(name, peers: Array(back[..<place])) }
+      for (index, name) in back.enumerated() { try await cluster.start(name, peers: Array(back[..<index])) }
       try await expectWriters(cluster, back)
       try await cluster.connect("n1").accepted(.limit(instrument, .sell, 9, 1))
       #expect(try await agreement(cluster, back).orders == 4)

@@ -70,7 +70,7 @@ final class TestCluster: Sendable {
   @discardableResult
   func start(
     _ name: String, peers: [String] = [], at addresses: [Address] = [], fanout: Int = 3, follows: Bool = false,
-    isDemo: Bool = true, snapshotSeconds: UInt64 = 0, retainedEntries: UInt64? = nil, auditBacklogMax: Int = 50_000,
+    isDemo: Bool = true, snapshotSeconds: UInt64 = 0, retainedEntries: UInt64? = nil, historyBacklogMax: Int = 50_000,
     wallClock: @escaping @Sendable () -> UInt64 = NodeConfiguration.systemMilliseconds,
     configure: (inout NodeConfiguration) -> Void = { _ in }
   ) async throws -> NodeServer {
@@ -92,7 +92,7 @@ final class TestCluster: Sendable {
     configuration.isDemo = isDemo
     configuration.snapshotSeconds = snapshotSeconds
     configuration.retainedEntries = retainedEntries
-    configuration.auditBacklogMax = auditBacklogMax
+    configuration.historyBacklogMax = historyBacklogMax
     configuration.wallClock = wallClock
     configure(&configuration)
     let server = try await NodeServer.start(configuration)
@@ -249,7 +249,7 @@ func withCluster(_ count: Int, salt: UInt8 = 1, _ body: (TestCluster) async thro
 }
 
 extension [RialtoClient] {
-  /// Waits until all nodes hold the same entries, everything is final and in the tables.
+  /// Waits until all nodes hold the same entries, everything is final and in the history tables.
   /// - Returns: the statuses then; hashes are for the caller to compare.
   func quiet() async throws -> [NodeStatus] {
     var last: [NodeStatus] = []

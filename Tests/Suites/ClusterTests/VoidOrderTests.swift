@@ -38,12 +38,12 @@ import Testing
         stopPriceTicks: 5, clientOrderID: ClientOrderID("stop")!, clientTimeMilliseconds: UInt64(nowMilliseconds()))
       let void = try await third.accepted(.order(stop)).dot
       try await cluster.partition([])
-      var told: [AccountEvent] = []
+      var reported: [AccountEvent] = []
       for try await case .entries(let entries) in updates {
-        told = entries.flatMap(\.events).filter { $0.order.dot == void }
-        if !told.isEmpty { break }
+        reported = entries.flatMap(\.events).filter { $0.order.dot == void }
+        if !reported.isEmpty { break }
       }
-      #expect(told.map(\.order.detail.rejectCause) == [.sealed])
+      #expect(reported.map(\.order.detail.rejectCause) == [.sealed])
       for name in cluster.names {
         try await cluster.connect(name).order(void, is: .rejected)
       }
@@ -77,15 +77,15 @@ import Testing
 
   @Test func aVoidListIsSealedUnlessItWasPlacedElsewhere() async throws {
     try await withThirdCutOff { cluster, instrument, _ in
-      let told = UpdateRecorder()
-      let third = try await cluster.connect("n3", onUpdates: told.record)
+      let reported = UpdateRecorder()
+      let third = try await cluster.connect("n3", onUpdates: reported.record)
       let (lost, moved) = (OrderList.protecting(instrument, id: "lost"), OrderList.protecting(instrument, id: "moved"))
       let (lostID, movedID) = try await (third.accepted(lost).dot, third.accepted(moved).dot)
       let first = try await cluster.connect("n1").placed(moved)
       try await cluster.partition([])
-      for entry in [lostID] + lost.orderIDs(inList: lostID) { try await told.rejection(of: entry, for: .sealed) }
+      for entry in [lostID] + lost.orderIDs(inList: lostID) { try await reported.rejection(of: entry, for: .sealed) }
       for (entry, original) in zip([movedID] + moved.orderIDs(inList: movedID), [first.list] + first.orders) {
-        #expect(try await told.rejection(of: entry, for: .repeated).other == original)
+        #expect(try await reported.rejection(of: entry, for: .repeated).other == original)
       }
       let second = try await cluster.connect("n2")
       for order in lost.orderIDs(inList: lostID) { try await second.order(order, is: .rejected) }

@@ -27,9 +27,9 @@ import Testing
     let point = LedgerPoint(key: book.newestKey, entries: 0, fills: 0)
     var reader = LedgerReader(stamp: Stamp(2), point: point, attestedThrough: Stamp(2))
     configure(&reader)
-    var questions = (UInt64(1)...3).map { MoneyQuestion.transfer(TransferID($0), owner: nil) }
-    questions += [.transfer(TransferID(3), owner: account), .transfers(account, before: nil, count: 9)]
-    return questions.map { (try? reader.answer($0, for: nil, from: book).get()) != nil }
+    var queries = (UInt64(1)...3).map { MoneyQuery.transfer(TransferID($0), owner: nil) }
+    queries += [.transfer(TransferID(3), owner: account), .transfers(account, before: nil, count: 9)]
+    return queries.map { (try? reader.answer($0, for: nil, from: book).get()) != nil }
   }
 
   @Test func aSetBackWithholdsWithdrawalsAndDenials() {
@@ -55,12 +55,12 @@ import Testing
     fill(&book)
     let records = [0, 1].compactMap { book.transfer(number: $0) }
     var feed = FundsFeed(account: account)
-    var told: [[TransferRecord]] = []
+    var reported: [[TransferRecord]] = []
     for (taken, unstored) in [([records[0]], Stamp(1)), ([records[1]], Stamp(1)), ([], Stamp(2)), ([], nil)] {
       feed.append(taken)
-      told.append(feed.look(at: book, stamp: Stamp(2), unstoredFrom: unstored).flatMap(\.transfers))
+      reported.append(feed.look(at: book, stamp: Stamp(2), unstoredFrom: unstored).flatMap(\.transfers))
       #expect(feed.isStale == (unstored != nil))
     }
-    #expect(told == [[], [], [records[0]], [records[1]]])
+    #expect(reported == [[], [], [records[0]], [records[1]]])
   }
 }

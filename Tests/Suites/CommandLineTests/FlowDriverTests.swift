@@ -38,7 +38,7 @@ struct FlowDriverTests {
     let report = await driver.verdicts(on: await driver.run(FlowSource(Self.operations)))
     #expect(report.isGood && report.failures == 0 && report.hasVerdicts && report.outages.isEmpty)
     #expect(report.total.accepted == Self.operations.count)
-    // All that was under way came back once; then one was tried, again and again, until it was taken.
+    // All that was in flight came back once; then one was tried, again and again, until it was taken.
     let tried = node.frameSizes.dropFirst().prefix(refusals)
     #expect(tried.allSatisfy { $0 == 1 } && tried.count == refusals, "\(node.frameSizes)")
     #expect(report.total.retried == node.frameSizes[0] + refusals - 1)

@@ -15,8 +15,8 @@ struct FlowReportTests {
     for microseconds in 1...100_000 { histogram.record(UInt64(microseconds)) }
     for permille in [1, 10, 500, 900, 990, 999, 1_000] {
       let exact = Int64(permille * 100)
-      let told = histogram.percentile(permille: permille).microseconds
-      #expect(told >= exact && told <= exact + exact / 32 + 1, "\(permille): \(told)")
+      let reported = histogram.percentile(permille: permille).microseconds
+      #expect(reported >= exact && reported <= exact + exact / 32 + 1, "\(permille): \(reported)")
     }
     #expect(histogram.max == .milliseconds(100))
     #expect(histogram.count == 100_000)

@@ -48,13 +48,13 @@ struct OutputTests {
   @Test func aWorkloadSaysWhetherTheTablesKeptUp() {
     var workload = Workload("flow", accounts: 4, hasClientOrderIDs: true, gateways: 3)
     workload.count(cancels: 446, amends: 1, of: 1_000)
-    workload.tables = Workload.Tables(behind: 50_001, operationsPerSecond: 50_000)
+    workload.historyLag = Workload.HistoryLag(behind: 50_001, operationsPerSecond: 50_000)
     #expect(
       workload.text == """
         flow: 4 accounts, client order ids, 45 % cancels, 1 % amends; native protocol, no orders over HTTP, \
         3 gateways running; order history lagged (50,001 entries behind)
         """)
-    #expect(Workload.Tables(behind: 50_000, operationsPerSecond: 50_000).keptUp)
+    #expect(Workload.HistoryLag(behind: 50_000, operationsPerSecond: 50_000).keptUp)
   }
 
   @Test func tablesAlign() {

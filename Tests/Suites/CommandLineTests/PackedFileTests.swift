@@ -93,10 +93,10 @@ import Testing
     let path = try await make(script, in: directory, name: "f.zip")
     let sound = try Data(contentsOf: URL(fileURLWithPath: path))
     var refusals = 0
-    for place in sound.indices {
-      var changed = [sound.prefix(place), sound, sound]
-      changed[1][place] ^= 1
-      changed[2][place] = 0xff
+    for index in sound.indices {
+      var changed = [sound.prefix(index), sound, sound]
+      changed[1][index] ^= 1
+      changed[2][index] = 0xff
       for bytes in changed {
         try bytes.write(to: URL(fileURLWithPath: path))
         if let content = try? read(path) { #expect(content == Array(Self.content.prefix(40))) } else { refusals += 1 }

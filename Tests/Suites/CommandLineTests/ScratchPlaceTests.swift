@@ -13,14 +13,14 @@ import Testing
     let types = Dictionary(mounts.map { ($0[1], $0[2]) }, uniquingKeysWith: { $1 })
     for (place, type) in types
     where ["tmpfs", "ext4", "proc", "xfs"].contains(type) && access(String(place), X_OK) == 0 {
-      #expect(ScratchPlace.isInMemory("\(place)/none/of/these") == (type == "tmpfs"), "\(place): \(type)")
+      #expect(ScratchLocation.isInMemory("\(place)/none/of/these") == (type == "tmpfs"), "\(place): \(type)")
     }
   }
 
   @Test func aPathIsUsedOnce() {
-    let paths = (0..<100).map { _ in ScratchPlace.path("name") }
+    let paths = (0..<100).map { _ in ScratchLocation.path("name") }
     #expect(Set(paths).count == 100)
-    #expect(paths.allSatisfy { $0.hasPrefix(ScratchPlace.parent + "/rialto-scratch-") && $0.contains("/name-") })
+    #expect(paths.allSatisfy { $0.hasPrefix(ScratchLocation.parent + "/rialto-scratch-") && $0.contains("/name-") })
   }
 
   @Test func onlyADirectoryWhoseOwnerIsGoneIsRemoved() throws {

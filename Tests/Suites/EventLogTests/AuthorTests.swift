@@ -11,8 +11,8 @@ import Testing
 
   private func builder(_ author: Author?, _ payloads: [Payload]) -> BatchBuilder {
     var builder = BatchBuilder(origin: OriginIndex(0), firstSequence: 1)
-    for (place, payload) in payloads.enumerated() where builder.canTake(stamp: Stamp(9)) {
-      builder.append(Entry(stamp: Stamp(9 + UInt64(place)), payload: payload, author: author))
+    for (index, payload) in payloads.enumerated() where builder.canTake(stamp: Stamp(9)) {
+      builder.append(Entry(stamp: Stamp(9 + UInt64(index)), payload: payload, author: author))
     }
     return builder
   }

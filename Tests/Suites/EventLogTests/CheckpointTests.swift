@@ -73,10 +73,10 @@ import Testing
   @Test func theHashTellsDotsApart() {
     func log(_ dots: [(UInt32, UInt64)]) -> Hash256 {
       var interval = CheckpointInterval()
-      for (place, dot) in dots.enumerated() {
+      for (index, dot) in dots.enumerated() {
         interval.addEntry(
           Dot(origin: OriginIndex(dot.0), sequence: dot.1),
-          Entry(stamp: Stamp(milliseconds: 3_000, counter: UInt16(place)), payload: .command(.order(order))))
+          Entry(stamp: Stamp(milliseconds: 3_000, counter: UInt16(index)), payload: .command(.order(order))))
       }
       return interval.close(previous: .zero, bookHash: .zero, fillsBefore: 0, sha).logHash
     }

@@ -91,7 +91,7 @@ import Testing
 
     /// To the index alone.
     static func place(
-      _ text: String, _ kind: LogDamage.Kind, _ body: @escaping @Sendable (inout LogPlace) -> Void
+      _ text: String, _ kind: LogDamage.Kind, _ body: @escaping @Sendable (inout BatchLocation) -> Void
     ) -> Self {
       Damage(testDescription: text, kind: kind) { log, _, _ in body(&log.index[log.position(1, 41)].place) }
     }

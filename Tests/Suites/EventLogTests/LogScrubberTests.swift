@@ -13,12 +13,12 @@ import Testing
   private struct Rows: LogSource {
     var rows: [LogRow]
     func origins() throws(Never) -> [OriginIndex] { rows.isEmpty ? [] : [OriginIndex(2)] }
-    func places(of origin: OriginIndex, after sequence: UInt64, max: Int) throws(Never) -> [LogPlace] {
+    func places(of origin: OriginIndex, after sequence: UInt64, max: Int) throws(Never) -> [BatchLocation] {
       rows.enumerated().filter { $1.firstSequence > sequence }.prefix(max).map {
-        LogPlace(row: Int64($0), firstSequence: $1.firstSequence, firstStamp: $1.firstStamp)
+        BatchLocation(row: Int64($0), firstSequence: $1.firstSequence, firstStamp: $1.firstStamp)
       }
     }
-    func row(_ place: LogPlace) throws(Never) -> LogRow? { rows[Int(place.row)] }
+    func row(_ place: BatchLocation) throws(Never) -> LogRow? { rows[Int(place.row)] }
     func extent(of origin: OriginIndex, from sequence: UInt64) throws(Never) -> (batches: Int, entries: UInt64) {
       (0, 0)
     }
@@ -99,15 +99,15 @@ import Testing
   }
 
   private func damage(_ rows: inout [LogRow], _ loss: Loss, _ places: ClosedRange<Int>) {
-    for place in places.reversed() {
+    for index in places.reversed() {
       switch loss {
-      case .bytes: rows[place].bytes[rows[place].bytes.count / 2] ^= 4
-      case .hash: rows[place].hash?.word1 ^= 1
-      case .signature: rows[place].signature = Signature(bytes: [UInt8](repeating: 9, count: 64))
-      case .lastSequence: rows[place].lastSequence ^= 1 << 40
-      case .firstStamp: rows[place].firstStamp = Stamp(rows[place].firstStamp.value ^ 64)
-      case .row: rows.remove(at: place)
-      case .mixed: damage(&rows, ([.bytes, .row, .hash] as [Loss])[place % 3], place...place)
+      case .bytes: rows[index].bytes[rows[index].bytes.count / 2] ^= 4
+      case .hash: rows[index].hash?.word1 ^= 1
+      case .signature: rows[index].signature = Signature(bytes: [UInt8](repeating: 9, count: 64))
+      case .lastSequence: rows[index].lastSequence ^= 1 << 40
+      case .firstStamp: rows[index].firstStamp = Stamp(rows[index].firstStamp.value ^ 64)
+      case .row: rows.remove(at: index)
+      case .mixed: damage(&rows, ([.bytes, .row, .hash] as [Loss])[index % 3], index...index)
       }
     }
   }
@@ -181,17 +181,17 @@ import Testing
     let batches = batches(10)
     let end = Head(sequence: 30, hash: batches[9].hash)
     let genuine = batches.map(\.hash)
-    for place in 0..<10 {
+    for position in 0..<10 {
       for relinked in [1, 3, 10] {
         var rows = batches.map { LogRow($0) }
-        rows[place].bytes[rows[place].bytes.count - 1] ^= 1
-        let last = min(10, place + relinked) - 1
-        for index in place...last {
+        rows[position].bytes[rows[position].bytes.count - 1] ^= 1
+        let last = min(10, position + relinked) - 1
+        for index in position...last {
           rows[index].hash = HashChain.link(
             previous: index == 0 ? start.hash : rows[index - 1].hash ?? .zero, bytes: rows[index].bytes, sha)
         }
         let found = holes(rows, end: end, bytesMax: bytesMax) { row in row.hash.map(genuine.contains) == true }
-        try expectFilled(found, batches, lost: place...last, "\(place), \(relinked)")
+        try expectFilled(found, batches, lost: position...last, "\(position), \(relinked)")
       }
     }
   }

@@ -9,7 +9,7 @@ final class MemoryLog: LogSource {
 
   struct Indexed {
     var origin: OriginIndex
-    var place: LogPlace
+    var place: BatchLocation
     var lastSequence: UInt64
   }
 
@@ -30,7 +30,7 @@ final class MemoryLog: LogSource {
       index.append(
         Indexed(
           origin: batch.origin,
-          place: LogPlace(row: row, firstSequence: batch.firstSequence, firstStamp: batch.firstStamp),
+          place: BatchLocation(row: row, firstSequence: batch.firstSequence, firstStamp: batch.firstStamp),
           lastSequence: batch.lastSequence))
       rows[row] = LogRow(batch)
     }
@@ -55,7 +55,7 @@ final class MemoryLog: LogSource {
     return Set(index.map(\.origin)).sorted()
   }
 
-  func places(of origin: OriginIndex, after sequence: UInt64, max: Int) throws(Broken) -> [LogPlace] {
+  func places(of origin: OriginIndex, after sequence: UInt64, max: Int) throws(Broken) -> [BatchLocation] {
     try attempt(.places)
     let all = index.filter { $0.origin == origin && $0.place.firstSequence > sequence }.map(\.place)
     let places = Array(all.sorted { $0.firstSequence < $1.firstSequence }.prefix(max))
@@ -64,7 +64,7 @@ final class MemoryLog: LogSource {
     return places
   }
 
-  func row(_ place: LogPlace) throws(Broken) -> LogRow? {
+  func row(_ place: BatchLocation) throws(Broken) -> LogRow? {
     try attempt(.row)
     return rows[place.row]
   }

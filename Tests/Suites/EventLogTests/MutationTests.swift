@@ -68,16 +68,16 @@ import Testing
 
   private func mutate(_ bytes: inout [UInt8], _ other: [UInt8], _ generator: inout SeededGenerator) {
     guard !bytes.isEmpty else { return }
-    let place = generator.pick(0...bytes.count - 1)
+    let index = generator.pick(0...bytes.count - 1)
     switch generator.below(7) {
-    case 0, 1: bytes[place] ^= 1 << UInt8(generator.below(8))
-    case 2: bytes[place] = UInt8(truncatingIfNeeded: generator.next())
-    case 3: bytes.remove(at: place)
-    case 4: bytes.insert([0, 1, 0x7f, 0x80, 0xff][generator.pick(0...4)], at: place)
+    case 0, 1: bytes[index] ^= 1 << UInt8(generator.below(8))
+    case 2: bytes[index] = UInt8(truncatingIfNeeded: generator.next())
+    case 3: bytes.remove(at: index)
+    case 4: bytes.insert([0, 1, 0x7f, 0x80, 0xff][generator.pick(0...4)], at: index)
     case 5:
-      let end = min(bytes.count, place + generator.pick(1...6))
-      bytes.insert(contentsOf: bytes[place..<end], at: place)
-    default: bytes = Array(bytes[..<place]) + other.suffix(generator.pick(0...other.count))
+      let end = min(bytes.count, index + generator.pick(1...6))
+      bytes.insert(contentsOf: bytes[index..<end], at: index)
+    default: bytes = Array(bytes[..<index]) + other.suffix(generator.pick(0...other.count))
     }
   }
 

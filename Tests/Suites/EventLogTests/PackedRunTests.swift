@@ -35,24 +35,24 @@ import Testing
       let places = first..<min(first + 3, entries.count)
       var tape = EventTape()
       var ends: [Int] = []
-      for place in places {
-        for event in events[place] { tape.append(event) }
+      for index in places {
+        for event in events[index] { tape.append(event) }
         ends.append(Int(tape.end - tape.start))
       }
       ends.withUnsafeBufferPointer {
         run.append(builder.entries, at: places, tape: tape.run(from: tape.start, to: tape.end), ends: $0)
       }
     }
-    for place in entries.indices {
-      let dot = Dot(origin: builder.origin, sequence: builder.firstSequence + UInt64(place))
-      copy.append(dot: dot, entry: entries[place], events: events[place])
+    for index in entries.indices {
+      let dot = Dot(origin: builder.origin, sequence: builder.firstSequence + UInt64(index))
+      copy.append(dot: dot, entry: entries[index], events: events[index])
     }
     #expect(run.items.map(\.entry) == entries && run.items == copy.items && run.events == copy.events)
 
-    let place = random.generator.pick(0...entries.count - 1)
-    if let last = events[place].last, let first = events[place].firstIndex(of: last) {
-      run.removeEvent(at: place) { $0 == last }
-      events[place].remove(at: first)
+    let index = random.generator.pick(0...entries.count - 1)
+    if let last = events[index].last, let first = events[index].firstIndex(of: last) {
+      run.removeEvent(at: index) { $0 == last }
+      events[index].remove(at: first)
     }
     #expect(entries.indices.map { Array(run.events(at: $0)) } == events)
     var (found, expected): ([StoredFill], [StoredFill]) = ([], [])

@@ -13,7 +13,7 @@ import Testing
 
   private func bytes(_ commands: [EngineCommand]) -> [UInt8] {
     var builder = BatchBuilder(origin: OriginIndex(1), firstSequence: 1)
-    for (place, command) in commands.enumerated() { builder.append(command, stamp: Stamp(UInt64(place + 1))) }
+    for (index, command) in commands.enumerated() { builder.append(command, stamp: Stamp(UInt64(index + 1))) }
     return builder.canonicalBytes()
   }
 

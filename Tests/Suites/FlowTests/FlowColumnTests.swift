@@ -234,12 +234,12 @@ struct FlowColumnTests {
     for _ in 0..<200 {
       var bytes = FlowFile.write((0..<4).map { Self.arbitrary(&generator, line: $0 + 2) })
       for _ in 0..<generator.pick(1...4) {
-        let place = generator.pick(0...bytes.count - 1)
+        let index = generator.pick(0...bytes.count - 1)
         let byte = alphabet[generator.pick(0...alphabet.count - 1)]
         switch generator.below(3) {
-        case 0: bytes[place] = byte
-        case 1: bytes.insert(byte, at: place)
-        default: bytes.remove(at: place)
+        case 0: bytes[index] = byte
+        case 1: bytes.insert(byte, at: index)
+        default: bytes.remove(at: index)
         }
       }
       do throws(FlowFileError) {

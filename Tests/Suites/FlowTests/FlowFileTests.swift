@@ -190,13 +190,13 @@ struct FlowFilePropertyTests {
     for _ in 0..<300 {
       var bytes = FlowFile.write((0..<5).map { Self.arbitrary(&generator, line: $0 + 2) })
       for _ in 0..<generator.pick(1...4) {
-        let place = generator.pick(0...bytes.count - 1)
+        let index = generator.pick(0...bytes.count - 1)
         let byte = alphabet[generator.pick(0...alphabet.count - 1)]
         switch generator.below(4) {
-        case 0: bytes[place] = byte
-        case 1: bytes.insert(byte, at: place)
-        case 2 where bytes.count > 1: bytes.remove(at: place)
-        default: bytes.removeSubrange((place + 1)...)
+        case 0: bytes[index] = byte
+        case 1: bytes.insert(byte, at: index)
+        case 2 where bytes.count > 1: bytes.remove(at: index)
+        default: bytes.removeSubrange((index + 1)...)
         }
       }
       do throws(FlowFileError) {

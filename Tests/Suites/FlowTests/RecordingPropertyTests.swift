@@ -121,7 +121,7 @@ private struct RandomCandleFile {
     let rows = rows.map { $0.map(value) }
     let items = rows.map { row in header.map { object($0, row) } ?? list(row) }
     let labels = rows.indices.map { "\($0)" }
-    let columns = rows[0].indices.map { place in rows.map { $0[place] } }
+    let columns = rows[0].indices.map { index in rows.map { $0[index] } }
     switch (random.below(7), header) {
     case (0, _): return items.joined(separator: "\n")
     case (1, _): return object(["error", "result", "time"], ["[]", object(["list"], [list(items)]), "1"])

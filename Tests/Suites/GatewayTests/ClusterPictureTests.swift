@@ -41,7 +41,7 @@ import Testing
     #expect(groups(side([1, 2], newest: 9) + side([3, 4, 5], newest: 20)) == [1, 1, 0, 0, 0])
     var halves = side([1, 2], newest: 20) + side([3, 4], newest: 20)
     #expect(groups(halves) == [0, 0, 1, 1])
-    for place in halves.indices { halves[place].reading?.status.bookHash = "idle" }
+    for index in halves.indices { halves[index].reading?.status.bookHash = "idle" }
     #expect(groups(halves) == [0, 0, 0, 0])
   }
 

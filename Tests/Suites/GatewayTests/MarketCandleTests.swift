@@ -65,7 +65,7 @@ import Testing
       var rows: [Candle]?
       for _ in 0..<100 {
         rows = book.rows(interval, periods)
-        guard rows == nil, let window = book.question() else { break }
+        guard rows == nil, let window = book.query() else { break }
         book.backfill(node.answer(window), for: window)
       }
       #expect(rows == candles(node.trades, interval, periods))
@@ -98,7 +98,7 @@ import Testing
       let last = interval.period(of: node.trades.last!.stamp.milliseconds)
       #expect(book.rows(interval, last...last) == candles(node.trades, interval, last...last), "it needs no trades")
       let periods = last - min(last, 900)...last
-      while book.rows(interval, periods) == nil, let window = book.question() {
+      while book.rows(interval, periods) == nil, let window = book.query() {
         book.backfill(node.answer(window), for: window)
       }
       #expect(book.rows(interval, periods) == candles(node.trades, interval, periods))
@@ -117,7 +117,7 @@ import Testing
       var day: (total: Candle, beforeTicks: Int64?)?
       for _ in 0..<100 {
         day = book.day(until: now)
-        guard day == nil, let window = book.question() else { break }
+        guard day == nil, let window = book.query() else { break }
         book.backfill(node.answer(window), for: window)
       }
       let found = try #require(day)

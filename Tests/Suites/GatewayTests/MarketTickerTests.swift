@@ -10,7 +10,7 @@ import Testing
   private func read<Value>(
     _ book: inout CandleBook, from node: MarketHistory, _ ask: (inout CandleBook) -> Value?
   ) throws -> Value {
-    while ask(&book) == nil, let window = book.question() { book.backfill(node.answer(window), for: window) }
+    while ask(&book) == nil, let window = book.query() { book.backfill(node.answer(window), for: window) }
     return try #require(ask(&book))
   }
 

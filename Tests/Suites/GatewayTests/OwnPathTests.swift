@@ -34,7 +34,7 @@ import Testing
     }
   }
 
-  @Test func withoutANodeMetricsSaySoAndQuestionsAreRefused() async throws {
+  @Test func withoutANodeMetricsSaySoAndQueriesAreRefused() async throws {
     try await withLonelyGateway { _, address in
       try await HTTPTestClient.connect(to: address) { client in
         let cases = [

@@ -50,9 +50,9 @@ import Testing
     var signature = try #require([UInt8](base64: Self.ed25519Signature))
     let order = try #require([UInt8](hex: "edd3f55c1a631258d69cf7a2def9de1400000000000000000000000000000010"))
     var sum = 0
-    for place in order.indices {
-      sum = sum / 256 + Int(signature[32 + place]) + Int(order[place])
-      signature[32 + place] = UInt8(sum % 256)
+    for index in order.indices {
+      sum = sum / 256 + Int(signature[32 + index]) + Int(order[index])
+      signature[32 + index] = UInt8(sum % 256)
     }
     #expect(try !AccountPublicKey(pem: Self.ed25519).isValid(signature, of: Self.message))
   }

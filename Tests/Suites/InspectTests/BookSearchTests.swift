@@ -19,8 +19,8 @@ import Testing
     var isStored = false
     var capture: BookCapture?
 
-    func ask(_ question: Question) async throws -> Answer {
-      switch question {
+    func ask(_ query: ComparisonQuery) async throws -> Answer {
+      switch query {
       case .overview:
         .overview(
           Overview(
@@ -29,7 +29,7 @@ import Testing
             snapshots: [], tables: OrderKey(stamp: .zero, origin: OriginIndex(0)), health: ""))
       case .fork: .fork(nil)
       case .book: capture.map { .book($0.summary) } ?? .unavailable("no book is held")
-      default: capture?.answer(question) ?? .unavailable("not told")
+      default: capture?.answer(query) ?? .unavailable("not told")
       }
     }
   }
@@ -47,9 +47,9 @@ import Testing
       self.sound = sound
     }
 
-    func ask(_ question: Question) async throws -> Answer {
-      if case .book = question { books += 1 }
-      return try await (books > 1 ? sound : damaged).ask(question)
+    func ask(_ query: ComparisonQuery) async throws -> Answer {
+      if case .book = query { books += 1 }
+      return try await (books > 1 ? sound : damaged).ask(query)
     }
   }
 

@@ -70,11 +70,11 @@ import Testing
     #expect(UInt64(lines.count) == history.entries)
     var expected: [(OrderKey, Dot)] = []
     for batch in history.batches {
-      for (place, entry) in batch.entries.enumerated() {
+      for (index, entry) in batch.entries.enumerated() {
         expected.append(
           (
             OrderKey(stamp: entry.stamp, origin: batch.origin),
-            Dot(origin: batch.origin, sequence: batch.firstSequence + UInt64(place))
+            Dot(origin: batch.origin, sequence: batch.firstSequence + UInt64(index))
           ))
       }
     }

@@ -45,14 +45,14 @@ import Testing
   }
 
   /// A fake node that gives the configured answers, and empty answers to all other queries.
-  private struct Told: ReplicaSource {
+  private struct Reported: ReplicaSource {
     var label: String
     var isStored = false
     var fork: ForkedLog?
     var batch: StoredBatch?
 
-    func ask(_ question: Question) async throws -> Answer {
-      switch question {
+    func ask(_ query: ComparisonQuery) async throws -> Answer {
+      switch query {
       case .overview:
         .overview(
           Overview(
@@ -66,7 +66,7 @@ import Testing
       case .book:
         .book(
           BookSummary(id: 1, stamp: .zero, finalVector: .zero, root: .zero, ids: .zero, stones: .zero, books: []))
-      case .ledger: Self.emptyBook().answer(question)
+      case .ledger: Self.emptyBook().answer(query)
       default: .unavailable("not told")
       }
     }
@@ -86,10 +86,10 @@ import Testing
 
     init(_ batch: StoredBatch, later: StoredBatch?) { (self.batch, self.later) = (batch, later) }
 
-    func ask(_ question: Question) async throws -> Answer {
-      let told = Told(label: label, batch: batch)
-      if case .batch = question { batch = later }
-      return try await told.ask(question)
+    func ask(_ query: ComparisonQuery) async throws -> Answer {
+      let reported = Reported(label: label, batch: batch)
+      if case .batch = query { batch = later }
+      return try await reported.ask(query)
     }
   }
 
@@ -99,8 +99,8 @@ import Testing
     var options = DivergenceSearch.Options()
     options.suspects = suspects
     return try await DivergenceSearch.run(
-      Told(label: "n1", fork: fork, batch: one.map(Self.stored)),
-      Told(label: "n2", batch: other.map(Self.stored)), signatures: Self.key, options: options)
+      Reported(label: "n1", fork: fork, batch: one.map(Self.stored)),
+      Reported(label: "n2", batch: other.map(Self.stored)), signatures: Self.key, options: options)
   }
 
   @Test func differentVersionsAreADivergence() async throws {
@@ -118,7 +118,7 @@ import Testing
   func theVerdictFitsTheVersionsShownIfANodeDropsItsOwnMeanwhile(hasFetched: Bool) async throws {
     let (one, other) = (Self.batch(10), Self.batch(11))
     let found = try await DivergenceSearch.run(
-      Told(label: "n1", fork: try Self.proof(one, other), batch: Self.stored(one)),
+      Reported(label: "n1", fork: try Self.proof(one, other), batch: Self.stored(one)),
       Repairing(Self.stored(other), later: hasFetched ? Self.stored(one) : nil), signatures: Self.key)
     let fork = try #require(found.forks.first)
     #expect(Set([fork.left, fork.right]) == [.first, .second])

@@ -90,14 +90,14 @@ import Testing
     var whole = HistoryReplay(cluster: history.cluster, finalThrough: try finalStamp(store))
     for batch in history.batches { try whole.add(batch, &all) }
     try whole.finish(&all)
-    for place in [0, 1, 777, all.keys.count - 1] {
+    for index in [0, 1, 777, all.keys.count - 1] {
       var notes = Notes()
       var replay = HistoryReplay(
-        cluster: history.cluster, finalThrough: try finalStamp(store), until: all.keys[place])
+        cluster: history.cluster, finalThrough: try finalStamp(store), until: all.keys[index])
       for batch in history.batches { try replay.add(batch, &notes) }
       try replay.finish(&notes)
-      #expect(replay.lastKey == all.keys[place])
-      #expect(notes.entries == place + 1)
+      #expect(replay.lastKey == all.keys[index])
+      #expect(notes.entries == index + 1)
       #expect(all.closed.starts(with: notes.closed))
     }
   }

@@ -26,15 +26,15 @@ import Testing
       (self.isLarge, self.knowsLedgers) = (isLarge, knowsLedgers)
     }
 
-    func ask(_ question: Question) async throws -> Answer {
-      let question = try Question(bytes: question.bytes)
+    func ask(_ query: ComparisonQuery) async throws -> Answer {
+      let query = try ComparisonQuery(bytes: query.bytes)
       var capture = whole
-      if case .book(_, .rawIfSmall, _) = question, isLarge { capture = brief }
-      if case .ledger(let book) = question {
+      if case .book(_, .rawIfSmall, _) = query, isLarge { capture = brief }
+      if case .ledger(let book) = query {
         guard knowsLedgers else { return .unavailable("it has dropped that book") }
         if book == 1 { capture = brief }
       }
-      return try Answer(bytes: await BookSearchTests.Held(label: label, capture: capture).ask(question).bytes)
+      return try Answer(bytes: await BookSearchTests.Held(label: label, capture: capture).ask(query).bytes)
     }
   }
 
@@ -135,6 +135,6 @@ import Testing
       branch = branch.child(branch.child(with: key))
     }
     #expect(branch.prefix == key && branch.contains(key) && branch.child(with: key) == 0)
-    #expect(throws: CodecError.self) { try Question(bytes: [24, 1, 2, 17, 0]) }
+    #expect(throws: CodecError.self) { try ComparisonQuery(bytes: [24, 1, 2, 17, 0]) }
   }
 }

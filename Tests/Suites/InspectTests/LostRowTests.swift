@@ -57,8 +57,8 @@ import Testing
     var firstFill: UInt64 = 1
     var logBegins = Stamp.zero
 
-    func ask(_ question: Question) async throws -> Answer {
-      switch question {
+    func ask(_ query: ComparisonQuery) async throws -> Answer {
+      switch query {
       case .overview:
         .overview(
           Overview(

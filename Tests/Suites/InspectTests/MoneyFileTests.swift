@@ -97,7 +97,7 @@ import Testing
     let store = try Store.openReadOnly(directory: directory.path)
     let source = try DirectorySource(try NodeFile(directory.path), label: "n1")
     func effect(_ sql: String) async throws -> EntryEffect? {
-      let dot = try #require(try store.database.integer(sql).flatMap(AuditDot.decode))
+      let dot = try #require(try store.database.integer(sql).flatMap(PackedDot.decode))
       let answer = try await source.ask(.effect(dot))
       #expect(try Answer(bytes: answer.bytes) == answer)
       return if case .effect(let effect) = answer { effect } else { nil }

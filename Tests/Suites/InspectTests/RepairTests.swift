@@ -67,7 +67,7 @@ import Testing
     let store = try Store.open(directory: directory, identity: identity)
     let bases = try store.reader.bases(of: try #require(store.reader.snapshots.last))
     var damaged = 0
-    for (origin, place) in try store.reader.batchPlaces() where origins.contains(origin.value) {
+    for (origin, place) in try store.reader.batchPositions() where origins.contains(origin.value) {
       var row = try #require(try store.reader.row(place))
       guard row.lastSequence <= bases[origin.int].head.sequence else { continue }
       if isAltered {
@@ -137,11 +137,11 @@ import Testing
     #expect(try verify(directory).isSound)
   }
 
-  /// Takes from a log its end, of which only the tables know then.
+  /// Takes from a log its end, of which only the history tables know then.
   static func loseEnd(of history: BuiltHistory, in directory: String) throws {
     let reader = try Store.openReadOnly(directory: directory)
     let identity = reader.identity
-    let position = reader.auditPosition.stamp
+    let position = reader.historyPosition.stamp
     reader.close()
     let last = try #require(history.batches.last { $0.lastStamp < position })
     let store = try Store.open(directory: directory, identity: identity)
@@ -151,8 +151,8 @@ import Testing
     store.close()
   }
 
-  /// The end of a log is gone, and only the tables know: they must go on saying so when the node starts. Others may
-  /// have what they know of, and not what was on this disk only.
+  /// The end of a log is gone, and only the history tables know: they must go on saying so when the node starts. Others
+  /// may have what they know of, and not what was on this disk only.
   @Test(arguments: [false, true]) func tablesThatKnowMoreThanTheLogStay(hasPeers: Bool) async throws {
     let made = try VerificationTests.built.get()
     let copy = try TemporaryDirectory(copyOf: made.history.directory)

@@ -1,6 +1,6 @@
 import EventLog
-import Present
 import Primitives
+import ReadModel
 import TestSupport
 import Testing
 
@@ -32,7 +32,7 @@ import Testing
       engine.apply(command, at: Self.dot(sequence), stamp: entry.stamp, into: &tape)
       run.append(dot: Self.dot(sequence), entry: entry, events: tape.all)
     }
-    let present = PresentState()
+    let present = ReadModelState()
     present.follow(Self.account)
     let encoded = EncodedNews(taking: run, into: present)
     return encoded.news.changes.indices.dropFirst().compactMap { encoded.entry(ofChange: $0) }

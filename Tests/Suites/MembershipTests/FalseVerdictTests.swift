@@ -171,7 +171,7 @@ import Testing
   @Test func withoutSourcesACutLinkLooksLikeADeath() {
     let world = Self.run(5, seed: 1, minutes: 1) {
       $0.cut(from: 1, to: 0)
-      $0.losesQuestions = true
+      $0.losesQueries = true
     }
     #expect(world.verdicts.map(\.subject) == [1])
   }

@@ -42,7 +42,7 @@ import Testing
     let pages = (0..<view.value.archivePages).map(view.value.table.page)
     let whole = read.replacing(try #require(read.value.completed(after: first, pages: pages)))
     #expect(whole.isValid(after: first, cluster: genesis.logID, signatures: keys[0]))
-    #expect(whole.value.writers == [OriginIndex(2_000)] && whole.value.cut(of: OriginIndex(2)) == 7)
+    #expect(whole.value.writers == [OriginIndex(2_000)] && whole.value.truncationPoint(of: OriginIndex(2)) == 7)
   }
 
   @Test(arguments: [0, 3, 65_536] as [UInt32]) func aRestoreSkipsAnOriginAndStaysWithinTheLimit(origin: UInt32) throws {
@@ -61,7 +61,7 @@ import Testing
       records(first, key: 0, token: 1), records(once.view, key: 3, token: 2), records(again.view, key: 4, token: 2),
       records(twice.view, key: 4, token: 2),
     ]
-    for (place, disk) in disks.enumerated() { #expect(clusters.indices.filter { clusters[$0].owns(disk) } == [place]) }
+    for (index, disk) in disks.enumerated() { #expect(clusters.indices.filter { clusters[$0].owns(disk) } == [index]) }
     #expect(clusters.allSatisfy { $0.owns(records(first, key: 0, token: 77)) }, "an empty disk may join any")
     #expect(Set(clusters.map(\.clusterID)).count == 4 && Set(clusters.map(\.logID)) == [genesis.clusterID])
     #expect(twice.genesis.earlierClusterIDs == [genesis.clusterID, once.genesis.clusterID])

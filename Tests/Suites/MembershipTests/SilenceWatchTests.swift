@@ -97,7 +97,7 @@ import Testing
     #expect(verdicts(1_475).isEmpty)
   }
 
-  @Test func anAnswerCountsFromItsQuestion() {
+  @Test func anAnswerCountsFromItsQuery() {
     pass(700)
     receive(.ack(sequence: now - 50_000, subject: three, ageMilliseconds: 100))
     receive(.ack(sequence: 1, subject: three, ageMilliseconds: 0), from: 7)
@@ -108,13 +108,13 @@ import Testing
   }
 
   @Test func aSourceAnswersFromItsTable() {
-    let question = DetectorMessage.Kind.pingRequest(sequence: 77, subject: three)
+    let query = DetectorMessage.Kind.pingRequest(sequence: 77, subject: three)
     now += 20_500
-    #expect(receive(question) == answer(.ack(sequence: 77, subject: three, ageMilliseconds: 21)))
+    #expect(receive(query) == answer(.ack(sequence: 77, subject: three, ageMilliseconds: 21)))
     // Its own stall is part of the age.
     now += 5_000_000
     pass(25)
-    #expect(receive(question) == answer(.ack(sequence: 77, subject: three, ageMilliseconds: nil)))
+    #expect(receive(query) == answer(.ack(sequence: 77, subject: three, ageMilliseconds: nil)))
   }
 
   @Test func strangersAreNotHeard() {
@@ -141,11 +141,11 @@ import Testing
     #expect(pass(5_000, hearing: []).isEmpty)
   }
 
-  @Test func questionsDoNotGrowWithTheMembers() {
+  @Test func queriesDoNotGrowWithTheMembers() {
     watch.enter(View(number: 4, members: (0..<128).map { OriginIndex($0) }))
     pass(500)
     #expect(asked(pass(1_000)).count == 40)
-    // Over a hundred are given up by then, and wait for their questions.
+    // Over a hundred are given up by then, and wait for their queries.
     pass(6_000)
     let last = pass(500, hearing: [5, 9]).last
     #expect(last == answer(.pingRequest(sequence: now, subject: OriginIndex(7))).first)

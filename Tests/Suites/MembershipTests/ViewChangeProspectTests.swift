@@ -50,7 +50,7 @@ import Testing
     let promises = [facts([9, 5, 5]), facts([4, 9, 5]), facts([3, 5, 9])]
     let wish = MembershipRequest(expulsions: [OriginIndex(0)])
     let all = zero.successor(wish, promises: promises, of: members)
-    #expect(all?.base.map(\.sequence) == [4, 5, 5] && all?.cut(of: OriginIndex(0)) == 4)
+    #expect(all?.base.map(\.sequence) == [4, 5, 5] && all?.truncationPoint(of: OriginIndex(0)) == 4)
     // Of two, one may be the only one that has acked what is final.
     let two = zero.successor(MembershipRequest(), promises: Array(promises.prefix(2)), of: Array(members.prefix(2)))
     #expect(two?.base.map(\.sequence) == [9, 9, 5])

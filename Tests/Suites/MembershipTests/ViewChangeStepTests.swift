@@ -131,16 +131,17 @@ import Testing
     guard let two = one.successor(MembershipRequest(), promises: [facts([1, 7, 99], 10), facts([1, 1, 1], 20)]) else {
       return ViewWorld.fail("no successor")
     }
-    #expect(two.base.map(\.sequence) == [5, 7, 9] && two.floor == Stamp(50) && two.cut(of: OriginIndex(2)) == 9)
+    #expect(
+      two.base.map(\.sequence) == [5, 7, 9] && two.floor == Stamp(50) && two.truncationPoint(of: OriginIndex(2)) == 9)
     #expect(two.canFollow(one) && two.canFollow(zero) && !one.canFollow(two))
     // The node of a sealed origin, or of a member, comes back as another origin.
-    for place in [1, 2] {
-      let admission = Admission(publicKey: two.origins[place].publicKey, name: "again", token: StoreToken(5))
+    for index in [1, 2] {
+      let admission = Admission(publicKey: two.origins[index].publicKey, name: "again", token: StoreToken(5))
       guard
         let three = two.successor(
           MembershipRequest(admissions: [admission]), promises: [facts([], 60), facts([], 60)])
       else { return ViewWorld.fail("no successor") }
-      #expect(three.contains(OriginIndex(3)) && !three.contains(OriginIndex(UInt32(place))))
+      #expect(three.contains(OriginIndex(3)) && !three.contains(OriginIndex(UInt32(index))))
       #expect(three.origins[3].origin.incarnation == 3 && three.floor == Stamp(60))
     }
     #expect(
@@ -396,15 +397,15 @@ import Testing
       }
       return .max
     }
-    var told: [UInt64] = []
+    var reported: [UInt64] = []
     var usual: [UInt64] = []
     for end in [700_000, 1_300_000, 1_900_000] as [UInt64] {
       let delays = (3..<7).map { delay(of: $0, lease: end, isSaid: true) }
       #expect(Set(delays).count == delays.count, "two at once: \(delays)")
-      told += delays
+      reported += delays
       usual += (3..<7).map { delay(of: $0, lease: end, isSaid: false) }
     }
-    #expect(told.allSatisfy { $0 <= ViewLimits.leaseReturnMicroseconds + 1_000 }, "\(told)")
+    #expect(reported.allSatisfy { $0 <= ViewLimits.leaseReturnMicroseconds + 1_000 }, "\(reported)")
     #expect(usual.max() ?? 0 > 2 * ViewLimits.leaseReturnMicroseconds, "else it makes no difference: \(usual)")
   }
 

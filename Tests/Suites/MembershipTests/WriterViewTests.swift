@@ -26,7 +26,7 @@ import Testing
   @Test func aDroppedWriterStaysAMemberWhoseLogIsClosed() throws {
     let value = try dropped()
     #expect(value.members == zero.members && value.writers == [a, b] && value.tieBreaker == nil)
-    #expect(value.cut(of: c) == 5 && !value.isSealed(c) && value.canFollow(zero))
+    #expect(value.truncationPoint(of: c) == 5 && !value.isSealed(c) && value.canFollow(zero))
   }
 
   @Test func theFloorComesFromWritersAndTheBaseFromAll() throws {

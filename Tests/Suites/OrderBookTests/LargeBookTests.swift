@@ -135,11 +135,11 @@ import Testing
     var generator = SeededGenerator(seed: 1)
     var slots = [UInt32](repeating: noSlot, count: 300)
     for _ in 0..<3_000 {
-      let place = generator.pick(0...generator.pick(0...299))
-      let stone = ListRecord(account: UInt64(place / 3), sequence: UInt64(1 + place % 3))
+      let index = generator.pick(0...generator.pick(0...299))
+      let stone = ListRecord(account: UInt64(index / 3), sequence: UInt64(1 + index % 3))
       let found = lists.tombstone(stone.dot, account: stone.account)
-      try #require(found == slots[place])
-      slots[place] = found == noSlot ? lists.lay(stone) : noSlot
+      try #require(found == slots[index])
+      slots[index] = found == noSlot ? lists.lay(stone) : noSlot
       guard found != noSlot else { continue }
       lists.lift(found)
       lists.release(found)

@@ -10,9 +10,9 @@ import Testing
   private static let dollars = Asset("USD")!
 
   /// Two full blocks of transfers, over 100 accounts, hashed.
-  private static func venue(hasShares: Bool = false) -> Venue {
+  private static func venue(hasQuotas: Bool = false) -> Venue {
     var venue = Venue()
-    if hasShares { venue.apply(.adoptRules(.shares)) }
+    if hasQuotas { venue.apply(.adoptRules(.shares)) }
     venue.deposit(0..<130, dollars)
     _ = venue.engine.bookHash()
     return venue
@@ -25,8 +25,8 @@ import Testing
     return damages.map(\.kind)
   }
 
-  @Test(arguments: [false, true]) func aFlippedBalanceIsFound(hasShares: Bool) {
-    var venue = Self.venue(hasShares: hasShares)
+  @Test(arguments: [false, true]) func aFlippedBalanceIsFound(hasQuotas: Bool) {
+    var venue = Self.venue(hasQuotas: hasQuotas)
     let hash = venue.engine.bookHash()
     let slot = venue.engine.ledger.find(57, 0)
     let sound = venue.engine.ledger[slot]
@@ -82,7 +82,7 @@ import Testing
     venue.engine.beginAudit(scan)
     venue.engine.ledger.lock(slot, 0 &- 1)
     let steps = [10, 1_000, 10].map { venue.engine.continueAudit(scan, unitsMax: $0) }
-    #expect(steps == [.underWay, .complete(damaged), .lost])
+    #expect(steps == [.inFlight, .complete(damaged), .lost])
   }
 
   // MARK: Snapshots

@@ -120,9 +120,9 @@ import Testing
 
   @Test(arguments: [Stamp.zero, Stamp(5)]) func aCancelOfTheFirstDotWaits(stamp: Stamp) {
     var books = Books()
-    let told = books.apply(Self.cancel(.dot(Self.void), stamp: stamp))
+    let reported = books.apply(Self.cancel(.dot(Self.void), stamp: stamp))
     #expect(
-      told
+      reported
         == (stamp == .zero ? [] : [.rejected(entry: Self.dot(0, 2), reason: .unknownOrder, order: Self.void)]))
     let now = Self.dot(1, 1)
     #expect(

@@ -12,9 +12,9 @@ import Testing
     var log = TestLog()
     var instrument = Dot.none
 
-    init(hasShares: Bool = true) {
+    init(hasQuotas: Bool = true) {
       instrument = log.define("BTC-USD", in: &engine)
-      if hasShares { apply(.adoptRules(.shares)) }
+      if hasQuotas { apply(.adoptRules(.shares)) }
     }
 
     @discardableResult mutating func apply(_ command: EngineCommand) -> [EngineEvent] {
@@ -69,11 +69,11 @@ import Testing
     #expect(tally.slicedSnapshots > 100)
   }
 
-  @Test(arguments: [false, true]) func aResendAfterAFloodIsARepeatUnderRules4(hasShares: Bool) {
-    var desk = Desk(hasShares: hasShares)
+  @Test(arguments: [false, true]) func aResendAfterAFloodIsARepeatUnderRules4(hasQuotas: Bool) {
+    var desk = Desk(hasQuotas: hasQuotas)
     desk.place(7)
     desk.flood()
-    #expect(desk.place(7) == (hasShares ? "repeated" : "immediateOrCancel"))
+    #expect(desk.place(7) == (hasQuotas ? "repeated" : "immediateOrCancel"))
   }
 
   @Test func theNewestHundredIDsLastTenMinutes() {

@@ -77,16 +77,16 @@ import Testing
     #expect(waiting >= 10)
     var refused = 0
     // The books come last.
-    for place in bytes.indices.suffix(400) {
+    for index in bytes.indices.suffix(400) {
       var damaged = bytes
-      damaged[place] ^= 1 << UInt8(place % 4)
+      damaged[index] ^= 1 << UInt8(index % 4)
       do {
         var restored = try StateTests.engine(damaged)
         for entry in later where entry.dot.sequence == restored.appliedSequence(entry.dot.origin) + 1 {
           restored.apply(entry.command, at: entry.dot, stamp: entry.stamp, into: &tape)
         }
         let broken = restored.brokenInvariant.map { "\($0)" }
-        #expect(broken == nil, "byte \(place)")
+        #expect(broken == nil, "byte \(index)")
       } catch {
         refused += 1
       }

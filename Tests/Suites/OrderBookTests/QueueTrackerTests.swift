@@ -9,14 +9,14 @@ import Testing
 /// are fair.
 @Suite(.takesTurns) struct QueueTrackerTests {
   /// - Parameter told: changes the budget that the tracker believes in.
-  private func problem(_ entries: [Entry], told: (inout StepBudget) -> Void = { _ in }) -> String? {
+  private func problem(_ entries: [Entry], reported: (inout StepBudget) -> Void = { _ in }) -> String? {
     var book = MatchingEngine()
     var tracker = QueueTracker()
     for (position, entry) in entries.enumerated() {
       let events = book.events(of: entry.command, at: entry.dot, stamp: entry.stamp)
       var command: EngineCommand? = entry.command
       if case .adoptRules(.budgets(var budget)) = command {
-        told(&budget)
+        reported(&budget)
         command = .adoptRules(.budgets(budget))
       }
       do {

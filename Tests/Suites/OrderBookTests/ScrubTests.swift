@@ -257,9 +257,9 @@ import Testing
     for _ in 0..<400 { queue.append(crowd.join()) }
     _ = crowd.engine.bookHash()
     let slices = crowd.slices(3, max: 1_000) { crowd, slice in
-      for place in 0..<32 {
+      for index in 0..<32 {
         queue.append(crowd.join())
-        crowd.cancel(queue[(slice - 1) * 32 + place])
+        crowd.cancel(queue[(slice - 1) * 32 + index])
       }
     }
     #expect(slices <= 1_000 && crowd.engine.restingOrders == 420)

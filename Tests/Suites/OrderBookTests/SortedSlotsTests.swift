@@ -15,14 +15,14 @@ import Testing
       let adds = generator.chance(step / 1_500 % 3 == 0 ? 9 : 1, of: 10)
       var key = generator.pick(1...5_000)
       if !adds, !model.isEmpty, step % 8 != 0 { key = model[[0, model.count - 1, key % model.count][Int(seed)]] }
-      let place = model.indices.firstInOrder { model[$0] >= key }
-      let isThere = model[place...].first == key
+      let index = model.indices.firstInOrder { model[$0] >= key }
+      let isThere = model[index...].first == key
       try #require(sorted.slot(of: key) == (isThere ? UInt32(key) : noSlot))
-      try #require(sorted.first(from: key)?.key == model[place...].first)
-      try #require(sorted.last(below: key)?.key == model[..<place].last)
+      try #require(sorted.first(from: key)?.key == model[index...].first)
+      try #require(sorted.last(below: key)?.key == model[..<index].last)
       if adds { sorted.insert(UInt32(key), at: key) } else { sorted.remove(key) }
-      if adds, !isThere { model.insert(key, at: place) }
-      if !adds, isThere { model.remove(at: place) }
+      if adds, !isThere { model.insert(key, at: index) }
+      if !adds, isThere { model.remove(at: index) }
       runCounts.insert(sorted.runs.count)
       guard step % 100 == 0 else { continue }
       let (counts, runMax) = (sorted.runs.map(\.count), SortedSlots<Int>.runMax)

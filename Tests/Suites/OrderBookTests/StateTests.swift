@@ -204,9 +204,9 @@ import Testing
       #expect(throws: CodecError.trailing(count: 1)) { _ = try Self.hash(bytes + [0]) }
       // One that is taken says something else, and in the only way in which that can be said.
       var generator = SeededGenerator(seed: seed)
-      for place in bytes.indices {
+      for index in bytes.indices {
         var changed = bytes
-        changed[place] ^= 1 << UInt8(generator.below(8))
+        changed[index] ^= 1 << UInt8(generator.below(8))
         if try Self.isState(changed) { kept += 1 }
       }
     }

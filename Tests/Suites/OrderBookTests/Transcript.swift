@@ -69,11 +69,11 @@ struct Transcript<Book: BookUnderTest & ~Copyable>: ~Copyable {
     if words[0] == "balances" { return printBalances() }
     let lines = out.count
     let entries = words.contains("|") ? (words[1] == "replace" ? replacement(words) : list(words)) : nil
-    for place in 0..<(entries?.count ?? 1) {
+    for index in 0..<(entries?.count ?? 1) {
       sequence += 1
       stamp = Stamp(milliseconds: stamp.milliseconds + 1)
       let dot = Dot(origin: OriginIndex(1), sequence: sequence)
-      let command = entries?[place] ?? command(words, dot)
+      let command = entries?[index] ?? command(words, dot)
       let events = book.events(of: command, at: dot, stamp: stamp)
       if let text = book.contradiction { out.append("  " + text) }
       hashes.append(book.hash())

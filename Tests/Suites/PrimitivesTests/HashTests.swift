@@ -48,18 +48,18 @@ import Testing
 
   /// The order of hashes is that of their bytes, whichever byte differs and whatever the later ones are.
   @Test func orderIsThatOfTheBytes() {
-    for place in 0..<32 {
+    for index in 0..<32 {
       var low = [UInt8](repeating: 0x55, count: 32)
       var high = low
-      high[place] = 0x80
-      for later in (place + 1)..<32 {
+      high[index] = 0x80
+      for later in (index + 1)..<32 {
         low[later] = 0xff
         high[later] = 0
       }
       let lowHash = low.withUnsafeBytes { Hash256(bytes: $0) }
       let highHash = high.withUnsafeBytes { Hash256(bytes: $0) }
-      #expect(lowHash < highHash, "byte \(place)")
-      #expect(!(highHash < lowHash), "byte \(place)")
+      #expect(lowHash < highHash, "byte \(index)")
+      #expect(!(highHash < lowHash), "byte \(index)")
       #expect(!(lowHash < lowHash))
     }
   }

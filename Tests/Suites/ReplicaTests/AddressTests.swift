@@ -16,15 +16,15 @@ import Testing
   }
 
   /// The addresses that a node sends when this happens, by receiver.
-  private func told(_ cluster: VirtualCluster, by index: Int, _ input: Input) -> [Int: [String]] {
+  private func reported(_ cluster: VirtualCluster, by index: Int, _ input: Input) -> [Int: [String]] {
     var effects: [Effect] = []
     let node = cluster.nodes[index]
     node.replica.step(input, now: cluster.now(node), &effects)
-    var told: [Int: [String]] = [:]
+    var reported: [Int: [String]] = [:]
     for case .send(let peer, .addresses(let records), _) in effects {
-      told[peer.int, default: []] += records.map(\.address)
+      reported[peer.int, default: []] += records.map(\.address)
     }
-    return told
+    return reported
   }
 
   private func relink(_ cluster: VirtualCluster, _ index: Int, _ to: Int, _ ends: LinkEnds) {
@@ -35,8 +35,8 @@ import Testing
   @Test(arguments: ["0.0.0.0:7001", "[::]:7001", "0:7001", "[fe80::1]:7001"])
   func whatLeadsNowhereIsNeitherTakenNorPassedOn(_ address: String) throws {
     let cluster = try VirtualCluster(nodes: 3, seed: 1)
-    let told = told(cluster, by: 1, .message(from: cluster.peer(0), .addresses([record(cluster, address)])))
-    #expect(told.isEmpty)
+    let reported = reported(cluster, by: 1, .message(from: cluster.peer(0), .addresses([record(cluster, address)])))
+    #expect(reported.isEmpty)
     #expect(cluster.nodes[1].replica.address(of: OriginIndex(0)) == "node0:1")
   }
 
@@ -45,8 +45,8 @@ import Testing
     let cluster = try VirtualCluster(nodes: 4, seed: 1)
     relink(cluster, 1, 2, LinkEnds(isSameHost: false))
     let loopback = record(cluster, "127.0.0.1:7001")
-    let told = told(cluster, by: 1, .message(from: cluster.peer(0), .addresses([loopback])))
-    #expect(told == [3: ["127.0.0.1:7001"]])
+    let reported = reported(cluster, by: 1, .message(from: cluster.peer(0), .addresses([loopback])))
+    #expect(reported == [3: ["127.0.0.1:7001"]])
     let asked = cluster.nodes[1].replica.address(of: OriginIndex(0))
     let askedFromElsewhere = cluster.nodes[1].replica.address(of: OriginIndex(0), onSameHost: false)
     #expect(asked == "127.0.0.1:7001" && askedFromElsewhere == nil)
@@ -77,9 +77,9 @@ import Testing
     let cluster = try VirtualCluster(nodes: 3, observers: 1, seed: 1)
     cluster.nodes[1].replica.addresses.book.remove(OriginIndex(0))
     relink(cluster, 1, 0, LinkEnds(there: "10.0.0.1:7", isSameHost: false))
-    let told = told(cluster, by: 1, .linkUp(cluster.peer(3), key: cluster.keys[3].publicKey, address: ""))
+    let reported = reported(cluster, by: 1, .linkUp(cluster.peer(3), key: cluster.keys[3].publicKey, address: ""))
     let shown = cluster.nodes[1].replica.address(of: OriginIndex(0))
-    #expect(shown == "10.0.0.1:7" && Set(told[3] ?? []) == ["node1:1", "node2:1"])
+    #expect(shown == "10.0.0.1:7" && Set(reported[3] ?? []) == ["node1:1", "node2:1"])
   }
 
   @Test func aSoleMemberLooksForOthers() throws {

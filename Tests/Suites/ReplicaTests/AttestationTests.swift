@@ -80,7 +80,7 @@ import Testing
 
   @Test func fillsAreComparedInTheirTurnOrNot() {
     var ledger = FillLedger()
-    for number in 1...5 as ClosedRange<UInt64> { ledger.derive(fill(number), at: .zero, sharesSince: nil) }
+    for number in 1...5 as ClosedRange<UInt64> { ledger.derive(fill(number), at: .zero, quotasSince: nil) }
     #expect(ledger.compare(fill(1), isOwn: false) == .equal)
     #expect(ledger.compare(fill(1), isOwn: false) == .repeated)
     #expect(ledger.compare(fill(3), isOwn: false) == .equal)
@@ -95,10 +95,10 @@ import Testing
     var ledger = FillLedger()
     let home = OriginIndex(0)
     for number in 1...3 as ClosedRange<UInt64> { ledger.published(fill(number)) }
-    for number in 1...2 as ClosedRange<UInt64> { ledger.derive(fill(number), at: .zero, sharesSince: nil) }
+    for number in 1...2 as ClosedRange<UInt64> { ledger.derive(fill(number), at: .zero, quotasSince: nil) }
     #expect(ledger.unpublished(home) == 0)
     #expect(ledger.compare(fill(1), isOwn: true) == .equal)
-    for number in 3...5 as ClosedRange<UInt64> { ledger.derive(fill(number), at: .zero, sharesSince: nil) }
+    for number in 3...5 as ClosedRange<UInt64> { ledger.derive(fill(number), at: .zero, quotasSince: nil) }
     #expect(ledger.unpublished(home, atMost: 9) == [fill(4), fill(5)])
     #expect(ledger.unpublished(home, atMost: 1) == [fill(4)])
     ledger.published(fill(4))
@@ -110,7 +110,7 @@ import Testing
   @Test func anotherOneMaySpeakMeanwhile() {
     var ledger = FillLedger()
     let home = OriginIndex(0)
-    for number in 1...4 as ClosedRange<UInt64> { ledger.derive(fill(number), at: .zero, sharesSince: nil) }
+    for number in 1...4 as ClosedRange<UInt64> { ledger.derive(fill(number), at: .zero, quotasSince: nil) }
     for number in 1...2 as ClosedRange<UInt64> { ledger.published(fill(number)) }
     #expect(ledger.compare(fill(1), isOwn: false) == .equal)
     #expect(ledger.compare(fill(2), isOwn: false) == .equal)
@@ -121,8 +121,8 @@ import Testing
 
   @Test func aFillIsMissingAfterTenSeconds() {
     var ledger = FillLedger()
-    ledger.derive(fill(1), at: .zero, sharesSince: nil)
-    ledger.derive(fill(2, home: 1), at: .zero, sharesSince: nil)
+    ledger.derive(fill(1), at: .zero, quotasSince: nil)
+    ledger.derive(fill(2, home: 1), at: .zero, quotasSince: nil)
     func look(_ milliseconds: UInt64, own: UInt64? = nil) -> [FillAttestation] {
       ledger.takeMissing(Stamp(milliseconds: milliseconds), nowMicroseconds: (own ?? milliseconds) * 1_000)
     }
@@ -133,7 +133,7 @@ import Testing
     #expect(look(111_000).isEmpty && ledger.missing == 1, "once")
 
     // Finality that leaps, or time that passes without it, is no time for a home to speak.
-    ledger.derive(fill(3), at: .zero, sharesSince: nil)
+    ledger.derive(fill(3), at: .zero, quotasSince: nil)
     #expect(look(150_000, own: 112_000).isEmpty && look(150_000, own: 200_000).isEmpty)
     for step in 1...18 as ClosedRange<UInt64> { #expect(look(150_000 + step * 500, own: 200_000 + step * 500).isEmpty) }
     #expect(look(159_500, own: 209_500) == [fill(3)])

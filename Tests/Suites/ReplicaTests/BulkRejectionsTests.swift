@@ -11,7 +11,7 @@ import Testing
     Dot(origin: OriginIndex(origin), sequence: sequence)
   }
 
-  private func told(_ desk: inout BulkRejections) -> [String] {
+  private func reported(_ desk: inout BulkRejections) -> [String] {
     desk.takeReports().flatMap { session, reports in
       reports.map { "\(session.value): \($0.entry) \(RejectCause(known: $0.reason)!) final \($0.isFinal)" }
     }
@@ -35,13 +35,13 @@ import Testing
     desk.follow(dot(7), count: 4, session: SessionID(8))
     // Of others' logs, and of entries that nobody here has submitted, nothing is told.
     finalize([dot(2), dot(4, 1), dot(4, 3)], &desk)
-    #expect(told(&desk).isEmpty)
+    #expect(reported(&desk).isEmpty)
     finalize((3...8).map { dot($0) }, &desk)
-    #expect(told(&desk) == ["7: 2-4 notOpen final true", "7: 2-6 notOpen final true", "8: 2-8 notOpen final true"])
+    #expect(reported(&desk) == ["7: 2-4 notOpen final true", "7: 2-6 notOpen final true", "8: 2-8 notOpen final true"])
     desk.follow(dot(14), count: 1, session: SessionID(7))
     finalize((9...14).map { dot($0) }, &desk)
-    #expect(told(&desk) == ["8: 2-10 notOpen final true", "7: 2-14 notOpen final true"])
-    #expect(told(&desk).isEmpty)
+    #expect(reported(&desk) == ["8: 2-10 notOpen final true", "7: 2-14 notOpen final true"])
+    #expect(reported(&desk).isEmpty)
   }
 
   @Test func whatIsCutOffIsTold() {
@@ -51,10 +51,10 @@ import Testing
       desk.noteVoid(void)
       desk.reject(void: void, .sealed)
     }
-    #expect(told(&desk) == ["7: 2-4 sealed final true"])
+    #expect(reported(&desk) == ["7: 2-4 sealed final true"])
     // It writes another log now.
     desk.follow(dot(1, 9), count: 2, session: SessionID(7))
     finalize([dot(4, 5), dot(2, 9)], &desk)
-    #expect(told(&desk) == ["7: 9-2 notOpen final true"])
+    #expect(reported(&desk) == ["7: 9-2 notOpen final true"])
   }
 }

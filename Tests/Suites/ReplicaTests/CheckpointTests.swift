@@ -171,11 +171,11 @@ import Testing
     }
     #expect(notices(newest).isEmpty)
     let other = withWrongBook(newest)
-    let told = notices(other)
-    #expect(told.first == .checkpointChanged(number: newest.number, before: other.hash, now: newest.hash))
+    let reported = notices(other)
+    #expect(reported.first == .checkpointChanged(number: newest.number, before: other.hash, now: newest.hash))
     var causes: [Finding.Cause] = []
-    for case .finding(let finding) in told { causes.append(finding.cause) }
-    #expect(told.count == 2 && causes == [.replayDiffers])
+    for case .finding(let finding) in reported { causes.append(finding.cause) }
+    #expect(reported.count == 2 && causes == [.replayDiffers])
   }
 
   /// A false record would count as damage in `verify`, and as a new finding at the next start.
@@ -262,8 +262,8 @@ import Testing
     cluster.submit([order(.sell, 2)], to: 0, reports: true)
     cluster.run(milliseconds: 20)
     #expect(node.replica.checkpoints.newest == nil)
-    let told = node.reports
-    #expect(told.map(\.state) == [.open, .filled, .filled])
+    let reported = node.reports
+    #expect(reported.map(\.state) == [.open, .filled, .filled])
     _ = node.replica.takeChangedLevels()
     // It is heard again, but of its promises only one that lies between the two orders.
     let between = Beat(
@@ -276,12 +276,12 @@ import Testing
     let status = node.replica.status
     #expect(status.checkpointRollbacks == 1 && status.checkpointUndone == 1)
     #expect(status.rollbacks == 0 && status.undone == 0 && status.applications == status.applied)
-    #expect(node.reports == told, "nobody is told anything")
+    #expect(node.reports == reported, "nobody is told anything")
     #expect(node.replica.withBook { $0.recomputedBookHash() } == node.replica.bookHash())
     #expect(status.restingOrders == 0, "and it stands as it stood")
     cluster.cut = []
     #expect(cluster.rest())
-    #expect(node.reports.prefix(3) == told[...] && node.reports.dropFirst(3).allSatisfy { $0.isFinal })
+    #expect(node.reports.prefix(3) == reported[...] && node.reports.dropFirst(3).allSatisfy { $0.isFinal })
     #expect(node.reports.dropFirst(3).map(\.state) == [.filled, .filled], "now for good, and no more than that")
   }
 

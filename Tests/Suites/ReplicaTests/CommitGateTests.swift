@@ -109,7 +109,7 @@ import Testing
         origin: origin, firstSequence: 10, entries: builder.entries, bytes: [], hash: .zero, view: 0,
         signature: Signature(bytes: Array(repeating: 0, count: 64))!))
     let number = commits.start()
-    commits.cut(origin, after: 4)
+    commits.truncate(origin, after: 4)
     let durable = commits.finish(through: number)
     #expect(durable.map(\.sequence) == [4])
   }

@@ -69,7 +69,7 @@ import Testing
       taken.append(pieces)
       return true
     }
-    node.runtime.snapshotUnderWay = (snapshot, 0..<0)
+    node.runtime.snapshotInFlight = (snapshot, 0..<0)
     for _ in 0...600 { node.runtime.keepSnapshots() }
     #expect(taken == [0..<4, 4..<44, 44..<300, 300..<556, 556..<560, 560..<600])
     #expect(node.snapshots.map(\.info) == [info])

@@ -27,7 +27,7 @@ import Testing
     }
   }
 
-  private func told(_ node: VirtualCluster.Node) -> [String] {
+  private func reported(_ node: VirtualCluster.Node) -> [String] {
     node.reports.map {
       "\($0.isCorrection ? "corrected " : "")\($0.entry) \($0.state) open \($0.openLots) filled \($0.filledLots)"
         + ($0.isFinal ? " final" : "")
@@ -52,7 +52,7 @@ import Testing
     #expect(cluster.rest())
     for node in cluster.nodes { _ = node.replica.takeChangedLevels() }
     let hash = cluster.nodes[0].replica.bookHash()
-    let opened = told(cluster.nodes[0])
+    let opened = reported(cluster.nodes[0])
     let (first, second) = (cluster.nodes[0].accepted.suffix(2).first!.dot, cluster.nodes[0].accepted.last!.dot)
     #expect(
       opened.sorted()
@@ -75,7 +75,7 @@ import Testing
       #expect(node.replica.bookHash() == hash, "the book is a function of the entries alone")
     }
     let ended = opened + ["\(first) expired open 6 filled 0 final"]
-    #expect(told(cluster.nodes[0]) == ended)
+    #expect(reported(cluster.nodes[0]) == ended)
     // Nothing to wait for: idle again, until the next one.
     let then = cluster.nodes.map { $0.replica.status.finalStamp }
     cluster.run(milliseconds: 1_000)
@@ -91,11 +91,11 @@ import Testing
       #expect(node.replica.bookHash() != hash)
       #expect(node.replica.withBook { $0.restingOrders } == 2)
     }
-    #expect(told(cluster.nodes[0]) == ended)
+    #expect(reported(cluster.nodes[0]) == ended)
     #expect(cluster.nodes[0].replica.clients.orders.count == 1, "the other one is followed on")
     cluster.run(milliseconds: 2_000)
     #expect(cluster.nodes.allSatisfy { bids($0, instrument) == [8] })
-    #expect(told(cluster.nodes[0]) == ended + ["\(second) expired open 6 filled 0 final"])
+    #expect(reported(cluster.nodes[0]) == ended + ["\(second) expired open 6 filled 0 final"])
   }
 
   @Test func nothingExpiresBeforeThatIsFinal() throws {
@@ -155,7 +155,7 @@ import Testing
     cluster.submit([order(instrument, price: 9)], to: 0)
     let opened = "\(dot) open open 6 filled 0"
     var lifetime = [opened, opened + " final", "\(dot) expired open 6 filled 0"]
-    #expect(!isInBook() && told(node) == lifetime, "tentatively")
+    #expect(!isInBook() && reported(node) == lifetime, "tentatively")
     #expect(node.replica.viewStamp < expiry)
     cluster.run(milliseconds: 30)
     #expect(node.replica.viewStamp >= expiry && node.replica.status.tentative == 1)
@@ -168,10 +168,10 @@ import Testing
     #expect(bids(node, instrument).isEmpty)
     for change in node.replica.takeChangedLevels() where change.priceTicks == 10 { #expect(change.orders == 0) }
     lifetime.append("\(dot) expired open 6 filled 0 final")
-    #expect(told(node) == lifetime, "by its date, whatever comes of the entry")
+    #expect(reported(node) == lifetime, "by its date, whatever comes of the entry")
     cluster.cut = []
     #expect(cluster.settle())
-    #expect(told(node) == lifetime && node.replica.clients.orders.count == 0)
+    #expect(reported(node) == lifetime && node.replica.clients.orders.count == 0)
     #expect(cluster.nodes.allSatisfy { bids($0, instrument) == [9, 8] })
   }
 

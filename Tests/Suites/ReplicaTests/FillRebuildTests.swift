@@ -40,16 +40,16 @@ private struct Observer {
           hasEnded: stones[item.dot] == order.account))
     case .command(.cancel(let cancel)):
       guard case .dot(let target) = cancel.target else { return }
-      guard let place = places[target] else {
+      guard let position = places[target] else {
         stones[target] = cancel.account
         return
       }
-      if orders[place].order.account == cancel.account { orders[place].hasEnded = true }
+      if orders[position].order.account == cancel.account { orders[position].hasEnded = true }
     case .command: break
     case .fill(let fill):
       fills += 1
       for dot in [fill.maker, fill.taker] {
-        if let place = places[dot] { orders[place].open -= fill.quantityLots }
+        if let position = places[dot] { orders[position].open -= fill.quantityLots }
       }
     case .checkpoint: break
     }
@@ -62,9 +62,9 @@ private struct Observer {
     var levels: [LevelSummary] = []
     for standing in orders {
       guard standing.open > 0, standing.mayRest, !standing.hasEnded, standing.order.side == side else { continue }
-      if let place = levels.firstIndex(where: { $0.priceTicks == standing.order.priceTicks }) {
-        levels[place].quantityLots += UInt128(standing.open)
-        levels[place].orders += 1
+      if let index = levels.firstIndex(where: { $0.priceTicks == standing.order.priceTicks }) {
+        levels[index].quantityLots += UInt128(standing.open)
+        levels[index].orders += 1
       } else {
         levels.append(
           LevelSummary(priceTicks: standing.order.priceTicks, quantityLots: UInt128(standing.open), orders: 1))

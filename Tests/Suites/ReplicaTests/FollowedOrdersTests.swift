@@ -18,12 +18,12 @@ import Testing
     let makerDot = Dot("0-3")!
     cluster.submit([.cancel(Cancel(account: AccountID(1), target: .dot(makerDot)))], to: 0, reports: true)
     cluster.submit([.cancel(Cancel(account: AccountID(1), target: .dot(makerDot)))], to: 0, reports: true)
-    let told = cluster.nodes[0].reports.map {
+    let reported = cluster.nodes[0].reports.map {
       "\($0.entry) \($0.state) open \($0.openLots) filled \($0.filledLots) reason \($0.reason)"
         + ($0.isFinal ? " final" : "")
     }
     #expect(
-      told == [
+      reported == [
         "0-3 open open 5 filled 0 reason 0",
         "0-3 open open 5 filled 0 reason 0 final",
         "0-4 filled open 0 filled 2 reason 0",
@@ -110,7 +110,7 @@ import Testing
         makerOpenLots: makerOpen, takerOpenLots: takerOpen))
   }
 
-  private func told(_ desk: inout FollowedOrders, unapplied: Stamp? = nil) -> [String] {
+  private func reported(_ desk: inout FollowedOrders, unapplied: Stamp? = nil) -> [String] {
     desk.takeReports(oldestUnapplied: unapplied).map { session, report in
       #expect(session == Self.session)
       return "\(report.isCorrection ? "corrected " : "")\(report.entry) \(report.state) open \(report.openLots) "
@@ -129,24 +129,24 @@ import Testing
   @Test func aStopWaitsIsTriggeredAndTrades() {
     var desk = desk(orders: 1...2)
     desk.applied(dot(1), events: [.accepted(order: dot(1)), .waiting(order: dot(1), openLots: 5)])
-    #expect(told(&desk) == ["0-1 open open 5 filled 0 reason 0 new 0"])
+    #expect(reported(&desk) == ["0-1 open open 5 filled 0 reason 0 new 0"])
     let events: [EngineEvent] = [
       .accepted(order: dot(2)), fill(9, 3, 2, 0), .triggered(order: dot(1)), fill(9, 1, 1, 3),
       .cancelled(order: dot(1), reason: .market, openLots: 3),
     ]
     desk.applied(dot(2), events: events)
     let cancelled = "0-1 cancelled open 3 filled 2 reason \(CancelCause.market.rawValue) new 1"
-    #expect(told(&desk) == ["0-2 filled open 0 filled 2 reason 0 new 1", cancelled])
+    #expect(reported(&desk) == ["0-2 filled open 0 filled 2 reason 0 new 1", cancelled])
     // The entry that triggered it is rolled back: it waits again. Nothing is reported until the entry is reapplied.
     desk.undone(dot(2), at: Stamp(2), events: events)
-    #expect(told(&desk) == ["corrected 0-1 open open 5 filled 0 reason 0 new 0"])
+    #expect(reported(&desk) == ["corrected 0-1 open open 5 filled 0 reason 0 new 0"])
     desk.applied(dot(2), events: events)
-    #expect(told(&desk) == [cancelled], "for the entry itself nothing has changed")
+    #expect(reported(&desk) == [cancelled], "for the entry itself nothing has changed")
     desk.finalized(dot(1), events: [.accepted(order: dot(1)), .waiting(order: dot(1), openLots: 5)])
-    #expect(told(&desk).isEmpty && desk.count == 2, "a stop that waits is followed on")
+    #expect(reported(&desk).isEmpty && desk.count == 2, "a stop that waits is followed on")
     desk.finalized(dot(2), events: events)
     let last = "0-1 cancelled open 3 filled 2 reason \(CancelCause.market.rawValue) new 0 final"
-    #expect(told(&desk) == ["0-2 filled open 0 filled 2 reason 0 new 0 final", last])
+    #expect(reported(&desk) == ["0-2 filled open 0 filled 2 reason 0 new 0 final", last])
     #expect(desk.count == 0)
   }
 
@@ -165,9 +165,9 @@ import Testing
       #expect(kept == 1)
     }
     desk.undone(dot(21), at: Stamp(21), events: last)
-    #expect(told(&desk, unapplied: Stamp(21)).isEmpty, "the fill may return")
+    #expect(reported(&desk, unapplied: Stamp(21)).isEmpty, "the fill may return")
     let corrected = "corrected 0-1 partiallyFilled open 62 filled 38 reason 0 new 0 final"
-    #expect(told(&desk, unapplied: Stamp(22)) == [corrected], "later entries do not delay a correction")
+    #expect(reported(&desk, unapplied: Stamp(22)) == [corrected], "later entries do not delay a correction")
   }
 
   @Test(arguments: [true, false]) func aQueuedOrderHasItsQuantityAndTradesInALaterEntry(isStop: Bool) {
@@ -176,7 +176,7 @@ import Testing
     desk.follow(dot(2), session: Self.session, kind: .other)
     let start: [EngineEvent] = isStop ? [.triggered(order: dot(1))] : [.held(order: dot(1)), .released(order: dot(1))]
     desk.applied(dot(1), events: [.accepted(order: dot(1))] + start)
-    #expect(told(&desk) == ["0-1 open open 5 filled 0 reason 0 new 0"])
+    #expect(reported(&desk) == ["0-1 open open 5 filled 0 reason 0 new 0"])
     desk.applied(dot(2), events: [fill(9, 0, 1, 3), .rejected(entry: dot(2), reason: .notOpen, order: dot(9))])
     let states = desk.takeReports(oldestUnapplied: nil).map(\.1.state)
     #expect(states == [.partiallyFilled, .rejected])
@@ -185,22 +185,22 @@ import Testing
   @Test func anIcebergIsToldItsTradesAndNotWhatItShows() {
     var desk = desk(orders: 1...1)
     desk.applied(dot(1), events: [.accepted(order: dot(1)), .rested(order: dot(1), openLots: 6)])
-    _ = told(&desk)
+    _ = reported(&desk)
     let events: [EngineEvent] = [fill(1, 4, 8, 3), .refreshed(order: dot(1), visibleLots: 2), fill(1, 2, 8, 1)]
     desk.applied(dot(8), events: events)
-    #expect(told(&desk) == ["0-1 partiallyFilled open 2 filled 4 reason 0 new 2"])
+    #expect(reported(&desk) == ["0-1 partiallyFilled open 2 filled 4 reason 0 new 2"])
     desk.applied(dot(9), events: [.refreshed(order: dot(1), visibleLots: 2)])
-    #expect(told(&desk).isEmpty)
+    #expect(reported(&desk).isEmpty)
     desk.undone(dot(9), at: Stamp(9), events: [.refreshed(order: dot(1), visibleLots: 2)])
     desk.undone(dot(8), at: Stamp(8), events: events)
-    #expect(told(&desk) == ["corrected 0-1 open open 6 filled 0 reason 0 new 0"])
+    #expect(reported(&desk) == ["corrected 0-1 open open 6 filled 0 reason 0 new 0"])
   }
 
   @Test func selfTradePreventionIsTold() {
     var desk = desk(orders: 1...3)
     desk.applied(dot(1), events: [.accepted(order: dot(1)), .rested(order: dot(1), openLots: 6)])
     desk.applied(dot(2), events: [.accepted(order: dot(2)), .rested(order: dot(2), openLots: 2)])
-    _ = told(&desk)
+    _ = reported(&desk)
     let reason = CancelCause.selfTrade.rawValue
     let events: [EngineEvent] = [
       .accepted(order: dot(3)), .reduced(order: dot(2), lots: 2, openLots: 0),
@@ -210,32 +210,32 @@ import Testing
     ]
     desk.applied(dot(3), events: events)
     #expect(
-      told(&desk) == [
+      reported(&desk) == [
         "0-3 cancelled open 0 filled 0 reason \(reason) new 0", "0-2 cancelled open 0 filled 0 reason \(reason) new 0",
         "0-1 open open 3 filled 0 reason 0 new 0",
       ])
     desk.finalized(dot(3), events: events)
-    _ = told(&desk)
+    _ = reported(&desk)
     #expect(desk.count == 1, "what is left of the reduced order is followed on")
   }
 
   @Test func whatExpiresIsToldWithTheEntryThatComesNext() {
     var desk = desk(orders: 1...1, others: [7])
     desk.applied(dot(1), events: [.accepted(order: dot(1)), .rested(order: dot(1), openLots: 6)])
-    _ = told(&desk)
+    _ = reported(&desk)
     // A cancel that comes too late: its own rejection is not lost among what expires before it.
     let events: [EngineEvent] = [
       .expired(order: dot(1), openLots: 6), .rejected(entry: dot(7), reason: .notOpen, order: dot(1)),
     ]
     desk.applied(dot(7), events: events)
     let late = "0-7 rejected open 0 filled 0 reason \(RejectCause.notOpen.rawValue) new 0"
-    #expect(told(&desk) == ["0-1 expired open 6 filled 0 reason 0 new 0", late])
+    #expect(reported(&desk) == ["0-1 expired open 6 filled 0 reason 0 new 0", late])
     desk.finalized(dot(1), events: [.accepted(order: dot(1)), .rested(order: dot(1), openLots: 6)])
-    #expect(told(&desk).isEmpty, "how it ended is not final")
+    #expect(reported(&desk).isEmpty, "how it ended is not final")
     desk.finalized(dot(7), events: events)
     let lateReason = RejectCause.notOpen.rawValue
     #expect(
-      told(&desk) == [
+      reported(&desk) == [
         "0-1 expired open 6 filled 0 reason 0 new 0 final",
         "0-7 rejected open 0 filled 0 reason \(lateReason) new 0 final",
       ])

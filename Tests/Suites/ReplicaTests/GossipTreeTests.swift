@@ -38,14 +38,14 @@ import Testing
     actions.compactMap { if case .send(let peer, .batch) = $0 { peer } else { nil } }.sorted()
   }
 
-  private static func told(_ actions: [GossipAction]) -> [(peer: PeerIndex, announcement: Announcement)] {
+  private static func reported(_ actions: [GossipAction]) -> [(peer: PeerIndex, announcement: Announcement)] {
     actions.compactMap {
       if case .send(let peer, .announce(let announcement)) = $0 { (peer, announcement) } else { nil }
     }
   }
 
   private static func announced(_ actions: [GossipAction]) -> [PeerIndex] {
-    told(actions).filter { !$0.announcement.heads.isEmpty }.map(\.peer)
+    reported(actions).filter { !$0.announcement.heads.isEmpty }.map(\.peer)
   }
 
   private func offer(
@@ -155,11 +155,11 @@ import Testing
     _ = try offer(&gossip, 6, 1, from: 19)
     gossip.receive(Announcement([LogRange(origin: OriginIndex(6), from: 1, through: 1)]), from: chosen[0])
     _ = flush(&gossip, at: 0)
-    let told = flush(&gossip, at: 50_000)
+    let reported = flush(&gossip, at: 50_000)
     let five = LogRange(origin: OriginIndex(5), from: 1, through: 4)
     let six = LogRange(origin: OriginIndex(6), from: 1, through: 1)
-    #expect(told.contains(.send(to: chosen[0], .announce(Announcement([five], number: 2)))))
-    #expect(told.contains(.send(to: chosen[1], .announce(Announcement([five, six], number: 2)))))
+    #expect(reported.contains(.send(to: chosen[0], .announce(Announcement([five], number: 2)))))
+    #expect(reported.contains(.send(to: chosen[1], .announce(Announcement([five, six], number: 2)))))
     #expect(Self.announced(flush(&gossip, at: 200_000)).isEmpty)
   }
 
@@ -182,7 +182,7 @@ import Testing
     return gossip
   }
 
-  @Test func whereAuthorsReachEverybodyARequestHasThreeTenthsOfASecondAndOnlyOneIsUnderWay() {
+  @Test func whereAuthorsReachEverybodyARequestHasThreeTenthsOfASecondAndOnlyOneIsInFlight() {
     var gossip = Self.lacking(peers: 3)
     #expect(gossip.authorReachesAll)
     #expect(
@@ -216,7 +216,7 @@ import Testing
     #expect(!gossip.loss.isHeavy)
     gossip.receive(Announcement([], number: 9), from: chosen[0])
     #expect(gossip.loss.isHeavy && gossip.repairs.isLossy)
-    #expect(Self.told(flush(&gossip, at: 1_000)).map(\.announcement.losesFrames) == [true, true, true])
+    #expect(Self.reported(flush(&gossip, at: 1_000)).map(\.announcement.losesFrames) == [true, true, true])
     _ = try offer(&gossip, 5, 1, from: chosen[0].value)
     gossip.receiveDuplicate(OriginIndex(5), through: 1, from: chosen[1])
     let actions = flush(&gossip, at: 2_000) + flush(&gossip, at: 60_000)
@@ -224,7 +224,7 @@ import Testing
     // Once enough have come it is as before.
     for number in UInt64(10)...200 { gossip.receive(Announcement([], number: number), from: chosen[0]) }
     #expect(!gossip.loss.isHeavy && !gossip.repairs.isLossy)
-    #expect(Self.told(flush(&gossip, at: 61_000)).map(\.announcement.losesFrames) == [false, false, false])
+    #expect(Self.reported(flush(&gossip, at: 61_000)).map(\.announcement.losesFrames) == [false, false, false])
     _ = try offer(&gossip, 5, 2, from: chosen[0].value)
     gossip.receiveDuplicate(OriginIndex(5), through: 2, from: chosen[1])
     #expect(

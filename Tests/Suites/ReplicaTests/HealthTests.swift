@@ -153,10 +153,10 @@ import Testing
     _ = Self.trading(cluster, commands: 200, seed: 3)
     #expect(cluster.settle())
     let victim = cluster.nodes[2]
-    let place = try #require(victim.log.indices.first { $0 > 5 && victim.log[$0].withAlteredOrder { _ in 0 } != nil })
-    let batch = victim.log[place]
+    let index = try #require(victim.log.indices.first { $0 > 5 && victim.log[$0].withAlteredOrder { _ in 0 } != nil })
+    let batch = victim.log[index]
     let bytes = try #require(batch.withAlteredOrder { _ in 0 }).bytes
-    victim.log[place] = Batch(
+    victim.log[index] = Batch(
       origin: batch.origin, firstSequence: batch.firstSequence,
       entries: try bytes.withReader { (reader) throws(CodecError) in try reader.readBatch() }.1, bytes: bytes,
       hash: batch.hash, view: batch.view, signature: batch.signature)

@@ -112,8 +112,8 @@ final class ListDisk: Disk {
 
   func piece(of info: SnapshotInfo, at offset: UInt64) -> [UInt8]? {
     let pieces = kept.first { $0.info == info }?.pieces ?? []
-    let place = Int(offset) / Limits.snapshotPieceBytes
-    return place < pieces.count ? pieces[place] : []
+    let index = Int(offset) / Limits.snapshotPieceBytes
+    return index < pieces.count ? pieces[index] : []
   }
 
   func write(_ snapshot: Snapshot, pieces: Range<Int>) -> Bool { takesPieces(pieces) }

@@ -20,7 +20,7 @@ import Testing
 
   @Test func onlyMembersAndWhatIsNotFinalAreLookedAt() throws {
     var log = OrderedLog(logs: [])
-    for place in 0..<4 as Range<UInt32> { log.add(OriginLog(origin: OriginIndex(place), chainStart: .zero)) }
+    for position in 0..<4 as Range<UInt32> { log.add(OriginLog(origin: OriginIndex(position), chainStart: .zero)) }
     log.pruneLive(keeping: [OriginIndex(1)])
     #expect(log.live == [1])
     // Something of one that was at its end comes after all.

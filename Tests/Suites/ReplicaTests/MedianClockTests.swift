@@ -28,9 +28,9 @@ import Testing
   ) -> (clock: MedianClock, ahead: Int64) {
     var clock = MedianClock()
     let view = View(number: 0, members: (0..<members).map { OriginIndex(UInt32($0)) })
-    for (place, ahead) in others.enumerated() {
+    for (index, ahead) in others.enumerated() {
       guard let ahead else { continue }
-      clock.hear(OriginIndex(UInt32(place + 1)), reading(Int64(Self.start) + ahead), time(0))
+      clock.hear(OriginIndex(UInt32(index + 1)), reading(Int64(Self.start) + ahead), time(0))
     }
     clock.update(view, me: me, time(0, ahead: own))
     return (clock, Int64(clock.time(time(2, ahead: own)).wallMilliseconds) - Int64(Self.start + 2_000))
@@ -79,8 +79,8 @@ import Testing
     late.update(view, me: OriginIndex(0), time(0))
     #expect(late.time(time(0)) == time(0))
     for second in 1...3 as ClosedRange<UInt64> {
-      let told = reading(Int64(Self.start + second * 1_000) - 800)
-      for place in [1, 2] as [UInt32] { late.hear(OriginIndex(place), told, time(second)) }
+      let reported = reading(Int64(Self.start + second * 1_000) - 800)
+      for place in [1, 2] as [UInt32] { late.hear(OriginIndex(place), reported, time(second)) }
     }
     late.update(view, me: OriginIndex(0), time(3))
     #expect(late.time(time(3)) == time(3, ahead: -550))
@@ -130,9 +130,9 @@ import Testing
     func start(me: OriginIndex?, promised: UInt64 = 0, leads: [Int64?]) -> Int64 {
       let view = View(number: 0, members: leads.indices.map { OriginIndex(UInt32($0)) })
       var clock = MedianClock(promisedMilliseconds: promised)
-      for (place, lead) in leads.enumerated() {
+      for (index, lead) in leads.enumerated() {
         guard let lead else { continue }
-        clock.hear(OriginIndex(UInt32(place)), reading(Int64(Self.start) - 60_000, lead: lead), time(0))
+        clock.hear(OriginIndex(UInt32(index)), reading(Int64(Self.start) - 60_000, lead: lead), time(0))
       }
       clock.update(view, me: me, time(0, ahead: -60_000))
       return Int64(clock.time(time(0, ahead: -60_000)).wallMilliseconds) - Int64(Self.start)
@@ -171,13 +171,13 @@ import Testing
     var clocks = (0..<members).map { MedianClock(promisedMilliseconds: Self.start - UInt64($0) * 10) }
     for second in 0...200 as ClosedRange<UInt64> {
       let now = time(second, ahead: -60_000)
-      for place in clocks.indices { clocks[place].update(view, me: OriginIndex(UInt32(place)), now) }
-      for (place, told) in clocks.map({ $0.reading(now) }).enumerated() {
-        for other in clocks.indices where other != place {
-          clocks[other].hear(OriginIndex(UInt32(place)), told, now)
+      for index in clocks.indices { clocks[index].update(view, me: OriginIndex(UInt32(index)), now) }
+      for (index, reported) in clocks.map({ $0.reading(now) }).enumerated() {
+        for other in clocks.indices where other != index {
+          clocks[other].hear(OriginIndex(UInt32(index)), reported, now)
         }
       }
-      for place in clocks.indices { clocks[place].update(view, me: OriginIndex(UInt32(place)), now) }
+      for index in clocks.indices { clocks[index].update(view, me: OriginIndex(UInt32(index)), now) }
       let shown = clocks.map { Int64($0.time(now).wallMilliseconds) - Int64(Self.start) }
       let least = max(Int64(second) * 500 - 300, Int64(second) * 1_000 - 60_000)
       #expect(shown.allSatisfy { (least...least + 301).contains($0) }, "after \(second) s: \(shown)")
@@ -208,9 +208,9 @@ import Testing
   @Test(arguments: [1, 3].inDebugOnly(1)) func aClockMayShowAnything(members: Int) throws {
     let cluster = try VirtualCluster(nodes: members, seed: 3)
     let start = Int64(VirtualCluster.wallStartMilliseconds)
-    for (place, shown) in [1_000, start, 9_000_000_000_000, 0, start].enumerated() {
+    for (index, shown) in [1_000, start, 9_000_000_000_000, 0, start].enumerated() {
       cluster.nodes[0].clockSkewMilliseconds = shown - start
-      let symbol = try #require(Symbol("S\(place)"))
+      let symbol = try #require(Symbol("S\(index)"))
       cluster.submit([.instrument(Instrument(symbol: symbol))], to: 0)
       cluster.run(milliseconds: 3_000)
       #expect(cluster.nodes[0].halted == nil && cluster.nodes[0].replica.healthState == .sound)

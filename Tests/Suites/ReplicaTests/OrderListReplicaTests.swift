@@ -45,7 +45,7 @@ import Testing
   }
 
   /// The last report of each entry.
-  private func told(_ entries: [Dot], at node: Int) -> [String] {
+  private func reported(_ entries: [Dot], at node: Int) -> [String] {
     entries.map { entry in
       guard let report = cluster.nodes[node].reports.last(where: { $0.entry == entry }) else { return "nothing" }
       let reason =
@@ -77,18 +77,18 @@ import Testing
     let end = Stamp(milliseconds: cluster.now(cluster.nodes[0]).wallMilliseconds / 1_000 * 1_000 + 1_000)
     let list = submit(oco().commands, to: 0, after: Stamp(end.value - stampsLeft - 1))
     #expect(cluster.settle() && hasOnlyWholeLists)
-    #expect(told(list, at: 0) == ["open", "open", "done"])
+    #expect(reported(list, at: 0) == ["open", "open", "done"])
   }
 
   // MARK: Reports
 
   @Test func aHeldOrderIsOpenUntilItsListIsCancelled() {
     let list = submit(OrderList.oto(order(.buy, 100), then: order(.sell, 110)).commands, to: 0)
-    #expect(told(list, at: 0) == ["open, tentative", "open, tentative", "done, tentative"])
-    #expect(cluster.settle() && told(list, at: 0) == ["open", "open", "done"])
+    #expect(reported(list, at: 0) == ["open, tentative", "open, tentative", "done, tentative"])
+    #expect(cluster.settle() && reported(list, at: 0) == ["open", "open", "done"])
     let cancel = submit([.cancel(Cancel(account: AccountID(1), target: .dot(list[2])))], to: 0)
     #expect(cluster.settle())
-    #expect(told(list + cancel, at: 0) == ["cancelled requested", "cancelled requested", "done", "done"])
+    #expect(reported(list + cancel, at: 0) == ["cancelled requested", "cancelled requested", "done", "done"])
     #expect(cluster.nodes[0].replica.clients.orders.count == 0)
   }
 
@@ -96,11 +96,11 @@ import Testing
     cluster.latencyMicroseconds = 20_000...20_000
     cluster.nodes[0].clockSkewMilliseconds = 50
     let list = submit(oco().commands, to: 0)
-    #expect(told(list, at: 0) == ["open, tentative", "open, tentative", "done, tentative"])
+    #expect(reported(list, at: 0) == ["open, tentative", "open, tentative", "done, tentative"])
     // This trade comes first in the total order, and lies below the stop.
     submit([.order(order(.buy, 80, account: 2)), .order(order(.sell, 80, account: 3))], to: 1)
     #expect(cluster.settle())
-    #expect(told(list, at: 0) == Array(repeating: "rejected legPrices", count: 3))
+    #expect(reported(list, at: 0) == Array(repeating: "rejected legPrices", count: 3))
     #expect(Set(cluster.nodes[0].reports.filter(\.isCorrection).map(\.entry)) == Set(list))
     #expect(cluster.nodes[0].replica.clients.orders.count == 0)
   }
@@ -114,7 +114,7 @@ import Testing
     let list = cluster.nodes[2].accepted.suffix(3).map(\.dot)
     dropThird()
     cluster.run(milliseconds: 1_000)
-    #expect(told(list, at: 2) == Array(repeating: isVoid ? "rejected sealed" : "rejected legPrices", count: 3))
+    #expect(reported(list, at: 2) == Array(repeating: isVoid ? "rejected sealed" : "rejected legPrices", count: 3))
     #expect(cluster.nodes[2].reports.count == 3 && !cluster.nodes[2].replica.clients.rejections.followsVoids)
   }
 
@@ -155,8 +155,8 @@ import Testing
     if losesKey { cluster.give(.keysRemoved([AccountID(1)]), to: 2) }
     cluster.give(.keysCompared(true), to: 2)
     cluster.run(milliseconds: 1_000)
-    #expect(told(lost + single, at: 2) == Array(repeating: "rejected sealed", count: 4))
-    #expect(told(moved, at: 2) == Array(repeating: "rejected repeated", count: 3))
+    #expect(reported(lost + single, at: 2) == Array(repeating: "rejected sealed", count: 4))
+    #expect(reported(moved, at: 2) == Array(repeating: "rejected repeated", count: 3))
     #expect(moved.map { entry in cluster.nodes[2].reports.last { $0.entry == entry }?.other } == first)
     #expect(copies.count == 7 && hasOnlyWholeLists)
     #expect(!cluster.nodes[2].replica.hasVoidCommands && cluster.nodes[2].replica.clients.orders.count == 0)

@@ -17,12 +17,12 @@ import Testing
       view: 0, signature: Signature(bytes: Array(repeating: 0, count: 64))!)
   }
 
-  /// - Parameter position: stamp and origin of the last entry that the tables were given.
+  /// - Parameter position: stamp and origin of the last entry that the history tables were given.
   private func finality(
     _ position: (stamp: UInt64, origin: UInt32), audited: UInt64, log: [Batch]
   ) -> RecoveredFinality {
     var finality = RecoveredFinality(
-      origins: 3, auditPosition: OrderKey(stamp: Stamp(position.stamp), origin: OriginIndex(position.origin)),
+      origins: 3, historyPosition: OrderKey(stamp: Stamp(position.stamp), origin: OriginIndex(position.origin)),
       auditedEntries: audited)
     for batch in log { finality.read(batch) }
     return finality
@@ -40,7 +40,7 @@ import Testing
     #expect(finality((1, 1), audited: 0, log: []).finalStamp == .zero)
   }
 
-  /// Entries beyond the position are not the tables', those at it are.
+  /// Entries beyond the position are not the history tables', those at it are.
   @Test func aWholeLogIsReadOnce() {
     let log = [batch(0, [10, 20, 30]), batch(1, [15, 25, 35]), batch(2, [25, 40]), batch(0, [50, 60])]
     #expect(finality((25, 1), audited: 4, log: log).loweredFinalStamp == nil)

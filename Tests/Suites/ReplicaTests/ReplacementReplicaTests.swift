@@ -51,7 +51,7 @@ import Testing
   }
 
   /// The last report of each entry.
-  private func told(_ entries: [Dot], at node: Int) -> [String] {
+  private func reported(_ entries: [Dot], at node: Int) -> [String] {
     entries.map { entry in cluster.nodes[node].reports.last { $0.entry == entry }.map(text) ?? "nothing" }
   }
 
@@ -84,9 +84,9 @@ import Testing
   @Test func theFirstEntryIsDoneOnce() {
     let old = submit([.order(order(.buy, 100))], to: 0)
     let entries = submit(replacing(.dot(old[0]), with: order(.buy, 99)), to: 0)
-    #expect(told(entries, at: 0) == ["done, tentative", "open, tentative"])
+    #expect(reported(entries, at: 0) == ["done, tentative", "open, tentative"])
     #expect(cluster.settle())
-    #expect(told(old + entries, at: 0) == ["cancelled requested", "done", "open"])
+    #expect(reported(old + entries, at: 0) == ["cancelled requested", "done", "open"])
     #expect(finalReports(of: entries[0], at: 0) == ["done"] && !follows(entries[0], at: 0))
   }
 
@@ -110,13 +110,13 @@ import Testing
     cluster.latencyMicroseconds = 20_000...20_000
     cluster.nodes[0].clockSkewMilliseconds = 50
     let entries = submit(replacing(named("old"), with: order(.buy, 99)), to: 0)
-    #expect(told(entries, at: 0)[0] == (succeeds ? "rejected unknownOrder, tentative" : "done, tentative"))
+    #expect(reported(entries, at: 0)[0] == (succeeds ? "rejected unknownOrder, tentative" : "done, tentative"))
     let first = cluster.nodes[0].accepted.suffix(2).map(\.stamp)[0]
     let late = succeeds ? old : .order(order(.sell, 100, account: 2))
     submit([late], to: 1, after: isBetween ? Stamp(first.value - 1) : .zero)
     #expect(cluster.settle())
     #expect(finalReports(of: entries[0], at: 0) == [succeeds ? "done" : "rejected notOpen"])
-    #expect(told(entries, at: 0)[1] == (succeeds ? "open" : "rejected notOpen"))
+    #expect(reported(entries, at: 0)[1] == (succeeds ? "open" : "rejected notOpen"))
     #expect(Set(cluster.nodes[0].reports.filter(\.isCorrection).map(\.entry)) == Set(entries))
     #expect(!follows(entries[0], at: 0))
   }
@@ -130,7 +130,8 @@ import Testing
     let entries = cluster.nodes[2].accepted.suffix(2).map(\.dot)
     dropThird()
     cluster.run(milliseconds: 1_000)
-    #expect(told(entries, at: 2) == Array(repeating: isVoid ? "rejected sealed" : "rejected unknownOrder", count: 2))
+    #expect(
+      reported(entries, at: 2) == Array(repeating: isVoid ? "rejected sealed" : "rejected unknownOrder", count: 2))
     #expect(cluster.nodes[2].reports.count == 2 && !cluster.nodes[2].replica.clients.rejections.followsVoids)
   }
 
@@ -176,7 +177,7 @@ import Testing
     }
     #expect(copied == entries)
     for entry in entries { #expect(finalReports(of: entry, at: 2) == ["rejected sealed"] && !follows(entry, at: 2)) }
-    #expect(told(old, at: 2) == ["cancelled requested", "open", "open", "open", "done"])
+    #expect(reported(old, at: 2) == ["cancelled requested", "open", "open", "open", "done"])
     #expect(openOrders == Set(old[1...3]))
   }
 
@@ -189,7 +190,7 @@ import Testing
       return (old, submit(replacing(target, after: stamp, with: order(.buy, 101)), to: 2))
     }
     #expect(copied == entries + old)
-    #expect(told(old + entries, at: 2) == ["cancelled tombstone", "open", "rejected sealed", "rejected sealed"])
+    #expect(reported(old + entries, at: 2) == ["cancelled tombstone", "open", "rejected sealed", "rejected sealed"])
     #expect(cluster.nodes[0].replica.finalFills == 0)
   }
 
@@ -197,10 +198,10 @@ import Testing
   @Test func aVoidReplacementLeavesNoTombstoneForAStop() {
     let protective = EngineCommand.order(stop(at: 90, id: "stop"))
     let entries = voiding(waiting: 0) { submit([protective] + replacing(named("stop"), with: stop(at: 91)), to: 2) }
-    #expect(told(entries, at: 2) == Array(repeating: "rejected sealed", count: 3))
+    #expect(reported(entries, at: 2) == Array(repeating: "rejected sealed", count: 3))
     let again = submit([protective], to: 0)
     cluster.run(milliseconds: 500)
-    #expect(told(again, at: 0) == ["open"])
+    #expect(reported(again, at: 0) == ["open"])
   }
 
   @Test func aVoidReplacementThatAnotherNodeHasLoggedIsRepeated() {
@@ -208,7 +209,7 @@ import Testing
     #expect(cluster.settle())
     let commands = replacing(named("old"), with: order(.buy, 99, id: "new"))
     let (void, moved) = voiding(waiting: 0) { (submit(commands, to: 2), submit(commands, to: 1)) }
-    #expect(told(void, at: 2) == ["rejected repeated", "rejected repeated"])
+    #expect(reported(void, at: 2) == ["rejected repeated", "rejected repeated"])
     #expect(cluster.nodes[2].reports.last { $0.entry == void[0] }?.other == moved[1])
     #expect(openOrders == [moved[1]])
   }

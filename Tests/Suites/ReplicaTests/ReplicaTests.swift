@@ -173,11 +173,11 @@ import Testing
   func oneMemberAtATimePublishesWhatCanWait(members: Int) {
     var turns = Array(repeating: 0, count: members)
     for milliseconds in UInt64(1_000_000)..<1_005_000 {
-      let places = (0..<members).filter { place in
-        Publisher.isTurn(of: place, among: members, wallMilliseconds: milliseconds)
+      let places = (0..<members).filter { index in
+        Publisher.isTurn(of: index, among: members, wallMilliseconds: milliseconds)
       }
       #expect(places.count == 1)
-      for place in places { turns[place] += 1 }
+      for index in places { turns[index] += 1 }
     }
     #expect(turns.allSatisfy { $0 >= 50 }, "in each round, and longer than an easy tick")
   }

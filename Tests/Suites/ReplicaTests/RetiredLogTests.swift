@@ -67,17 +67,17 @@ import Testing
       maker: Dot(origin: OriginIndex(0), sequence: 1), taker: taker, priceTicks: 1, quantityLots: 1)
   }
 
-  private func ledger(_ fills: [FillAttestation], sharesSince: Stamp?) -> FillLedger {
+  private func ledger(_ fills: [FillAttestation], quotasSince: Stamp?) -> FillLedger {
     var ledger = FillLedger()
     for fill in fills {
-      ledger.derive(fill, at: Stamp(5), sharesSince: sharesSince)
+      ledger.derive(fill, at: Stamp(5), quotasSince: quotasSince)
       #expect(ledger.compare(fill, isOwn: false) == .equal)
     }
     return ledger
   }
 
-  @Test(arguments: [nil, Stamp(5), Stamp(6)]) func beforeRules4OnlyAVeryOldHomeForgetsItsFills(sharesSince: Stamp?) {
-    var ledger = ledger([0, 1, FillLedger.oldRememberingHomesMax].map { fill($0) }, sharesSince: sharesSince)
+  @Test(arguments: [nil, Stamp(5), Stamp(6)]) func beforeRules4OnlyAVeryOldHomeForgetsItsFills(quotasSince: Stamp?) {
+    var ledger = ledger([0, 1, FillLedger.oldRememberingHomesMax].map { fill($0) }, quotasSince: quotasSince)
     let findings = [0, 1].map { ledger.compare(fill($0), isOwn: false) }
     #expect(findings == [.unknown, .repeated])
   }
@@ -85,9 +85,9 @@ import Testing
   @Test func keptFillsDoNotGrowWithTheOrigins() {
     // Home 0 outlives all others.
     let fills = (1...200).flatMap { [fill(0, sequence: UInt64($0)), fill($0)] }
-    var ledger = ledger(fills, sharesSince: Stamp(4))
+    var ledger = ledger(fills, quotasSince: Stamp(4))
     #expect(ledger.homes.map(\.compared.count).reduce(0, +) == FillLedger.rememberingHomesMax)
-    #expect(ledger.firstMissing(of: self.ledger(fills, sharesSince: nil)) == nil)
+    #expect(ledger.firstMissing(of: self.ledger(fills, quotasSince: nil)) == nil)
     let late = [fill(1), fill(200), fill(0, sequence: 200), fill(0, sequence: 201)]
     let findings = late.map { ledger.compare($0, isOwn: false) }
     #expect(findings == [.unknown, .repeated, .unknown, .wrong])

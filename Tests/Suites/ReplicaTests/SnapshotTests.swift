@@ -139,7 +139,7 @@ import Testing
     }
     let held = cluster.nodes[0].replica.status.vector[cluster.origin(0)]
     let value = cluster.nodes[1].replica.viewValue
-    let end = try #require(value.cut(of: cluster.origin(0)))
+    let end = try #require(value.truncationPoint(of: cluster.origin(0)))
     #expect(end < held && cluster.nodes[0].accepted.contains { $0.1.sequence > end })
     for index in 1..<3 {
       cluster.nodes[index].disk.compacted = cluster.nodes[index].snapshots[0].bases.map(\.head.sequence)

@@ -123,7 +123,7 @@ import Testing
       let isNews = acks.count(
         SharedAck(ack, by: MemberSet(places.map(MemberSet.init(position:)))), quorum: count / 2 + 1)
       #expect(isNews == places.contains { table[$0] < sequence })
-      for place in places { table[place] = max(table[place], sequence) }
+      for index in places { table[index] = max(table[index], sequence) }
       #expect(table.indices.map(acks.sequence) == table && acks.majority == table.sorted(by: >)[count / 2])
     }
   }

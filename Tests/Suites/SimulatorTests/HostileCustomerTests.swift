@@ -32,7 +32,7 @@ import Testing
       (.keepsNoReserve, "refused with tailFull"),
     ])
   func aDefectIsSeen(_ defect: Defect, words: String) {
-    let checker: any Checker = defect == .keepsNoOwnNames ? DoubleEntryChecker() : SharesChecker()
+    let checker: any Checker = defect == .keepsNoOwnNames ? DoubleEntryChecker() : QuotasChecker()
     let name: SimulationProfile.Name = defect == .sealsAfterAnyFlood ? .membership : .calm
     for seed in UInt64(1)...40 {
       guard let seen = run(seed, name, defect: defect, only: checker).violation else { continue }

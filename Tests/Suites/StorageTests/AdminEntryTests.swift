@@ -52,7 +52,7 @@ import Testing
   }
 
   private func withStore(_ body: (Store) throws -> Void) throws {
-    let scratch = try ScratchTables()
+    let scratch = try ScratchHistory()
     try StoreSchema.refreshViews(scratch.store.file.database)
     try withExtendedLifetime(scratch) { try body(scratch.store) }
   }
@@ -60,7 +60,7 @@ import Testing
   @Test(arguments: [1, 100]) func theViewSaysWhoChangedWhat(entriesAtOnce: Int) throws {
     let run = try Market().run
     try withStore { store in
-      for _ in run.items { try store.tables.writeAudit([run], atMost: entriesAtOnce) }
+      for _ in run.items { try store.history.writeHistory([run], atMost: entriesAtOnce) }
       let lines = try store.file.database.rows(
         "SELECT number, author, action, account, to_account, symbol, amount, terms, status, reason FROM admin_readable"
       ) { row in (0..<10 as Range<CInt>).map(row.string).filter { !$0.isEmpty }.joined(separator: " ") }
@@ -81,12 +81,12 @@ import Testing
   @Test func tablesWithoutOrdersKeepTheRowsThatASnapshotCovers() throws {
     var market = try Market()
     let base = LogBase(head: Head(sequence: 12, hash: .zero), stamp: Stamp(milliseconds: 12))
-    let seed = AuditSeed(bases: [base], counts: AuditCounts(entries: 12), adminEntries: 9, book: market.engine)
+    let seed = HistorySeed(bases: [base], counts: HistoryCounts(entries: 12), adminEntries: 9, book: market.engine)
     try market.transfer(.deposit, id: "later", by: "bob")
     let run = market.run
     try withStore { store in
-      try store.tables.writeAudit(run)
-      try store.file.write { try store.tables.skipTables(to: seed, CheckpointList(), isBookWrong: false) }
+      try store.history.writeHistory(run)
+      try store.file.write { try store.history.skipHistory(to: seed, CheckpointList(), isBookWrong: false) }
       #expect(try store.reader.adminEntries(from: 1, count: 99).map(\.number) == Array(1...9))
       #expect(try store.reader.lackedAdminEntries() == nil)
     }
@@ -95,28 +95,28 @@ import Testing
   @Test func tablesFromASnapshotKeepTheNumbersAndTakeOnlyRowsThatFit() throws {
     var market = try Market()
     let base = LogBase(head: Head(sequence: 12, hash: .zero), stamp: Stamp(milliseconds: 12))
-    let seed = AuditSeed(bases: [base], counts: AuditCounts(entries: 12), adminEntries: 9, book: market.engine)
+    let seed = HistorySeed(bases: [base], counts: HistoryCounts(entries: 12), adminEntries: 9, book: market.engine)
     try market.transfer(.deposit, id: "later", by: "bob")
     let run = market.run
     var all: [AdminEntry] = []
     try withStore { store in
-      try store.tables.writeAudit(run)
+      try store.history.writeHistory(run)
       all = try store.reader.adminEntries(downFrom: 10, count: 99)
     }
     try #require(all.count == 10)
     try withStore { store in
-      try store.tables.resumeAudit(from: seed)
-      try store.tables.writeAudit(run)
+      try store.history.resumeHistory(from: seed)
+      try store.history.writeHistory(run)
       #expect(
         try store.reader.adminEntries(downFrom: 10, count: 99) == [all[0]] && store.reader.lackedAdminEntries() == 1...9
       )
       var (late, taken) = (all[1], all[1])
       (late.stamp, taken.entry) = (all[0].stamp, all[0].entry)
       for wrong in [[all[0]], [all[1], all[3]], [all[2], all[1]], [late], [taken]] {
-        #expect(try !store.tables.adopt(wrong))
+        #expect(try !store.history.adopt(wrong))
       }
-      #expect(try store.tables.adopt(Array(all[7...])) && store.reader.lackedAdminEntries() == 4...9)
-      #expect(try store.tables.adopt(Array(all[1..<7])) && store.reader.lackedAdminEntries() == nil)
+      #expect(try store.history.adopt(Array(all[7...])) && store.reader.lackedAdminEntries() == 4...9)
+      #expect(try store.history.adopt(Array(all[1..<7])) && store.reader.lackedAdminEntries() == nil)
       #expect(try store.reader.adminEntries(downFrom: 10, count: 99) == all)
     }
   }

@@ -21,8 +21,8 @@ import Testing
   /// Turns one bit of the file, inside the place that holds `bytes`.
   private func flip(_ directory: TemporaryDirectory, inside bytes: [UInt8], at offset: Int) throws {
     var file = try Data(contentsOf: URL(fileURLWithPath: directory.database))
-    let place = try #require(file.range(of: Data(bytes)))
-    file[place.lowerBound + offset] ^= 0x10
+    let index = try #require(file.range(of: Data(bytes)))
+    file[index.lowerBound + offset] ^= 0x10
     try file.write(to: URL(fileURLWithPath: directory.database))
   }
 

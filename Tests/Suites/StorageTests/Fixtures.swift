@@ -109,7 +109,7 @@ extension Store {
   }
 
   /// All rows of the audit tables as text.
-  func auditDump() throws -> [String] {
+  func historyDump() throws -> [String] {
     try (DerivedTable.all.map(\.name) + ["audit_state"]).flatMap { table in
       try file.database.texts("SELECT * FROM \(table) ORDER BY 1").map { row in
         table + " " + row.map { $0.key + "=" + $0.value }.sorted().joined(separator: "\t")

@@ -39,14 +39,14 @@ import Testing
       run.append(dot: dot, entry: entry, events: tape.all)
     }
 
-    var seed: AuditSeed {
+    var seed: HistorySeed {
       let entries = UInt64(run.items.count)
       let base = LogBase(head: Head(sequence: entries, hash: .zero), stamp: Stamp(milliseconds: milliseconds))
-      return AuditSeed(bases: [base], counts: AuditCounts(entries: entries), book: engine)
+      return HistorySeed(bases: [base], counts: HistoryCounts(entries: entries), book: engine)
     }
   }
 
-  private let (run, seed): (AppliedRun, AuditSeed)
+  private let (run, seed): (AppliedRun, HistorySeed)
   /// Newest first.
   private var all: [NumberedTransfer] = []
 
@@ -56,20 +56,20 @@ import Testing
     let remembered = ledger.engine.rememberedTransfers
     try #require(remembered == 200..<300)
     all = try withStore { [run] store in
-      try store.tables.writeAudit(run)
+      try store.history.writeHistory(run)
       return try store.reader.transfers(downFrom: 300, count: 999)
     }
     try #require(all.count == 300)
   }
 
   private func withStore<Value>(_ body: (Store) throws -> Value) throws -> Value {
-    let scratch = try ScratchTables()
+    let scratch = try ScratchHistory()
     return try withExtendedLifetime(scratch) { try body(scratch.store) }
   }
 
   @Test func rowsAreFoundByIDAndByAccount() throws {
     try withStore { store in
-      for _ in 0..<44 { try store.tables.writeAudit([run], atMost: 7) }
+      for _ in 0..<44 { try store.history.writeHistory([run], atMost: 7) }
       let reader = store.reader
       #expect(try reader.transfers(downFrom: 300, count: 999) == all)
       #expect(try reader.transfer(TransferID(11), owner: nil, through: 300)?.number == 201)
@@ -84,12 +84,12 @@ import Testing
 
   @Test(arguments: ["install", "salvage", "repair"]) func aSnapshotDoesNotReplaceForgottenRows(way: String) throws {
     try withStore { store in
-      try store.tables.writeAudit(run)
+      try store.history.writeHistory(run)
       switch way {
       case "install":
-        try store.file.write { try store.tables.skipTables(to: seed, CheckpointList(), isBookWrong: false) }
-      case "salvage": try store.tables.resumeAudit(from: seed)
-      default: _ = try store.tables.rewindTables(to: seed)
+        try store.file.write { try store.history.skipHistory(to: seed, CheckpointList(), isBookWrong: false) }
+      case "salvage": try store.history.resumeHistory(from: seed)
+      default: _ = try store.history.rewindHistory(to: seed)
       }
       #expect(try store.reader.transfers(downFrom: 300, count: 999) == all && store.reader.transferGaps() == [])
     }
@@ -97,37 +97,37 @@ import Testing
 
   @Test func tablesFromASnapshotKnowTheirGapAndTakeOnlyRowsThatFit() throws {
     try withStore { store in
-      try store.tables.writeAudit([run], atMost: 52)
-      try store.file.write { try store.tables.skipTables(to: seed, CheckpointList(), isBookWrong: false) }
+      try store.history.writeHistory([run], atMost: 52)
+      try store.file.write { try store.history.skipHistory(to: seed, CheckpointList(), isBookWrong: false) }
       #expect(try store.reader.transferGaps() == [51...192] && store.reader.lackOfTransfers() != nil)
       let lacked = Array(all[108..<250])
       let late = NumberedTransfer(number: 192, record: all[0].record)
       for wrong in [[all[107]], [lacked[0], lacked[2]], [late], Array(all[108...])] {
-        #expect(try !store.tables.adopt(wrong))
+        #expect(try !store.history.adopt(wrong))
       }
-      #expect(try store.tables.adopt(Array(lacked[1..<100])) && store.reader.transferGaps() == [192...192, 51...92])
+      #expect(try store.history.adopt(Array(lacked[1..<100])) && store.reader.transferGaps() == [192...192, 51...92])
       #expect(try store.reader.transferRun(through: 192, count: 999) == Array(lacked[1..<100]))
-      #expect(try store.tables.adopt([lacked[0]]) && store.reader.transferGaps() == [51...92])
-      #expect(try store.tables.adopt(Array(lacked[100...])) && store.reader.transfersBeginning() == nil)
+      #expect(try store.history.adopt([lacked[0]]) && store.reader.transferGaps() == [51...92])
+      #expect(try store.history.adopt(Array(lacked[100...])) && store.reader.transfersBeginning() == nil)
       #expect(try store.reader.transfers(downFrom: 300, count: 999) == all)
     }
   }
 
   @Test func aSearchFindsRowsThatAreLost() throws {
     try withStore { store in
-      try store.tables.writeAudit(run)
+      try store.history.writeHistory(run)
       try store.file.database.execute("DELETE FROM transfers WHERE number IN (1, 70, 71)")
       #expect(
-        try store.tables.findTransferGaps() == [70...71, 1...1] && store.reader.transferGaps() == [70...71, 1...1])
+        try store.history.findTransferGaps() == [70...71, 1...1] && store.reader.transferGaps() == [70...71, 1...1])
     }
   }
 
   @Test func rowsOfAnEarlierVersionGetTheirNumbers() throws {
     try withStore { store in
-      try store.tables.writeAudit(run)
+      try store.history.writeHistory(run)
       try store.file.database.execute("UPDATE transfers SET number = NULL WHERE number > 120")
       #expect(try !store.reader.numbersTransfers() && store.reader.total(of: .transfers) == 300)
-      try store.tables.numberTransfers()
+      try store.history.numberTransfers()
       #expect(try store.reader.transfers(downFrom: 300, count: 999) == all)
     }
   }

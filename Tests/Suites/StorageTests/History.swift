@@ -10,7 +10,7 @@ import Primitives
 struct History {
   private(set) var expected: [Dot: OrderState] = [:]
   private(set) var fills: [StoredFill] = []
-  private(set) var rejections: [Dot: AuditRejection] = [:]
+  private(set) var rejections: [Dot: HistoryRejection] = [:]
   private var live: [Dot] = []
   private var waiting: [Dot] = []
   private var sequences: [UInt64] = [0, 0, 0, 0]
@@ -203,7 +203,7 @@ struct History {
     let isByDot = generator.chance(1, of: 2)
     add(&run, .command(.cancel(isByDot ? byDot : byClient))) { history, dot in
       history.pending.append(.rejected(entry: dot, reason: .unknownOrder, order: .none))
-      history.rejections[dot] = AuditRejection(
+      history.rejections[dot] = HistoryRejection(
         dot: dot, stamp: Stamp(history.stamp), reason: .unknownOrder, target: isByDot ? target : .none,
         account: AccountID(3))
     }

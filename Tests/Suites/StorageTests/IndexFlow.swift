@@ -20,9 +20,9 @@ struct IndexFlow: ~Copyable {
 
   var stamp: Stamp { Stamp(milliseconds: milliseconds) }
 
-  func seed(_ counts: AuditCounts) -> AuditSeed {
+  func seed(_ counts: HistoryCounts) -> HistorySeed {
     let bases = sequences.map { LogBase(head: Head(sequence: $0, hash: .zero), stamp: stamp) }
-    return AuditSeed(bases: bases, counts: counts, book: engine)
+    return HistorySeed(bases: bases, counts: counts, book: engine)
   }
 
   mutating func run(_ entries: Int) -> AppliedRun {
@@ -77,12 +77,12 @@ extension IndexSizes {
 }
 
 extension StoreReader {
-  /// Asks random questions about accounts, and compares the answers with a scan of all rows.
-  func checkAccountReads(_ generator: inout SeededGenerator, _ note: Comment, questions: Int = 5) throws {
+  /// Asks random queries about accounts, and compares the answers with a scan of all rows.
+  func checkAccountReads(_ generator: inout SeededGenerator, _ note: Comment, queries: Int = 5) throws {
     let all = try orders("NOT INDEXED ORDER BY dot LIMIT ?1", max: .max)
     let trades = try ownedFills(after: 0, count: .max)
     func number(_ state: OrderState) -> UInt64 { state.name.sequence << 16 | UInt64(state.name.origin.value) }
-    for _ in 0..<questions {
+    for _ in 0..<queries {
       guard let one = all.randomElement(using: &generator), let other = all.randomElement(using: &generator) else {
         return
       }

@@ -27,13 +27,13 @@ import Testing
       (store, peer) = (try directory.open(), try peerDirectory.open())
       flow = IndexFlow(seed: seed)
       generator = SeededGenerator(seed: seed)
-      store.tables.index.sizes = .tiny
+      store.history.index.sizes = .tiny
       if !isIndexed { try store.file.database.run("DELETE FROM index_state") }
     }
 
     @discardableResult func write(_ entries: Int) throws -> AppliedRun {
       let run = flow.run(entries)
-      for store in [store, peer] { try store.tables.writeAudit(run) }
+      for store in [store, peer] { try store.history.writeHistory(run) }
       return run
     }
 
@@ -46,7 +46,7 @@ import Testing
     func prune(through stamp: Stamp, steps: Int) throws -> Bool {
       store.reader.note(base: LogBase(head: Head(sequence: 1, hash: .zero), stamp: stamp), of: OriginIndex(9))
       return try (0..<steps).allSatisfy { _ in
-        try store.tables.prune(through: stamp, unneeded: [], keepsVoid: false, rowsMax: 10)
+        try store.history.prune(through: stamp, unneeded: [], keepsVoid: false, rowsMax: 10)
       }
     }
 
@@ -56,7 +56,7 @@ import Testing
       case .prune:
         _ = try prune(through: Stamp(milliseconds: flow.stamp.milliseconds - 400_000), steps: generator.pick(5...60))
       case .skip:
-        try peer.tables.writeAudit(flow.run(20))
+        try peer.history.writeHistory(flow.run(20))
         let seed = flow.seed(peer.reader.counts())
         let info = SnapshotInfo(
           number: 1, checkpointHash: .zero, entries: seed.counts.entries, byteCount: 0, hash: .zero)
@@ -67,19 +67,19 @@ import Testing
       case .resume:
         let seed = flow.seed(peer.reader.counts())
         let run = try write(20)
-        try store.tables.resumeAudit(from: seed)
-        try store.file.write { try store.tables.save(seed.historyStart) }
+        try store.history.resumeHistory(from: seed)
+        try store.file.write { try store.history.save(seed.historyStart) }
         try check("rolled back")
-        try store.tables.writeAudit(run)
+        try store.history.writeHistory(run)
       case .changeRows:
         try directory.tamper("UPDATE orders SET account = 2 WHERE dot % 7 = 0; DELETE FROM fills WHERE number % 5 = 0")
-        try store.tables.extendIndex()
-        _ = try store.tables.restoreChangedRows()
+        try store.history.extendIndex()
+        _ = try store.history.restoreChangedRows()
       case .changeIndex:
         try directory.tamper("DELETE FROM index_chunks WHERE id % 2 = 0")
       case .salvage:
         store.close()
-        _ = try Salvager.salvage(directory: directory.path, identity: .ours) { new, _ in new.tables.index.sizes = .tiny
+        _ = try Salvager.salvage(directory: directory.path, identity: .ours) { new, _ in new.history.index.sizes = .tiny
         }
         try open(directory)
       case .restore:
@@ -88,14 +88,14 @@ import Testing
         while let part = try dump.next() { try loader.add(part) }
         try loader.finish(isSecure: false) { _, _ in }
         try open(target)
-        #expect(!store.tables.index.isIndexing)
+        #expect(!store.history.index.isIndexing)
       }
     }
 
     private func open(_ other: TemporaryDirectory) throws {
       store.close()
       (store, directory) = (try other.open(), other)
-      store.tables.index.sizes = .tiny
+      store.history.index.sizes = .tiny
     }
 
     private func fetch() throws {
@@ -105,11 +105,11 @@ import Testing
       var step = HistoryFetchStep.resume
       while step != .done {
         if case .ask(let request) = step {
-          step = try store.tables.fetchHistory(
+          step = try store.history.fetchHistory(
             (request, try #require(try peer.reader.historyPage(request))), since: .zero)
         } else {
           try #require(step == .resume)
-          step = try store.tables.fetchHistory(nil, since: .zero)
+          step = try store.history.fetchHistory(nil, since: .zero)
         }
       }
     }
@@ -124,14 +124,14 @@ import Testing
       try tables.check("seed \(seed), after \(event)")
       for entries in [1, 1, 20] {
         try tables.write(entries)
-        try tables.store.tables.extendIndex()
+        try tables.store.history.extendIndex()
       }
-      if tables.generator.chance(1, of: 2) { try tables.store.tables.completeIndex() }
-      #expect(try tables.store.tables.index.isIndexing || tables.store.reader.answersFromChunks)
+      if tables.generator.chance(1, of: 2) { try tables.store.history.completeIndex() }
+      #expect(try tables.store.history.index.isIndexing || tables.store.reader.answersFromChunks)
     }
-    try tables.store.tables.completeIndex()
+    try tables.store.history.completeIndex()
     #expect(try tables.store.reader.answersFromChunks && !tables.store.file.database.hasOlderIndexes())
-    try tables.store.reader.checkAccountReads(&tables.generator, "seed \(seed)", questions: 30)
+    try tables.store.reader.checkAccountReads(&tables.generator, "seed \(seed)", queries: 30)
   }
 
   @Test func aReaderKeepsItsAnswersWhileChunksClose() throws {
@@ -148,16 +148,16 @@ import Testing
 
   @Test func singleOrdersShareBlocksAndPruningLeavesOnlyOpenOnes() throws {
     let tables = try Tables(seed: 6)
-    tables.store.tables.index.sizes = IndexSizes()
+    tables.store.history.index.sizes = IndexSizes()
     for _ in 0..<100 { try tables.write(1) }
     #expect(try tables.count("index_blocks") == 3)
     for _ in 0..<2 {
       try tables.write(3)
       #expect(try !tables.prune(through: tables.flow.stamp, steps: 100))
-      try tables.store.tables.writeAudit(tables.flow.tick())
+      try tables.store.history.writeHistory(tables.flow.tick())
       #expect(try !tables.prune(through: tables.flow.stamp, steps: 100))
     }
-    let postings = try tables.store.tables.index.chunks(.orders).blocks { _ in true }.reduce(0) { $0 + $1.count }
+    let postings = try tables.store.history.index.chunks(.orders).blocks { _ in true }.reduce(0) { $0 + $1.count }
     #expect(try postings <= tables.count("orders") + 3 && tables.count("orders") < 40)
     try tables.check("pruned")
   }
@@ -170,7 +170,7 @@ import Testing
     let held = try Store.openReadOnly(directory: tables.directory.path, holdingStill: true)
     #expect(try held.compareTables(through: .zero, max: 9).differences.map(\.table) == ["index_blocks"])
     try tables.write(150)
-    try tables.store.tables.completeIndex()
+    try tables.store.history.completeIndex()
     #expect(try tables.store.reader.answersFromChunks)
     try tables.check("rebuilt")
   }
@@ -180,13 +180,13 @@ import Testing
     var log = LogWriter(seed: 9)
     try tables.store.log.commit(batches: (0..<20).map { _ in log.batch(0, entries: 100) })
     try tables.write(50)
-    let rows = try tables.store.auditDump()
+    let rows = try tables.store.historyDump()
     tables.store.close(checkpointingWAL: true)
     var bytes = try fileBytes(tables.directory.database)
     let page = bytes[108..<112].reduce(0) { $0 << 8 | Int($1) }
-    for place in (page - 1) * Store.pageBytes..<page * Store.pageBytes { bytes[place] = 0 }
+    for index in (page - 1) * Store.pageBytes..<page * Store.pageBytes { bytes[index] = 0 }
     try write(bytes, to: tables.directory.database)
     try tables.undergo(.salvage)
-    #expect(try tables.store.auditDump() == rows && tables.store.reader.answersFromChunks)
+    #expect(try tables.store.historyDump() == rows && tables.store.reader.answersFromChunks)
   }
 }

@@ -14,7 +14,7 @@ private final class RunningStore {
   let journal: OpenJournal
   var log: LogWriter
   private(set) var batches: [Batch] = []
-  private(set) var places: [JournalPlace] = []
+  private(set) var places: [JournalPosition] = []
 
   init(seed: UInt64 = 1, reserves: Bool = false) throws {
     directory = try TemporaryDirectory()
@@ -56,7 +56,7 @@ private final class RunningStore {
     for batch in node.batches.suffix(3) { #expect(node.journal.end(of: batch.origin) == batch.lastSequence) }
   }
 
-  private func change(_ copy: TemporaryDirectory, _ place: JournalPlace, _ body: (inout [UInt8]) -> Void) throws {
+  private func change(_ copy: TemporaryDirectory, _ place: JournalPosition, _ body: (inout [UInt8]) -> Void) throws {
     let path = "\(copy.journal)/\(place.segment)"
     var bytes = try fileBytes(path)
     body(&bytes)
@@ -113,11 +113,11 @@ private final class RunningStore {
     let node = try RunningStore()
     try node.commit(5)
     try node.file(through: 1)
-    let place = node.places[2]
+    let index = node.places[2]
     // Id, number, length, content, check.
-    for offset in [0, 8, 17, 40, place.byteCount - 1] {
+    for offset in [0, 8, 17, 40, index.byteCount - 1] {
       let copy = try node.directory.copyLive()
-      try change(copy, place) { $0[place.offset + offset] ^= 0x10 }
+      try change(copy, index) { $0[index.offset + offset] ^= 0x10 }
       let expected = StoreError.damagedJournal(path: copy.journal, commit: 3)
       let reader = try Store.openReadOnly(directory: copy.path)
       #expect(reader.journalFault == expected)

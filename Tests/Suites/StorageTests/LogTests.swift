@@ -115,7 +115,7 @@ import Testing
     #expect(store.reader.heads == heads)
     #expect(try store.reader.batches(of: kept.origin, from: 1, bytesMax: 1 << 20) == [kept.sealed], "reads go on")
     #expect(storeError { try store.log.commit(batches: [], records: [("a", [1])]) } == .stopped)
-    #expect(storeError { try store.tables.writeAudit(History(seed: 1).run(entries: 5)) } == .stopped)
+    #expect(storeError { try store.history.writeHistory(History(seed: 1).run(entries: 5)) } == .stopped)
     store.close()
     #expect(try directory.open().recovered().batches.sealed == [kept.sealed])
   }

@@ -66,7 +66,7 @@ import Testing
   @Test func theViewsAreExact() throws {
     let market = try Self.market()
     let store = try TemporaryDirectory().open()
-    try store.tables.writeAudit(market.whole)
+    try store.history.writeHistory(market.whole)
     #expect(
       try store.lines("account asset free locked total", "balances_readable ORDER BY account, asset") == [
         "0 BTC 0.002 0 0.002", "0 USD 0.1 0 0.1", "7 BTC 0.998 0 0.998",
@@ -123,7 +123,7 @@ import Testing
       }
     }
     let store = try TemporaryDirectory().open()
-    try store.tables.writeAudit(market.whole)
+    try store.history.writeHistory(market.whole)
     let balances = market.engine.allBalances
     #expect(try Set(store.reader.balances()) == Set(balances))
     #expect(try store.lines("taker_fee", "fills_readable") == ["1", "0.006", "0.006"])
@@ -154,16 +154,16 @@ import Testing
 
   @Test func aRebateIsANegativeFeeUnlessItRoundsToNothing() throws {
     let store = try TemporaryDirectory().open()
-    try store.tables.writeAudit(Self.rebated(tick: .one, lot: .one, ticks: 500, lots: 20, rate: -1_000_000).whole)
+    try store.history.writeHistory(Self.rebated(tick: .one, lot: .one, ticks: 500, lots: 20, rate: -1_000_000).whole)
     #expect(
       try store.lines("maker_fee maker_fee_asset taker_fee", "fills_readable") == ["-0.02 BTC 18", "-10 USD 9000"])
     #expect(
       try store.lines("fill symbol maker account rate amount asset", "rebates_readable") == [
         "1 X 0-7 8 -0.001 0.02 BTC", "2 X 0-9 8 -0.001 10 USD",
       ])
-    try store.tables.eraseAudit()
+    try store.history.eraseHistory()
     let dust = Increment(mantissa: 1, scale: 18)!
-    try store.tables.writeAudit(Self.rebated(tick: .one, lot: dust, ticks: 1, lots: 20, rate: -1_000_000).whole)
+    try store.history.writeHistory(Self.rebated(tick: .one, lot: dust, ticks: 1, lots: 20, rate: -1_000_000).whole)
     #expect(try store.lines("maker_fee maker_fee_asset", "fills_readable") == ["0 USD", "0 BTC"])
   }
 
@@ -183,8 +183,8 @@ import Testing
       guard balances.contains(where: { $0.account == .fees }), let listing = market.engine.listings.first else {
         continue
       }
-      try store.tables.eraseAudit()
-      try store.tables.writeAudit(market.whole)
+      try store.history.eraseHistory()
+      try store.history.writeHistory(market.whole)
       let rebates = try store.reader.fills(from: 1, count: 9).compactMap {
         $0.fees.maker.rebate(
           for: $0.takerSide.opposite, priceTicks: $0.priceTicks, quantityLots: $0.quantityLots, in: listing.instrument)
@@ -215,9 +215,9 @@ import Testing
     market.apply(.account(AccountChange(account: AccountID(7), takerFee: .set(.zero), openOrdersMax: .set(5))))
     market.apply(.order(Order(instrument: dot, account: AccountID(7), side: .buy, priceTicks: 50, quantityLots: 1)))
     market.apply(.account(AccountChange(account: AccountID(7), isFrozen: true, openOrdersMax: .remove)))
-    let (listings, since) = (market.engine.listings, market.engine.sharesSince)
+    let (listings, since) = (market.engine.listings, market.engine.quotasSince)
     func check(_ store: Store) throws {
-      #expect(try store.reader.listings() == listings && store.reader.sharesSince() == since)
+      #expect(try store.reader.listings() == listings && store.reader.quotasSince() == since)
       #expect(try store.lines("status", "instruments_readable") == ["trading", "post-only"])
       #expect(
         try store.lines("account frozen maker_fee taker_fee open_orders_max", "account_terms_readable") == [
@@ -228,14 +228,15 @@ import Testing
     }
     let directory = try TemporaryDirectory()
     let (store, seeded) = (try directory.open(), try TemporaryDirectory().open())
-    try store.tables.writeAudit(market.whole)
+    try store.history.writeHistory(market.whole)
     #expect(try store.lines("status reason changed_by", "orders_readable") == ["cancelled frozen 0-10"])
     #expect(try store.lines("kind account reason", "rejections_readable") == ["change 6 invalidTerms"])
     try directory.tamper("UPDATE account_terms SET frozen = 0; DELETE FROM instrument_terms")
-    #expect(try store.tables.restoreChangedRows() == 3)
+    #expect(try store.history.restoreChangedRows() == 3)
     try check(store)
     let base = LogBase(head: Head(sequence: 10, hash: .zero), stamp: Stamp(milliseconds: 10_000))
-    try seeded.tables.resumeAudit(from: AuditSeed(bases: [base], counts: store.reader.counts(), book: market.engine))
+    try seeded.history.resumeHistory(
+      from: HistorySeed(bases: [base], counts: store.reader.counts(), book: market.engine))
     try check(seeded)
     store.close()
     _ = try Salvager.salvage(directory: directory.path, identity: .ours) { _, _ in }
@@ -245,7 +246,7 @@ import Testing
   @Test func everyReadHasTheFeesAndTheQuoteValue() throws {
     let market = try Self.market()
     let store = try TemporaryDirectory().open()
-    try store.tables.writeAudit(market.whole)
+    try store.history.writeHistory(market.whole)
     let (instrument, taker) = (Dot("0-1")!, Dot("0-7")!)
     var fills = try store.reader.fills(from: 1, count: 9) + store.reader.fills(of: taker)
     fills += try store.reader.fills(of: instrument, 1...9, count: 9, fromEnd: true)
@@ -262,17 +263,18 @@ import Testing
   @Test func theRowsDoNotDependOnTheRuns() throws {
     let market = try Self.market()
     let (one, other) = (try TemporaryDirectory().open(), try TemporaryDirectory().open())
-    try one.tables.writeAudit(market.whole)
-    for run in market.runs { try other.tables.writeAudit(run) }
-    #expect(try one.auditDump() == other.auditDump())
+    try one.history.writeHistory(market.whole)
+    for run in market.runs { try other.history.writeHistory(run) }
+    #expect(try one.historyDump() == other.historyDump())
   }
 
   @Test func aSnapshotGivesAllBalancesAndTransfers() throws {
     let market = try Self.market()
     let (whole, seeded) = (try TemporaryDirectory().open(), try TemporaryDirectory().open())
-    try whole.tables.writeAudit(market.whole)
+    try whole.history.writeHistory(market.whole)
     let base = LogBase(head: Head(sequence: 14, hash: .zero), stamp: Stamp(milliseconds: 14_000))
-    try seeded.tables.resumeAudit(from: AuditSeed(bases: [base], counts: whole.reader.counts(), book: market.engine))
+    try seeded.history.resumeHistory(
+      from: HistorySeed(bases: [base], counts: whole.reader.counts(), book: market.engine))
     for view in ["balances", "transfers", "instruments"] {
       let sql = "SELECT * FROM \(view)_readable"
       #expect(try seeded.file.database.texts(sql) == whole.file.database.texts(sql))
@@ -283,13 +285,13 @@ import Testing
   @Test func changesByOtherProgramsAreUndone() throws {
     let directory = try TemporaryDirectory()
     let store = try directory.open()
-    try store.tables.writeAudit(Self.market().whole)
-    let before = try store.auditDump()
+    try store.history.writeHistory(Self.market().whole)
+    let before = try store.historyDump()
     let deletions = DerivedTable.ofMoney.map { "DELETE FROM \($0.name);" }.joined()
     for sql in [deletions, "UPDATE balances SET free = '5', name = name || '0'; UPDATE transfers SET amount = 'x'"] {
       try directory.tamper(sql)
-      #expect(try store.tables.restoreChangedRows() > 0)
-      #expect(try store.auditDump() == before)
+      #expect(try store.history.restoreChangedRows() > 0)
+      #expect(try store.historyDump() == before)
     }
   }
 
@@ -297,8 +299,8 @@ import Testing
   func aMarkOutlivesJournalAndSalvage(mark: FileMark, version: String) throws {
     let directory = try TemporaryDirectory()
     let store = try directory.open()
-    try store.tables.writeAudit(Self.market().whole)
-    let before = try store.auditDump()
+    try store.history.writeHistory(Self.market().whole)
+    let before = try store.historyDump()
     try store.log.raiseMark(to: mark)
     try store.log.raiseMark(to: .money)
     _ = try store.log.beginJournal(reserves: false)
@@ -309,6 +311,6 @@ import Testing
     _ = try Salvager.salvage(directory: directory.path, identity: .ours) { _, _ in }
     let salvaged = try directory.open()
     #expect(try salvaged.file.database.setting("user_version") == version)
-    #expect(try salvaged.auditDump() == before)
+    #expect(try salvaged.historyDump() == before)
   }
 }

@@ -55,13 +55,13 @@ import Testing
     let (ofOrder, ofList) = (
       "id kind trail_bps tracking held list role", "id time client_id symbol kind status changed"
     )
-    try store.tables.writeAudit(runs, atMost: 4)
+    try store.history.writeHistory(runs, atMost: 4)
     #expect(try lines(store, "status", "orders") == ["pending", "pending", "pending"])
     #expect(try lines(store, ofList, "order_lists") == [])
-    try store.tables.writeAudit(runs, atMost: 1)
+    try store.history.writeHistory(runs, atMost: 1)
     #expect(try lines(store, "held", "order_protection") == ["no", "yes", "yes"])
     #expect(try lines(store, ofList, "order_lists") == ["0-5 .050Z bracket A-B otoco open .050Z"])
-    try store.tables.writeAudit(runs, atMost: .max)
+    try store.history.writeHistory(runs, atMost: .max)
     #expect(
       try lines(store, ofOrder, "order_protection") == [
         "0-2 - - - no 0-5 working", "0-3 - - - no 0-5 leg", "0-4 stop-loss 150 .060Z no 0-5 leg",
@@ -79,14 +79,14 @@ import Testing
     func prune(through milliseconds: UInt64) throws {
       let stamp = Stamp(milliseconds: Self.start + milliseconds)
       store.reader.note(base: LogBase(head: Head(sequence: 1, hash: .zero), stamp: stamp), of: OriginIndex(9))
-      while try store.tables.prune(through: stamp, unneeded: [], keepsVoid: false, rowsMax: 1) {}
+      while try store.history.prune(through: stamp, unneeded: [], keepsVoid: false, rowsMax: 1) {}
     }
-    try store.tables.writeAudit(runs, atMost: 10)
+    try store.history.writeHistory(runs, atMost: 10)
     try prune(through: 100)
     let list = try #require(try store.reader.list(account: AccountID(7), clientID: ClientOrderID("bracket")!))
     #expect(
       try store.reader.order(list.orders[0]) == nil && list[clientOrderID: 0] == ClientOrderID("in") && !list.isDone)
-    try store.tables.writeAudit(runs, atMost: .max)
+    try store.history.writeHistory(runs, atMost: .max)
     try prune(through: 110)
     #expect(
       try store.file.database.texts("SELECT dot FROM order_protection UNION SELECT dot FROM order_lists") == [
@@ -97,13 +97,13 @@ import Testing
   @Test func theRowsSurviveOtherProgramsAndASalvage() throws {
     let directory = try TemporaryDirectory()
     let store = try directory.open()
-    try store.tables.writeAudit(Self.runs(), atMost: .max)
-    let before = try store.auditDump()
+    try store.history.writeHistory(Self.runs(), atMost: .max)
+    let before = try store.historyDump()
     try directory.tamper("UPDATE order_protection SET trail = 1; DELETE FROM order_lists")
-    #expect(try store.tables.restoreChangedRows() == 7 && store.auditDump() == before)
+    #expect(try store.history.restoreChangedRows() == 7 && store.historyDump() == before)
     store.close()
     _ = try Salvager.salvage(directory: directory.path, identity: .ours) { _, _ in }
-    #expect(try directory.open().auditDump() == before)
+    #expect(try directory.open().historyDump() == before)
   }
 
   @Test func anEntryOrABookOfVersion7KeepsProgramsOfVersion6Out() {

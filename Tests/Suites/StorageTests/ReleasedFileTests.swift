@@ -46,7 +46,7 @@ import Testing
     // What others change is put back, that column too.
     try store.file.database.run("UPDATE orders SET prevented = 7")
     try directory.tamper("UPDATE orders SET prevented = 8, price = 99")
-    #expect(try store.tables.restoreChangedRows() == rows.count)
+    #expect(try store.history.restoreChangedRows() == rows.count)
     #expect(try store.file.database.integer("SELECT count(*) FROM orders WHERE prevented <> 7") == 0)
     store.close()
     try Store.open(directory: directory.path, identity: identity).close()
@@ -70,7 +70,7 @@ import Testing
     #expect(try store.file.database.string("PRAGMA integrity_check") == "ok")
     // A second row of a symbol is accepted, and the new table notes other programs' changes as the old one did.
     try directory.tamper("INSERT INTO instruments SELECT 77, symbol, 1, 0, 1, 0, 5 FROM instruments LIMIT 1")
-    #expect(try store.tables.restoreChangedRows() == 1)
+    #expect(try store.history.restoreChangedRows() == 1)
     #expect(try store.reader.listings() == listings)
   }
 
@@ -79,7 +79,7 @@ import Testing
     let store = try Store.open(directory: directory.path, identity: try Store.identity(of: directory.path))
     let fills = try store.reader.fills(from: 1, count: .max)
     #expect(!fills.isEmpty)
-    try store.tables.completeIndex()
+    try store.history.completeIndex()
     #expect(try store.reader.answersFromChunks)
     for fill in fills {
       for order in [fill.maker, fill.taker] {
@@ -95,12 +95,12 @@ import Testing
     try Store.openReadOnly(directory: directory.path).checkAccountReads(&generator, "as released")
     let identity = try Store.identity(of: directory.path)
     var store = try directory.open(identity)
-    let rows = try store.auditDump()
+    let rows = try store.historyDump()
     #expect(try !StoreSchema.hasTable("account_fills", store.file.database))
     var steps = 0
-    while store.tables.index.isIndexing {
-      store.tables.index.sizes = IndexSizes(chunk: 16, block: 4, stepRows: Int(store.reader.counts().orders) / 3)
-      try store.tables.extendIndex()
+    while store.history.index.isIndexing {
+      store.history.index.sizes = IndexSizes(chunk: 16, block: 4, stepRows: Int(store.reader.counts().orders) / 3)
+      try store.history.extendIndex()
       let copy = try directory.copyLive()
       (store, directory) = (try copy.open(identity), copy)
       steps += 1
@@ -108,7 +108,7 @@ import Testing
     }
     #expect(
       try steps > 6 && store.reader.answersFromChunks && !store.file.database.hasOlderIndexes()
-        && store.auditDump() == rows)
+        && store.historyDump() == rows)
   }
 
   @Test func openOrdersAreFoundWithoutAScanByEitherIndex() throws {
@@ -119,7 +119,7 @@ import Testing
         let sql = "EXPLAIN QUERY PLAN SELECT " + query.replacing("?", with: StoreSchema.isOpenSQL)
         #expect(try store.file.database.rows(sql) { $0.string(3) }.first?.hasSuffix(index) == true)
       }
-      try store.tables.completeIndex()
+      try store.history.completeIndex()
     }
   }
 
@@ -146,7 +146,7 @@ import Testing
       UPDATE orders SET price = 1
       """)
     let store = try Store.open(directory: directory.path, identity: try Store.identity(of: directory.path))
-    #expect(try store.tables.restoreChangedRows() == rows.count)
+    #expect(try store.history.restoreChangedRows() == rows.count)
     #expect(try store.file.database.texts("SELECT \(Self.columns) FROM orders ORDER BY dot") == rows)
   }
 }

@@ -4,12 +4,12 @@ import Testing
 
 @testable import Storage
 
-/// Another program changes the tables that are derived from the log.
+/// Another program changes the history tables that are derived from the log.
 @Suite(.takesTurns) struct RowChangesTests {
   private func stored() throws -> (TemporaryDirectory, Store) {
     let directory = try TemporaryDirectory()
     let store = try directory.open()
-    try store.tables.writeAudit(History(seed: 5).run(entries: 300))
+    try store.history.writeHistory(History(seed: 5).run(entries: 300))
     return (directory, store)
   }
 
@@ -25,41 +25,41 @@ import Testing
   ])
   func rowsAreAsTheyWereAgain(sql: String) throws {
     let (directory, store) = try stored()
-    let before = try store.auditDump()
+    let before = try store.historyDump()
     let trades = try store.reader.tradesHash()
     try directory.tamper(sql)
-    #expect(try store.auditDump() != before)
-    #expect(try store.tables.restoreChangedRows() > 0)
-    #expect(try store.auditDump() == before)
+    #expect(try store.historyDump() != before)
+    #expect(try store.history.restoreChangedRows() > 0)
+    #expect(try store.historyDump() == before)
     #expect(try store.reader.tradesHash() == trades)
-    #expect(try store.tables.restoreChangedRows() == 0)
+    #expect(try store.history.restoreChangedRows() == 0)
     // The same of a node that is stopped.
     store.close()
     try directory.tamper(sql)
     let again = try directory.open()
-    #expect(try again.tables.restoreChangedRows() > 0)
-    #expect(try again.auditDump() == before)
+    #expect(try again.history.restoreChangedRows() > 0)
+    #expect(try again.historyDump() == before)
   }
 
   @Test func whatIsWrittenNextStandsOnWhatTheRowsWere() throws {
     var history = History(seed: 6)
     let runs = [history.next(entries: 200), history.next(entries: 200)]
     let untouched = try TemporaryDirectory().open()
-    for run in runs { try untouched.tables.writeAudit(run) }
+    for run in runs { try untouched.history.writeHistory(run) }
     let directory = try TemporaryDirectory()
     let store = try directory.open()
-    try store.tables.writeAudit(runs[0])
+    try store.history.writeHistory(runs[0])
     try directory.tamper("UPDATE orders SET filled = filled + 5, status = 1; DELETE FROM fills")
-    try store.tables.writeAudit(runs[1])
-    #expect(try store.auditDump() == untouched.auditDump())
+    try store.history.writeHistory(runs[1])
+    #expect(try store.historyDump() == untouched.historyDump())
     #expect(try store.reader.tradesHash() == untouched.reader.tradesHash())
-    #expect(try store.tables.restoreChangedRows() == 0)
+    #expect(try store.history.restoreChangedRows() == 0)
   }
 
   /// A file that an earlier version made gets what notes changes, and the views of today.
   @Test func anEarlierFileIsCompleted() throws {
     let (directory, store) = try stored()
-    let before = try store.auditDump()
+    let before = try store.historyDump()
     store.close()
     let triggers = ["inserting", "inserted", "updated", "deleted"].flatMap { event in
       DerivedTable.all.map { "DROP TRIGGER \($0.name)_\(event);" }
@@ -71,10 +71,10 @@ import Testing
         CREATE VIEW orders_readable AS SELECT 1 AS id
         """)
     let again = try directory.open()
-    #expect(try again.auditDump() == before)
+    #expect(try again.historyDump() == before)
     try directory.tamper("UPDATE orders SET price = 1")
-    #expect(try again.tables.restoreChangedRows() > 0)
-    #expect(try again.auditDump() == before)
+    #expect(try again.history.restoreChangedRows() > 0)
+    #expect(try again.historyDump() == before)
     let named = "SELECT count(*) FROM orders_readable WHERE status IS NOT NULL"
     #expect(try again.file.database.integer(named) ?? 0 > 0)
   }

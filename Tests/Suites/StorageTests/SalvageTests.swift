@@ -19,7 +19,7 @@ import Testing
     let store = try directory.open()
     try store.log.commit(
       batches: Self.batches, records: [("newest", [1]), ("long", [UInt8](repeating: 7, count: 20_000))])
-    try store.tables.writeAudit(History.runs(seed: 3, entries: 600).runs)
+    try store.history.writeHistory(History.runs(seed: 3, entries: 600).runs)
     store.close(checkpointingWAL: true)
     return try fileBytes(directory.database)
   }

@@ -34,7 +34,7 @@ import Testing
   }
 
   private func keep(_ snapshot: Snapshot, in store: Store) throws {
-    for place in snapshot.pieces.indices { try store.log.write(snapshot, pieces: place..<place + 1) }
+    for index in snapshot.pieces.indices { try store.log.write(snapshot, pieces: index..<index + 1) }
     try store.log.finish(snapshot)
   }
 
@@ -169,10 +169,10 @@ import Testing
     try keep(newer, in: store)
     try store.log.commit(batches: third)
     let own = (first + second + third).filter { $0.origin.value == 1 }
-    func hole(_ place: Int) -> LogHole {
+    func hole(_ index: Int) -> LogHole {
       LogHole(
-        origin: OriginIndex(1), before: Head(sequence: own[place - 1].lastSequence, hash: own[place - 1].hash),
-        through: own[place].lastSequence, next: LogRow(own[place + 1]), end: nil)
+        origin: OriginIndex(1), before: Head(sequence: own[index - 1].lastSequence, hash: own[index - 1].hash),
+        through: own[index].lastSequence, next: LogRow(own[index + 1]), end: nil)
     }
     // The audit tables do not have what is below.
     #expect(try !store.log.beginLog(after: hole(12)))
@@ -245,8 +245,8 @@ import Testing
       priceTicks: 100, openLots: 5, filledLots: 2, clientOrderID: ClientOrderID(9))
     try store.install(
       whole, ends: [(OriginIndex(2), sealed[1].lastSequence)], records: [("a", [7])],
-      seed: AuditSeed(
-        bases: whole.bases, counts: AuditCounts(entries: whole.info.entries, orders: 12, fills: 4),
+      seed: HistorySeed(
+        bases: whole.bases, counts: HistoryCounts(entries: whole.info.entries, orders: 12, fills: 4),
         instruments: [(instrument, Instrument(symbol: symbol))], open: [order]), checkpoints: CheckpointList())
     for _ in 0..<2 {
       #expect(store.reader.snapshots == [whole.info])
@@ -255,8 +255,8 @@ import Testing
       #expect(store.reader.heads[OriginIndex(2)] == whole.bases[2].head)
       #expect(store.reader.base(of: OriginIndex(0)) == nil)
       #expect(store.reader.base(of: OriginIndex(1)) == whole.bases[1])
-      #expect(store.reader.counts() == AuditCounts(entries: whole.info.entries, orders: 12, fills: 4))
-      #expect(store.reader.auditPosition.stamp == whole.bases.map(\.stamp).max())
+      #expect(store.reader.counts() == HistoryCounts(entries: whole.info.entries, orders: 12, fills: 4))
+      #expect(store.reader.historyPosition.stamp == whole.bases.map(\.stamp).max())
       #expect(try store.reader.record("a") == [7])
       let row = try store.file.database.string(
         "SELECT id || ' ' || symbol || ' ' || open || ' ' || filled || ' ' || status FROM orders_readable")
@@ -282,7 +282,7 @@ import Testing
     let installed = snapshot(60, after: [log.batch(3)])
     try store.install(
       installed, ends: [], records: [],
-      seed: AuditSeed(bases: installed.bases, counts: AuditCounts(), instruments: [], open: []),
+      seed: HistorySeed(bases: installed.bases, counts: HistoryCounts(), instruments: [], open: []),
       checkpoints: CheckpointList())
     try store.forgetLog()
     #expect(store.reader.heads.isEmpty && store.reader.logBase.isEmpty && store.reader.snapshots.isEmpty)

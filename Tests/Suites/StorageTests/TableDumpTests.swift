@@ -68,9 +68,9 @@ import Testing
   @Test func changedRowsAreLoadedOrRefused() throws {
     let (source, target) = (try TemporaryDirectory(), try TemporaryDirectory())
     let parts = try parts(in: source.path, rows: 20).parts
-    let place = try #require(
+    let index = try #require(
       parts.firstIndex { if case .table(let table) = $0 { table.name == "rejections" } else { false } })
-    let bytes: [UInt8] = if case .rows(let bytes) = parts[place + 1] { bytes } else { [] }
+    let bytes: [UInt8] = if case .rows(let bytes) = parts[index + 1] { bytes } else { [] }
     try #require(!bytes.isEmpty)
     let loader = try TableLoader(directory: target.path, identity: Self.identity, mark: .plain)
     var generator = SeededGenerator(seed: 6)
@@ -78,7 +78,7 @@ import Testing
     for _ in 0..<500 {
       var changed = bytes
       changed[Int(generator.below(UInt64(bytes.count)))] = UInt8(generator.below(8))
-      try loader.add(parts[place])
+      try loader.add(parts[index])
       do { try loader.add(.rows(changed)) } catch is CodecError { refused += 1 }
     }
     #expect((1..<500).contains(refused))

@@ -19,12 +19,12 @@ import Testing
       try directory.tamper(
         "INSERT INTO void_orders VALUES (1, ?, ?)", [id, Dot(origin: OriginIndex(1), sequence: sequence)])
     }
-    // The log is compacted, and the tables reach, beyond all three.
+    // The log is compacted, and the history tables reach, beyond all three.
     store.reader.note(
       base: LogBase(head: Head(sequence: 1, hash: .zero), stamp: batches[2].lastStamp), of: OriginIndex(0))
-    store.reader.advanceAudit(to: AuditState(position: batches[2].firstKey))
+    store.reader.advanceAudit(to: HistoryState(position: batches[2].firstKey))
     for keepsVoid in [true, false] {
-      _ = try store.tables.prune(through: batches[1].lastStamp, unneeded: [], keepsVoid: keepsVoid, rowsMax: 100)
+      _ = try store.history.prune(through: batches[1].lastStamp, unneeded: [], keepsVoid: keepsVoid, rowsMax: 100)
       #expect(try store.reader.batchCounts().aside == (keepsVoid ? 3 : 1))
       #expect(try (store.reader.voidOrder(account: AccountID(1), clientOrderID: ClientOrderID(1)) != nil) == keepsVoid)
       #expect(try store.reader.voidOrder(account: AccountID(1), clientOrderID: ClientOrderID(2)) != nil)
@@ -128,7 +128,7 @@ import Testing
     run.append(
       dot: now, entry: Entry(stamp: Stamp(milliseconds: 5), payload: .command(.order(order))),
       events: tape.run(from: tape.start, to: tape.end))
-    try store.tables.writeAudit(run)
+    try store.history.writeHistory(run)
     let found = try store.reader.order(account: AccountID(7), firstDot: first)
     #expect(found?.dot == now && found?.order.firstDot == first && found?.status == .open)
     #expect(try store.reader.order(account: AccountID(8), firstDot: first) == nil)

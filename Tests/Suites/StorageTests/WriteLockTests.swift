@@ -24,7 +24,7 @@ import Testing
         storeError {
           try store.file.withoutWaiting { () throws(StoreError) in try store.log.commit(batches: [batch]) }
         },
-        storeError { try store.file.withoutWaiting { () throws(StoreError) in try store.tables.writeAudit(run) } },
+        storeError { try store.file.withoutWaiting { () throws(StoreError) in try store.history.writeHistory(run) } },
         storeError { try store.file.checkUnlocked() },
       ]
       #expect(errors.allSatisfy { $0?.isLocked == true }, "\(errors)")
@@ -32,9 +32,9 @@ import Testing
       let text = errors[0].map { "\($0)" } ?? ""
       #expect(text.contains("process \(getpid()) ("))
     }
-    #expect(store.reader.heads.isEmpty && store.reader.auditPosition == .zero)
+    #expect(store.reader.heads.isEmpty && store.reader.historyPosition == .zero)
     try store.log.commit(batches: [batch])
-    try store.tables.writeAudit(run)
+    try store.history.writeHistory(run)
     #expect(try store.recovered().batches.sealed == [batch.sealed])
     #expect(try store.file.database.setting("synchronous") == "2")
   }
@@ -46,8 +46,8 @@ import Testing
     let file = open(directory.database + ".other", O_RDWR | O_CREAT | O_CLOEXEC, 0o600)
     defer { close(file) }
     try locked(directory) {
-      for place in 0..<300 {
-        lseek(file, 2 * place, SEEK_SET)
+      for index in 0..<300 {
+        lseek(file, 2 * index, SEEK_SET)
         try #require(lockf(file, F_TLOCK, 1) == 0)
       }
       #expect(LockHolder.find(directory.database)?.process == Int(getpid()))

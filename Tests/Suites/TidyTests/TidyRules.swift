@@ -5,7 +5,7 @@ import Foundation
 struct TidyRules {
   /// Values in, effects out: no clock, thread, socket, file, randomness but from a seed, or unordered iteration.
   static let pureTargets = [
-    "Primitives", "OrderBook", "EventLog", "Journal", "Present", "Membership", "Gossip", "Replica", "Runtime",
+    "Primitives", "OrderBook", "EventLog", "Journal", "ReadModel", "Membership", "Gossip", "Replica", "Runtime",
     "Simulator", "Scenarios", "Flow", "FIX", "Captures",
   ]
   /// What a shell may use of the system, besides its arrows.

@@ -127,6 +127,7 @@ struct TidyMutationTests {
       ("func beginAnew() {}", "again"), ("final class HTTP_Door {}", "listener"), ("/// Whoever asks.", "the actor"),
       ("log(\"the order was taken back\")", "roll back"), ("var goesOn = true", "continue"),
       ("func amend() {}", nil), ("// Orders go once, or go only later.", nil), ("let indoors = 1", nil),
+      ("struct MoneyQuestion {}", "query"), ("var isUnderWay = true", "in flight"), ("let questionBytesMax = 1", nil),
     ] as [(String, String?)])
   func vocabulary(text: String, instead: String?) {
     let found = Self.rules("Sources/Node/A.swift", text).vocabulary()

@@ -18,7 +18,15 @@ enum Vocabulary {
     (["on purpose"], "injected, deliberately"),
     (["undo journal"], "undo log"),
     (["arrival journal"], "arrival history"),
+    (["question", "questions"], "query, request"),
+    (["under way"], "in flight"),
+    (["present state", "node present", "saved present"], "read model"),
+    (["table writer", "table keeper", "table thread", "tables pace", "tables pacer"], "history …"),
+    (["audit writer", "audit backlog", "audit seed", "audit position"], "history …"),
   ]
+
+  /// Names in the library and in JSON that were released with a banned word.
+  private static let released = ["questionBytesMax", "\"questions\"", "\"question\""]
 
   /// The banned words of a file, in names, strings and comments, as `path:line: "word": write …`.
   static func faults(in text: String, path: String) -> [String] {
@@ -33,7 +41,8 @@ enum Vocabulary {
         guard strstr(text, longest) != nil || strstr(text, longest.capitalized) != nil else { continue }
         for index in lines.indices where strstr(lowered[index], longest) != nil {
           guard parts.allSatisfy({ strstr(lowered[index], $0) != nil }) else { continue }
-          if strstr(words(of: lines[index]), " \(form) ") != nil {
+          let line = released.reduce(lines[index]) { $0.replacingOccurrences(of: $1, with: "") }
+          if strstr(words(of: line), " \(form) ") != nil {
             found.append("\(path):\(index + 1): \"\(form)\": write \(instead)")
           }
         }

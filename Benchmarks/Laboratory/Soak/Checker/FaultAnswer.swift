@@ -43,7 +43,7 @@ struct FaultAnswer: Sendable, CustomStringConvertible {
   }
 
   enum Reply: Sendable {
-    case orders([SoakHistory.ToldOrder])
+    case orders([SoakHistory.ReportedOrder])
     /// The list has an open order.
     case open
     /// None of the orders is open: the cancel has ended them or came too late, the list is done, or the order is not
@@ -51,7 +51,7 @@ struct FaultAnswer: Sendable, CustomStringConvertible {
     case notOpen
     /// Asset and amount; nil if it was rejected.
     case transfer([String]?)
-    case fills([SoakHistory.ToldFill])
+    case fills([SoakHistory.ReportedFill])
     /// Free and locked together.
     case balances(SoakHistory.Sums)
     /// There is no such item. The text may say where the node's history begins.

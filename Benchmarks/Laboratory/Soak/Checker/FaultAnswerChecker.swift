@@ -12,15 +12,15 @@ struct FaultAnswerChecker {
   private typealias Flaw = (rule: SoakViolation.Rule, text: String)
 
   private let history: SoakHistory
-  private let tables: ExportedTables
+  private let tables: ExportedHistory
   private let books: OwnBooks
-  private let told: [String: [(key: SoakHistory.ToldOrder, value: UInt64)]]
+  private let reported: [String: [(key: SoakHistory.ReportedOrder, value: UInt64)]]
   /// By account, oldest first.
-  private let fills: [UInt64: [(fill: SoakHistory.ToldFill, milliseconds: UInt64)]]
+  private let fills: [UInt64: [(fill: SoakHistory.ReportedFill, milliseconds: UInt64)]]
 
-  init(_ history: SoakHistory, _ tables: ExportedTables, _ books: OwnBooks) {
+  init(_ history: SoakHistory, _ tables: ExportedHistory, _ books: OwnBooks) {
     (self.history, self.tables, self.books) = (history, tables, books)
-    told = Dictionary(grouping: history.orderTimes, by: \.key.name)
+    reported = Dictionary(grouping: history.orderTimes, by: \.key.name)
     fills = Dictionary(
       grouping: tables.fills.values.sorted { $0.fill.id.number < $1.fill.id.number }, by: \.fill.account)
   }
@@ -63,7 +63,7 @@ struct FaultAnswerChecker {
     }
   }
 
-  private func judge(_ order: SoakHistory.ToldOrder, due: UInt64) -> Flaw? {
+  private func judge(_ order: SoakHistory.ReportedOrder, due: UInt64) -> Flaw? {
     let newer = states(of: order.name, before: due).first { $0.state != .open || $0.filledLots > order.filledLots }
     if order.state == .open, let newer { return (.stale, "\(order), although \(newer) had been told") }
     guard let end = tables.ends[order.name]?.order else { return (.lost, "\(order) is not exported") }
@@ -72,7 +72,7 @@ struct FaultAnswerChecker {
     return order.leads(to: end) ? nil : (.changed, "\(order) is exported as \(end)")
   }
 
-  private func judge(_ given: [SoakHistory.ToldFill], _ answer: FaultAnswer, due: UInt64) -> Flaw? {
+  private func judge(_ given: [SoakHistory.ReportedFill], _ answer: FaultAnswer, due: UInt64) -> Flaw? {
     guard case .fills(let base, let since) = answer.topic else { return (.service, "it tells of fills") }
     if let wrong = given.first(where: { tables.fills[$0.id]?.fill != $0 }) { return (.changed, "\(wrong)") }
     let (ids, all, newest) = (Set(given.map(\.id)), fills[answer.account] ?? [], given.map(\.id.number).max() ?? 0)
@@ -84,8 +84,8 @@ struct FaultAnswerChecker {
     return missing.map { ($0.fill.id.number <= newest ? .withheld : .stale, "it lacks \($0.fill.id)") }
   }
 
-  private func states(of name: String, before time: UInt64) -> [SoakHistory.ToldOrder] {
-    told[name, default: []].filter { $0.value < time }.map(\.key)
+  private func states(of name: String, before time: UInt64) -> [SoakHistory.ReportedOrder] {
+    reported[name, default: []].filter { $0.value < time }.map(\.key)
   }
 
   private func lastTrade(before time: UInt64) -> UInt64 {

@@ -17,7 +17,7 @@ struct OwnBooks {
   /// By account and asset, oldest first.
   private var bookings: [UInt64: [String: [Booking]]] = [:]
 
-  init(_ history: SoakHistory, _ tables: ExportedTables) {
+  init(_ history: SoakHistory, _ tables: ExportedHistory) {
     var seen: Set<SoakHistory.FillID> = []
     for fill in history.fills.keys where seen.insert(fill.id).inserted {
       book(fill, at: tables.fills[fill.id]?.milliseconds ?? 0)
@@ -80,7 +80,7 @@ struct OwnBooks {
     }
   }
 
-  private mutating func book(_ fill: SoakHistory.ToldFill, at time: UInt64) {
+  private mutating func book(_ fill: SoakHistory.ReportedFill, at time: UInt64) {
     let base = (asset: fill.base, units: Int128(fill.lots) * SoakMarket.lotUnits)
     let quote = (asset: SoakMarket.quote, units: Int128(fill.lots) * Int128(fill.priceTicks) * SoakMarket.valueUnits)
     let (got, gave) = fill.id.side == .buy ? (base, quote) : (quote, base)
@@ -97,8 +97,8 @@ struct OwnBooks {
 
   private static func withBalances(_ bookings: [Booking]) -> [Booking] {
     var sorted = bookings.sorted { $0.milliseconds < $1.milliseconds }
-    for place in sorted.indices {
-      sorted[place].balance = sorted[place].units + (place == 0 ? 0 : sorted[place - 1].balance)
+    for index in sorted.indices {
+      sorted[index].balance = sorted[index].units + (index == 0 ? 0 : sorted[index - 1].balance)
     }
     return sorted
   }

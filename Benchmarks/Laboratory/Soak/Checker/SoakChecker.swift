@@ -7,17 +7,17 @@ struct SoakChecker {
   private static let attemptsEnough = 20
 
   private let history: SoakHistory
-  private let tables: ExportedTables
+  private let tables: ExportedHistory
   private(set) var violations: [SoakViolation] = []
   /// The orders that the book took, by protocol and kind.
   private(set) var taken: [String: Int] = [:]
 
   init(_ history: SoakHistory) throws {
     self.history = history
-    tables = try ExportedTables(history.followed)
+    tables = try ExportedHistory(history.followed)
     checkExports()
     checkSentOrders()
-    checkToldOrders()
+    checkReportedOrders()
     checkMoves()
     checkFills()
     checkStreams()
@@ -33,8 +33,8 @@ struct SoakChecker {
 
   private mutating func checkExports() {
     for (table, lines) in history.followed {
-      if let place = lines.indices.dropFirst().first(where: { !lines[$0].hasPrefix("\($0),") }) {
-        report(.export, "row \(place) of the followed \(table) is \(lines[place])")
+      if let index = lines.indices.dropFirst().first(where: { !lines[$0].hasPrefix("\($0),") }) {
+        report(.export, "row \(index) of the followed \(table) is \(lines[index])")
       }
       for (line, source) in history.exported[table] ?? [:] {
         let number = Int(line.prefix { $0 != "," }) ?? 0
@@ -77,14 +77,14 @@ struct SoakChecker {
     }
   }
 
-  private mutating func checkToldOrders() {
+  private mutating func checkReportedOrders() {
     let ends = Dictionary(tables.orders.map { ($0.order.id, $0.order) }) { first, _ in first }
-    for (told, source) in history.orders {
-      guard let end = ends[told.id] else {
-        report(.lost, "\(source) told of \(told), which is not exported")
+    for (reported, source) in history.orders {
+      guard let end = ends[reported.id] else {
+        report(.lost, "\(source) told of \(reported), which is not exported")
         continue
       }
-      if !told.leads(to: end) { report(.changed, "\(source) told of \(told), which is exported as \(end)") }
+      if !reported.leads(to: end) { report(.changed, "\(source) told of \(reported), which is exported as \(end)") }
     }
     var filled: [Dot: Int64] = [:]
     for (fill, _) in tables.fills.values { filled[fill.order, default: 0] += fill.lots }
@@ -110,16 +110,16 @@ struct SoakChecker {
   // MARK: Fills
 
   private mutating func checkFills() {
-    for (told, source) in history.fills {
-      guard let exported = tables.fills[told.id]?.fill else {
-        report(.lost, "\(source) told of \(told), which is not exported")
+    for (reported, source) in history.fills {
+      guard let exported = tables.fills[reported.id]?.fill else {
+        report(.lost, "\(source) told of \(reported), which is not exported")
         continue
       }
-      if told != exported { report(.changed, "\(source) told of \(told), which is exported as \(exported)") }
+      if reported != exported { report(.changed, "\(source) told of \(reported), which is exported as \(exported)") }
     }
-    let told = Set(history.fills.keys.map(\.id))
+    let reported = Set(history.fills.keys.map(\.id))
     for (fill, time) in tables.fills.values {
-      if !told.contains(fill.id) { report(.withheld, "account \(fill.account) was never told of \(fill.id)") }
+      if !reported.contains(fill.id) { report(.withheld, "account \(fill.account) was never told of \(fill.id)") }
       if tables.freezes[fill.account]?.contains(where: { $0.from < time && time < $0.until }) == true {
         report(.frozen, "account \(fill.account) was frozen during \(fill.id)")
       }
@@ -147,19 +147,21 @@ struct SoakChecker {
   // MARK: Money
 
   private mutating func checkMoney(_ books: OwnBooks) {
-    for told in history.balances where told.free != books.sums(of: told.account, before: .max) {
-      let own = books.sums(of: told.account, before: .max)
-      report(.balance, "account \(told.account) counts \(own.text); \(told.source) says \(told.free.text)")
+    for reported in history.balances where reported.free != books.sums(of: reported.account, before: .max) {
+      let own = books.sums(of: reported.account, before: .max)
+      report(.balance, "account \(reported.account) counts \(own.text); \(reported.source) says \(reported.free.text)")
     }
-    for told in history.statements {
-      let (name, period) = ("account \(told.account) at \(told.source), \(told.milliseconds)", told.milliseconds)
-      for (time, sums) in [(period.lowerBound, told.opening), (period.upperBound, told.closing)] {
-        let own = books.sums(of: told.account, before: time)
+    for reported in history.statements {
+      let (name, period) = (
+        "account \(reported.account) at \(reported.source), \(reported.milliseconds)", reported.milliseconds
+      )
+      for (time, sums) in [(period.lowerBound, reported.opening), (period.upperBound, reported.closing)] {
+        let own = books.sums(of: reported.account, before: time)
         if own != sums { report(.statement, "\(name): \(sums.text) at \(time), and the account counts \(own.text)") }
       }
-      let own = books.movements(of: told.account, in: period)
-      for cause in Set(own.keys).union(told.movements.keys) {
-        let (counted, stated) = (own[cause] ?? [:], told.movements[cause] ?? [:])
+      let own = books.movements(of: reported.account, in: period)
+      for cause in Set(own.keys).union(reported.movements.keys) {
+        let (counted, stated) = (own[cause] ?? [:], reported.movements[cause] ?? [:])
         if counted != stated { report(.statement, "\(name): \(stated.text) for \(cause), instead of \(counted.text)") }
       }
     }

@@ -23,7 +23,7 @@ struct SoakHistory: Sendable {
     var fate = Fate.unknown
   }
 
-  struct ToldOrder: Hashable, Sendable, CustomStringConvertible {
+  struct ReportedOrder: Hashable, Sendable, CustomStringConvertible {
     enum State: Sendable { case open, filled, cancelled }
 
     var id: Dot
@@ -38,7 +38,7 @@ struct SoakHistory: Sendable {
     }
 
     /// Whether an order in this state can have that end.
-    func leads(to end: ToldOrder) -> Bool {
+    func leads(to end: ReportedOrder) -> Bool {
       state == .open ? (id, name) == (end.id, end.name) && filledLots <= end.filledLots : self == end
     }
   }
@@ -50,7 +50,7 @@ struct SoakHistory: Sendable {
     var description: String { "the \(side) of trade \(number)" }
   }
 
-  struct ToldFill: Hashable, Sendable, CustomStringConvertible {
+  struct ReportedFill: Hashable, Sendable, CustomStringConvertible {
     var id: FillID
     var account: UInt64
     var order: Dot
@@ -132,10 +132,10 @@ struct SoakHistory: Sendable {
   var reuses: [String: Int] = [:]
   var transferLists: [TransferList] = []
   var moves: [Move] = []
-  var orders: [ToldOrder: Source] = [:]
-  var fills: [ToldFill: Source] = [:]
+  var orders: [ReportedOrder: Source] = [:]
+  var fills: [ReportedFill: Source] = [:]
   /// When each state of an order was first reported, in milliseconds.
-  var orderTimes: [ToldOrder: UInt64] = [:]
+  var orderTimes: [ReportedOrder: UInt64] = [:]
   /// Each trade that was at some time the newest reported trade, and since when.
   var tradeTimes: [(number: UInt64, milliseconds: UInt64)] = []
   var answers: [FaultAnswer] = []

@@ -3,10 +3,10 @@ import RialtoClient
 /// Checks the exported transfers against the requests, and the lists of transfers against the export.
 struct TransferChecker {
   private let history: SoakHistory
-  private let tables: ExportedTables
+  private let tables: ExportedHistory
   private(set) var violations: [SoakViolation] = []
 
-  init(_ history: SoakHistory, _ tables: ExportedTables) {
+  init(_ history: SoakHistory, _ tables: ExportedHistory) {
     (self.history, self.tables) = (history, tables)
     for (id, uses) in tables.transfersByID { check(id, uses) }
     for (id, sent) in history.transfers where sent.fate == .done {
@@ -20,7 +20,7 @@ struct TransferChecker {
     violations.append(SoakViolation(rule: rule, text: text))
   }
 
-  private mutating func check(_ id: String, _ uses: [ExportedTables.TransferRow]) {
+  private mutating func check(_ id: String, _ uses: [ExportedHistory.TransferRow]) {
     for (first, next) in zip(uses, uses.dropFirst()) {
       let age = next.milliseconds - min(next.milliseconds, first.milliseconds)
       if age <= history.retentionMilliseconds ?? .max {

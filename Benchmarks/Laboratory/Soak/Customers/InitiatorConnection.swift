@@ -57,7 +57,7 @@ final class InitiatorConnection: SoakConnection, @unchecked Sendable {
       body.add(.transactTime, FIXTime(milliseconds: since))
     }
     return try await onThread { [self] in
-      var fills: [SoakHistory.ToldFill] = []
+      var fills: [SoakHistory.ReportedFill] = []
       var (due, newest): (Int?, UInt64?)
       try ask(request) { message in
         if message.type == .tradeRequestAck {
@@ -73,10 +73,10 @@ final class InitiatorConnection: SoakConnection, @unchecked Sendable {
     }
   }
 
-  // MARK: Questions
+  // MARK: Queries
 
-  func ask(_ question: SoakQuestion) async throws -> FaultAnswer.Reply? {
-    switch question {
+  func ask(_ query: SoakQuery) async throws -> FaultAnswer.Reply? {
+    switch query {
     case .order(let order, let name): try await onThread { [self] in try status(of: order, name) }
     case .openOrders(let order): try await onThread { [self] in try findAmongOpen(order) }
     case .fills(let listing, let since): try await .fills(fetchFills(of: listing, sinceMilliseconds: since).fills)
@@ -142,10 +142,10 @@ final class InitiatorConnection: SoakConnection, @unchecked Sendable {
     let (body, id) = message(.place(order))
     return try ask(body) { message in
       guard message.text(.clOrdID) == id || message.text(.origClOrdID) == id else { return nil }
-      guard let told = try Self.order(message) else { return .refused(message.text(.text) ?? "") }
+      guard let reported = try Self.order(message) else { return .refused(message.text(.text) ?? "") }
       // A status may still follow, and would be mistaken for the answer to a later query.
       guard message.text(.execType) == "I" else { throw BenchError("the reports of the first copy have come instead") }
-      return .orders([told])
+      return .orders([reported])
     }
   }
 
@@ -221,7 +221,7 @@ final class InitiatorConnection: SoakConnection, @unchecked Sendable {
         guard case .message(let message) = item, message.integer(.msgSeqNum) == lastReceived else {
           throw MalformedAnswer(description: "FIX message \(lastReceived) is garbled or missing")
         }
-        try take(message)
+        try record(message)
         return message
       }
       guard waits || socket.hasInput else { return nil }
@@ -229,26 +229,26 @@ final class InitiatorConnection: SoakConnection, @unchecked Sendable {
     }
   }
 
-  private func take(_ message: FIXMessage) throws {
+  private func record(_ message: FIXMessage) throws {
     let text = message.text(.text) ?? ""
     if message.type == .reject { throw MalformedAnswer(description: "a FIX request was rejected: \(text)") }
     if message.type == .logout || message.type == .businessReject { throw BenchError(text) }
     guard let order = try Self.order(message) else { return }
-    inbox.take(order)
-    if message.text(.execType) == "F" { inbox.take(try fill(message), isStreamed: true) }
+    inbox.record(order)
+    if message.text(.execType) == "F" { inbox.record(try fill(message), isStreamed: true) }
   }
 
-  private static func order(_ message: FIXMessage) throws -> SoakHistory.ToldOrder? {
+  private static func order(_ message: FIXMessage) throws -> SoakHistory.ReportedOrder? {
     guard message.type == .executionReport, let status = message.text(.ordStatus), status != "8" else { return nil }
     // FIX calls an order filled if a replace has cancelled its remaining quantity.
     let isCut = message.text(.text)?.hasPrefix("requested") == true
-    return try SoakHistory.ToldOrder(
+    return try SoakHistory.ReportedOrder(
       id: Dot(orderID: message.text(.orderID)), name: message.text(.origClOrdID) ?? message.text(.clOrdID) ?? "",
       state: isCut ? .cancelled : ["0": .open, "1": .open, "2": .filled][status] ?? .cancelled,
       filledLots: SoakMarket.lots(message.text(.cumQty)))
   }
 
-  private func fill(_ message: FIXMessage) throws -> SoakHistory.ToldFill {
+  private func fill(_ message: FIXMessage) throws -> SoakHistory.ReportedFill {
     let number = try need(message.text(.execID).flatMap { UInt64($0.dropLast(2)) }, "a trade's ExecID")
     return try .init(
       id: .init(number: number, side: message.text(.side) == "1" ? .buy : .sell), account: inbox.account.value,

@@ -73,27 +73,27 @@ final class NativeConnection: SoakConnection {
   }
 
   /// A node answers reads from the state that it has, and says on request whether that is current.
-  func ask(_ question: SoakQuestion) async throws -> FaultAnswer.Reply? {
+  func ask(_ query: SoakQuery) async throws -> FaultAnswer.Reply? {
     do {
-      guard let first = try await reply(to: question) else { return nil }
+      guard let first = try await reply(to: query) else { return nil }
       if case .denied = first { return first }
-      if [.cancel, .resend, .transfer].contains(question.topic.kind) { return first }
-      return try await client.staleness() == nil ? reply(to: question) : .outdated(first)
+      if [.cancel, .resend, .transfer].contains(query.topic.kind) { return first }
+      return try await client.staleness() == nil ? reply(to: query) : .outdated(first)
     } catch ClientError.requestRefused(let refusal) {
-      return refusal.cause == .notFound && question.topic.kind != .fills
+      return refusal.cause == .notFound && query.topic.kind != .fills
         ? .denied(refusal.text) : .refused("\(refusal)")
     }
   }
 
-  private func reply(to question: SoakQuestion) async throws -> FaultAnswer.Reply? {
+  private func reply(to query: SoakQuery) async throws -> FaultAnswer.Reply? {
     func reply(_ record: TransferRecord?) -> FaultAnswer.Reply {
       guard let record else { return .denied("no such transfer") }
       return .transfer(record.rejectCause == nil ? ["\(record.transfer.asset)", "\(record.transfer.amount)"] : nil)
     }
     func reply(_ details: [OrderDetail]) -> FaultAnswer.Reply {
-      .orders(details.compactMap { SoakHistory.ToldOrder($0, id: $0.dot) })
+      .orders(details.compactMap { SoakHistory.ReportedOrder($0, id: $0.dot) })
     }
-    switch question {
+    switch query {
     case .order(_, let name):
       return try await client.finalOrder(name).map { reply([$0.order.detail]) } ?? .denied("no such order")
     case .finalState(_, let name): return try await reply([client.order(name, level: .final)])
@@ -116,15 +116,15 @@ final class NativeConnection: SoakConnection {
       guard let cause, ![.unknownOrder, .notOwner, .notOpen].contains(cause) else { return .notOpen }
       return .refused("\(cause)")
     case .resend(.place(let order)):
-      let (answer, told) = try await place(order)
-      return told.map { .orders([$0]) } ?? .refused("\(answer)")
+      let (answer, reported) = try await place(order)
+      return reported.map { .orders([$0]) } ?? .refused("\(answer)")
     case .resend(.pay(let payment)):
       return try await reply(client.transfer(payment, timeoutMilliseconds: Self.finalMilliseconds).record)
     case .resend: return nil
     }
   }
 
-  private func place(_ order: Order) async throws -> (answer: SoakAnswer, told: SoakHistory.ToldOrder?) {
+  private func place(_ order: Order) async throws -> (answer: SoakAnswer, reported: SoakHistory.ReportedOrder?) {
     switch try await client.submit([EngineCommand.order(order)])[0] {
     case .refused(let refusal): return (try answer(refusal), nil)
     case .unknown(let error): throw error
@@ -136,9 +136,9 @@ final class NativeConnection: SoakConnection {
           found = try await client.finalOrder(.dot(copy.refersTo))?.order
         }
         if let cause = found?.detail.rejectCause { return (answer(cause), nil) }
-        guard let told = found.flatMap(SoakHistory.ToldOrder.init) else { throw BenchError("it is not found") }
-        inbox.take(told)
-        return (.done, told)
+        guard let reported = found.flatMap(SoakHistory.ReportedOrder.init) else { throw BenchError("it is not found") }
+        inbox.record(reported)
+        return (.done, reported)
       } catch {
         // A refusal of these queries says nothing about the order.
         throw BenchError("\(place.dot) was accepted: \(error)")
@@ -168,20 +168,20 @@ final class NativeConnection: SoakConnection {
       switch update {
       case .open(let orders, _, _, _):
         inbox.endStream()
-        for order in orders.compactMap(SoakHistory.ToldOrder.init) { inbox.take(order) }
+        for order in orders.compactMap(SoakHistory.ReportedOrder.init) { inbox.record(order) }
       case .entries(let entries):
         for event in entries.flatMap(\.events) {
-          if let order = SoakHistory.ToldOrder(event.order) { inbox.take(order, inList: event.order.detail.list) }
+          if let order = SoakHistory.ReportedOrder(event.order) { inbox.record(order, inList: event.order.detail.list) }
           let listing = market.listings.first { $0.instrument.symbol == event.order.detail.symbol }
           guard let trade = event.trade, let listing else { continue }
-          inbox.take(.init(trade, of: client.account, listing.instrument), isStreamed: true)
+          inbox.record(.init(trade, of: client.account, listing.instrument), isStreamed: true)
         }
       }
     }
   }
 }
 
-extension SoakHistory.ToldOrder {
+extension SoakHistory.ReportedOrder {
   /// - Returns: nil if the book has not taken it.
   fileprivate init?(_ order: AccountOrder) { self.init(order.detail, id: order.dot) }
 
@@ -197,7 +197,7 @@ extension SoakHistory.ToldOrder {
   }
 }
 
-extension SoakHistory.ToldFill {
+extension SoakHistory.ReportedFill {
   fileprivate init(_ trade: AccountTrade, of account: AccountID, _ instrument: Instrument) {
     let fee = trade.feeRate.commission(
       for: trade.side, priceTicks: trade.priceTicks, quantityLots: trade.quantityLots, in: instrument)

@@ -15,11 +15,11 @@ protocol SoakConnection: AnyObject, Sendable {
   /// - Returns: the account's fills in an instrument, and the time of the newest one.
   func fetchFills(of listing: Listing, sinceMilliseconds: UInt64) async throws -> FetchedFills
   /// - Returns: nil if the protocol does not support the query.
-  func ask(_ question: SoakQuestion) async throws -> FaultAnswer.Reply?
+  func ask(_ query: SoakQuery) async throws -> FaultAnswer.Reply?
   func close() async
 }
 
-typealias FetchedFills = (fills: [SoakHistory.ToldFill], newest: UInt64?)
+typealias FetchedFills = (fills: [SoakHistory.ReportedFill], newest: UInt64?)
 
 enum SoakAnswer: Equatable, Sendable {
   case done
@@ -34,29 +34,29 @@ final class SoakInbox: Sendable {
   let account: AccountID
   let source: SoakHistory.Source
   private let recorder: SoakRecorder
-  private let told: ToldItems
+  private let reported: ReportedItems
   private let open: OpenOrders?
   private let stream: Mutex<[SoakHistory.FillID]> = Mutex([])
 
   /// - Parameter open: nil unless the account trades over this connection.
   init(_ account: AccountID, source: SoakHistory.Source, _ open: OpenOrders?, _ venue: SoakVenue) {
-    (self.account, self.source, self.open, recorder, told) = (account, source, open, venue.recorder, venue.told)
+    (self.account, self.source, self.open, recorder, reported) = (account, source, open, venue.recorder, venue.reported)
   }
 
   /// Any other connection stays at its server, follows no stream, and cancels nothing when it ends.
   var isTrading: Bool { open != nil }
 
-  func take(_ order: SoakHistory.ToldOrder, inList list: Dot? = nil) {
+  func record(_ order: SoakHistory.ReportedOrder, inList list: Dot? = nil) {
     recorder.record { history in
       guard history.orders[order] == nil else { return }
       history.orders[order] = source
       history.orderTimes[order] = Timing.wallMilliseconds()
     }
     open?.update(order)
-    told.take(order, inList: list, of: account)
+    reported.record(order, inList: list, of: account)
   }
 
-  func take(_ fill: SoakHistory.ToldFill, isStreamed: Bool) {
+  func record(_ fill: SoakHistory.ReportedFill, isStreamed: Bool) {
     // A trader must learn of all its fills without the help of other connections.
     guard isTrading else { return }
     recorder.record(fill, from: source)
@@ -85,10 +85,10 @@ final class OpenOrders: Sendable {
     orders.withLock { $0 = $0.suffix(Self.countMax - 1) + [("\(order.clientOrderID)", order, nil)] }
   }
 
-  fileprivate func update(_ told: SoakHistory.ToldOrder) {
+  fileprivate func update(_ reported: SoakHistory.ReportedOrder) {
     orders.withLock { orders in
-      guard let place = orders.firstIndex(where: { $0.name == told.name }) else { return }
-      if told.state == .open { orders[place].id = told.id } else { orders.remove(at: place) }
+      guard let index = orders.firstIndex(where: { $0.name == reported.name }) else { return }
+      if reported.state == .open { orders[index].id = reported.id } else { orders.remove(at: index) }
     }
   }
 }

@@ -113,7 +113,7 @@ actor SoakCustomer {
   /// Sends a request whose orders later requests and queries may name.
   private func send(_ request: SoakRequest, _ requestKind: RequestKind) async throws {
     request.newOrders.forEach(open.add)
-    venue.told.willSend(request, of: account)
+    venue.reported.willSend(request, of: account)
     _ = try await deliver(request, requestKind)
   }
 
@@ -140,7 +140,7 @@ actor SoakCustomer {
       }
     }
     record(request, label, fate)
-    if case .pay(let transfer) = request, fate == .done { venue.told.take(transfer, resendEnd: resendEnd) }
+    if case .pay(let transfer) = request, fate == .done { venue.reported.record(transfer, resendEnd: resendEnd) }
     return fate
   }
 
@@ -150,7 +150,9 @@ actor SoakCustomer {
     if fate == .done { venue.recorder.noteEffect() }
     for order in request.newOrders { venue.record(order, label: label, fate) }
     if case .pay(let transfer) = request { venue.record(transfer, fate) }
-    if case .move(let order, _, _, let name) = request, fate == .done { venue.told.take(newName: name, of: order) }
+    if case .move(let order, _, _, let name) = request, fate == .done {
+      venue.reported.record(newName: name, of: order)
+    }
   }
 
   @discardableResult private func fetchFills() async throws -> Bool {
@@ -162,7 +164,7 @@ actor SoakCustomer {
       let since = fetched[listing.dot] ?? recent
       let page = try await attempt("fills") { try await connection.fetchFills(of: listing, sinceMilliseconds: since) }
       guard let (fills, newest) = page else { return false }
-      for fill in fills { link?.inbox.take(fill, isStreamed: false) }
+      for fill in fills { link?.inbox.record(fill, isStreamed: false) }
       fetched[listing.dot] = max(newest ?? since, recent)
     }
     lastFetch = start

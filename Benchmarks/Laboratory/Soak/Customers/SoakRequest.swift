@@ -154,7 +154,7 @@ struct RequestGenerator {
     var orders = [
       order(.limit, instrument, side.opposite), order(.postOnly, instrument, side), order(.stop, instrument, side),
     ]
-    for place in orders.indices { orders[place].quantityLots = orders[2].quantityLots }
+    for index in orders.indices { orders[index].quantityLots = orders[2].quantityLots }
     var list: OrderList =
       switch kind {
       case .oco: .oco(orders[1], orders[2])

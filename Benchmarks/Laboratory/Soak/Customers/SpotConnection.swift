@@ -52,18 +52,18 @@ final class SpotConnection: SoakConnection, @unchecked Sendable {
     }
   }
 
-  // MARK: Questions
+  // MARK: Queries
 
-  func ask(_ question: SoakQuestion) async throws -> FaultAnswer.Reply? {
-    if case .fills(let listing, let since) = question {
+  func ask(_ query: SoakQuery) async throws -> FaultAnswer.Reply? {
+    if case .fills(let listing, let since) = query {
       return try await .fills(fetchFills(of: listing, sinceMilliseconds: since).fills)
     }
-    guard let (route, parameters) = call(question) else { return nil }
+    guard let (route, parameters) = call(query) else { return nil }
     return try await onThread { [self] in
       let (status, body) = try http.ask(route, parameters)
       let text = "\(status) \(body["code"].literal) \(body["msg"].literal)"
       switch (status, body["code"].integer) {
-      case (200, _): return try reply(to: question, body)
+      case (200, _): return try reply(to: query, body)
       // The key has been rotated, and the next connection takes the new one.
       case (401, _): throw BenchError(text)
       case (_, -2011): return .notOpen
@@ -74,7 +74,7 @@ final class SpotConnection: SoakConnection, @unchecked Sendable {
     }
   }
 
-  private func call(_ question: SoakQuestion) -> (route: String, parameters: SignedHTTP.Parameters)? {
+  private func call(_ query: SoakQuery) -> (route: String, parameters: SignedHTTP.Parameters)? {
     func naming(
       _ reference: OrderReference, of order: Order?, _ number: String = "orderId", _ name: String = "origClientOrderId"
     ) -> SignedHTTP.Parameters {
@@ -85,7 +85,7 @@ final class SpotConnection: SoakConnection, @unchecked Sendable {
       }
       return parameters
     }
-    switch question {
+    switch query {
     case .order(let order, let name): return ("GET /api/v3/order", naming(name, of: order))
     case .finalState(_, .dot(let id)): return ("GET /rialto/v1/orders/\(id)", [:])
     case .openOrders(let order): return ("GET /api/v3/openOrders", ["symbol": market.symbol(of: order.instrument)])
@@ -105,12 +105,12 @@ final class SpotConnection: SoakConnection, @unchecked Sendable {
     }
   }
 
-  private func reply(to question: SoakQuestion, _ body: JSONTree) throws -> FaultAnswer.Reply {
+  private func reply(to query: SoakQuery, _ body: JSONTree) throws -> FaultAnswer.Reply {
     func found(_ row: JSONTree) throws -> FaultAnswer.Reply {
       let isFinal = (row["rialto"]["final"].integer ?? row["final"].integer) != 0 && row["status"].text != nil
       return isFinal ? .orders(try [row].compactMap(Self.order)) : .refused("the order is shown as tentative")
     }
-    switch question {
+    switch query {
     case .order: return try found(body)
     case .finalState: return try found(body["final"])
     case .openOrders(let order):
@@ -188,8 +188,8 @@ final class SpotConnection: SoakConnection, @unchecked Sendable {
     if list.kind != .oco { for part in [terms, size] { add(["working"], part(list.orders[0])) } }
     for order in later {
       add(pending, size(order))
-      let place = order.postOnly == (order.side == .sell) ? "above" : "below"
-      add(pending + (later.count == 2 ? [place] : []), terms(order))
+      let index = order.postOnly == (order.side == .sell) ? "above" : "below"
+      add(pending + (later.count == 2 ? [index] : []), terms(order))
     }
     return all
   }
@@ -219,7 +219,7 @@ final class SpotConnection: SoakConnection, @unchecked Sendable {
   private func takeOrders(in body: JSONTree) throws {
     if body["rialto"]["final"].integer == 0 { throw BenchError("the answer is tentative") }
     if body["executedQty"].text != nil {
-      return take(try Self.order(body), inList: body["orderListId"])
+      return record(try Self.order(body), inList: body["orderListId"])
     }
     let halves = body["cancelResult"].text == nil ? [] : [body["cancelResponse"], body["newOrderResponse"]]
     for part in body.items + body["orderReports"].items + halves { try takeOrders(in: part) }
@@ -229,25 +229,25 @@ final class SpotConnection: SoakConnection, @unchecked Sendable {
     while let event = try events?.next() {
       guard event["e"].text == "executionReport" else { continue }
       let name = event["C"].literal.isEmpty ? event["c"].literal : event["C"].literal
-      take(try Self.order(event["i"], name: name, status: event["X"], filled: event["z"]), inList: event["g"])
+      record(try Self.order(event["i"], name: name, status: event["X"], filled: event["z"]), inList: event["g"])
       guard event["x"].text == "TRADE" else { continue }
-      inbox.take(try fill(event, isBuy: event["S"].text == "BUY", ["t", "i", "s", "L", "l", "n"]), isStreamed: true)
+      inbox.record(try fill(event, isBuy: event["S"].text == "BUY", ["t", "i", "s", "L", "l", "n"]), isStreamed: true)
     }
   }
 
-  private func take(_ order: SoakHistory.ToldOrder?, inList list: JSONTree) {
-    if let order { inbox.take(order, inList: try? Dot(orderID: list.literal)) }
+  private func record(_ order: SoakHistory.ReportedOrder?, inList list: JSONTree) {
+    if let order { inbox.record(order, inList: try? Dot(orderID: list.literal)) }
   }
 
-  private static func order(_ row: JSONTree) throws -> SoakHistory.ToldOrder? {
+  private static func order(_ row: JSONTree) throws -> SoakHistory.ReportedOrder? {
     let name = row["origClientOrderId"].text ?? row["clientOrderId"].literal
     return try order(row["orderId"], name: name, status: row["status"], filled: row["executedQty"])
   }
 
   private static func order(
     _ id: JSONTree, name: String, status: JSONTree, filled: JSONTree
-  ) throws -> SoakHistory.ToldOrder? {
-    let state: SoakHistory.ToldOrder.State
+  ) throws -> SoakHistory.ReportedOrder? {
+    let state: SoakHistory.ReportedOrder.State
     switch status.literal {
     case "REJECTED": return nil
     case "NEW", "PENDING_NEW", "PARTIALLY_FILLED": state = .open
@@ -258,7 +258,7 @@ final class SpotConnection: SoakConnection, @unchecked Sendable {
   }
 
   /// - Parameter names: those of the trade, the order, the symbol, the price, the quantity and the fee.
-  private func fill(_ row: JSONTree, isBuy: Bool, _ names: [String]) throws -> SoakHistory.ToldFill {
+  private func fill(_ row: JSONTree, isBuy: Bool, _ names: [String]) throws -> SoakHistory.ReportedFill {
     let values = names.map { row[$0].literal }
     return try .init(
       id: .init(number: need(UInt64(values[0]), "a trade's id"), side: isBuy ? .buy : .sell),

@@ -133,14 +133,14 @@ struct SoakAuditor: Sendable {
 
   private func takeStatement(of account: AccountID, at nodes: [SoakServer]) async throws {
     try await ask(account, "a statement", at: nodes) { client in
-      let told = try await client.statement(
+      let reported = try await client.statement(
         sinceMilliseconds: Timing.wallMilliseconds() - Self.statementSeconds * 1_000)
       var statement = SoakHistory.Statement(
         account: account.value, source: client.welcome.nodeName,
-        milliseconds: told.sinceMilliseconds..<told.untilMilliseconds,
-        opening: Self.sums(told.opening.map { ($0.asset, $0.amount) }),
-        closing: Self.sums(told.closing.map { ($0.asset, $0.amount) }), movements: [:])
-      for try await movement in told {
+        milliseconds: reported.sinceMilliseconds..<reported.untilMilliseconds,
+        opening: Self.sums(reported.opening.map { ($0.asset, $0.amount) }),
+        closing: Self.sums(reported.closing.map { ($0.asset, $0.amount) }), movements: [:])
+      for try await movement in reported {
         let (cause, units) = (
           movement.trade?.description ?? movement.transferID?.description, Int128(movement.amount.units)
         )

@@ -105,7 +105,7 @@ struct SoakOperator: Sendable {
       }
       guard case let outcome?? = outcome else { continue }
       if let record = outcome.record, outcome.rejectCause == nil, fates.isEmpty {
-        venue.told.take(transfer, resendEnd: resendEnd)
+        venue.reported.record(transfer, resendEnd: resendEnd)
         if transfer.account == SoakVenue.maker { reusable.append(record) }
       }
       fates.insert(outcome.rejectCause == nil ? .done : .refused)

@@ -40,7 +40,7 @@ struct SoakFaults: Sendable {
       if !due.contains(where: isPossible) {
         due += SoakFault.allCases.filter { !due.contains($0) }.shuffled(using: &random)
       }
-      if let place = due.firstIndex(where: isPossible) { try await strike(due.remove(at: place)) }
+      if let index = due.firstIndex(where: isPossible) { try await strike(due.remove(at: index)) }
     }
   }
 

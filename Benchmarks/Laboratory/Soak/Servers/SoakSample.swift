@@ -28,7 +28,7 @@ struct SoakSample: Sendable {
     (0..<periods).compactMap { period in
       let part = samples[samples.count * period / periods..<samples.count * (period + 1) / periods]
       return part.last.map { last in
-        let values = measures.indices.map { place in part.map { $0.values[place] }.sorted()[part.count / 2] }
+        let values = measures.indices.map { index in part.map { $0.values[index] }.sorted()[part.count / 2] }
         return SoakSample(second: last.second, values: values)
       }
     }

@@ -20,14 +20,14 @@ struct UnsyncedWrites {
 
   init(log path: String) throws {
     let log = try Data(contentsOf: URL(fileURLWithPath: path))
-    func number(_ place: Int) -> Int { log.withUnsafeBytes { $0.loadUnaligned(fromByteOffset: place, as: Int.self) } }
+    func number(_ index: Int) -> Int { log.withUnsafeBytes { $0.loadUnaligned(fromByteOffset: index, as: Int.self) } }
     guard log.count >= Self.headBytes else { return }
     inode = number(8)
-    var place = Self.headBytes
-    while place < number(0) {
-      let bytes = log.dropFirst(place + Self.headBytes).prefix(number(place + 8))
-      writes.append((number(place), bytes, number(place + 16)))
-      place = bytes.endIndex
+    var index = Self.headBytes
+    while index < number(0) {
+      let bytes = log.dropFirst(index + Self.headBytes).prefix(number(index + 8))
+      writes.append((number(index), bytes, number(index + 16)))
+      index = bytes.endIndex
     }
   }
 

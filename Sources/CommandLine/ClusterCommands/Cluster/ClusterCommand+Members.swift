@@ -105,7 +105,7 @@ extension ClusterCommand {
 
     func run() async throws {
       let node = try place.directory.signal(name, SIGCONT)
-      try await ClusterCommand.tellMissedPartition(node, place.directory)
+      try await ClusterCommand.reportMissedPartition(node, place.directory)
       Output.result("\(name) is resumed")
     }
   }

@@ -39,7 +39,7 @@ extension ClusterCommand {
       let text = groups.map { $0.joined(separator: ", ") }
       Output.result(
         oneWay ? "messages from \(text[0]) to \(text[1]) are lost" : "partitioned: " + text.joined(separator: " | "))
-      ClusterCommand.tell(ofPaused: paused)
+      ClusterCommand.show(ofPaused: paused)
     }
   }
 
@@ -68,7 +68,7 @@ extension ClusterCommand {
         Output.result("all nodes are connected, and new entries become final")
       }
       for node in nodes { await node.client.close() }
-      ClusterCommand.tell(ofPaused: paused)
+      ClusterCommand.show(ofPaused: paused)
     }
   }
 
@@ -76,7 +76,7 @@ extension ClusterCommand {
   /// - Returns: the former, connected, and the names of the latter.
   private static func apply(
     _ plan: PartitionPlan, _ place: DirectoryOption
-  ) async throws -> (told: [HealProgress.Node], paused: [String]) {
+  ) async throws -> (reported: [HealProgress.Node], paused: [String]) {
     let directory = try place.claimed()
     let running = try directory.running()
     guard !running.isEmpty else { throw directory.nothingRuns }
@@ -97,12 +97,12 @@ extension ClusterCommand {
     return (nodes, paused.map(\.name))
   }
 
-  private static func tell(ofPaused names: [String]) {
+  private static func show(ofPaused names: [String]) {
     for name in names { Output.result("\(name) is paused: `rialto cluster resume \(name)` will notify it") }
   }
 
   /// Tells a resumed node about a partition that began or ended while it was paused.
-  static func tellMissedPartition(_ node: RunningNode, _ directory: ClusterDirectory) async throws {
+  static func reportMissedPartition(_ node: RunningNode, _ directory: ClusterDirectory) async throws {
     guard let plan = node.missedPartition else { return }
     try directory.claim()
     do {

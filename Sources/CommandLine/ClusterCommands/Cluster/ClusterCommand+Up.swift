@@ -54,7 +54,7 @@ extension ClusterCommand {
         try directory.set(http: !isWithoutHTTP)
         try directory.set(fix: fix)
         try directory.set(writers)
-        ScratchPlace.warnIfInMemory(directory.path)
+        ScratchLocation.warnIfInMemory(directory.path)
         return try await Self.start(names, directory)
       } cleanUp: { isInterrupted in
         guard isInterrupted else { return }
@@ -62,7 +62,7 @@ extension ClusterCommand {
         Output.note("interrupted; stopped \(ended.count.counted("node")) that it had started")
       }
       let running = try directory.running()
-      try tell(running, failed, directory)
+      try show(running, failed, directory)
       if !failed.isEmpty { throw running.isEmpty ? ExitCode.couldNot : ExitCode.notGood }
     }
 
@@ -115,7 +115,7 @@ extension ClusterCommand {
       return failed.withLock { $0 }.sorted(byName: \.name)
     }
 
-    private func tell(_ running: [RunningNode], _ failed: [Failure], _ directory: ClusterDirectory) throws {
+    private func show(_ running: [RunningNode], _ failed: [Failure], _ directory: ClusterDirectory) throws {
       if let http = running.lazy.compactMap(\.http).first {
         Output.note("watch it live: http://\(http)/, or `rialto top\(directory.option)`")
       }

@@ -30,8 +30,8 @@ struct ClusterRun {
     let content =
       options.flow == "random" ? nil : try options.flowFile.readToSend(options.flow, account: Self.account)
     let instrument = try (content?.units ?? (options.funded ? .funded(nil) : FlowUnits())).instrument()
-    let directory = ClusterDirectory(path: options.dir ?? ScratchPlace.path("rialto"))
-    ScratchPlace.warnIfInMemory(directory.path)
+    let directory = ClusterDirectory(path: options.dir ?? ScratchLocation.path("rialto"))
+    ScratchLocation.warnIfInMemory(directory.path)
     let seed = options.seed ?? UInt64.random(in: 0..<1 << 32)
     if options.seed == nil { Output.note("seed \(seed)") }
     let cluster = LocalCluster(directory: directory)
@@ -72,7 +72,7 @@ struct ClusterRun {
     var settings = FlowDriver.Settings(instrument: record.dot, account: Self.account)
     let defaults = options.chaos?.flowDefaults
     settings.ratePerSecond = options.rate ?? (options.pace == .tables || options.causal ? nil : defaults?.rate)
-    settings.isPacedByTables = options.pace == .tables
+    settings.isPacedByHistory = options.pace == .tables
     settings.isCausal = options.causal
     settings.onNotice = { Output.note($0) }
     if options.chaos != nil { settings.onAccepted = { acknowledged.add($0, $1) } }
@@ -219,7 +219,7 @@ struct ClusterRun {
     let deadline = ContinuousClock.now + .seconds(Self.agreementSecondsMax)
     while ContinuousClock.now < deadline {
       statuses = try await Self.statuses(clients)
-      report.tablesBehind = statuses.reduce(report.tablesBehind ?? 0) { max($0, $1.auditLag) }
+      report.historyBehind = statuses.reduce(report.historyBehind ?? 0) { max($0, $1.auditLag) }
       watch.note(statuses, at: .now)
       if Self.areAtRest(statuses) { break }
       try await Task.sleep(for: .milliseconds(watch.equalSince == nil ? 5 : 50))
@@ -228,9 +228,9 @@ struct ClusterRun {
     table.show(statuses.map { NodeReading(status: $0) }, seconds: nil)
     var checkpoint: CheckpointHashes?
     if convergence != nil {
-      if !needsTables { checkpoint = try await commonCheckpoint(clients, since: last, fills: statuses.first?.fills) }
+      if !needsHistory { checkpoint = try await commonCheckpoint(clients, since: last, fills: statuses.first?.fills) }
       if checkpoint == nil || options.json {
-        statuses = try await waitForTables(clients, secondsMax: checkpoint == nil ? nil : Self.tradesHashSecondsMax)
+        statuses = try await waitForHistory(clients, secondsMax: checkpoint == nil ? nil : Self.tradesHashSecondsMax)
       }
     } else {
       statuses = try await Self.statuses(clients, hashesTrades: true)
@@ -247,7 +247,7 @@ struct ClusterRun {
 
   /// Whether the run must wait for the history tables. They provide the hash of a flow file's trades, the lookup of
   /// acknowledged orders after a fault, and the contents of the files that `--dir` keeps.
-  private var needsTables: Bool {
+  private var needsHistory: Bool {
     options.tables || options.chaos != nil || options.flow != "random" || options.dir != nil
   }
 
@@ -268,7 +268,7 @@ struct ClusterRun {
 
   /// The trades hash comes from the history tables, which lag under load. Waits for as long as they or their
   /// hashes make progress, or at most `secondsMax`.
-  private func waitForTables(_ clients: [RialtoClient], secondsMax: Int?) async throws -> [NodeStatus] {
+  private func waitForHistory(_ clients: [RialtoClient], secondsMax: Int?) async throws -> [NodeStatus] {
     let end = secondsMax.map { ContinuousClock.now + .seconds($0) }
     var hashes: [String] = []
     var least = UInt64.max

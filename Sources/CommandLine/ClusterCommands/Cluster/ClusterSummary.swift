@@ -136,7 +136,7 @@ struct ClusterSummary {
   private var throughputText: String {
     let text = "\(report.acceptedPerSecond.counted("operation")) accepted per second for \(report.duration.short)"
     if let rateLimit { return text + ", of \(rateLimit.grouped) requested" }
-    if report.workload.tables?.keptUp == false { return text + ", while order history lags" }
+    if report.workload.historyLag?.keptUp == false { return text + ", while order history lags" }
     // Order history can also absorb a short burst, which says nothing about sustained throughput.
     return text + (isPaced ? ", with order history up to date" : "")
   }

@@ -17,20 +17,20 @@ struct HealProgress {
   /// - Returns: what is still in the way after `secondsMax`; nil if nothing is.
   func obstacle() async throws -> String? {
     let start = ContinuousClock.now
-    var told: String?
-    while let obstacle = await presentObstacle() {
+    var reported: String?
+    while let obstacle = await currentObstacle() {
       let waited = start.duration(to: .now)
       if waited > .seconds(Self.secondsMax) { return obstacle }
-      if waited > .seconds(Self.silentSeconds), obstacle != told {
+      if waited > .seconds(Self.silentSeconds), obstacle != reported {
         Output.note("waiting: \(obstacle)")
-        told = obstacle
+        reported = obstacle
       }
       try await Task.sleep(for: .milliseconds(50))
     }
     return nil
   }
 
-  private func presentObstacle() async -> String? {
+  private func currentObstacle() async -> String? {
     var statuses: [NodeStatus] = []
     for (name, client) in nodes {
       guard let status = try? await client.briefStatus() else { return "\(name) does not answer" }

@@ -54,7 +54,7 @@ package final class LocalCluster: Sendable {
   package func restart(_ name: String, further: [String] = []) async throws {
     let process = try await directory.start(name, attached: true, further: further)
     processes.withLock { list in
-      if let place = list.firstIndex(where: { $0.name == name }) { list[place].process = process }
+      if let index = list.firstIndex(where: { $0.name == name }) { list[index].process = process }
     }
   }
 

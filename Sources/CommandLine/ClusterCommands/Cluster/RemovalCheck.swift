@@ -37,8 +37,8 @@ package struct RemovalCheck {
     let path = directory.node(name).path
     guard FileManager.default.fileExists(atPath: path + "/" + Store.fileName) else { return try await obstacleOfLost() }
     let file = try NodeFile(path, genesis: try GenesisFile.load(directory.genesisPath))
-    guard let place = file.origins.lastIndex(where: { $0.origin.node == file.store.identity.node }) else { return nil }
-    let origin = OriginIndex(UInt32(place))
+    guard let index = file.origins.lastIndex(where: { $0.origin.node == file.store.identity.node }) else { return nil }
+    let origin = OriginIndex(UInt32(index))
     if let held = try await others({ await held(of: origin, by: $0) }) {
       guard let lost = try order(of: origin, after: held, in: file) else { return nil }
       return CommandError(

@@ -124,9 +124,9 @@ package enum AccountKeyFile {
     if orphans.isEmpty { return }
     let text = orphans.joined(separator: " ")
     if others.isEmpty { lines.append(limitsNote(of: key.account) + text) }
-    for (place, line) in lines.enumerated() where others.contains(where: { $0.key == name(in: line) }) {
+    for (index, line) in lines.enumerated() where others.contains(where: { $0.key == name(in: line) }) {
       let last = line.split(whereSeparator: \.isWhitespace).prefix { !$0.hasPrefix("#") }.last
-      lines[place].insert(contentsOf: " " + text, at: last?.endIndex ?? line.endIndex)
+      lines[index].insert(contentsOf: " " + text, at: last?.endIndex ?? line.endIndex)
     }
   }
 

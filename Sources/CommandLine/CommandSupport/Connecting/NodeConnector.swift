@@ -131,9 +131,9 @@ extension Array where Element: Sendable {
     _ body: @escaping @Sendable (Element) async throws -> Value
   ) async throws -> [Value] {
     try await withThrowingTaskGroup(of: (Int, Value).self) { group in
-      for (place, element) in enumerated() { group.addTask { (place, try await body(element)) } }
+      for (index, element) in enumerated() { group.addTask { (index, try await body(element)) } }
       var values = [Value?](repeating: nil, count: count)
-      for try await (place, value) in group { values[place] = value }
+      for try await (index, value) in group { values[index] = value }
       return values.compactMap { $0 }
     }
   }

@@ -35,7 +35,7 @@ package enum DataDirectory {
   }
 }
 
-extension ScratchPlace {
+extension ScratchLocation {
   /// Warns if the path is on a file system in memory.
   package static func warnIfInMemory(_ path: String) {
     guard isInMemory(path) else { return }

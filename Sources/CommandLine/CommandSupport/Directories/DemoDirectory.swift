@@ -14,7 +14,7 @@ package final class DemoDirectory: @unchecked Sendable {
   private let janitorInput = Pipe()
 
   private static var parent: String {
-    URL(fileURLWithPath: "\(ScratchPlace.parent)/rialto-demo-\(geteuid())").standardized.path
+    URL(fileURLWithPath: "\(ScratchLocation.parent)/rialto-demo-\(geteuid())").standardized.path
   }
 
   /// Removes leftovers, and creates an empty directory.

@@ -32,12 +32,12 @@ package final class LargeFile {
   deinit { close(descriptor) }
 
   /// - Throws: if it is damaged, or has more than `bytesMax`, packed or unpacked.
-  package func read(bytesMax: Int, _ take: (ArraySlice<UInt8>) throws -> Void) throws {
+  package func read(bytesMax: Int, _ consume: (ArraySlice<UInt8>) throws -> Void) throws {
     guard size <= bytesMax else { throw tooLong(bytesMax) }
     // libzip seeks, so it cannot read a pipe.
     if size > 0, let archive = zip_open(path == "-" ? "/dev/stdin" : path, ZIP_RDONLY, nil) {
       defer { zip_discard(archive) }
-      return try readZip(archive, bytesMax: bytesMax, take)
+      return try readZip(archive, bytesMax: bytesMax, consume)
     }
     guard !path.lowercased().hasSuffix(".zip") else { throw damaged(packer: "zip", tester: "unzip") }
     // zlib passes the bytes of any other file through.
@@ -46,7 +46,7 @@ package final class LargeFile {
     }
     defer { gzclose(file) }
     gzbuffer(file, UInt32(Self.pieceBytes / 8))
-    try readPieces(bytesMax: bytesMax, take) { piece, _ in
+    try readPieces(bytesMax: bytesMax, consume) { piece, _ in
       let count = gzread(file, &piece, UInt32(Self.pieceBytes))
       // A truncated file shows only here.
       var status = Z_OK
@@ -60,17 +60,17 @@ package final class LargeFile {
 
   /// - Parameter fill: gets a buffer and the number of bytes so far. It returns how many it has read; 0 at the end.
   private func readPieces(
-    bytesMax: Int, _ take: (ArraySlice<UInt8>) throws -> Void, fill: (inout [UInt8], Int) throws -> Int
+    bytesMax: Int, _ consume: (ArraySlice<UInt8>) throws -> Void, fill: (inout [UInt8], Int) throws -> Int
   ) throws {
     var (piece, total) = ([UInt8](repeating: 0, count: Self.pieceBytes), 0)
     while case let count = try fill(&piece, total), count > 0 {
       total += count
       guard total <= bytesMax else { throw tooLong(bytesMax) }
-      try take(piece[..<count])
+      try consume(piece[..<count])
     }
   }
 
-  private func readZip(_ archive: OpaquePointer, bytesMax: Int, _ take: (ArraySlice<UInt8>) throws -> Void) throws {
+  private func readZip(_ archive: OpaquePointer, bytesMax: Int, _ consume: (ArraySlice<UInt8>) throws -> Void) throws {
     let index = try onlyFile(in: archive)
     var entry = zip_stat_t()
     guard zip_stat_index(archive, index, 0, &entry) == 0, let file = zip_fopen_index(archive, index, 0) else {
@@ -79,7 +79,7 @@ package final class LargeFile {
     }
     let pieces = ZipReadAhead(file, pieceBytes: Self.pieceBytes)
     defer { pieces.close() }
-    try readPieces(bytesMax: bytesMax, take) { piece, total in
+    try readPieces(bytesMax: bytesMax, consume) { piece, total in
       let count = pieces.next(&piece)
       guard count >= 0 else { throw damaged(packer: "zip", tester: "unzip") }
       percent = Int(UInt64(total + count) * 100 / max(entry.size, 1))

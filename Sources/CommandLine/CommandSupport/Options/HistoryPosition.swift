@@ -43,7 +43,7 @@ package enum HistoryPosition: Hashable {
   package func key(in file: NodeFile, isFirst: Bool = false) throws -> OrderKey {
     switch self {
     case .final:
-      let last = max(OrderKey(stamp: try file.finalStamp(), origin: OriginIndex(.max)), file.store.auditPosition)
+      let last = max(OrderKey(stamp: try file.finalStamp(), origin: OriginIndex(.max)), file.store.historyPosition)
       return isFirst ? OrderKey(stamp: last.stamp, origin: OriginIndex(0)) : last
     case .keys(let keys): return isFirst ? keys.lowerBound : keys.upperBound
     case .entry(let dot):

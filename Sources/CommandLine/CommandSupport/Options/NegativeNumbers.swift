@@ -12,8 +12,8 @@ package enum NegativeNumbers {
   /// typographic minus where no option comes before it.
   package static func asValues(_ arguments: [String]) -> [String] {
     var values: [String] = []
-    let place = arguments.firstIndex(of: "--") ?? arguments.endIndex
-    for argument in arguments[..<place] {
+    let index = arguments.firstIndex(of: "--") ?? arguments.endIndex
+    for argument in arguments[..<index] {
       if !looksLikeOption(argument) {
         values.append(argument)
       } else if let option = values.last, option.hasPrefix("--"), !option.contains("=") {
@@ -22,7 +22,7 @@ package enum NegativeNumbers {
         values.append("\(minus)\(argument.dropFirst())")
       }
     }
-    return values + arguments[place...]
+    return values + arguments[index...]
   }
 
   /// Whether `text` is a decimal below zero, or minus zero.

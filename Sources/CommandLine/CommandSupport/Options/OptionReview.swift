@@ -86,10 +86,10 @@ package struct GivenOption {
 
   package static func all(in arguments: [String]) -> [GivenOption] {
     let words = arguments.prefix { $0 != "--" }
-    return words.indices.filter { words[$0].hasPrefix("--") }.map { place in
-      let parts = words[place].dropFirst(2).split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
+    return words.indices.filter { words[$0].hasPrefix("--") }.map { index in
+      let parts = words[index].dropFirst(2).split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
       return GivenOption(
-        name: String(parts[0]), value: parts.count > 1 ? String(parts[1]) : words[(place + 1)...].first)
+        name: String(parts[0]), value: parts.count > 1 ? String(parts[1]) : words[(index + 1)...].first)
     }
   }
 }

@@ -16,7 +16,7 @@ final class LineQueue: @unchecked Sendable {
   /// The size of the lines that wait or are being written.
   private var byteCount = 0
   private var droppedInAll: UInt64 = 0
-  private var droppedUntold: UInt64 = 0
+  private var droppedUnreported: UInt64 = 0
 
   /// - Parameter onFailure: takes the system's error when a line cannot be written.
   init(_ descriptor: Int32, onFailure: @escaping @Sendable (Int32) -> Void = { _ in }) {
@@ -30,9 +30,9 @@ final class LineQueue: @unchecked Sendable {
   func add(_ line: String) {
     let bytes = Array((line + "\n").utf8)
     condition.withLock {
-      guard droppedUntold == 0, byteCount + bytes.count <= Self.bytesMax || byteCount == 0 else {
+      guard droppedUnreported == 0, byteCount + bytes.count <= Self.bytesMax || byteCount == 0 else {
         droppedInAll += 1
-        droppedUntold += 1
+        droppedUnreported += 1
         return
       }
       append(bytes)
@@ -70,10 +70,11 @@ final class LineQueue: @unchecked Sendable {
       byteCount -= line.count
       if code != 0 { droppedInAll += 1 }
       // The note stands where the lines are missing.
-      guard droppedUntold > 0, byteCount <= Self.bytesMax / 2 else { return }
+      guard droppedUnreported > 0, byteCount <= Self.bytesMax / 2 else { return }
       append(
-        Array("warning: \(droppedUntold.counted("line")) dropped here: the reader of this output was too slow\n".utf8))
-      droppedUntold = 0
+        Array(
+          "warning: \(droppedUnreported.counted("line")) dropped here: the reader of this output was too slow\n".utf8))
+      droppedUnreported = 0
     }
   }
 }

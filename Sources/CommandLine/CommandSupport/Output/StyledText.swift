@@ -53,9 +53,9 @@ package struct StyledText: ExpressibleByStringInterpolation {
   /// The text, truncated to this many columns.
   package func cut(to columns: Int) -> StyledText {
     var (cut, left) = (self, columns)
-    for place in runs.indices {
-      cut.runs[place].text = String(
-        runs[place].text.prefix { character in
+    for index in runs.indices {
+      cut.runs[index].text = String(
+        runs[index].text.prefix { character in
           left -= character.columns
           return left >= 0
         })

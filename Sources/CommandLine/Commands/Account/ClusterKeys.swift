@@ -38,11 +38,11 @@ struct ClusterKeys {
     }
   }
 
-  private func ask<Answer>(_ question: () async throws -> Answer) async throws -> Answer {
+  private func ask<Answer>(_ query: () async throws -> Answer) async throws -> Answer {
     let (name, deadline) = (client.welcome.nodeName, ContinuousClock.now + .seconds(Self.readySeconds))
     while true {
       let refusal: RequestRefusal
-      do { return try await question() } catch {
+      do { return try await query() } catch {
         guard case ClientError.requestRefused(let given) = error else { throw error }
         refusal = given
       }

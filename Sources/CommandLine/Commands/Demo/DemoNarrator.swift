@@ -11,7 +11,7 @@ struct DemoNarrator {
   private let markets: [DemoMarket]
   private var conditions: [String: Condition] = [:]
   /// When the newest reported finding changed, in milliseconds since 1970.
-  private var toldFindings: UInt64 = 0
+  private var reportedFindings: UInt64 = 0
 
   init(_ report: ClusterReport, _ markets: [DemoMarket]) {
     self.markets = markets
@@ -26,16 +26,16 @@ struct DemoNarrator {
   /// - Parameters:
   ///   - client: for the prices; nil while no node is sound.
   ///   - recorded: the time that recorded markets show.
-  mutating func tell(_ report: ClusterReport, client: RialtoClient?, recorded: Int64?) async {
+  mutating func show(_ report: ClusterReport, client: RialtoClient?, recorded: Int64?) async {
     for node in report.nodes {
       guard let condition = Self.condition(of: node), condition != conditions[node.name] else { continue }
       Self.say(words(node.name, condition))
       conditions[node.name] = condition
     }
-    for (node, finding) in report.findings where finding.changedAt > toldFindings {
+    for (node, finding) in report.findings where finding.changedAt > reportedFindings {
       Self.say("\(node): \(finding.text)")
     }
-    toldFindings = report.findings.reduce(toldFindings) { max($0, $1.finding.changedAt) }
+    reportedFindings = report.findings.reduce(reportedFindings) { max($0, $1.finding.changedAt) }
     guard Output.isTerminal else { return }
     let parts = await (recorded.map { [$0.timeText] } ?? []) + prices(at: client) + [Self.summary(report)]
     Output.progress(String(parts.joined(separator: "  ").prefix((Terminal.size?.columns ?? 80) - 1)))

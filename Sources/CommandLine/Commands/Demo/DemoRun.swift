@@ -71,13 +71,13 @@ final class DemoRun: Sendable {
         if !Task.isCancelled { failure = error }
       }
       // Stopping the gateway may take seconds, in which the paths would move on.
-      if failure == nil { closingPrices.withLock { $0 = presentPrices(playback) } }
+      if failure == nil { closingPrices.withLock { $0 = currentPrices(playback) } }
       await page.gateway.stop()
       if let failure { throw failure }
     }
   }
 
-  private func presentPrices(_ playback: Playback?) -> DemoResults.Prices {
+  private func currentPrices(_ playback: Playback?) -> DemoResults.Prices {
     let recorded = bank.markets.compactMap { market in
       market.path.map { (market, $0.price(at: playback?.recorded(.now) ?? 0) / market.instrument.tick.recorded) }
     }
@@ -185,7 +185,7 @@ final class DemoRun: Sendable {
       if connection?.isConnected != true || !sound.contains(connection?.welcome.nodeName ?? "") {
         connection = if let name = sound.first { try? await directory.connect(name, as: .fees) } else { nil }
       }
-      await narrator.tell(report, client: connection, recorded: playback?.recorded(.now))
+      await narrator.show(report, client: connection, recorded: playback?.recorded(.now))
       if second % Self.restockSeconds == 0, let connection { try? await bank.restock(at: connection) }
       let canSpareOne = sound.count == report.nodes.count && sound.count >= DemoCommand.nodeCounts.lowerBound
       if second % Self.renewalSeconds == 0, canSpareOne {

@@ -87,9 +87,9 @@ struct GatewayCommand: AsyncParsableCommand {
     ]
     let (stops, stop) = AsyncStream.makeStream(of: Never.self)
     let signals = StopSignals { _ in stop.finish() }
-    open.tell()
+    open.show()
     await probes.serve(open.gateway)
-    probes.tell()
+    probes.show()
     if json {
       Output.result(json: [
         "http": open.http?.description, "fix": open.fix?.description, "pid": getpid(),

@@ -70,14 +70,14 @@ actor GatewayKeys {
   func catchUp(with client: RialtoClient, after start: UInt64) async -> UInt64? {
     var (serial, isComplete) = (start, false)
     while !isComplete {
-      let question = Task { [serial] in try await client.keyChanges(after: serial, waits: false) }
+      let query = Task { [serial] in try await client.keyChanges(after: serial, waits: false) }
       let timer = Task {
         try await Task.sleep(for: .milliseconds(Self.pageMilliseconds))
-        question.cancel()
+        query.cancel()
       }
       defer { timer.cancel() }
       do {
-        let page = try await question.value
+        let page = try await query.value
         (serial, isComplete) = (page.through, page.isLast)
         undelivered.formUnion(shared.merge(page.records).map(\.subject))
       } catch ClientError.requestRefused(let refusal) where refusal.cause == .unsupported {

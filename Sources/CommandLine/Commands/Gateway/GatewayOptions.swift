@@ -39,8 +39,8 @@ struct AccessOptions: ParsableArguments {
     }
   }
 
-  func watchKeys(logger: Logger, _ take: @escaping @Sendable ([AccountKey]) async -> Void) -> Task<Void, Never>? {
-    keys.map { path in FileWatch.start([path], logger: logger) { await take(try AccountKeyFile.load(path)) } }
+  func watchKeys(logger: Logger, _ reload: @escaping @Sendable ([AccountKey]) async -> Void) -> Task<Void, Never>? {
+    keys.map { path in FileWatch.start([path], logger: logger) { await reload(try AccountKeyFile.load(path)) } }
   }
 }
 
@@ -199,7 +199,7 @@ struct RunningGateway {
   }
 
   /// Says where it is, and whom it trusts.
-  func tell() {
+  func show() {
     if let listening = listening.http, let http {
       let scheme = hasTLS ? "https" : "http"
       let here = http == listening ? "" : ", here \(scheme)://\(http)"

@@ -80,7 +80,7 @@ actor Probes {
 
   func serve(_ gateway: Gateway) { own?.serve(gateway) }
 
-  nonisolated func tell() {
+  nonisolated func show() {
     if let address { Output.note("metrics and probes: http://\(address)/metrics") }
   }
 

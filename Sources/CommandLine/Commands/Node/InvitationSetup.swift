@@ -56,6 +56,6 @@ enum InvitationSetup {
     else { return }
     let arguments = UnsafeMutableBufferPointer(start: start, count: Int(fields[1] - fields[0]))
     guard let range = arguments.firstRange(of: Array(secret.utf8)) else { return }
-    for place in range.dropFirst(Invitation.prefix.utf8.count) { arguments[place] = 0 }
+    for index in range.dropFirst(Invitation.prefix.utf8.count) { arguments[index] = 0 }
   }
 }

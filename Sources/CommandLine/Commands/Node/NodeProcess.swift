@@ -180,8 +180,8 @@ final class NodeProcess: Sendable {
       Output.note("node \(server.name) of cluster \(server.clusterID.prefix(12)) listens on \(server.listening)")
     }
     if let exposure = server.exposure { Output.note("warning: " + exposure) }
-    front?.tell()
-    probes.tell()
+    front?.show()
+    probes.show()
     manager?.ready("\(server.name) listens on \(server.listening)")
   }
 

@@ -85,7 +85,7 @@ private func lines(of text: String) -> [String] {
 /// ArgumentParser wraps everything but the usage line.
 func wrappingUsage(_ text: String) -> String {
   var lines = lines(of: text)
-  for (place, line) in lines.enumerated() where line.count > 80 && line.lowercased().hasPrefix("usage: ") {
+  for (index, line) in lines.enumerated() where line.count > 80 && line.lowercased().hasPrefix("usage: ") {
     var rows = [""]
     var word = ""
     for part in line.split(separator: " ") {
@@ -96,7 +96,7 @@ func wrappingUsage(_ text: String) -> String {
       rows[rows.count - 1] += rows[rows.count - 1].isEmpty ? word : " " + word
       word = ""
     }
-    lines[place] = rows.joined(separator: "\n") + (word.isEmpty ? "" : " " + word)
+    lines[index] = rows.joined(separator: "\n") + (word.isEmpty ? "" : " " + word)
   }
   return lines.joined(separator: "\n")
 }

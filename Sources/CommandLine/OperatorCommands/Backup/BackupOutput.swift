@@ -10,12 +10,12 @@ import Storage
 extension Backup {
   /// Lends the path of a directory to unpack into. It is removed afterwards, also after a signal.
   static func withScratch(_ body: (String) throws -> Void) rethrows {
-    let scratch = ScratchPlace.path("rialto-backup")
+    let scratch = ScratchLocation.path("rialto-backup")
     defer { try? FileManager.default.removeItem(atPath: scratch) }
     // The copy is as large as a node's file, and may hold keys.
     let signals = StopSignals { number in
       try? FileManager.default.removeItem(atPath: scratch)
-      ScratchPlace.removeAll()
+      ScratchLocation.removeAll()
       signal(number, SIG_DFL)
       kill(getpid(), number)
     }

@@ -39,12 +39,12 @@ struct DirectoryExport {
         "another program has changed the history tables of \(directory)", advice: "Start its node, which restores them."
       )
     }
-    let goal = try store.withTables { try store.newestCommandAfterTables() } ?? .zero
-    var progress = (position: store.auditPosition, at: ContinuousClock.now)
+    let goal = try store.withTables { try store.newestCommandAfterHistory() } ?? .zero
+    var progress = (position: store.historyPosition, at: ContinuousClock.now)
     while true {
       try exportTables()
-      if store.auditPosition >= goal { return }
-      if store.auditPosition > progress.position { progress = (store.auditPosition, .now) }
+      if store.historyPosition >= goal { return }
+      if store.historyPosition > progress.position { progress = (store.historyPosition, .now) }
       guard Store.isInUse(directory: directory), .now - progress.at < .seconds(Self.patienceSeconds) else { break }
       usleep(Self.pauseMicroseconds)
     }
@@ -52,7 +52,7 @@ struct DirectoryExport {
     let ends = [progress.position, goal].map { EntryText.time($0.stamp) }
     throw ExitCode.notGood(
       "the newest rows may be missing: the history tables of \(directory) end at \(ends[0]), and its log at \(ends[1])",
-      advice: "Get the rest from a running node, with --to and --after \(sink.question.after).")
+      advice: "Get the rest from a running node, with --to and --after \(sink.query.after).")
   }
 
   /// Exports everything in the history tables.
@@ -71,7 +71,7 @@ struct DirectoryExport {
   ) throws {
     while true {
       let answer = try transaction {
-        guard store.isUnderRepair else { return try reader.answer(sink.question, from: store) }
+        guard store.isUnderRepair else { return try reader.answer(sink.query, from: store) }
         throw CommandError(
           "the history tables of \(directory) may hold rows of a wrong book",
           advice: "Let its node finish the repair, or export from another node.")

@@ -28,7 +28,7 @@ package struct ExportCommand: AsyncParsableCommand, ReviewsOptions {
 
       \(columns)
 
-      Orders also have \(ExportQuestion.protectionColumns.joined(separator: ", ")). A take-profit or a trailing stop \
+      Orders also have \(ExportQuery.protectionColumns.joined(separator: ", ")). A take-profit or a trailing stop \
       has the type of a stop, so only these columns tell it from a stop-loss. The cursors do not depend on them.
 
       Examples:
@@ -85,9 +85,9 @@ package struct ExportCommand: AsyncParsableCommand, ReviewsOptions {
   }
 
   package func run() async throws {
-    var question = ExportQuestion(table, format ?? .jsonl, after: after, allowsIncomplete: allowIncomplete)
-    question.addsProtection = table == .orders && protection != false
-    let sink = ExportSink(question, writesHeader: format == .csv && !noHeader, addsAccountText: accountText)
+    var query = ExportQuery(table, format ?? .jsonl, after: after, allowsIncomplete: allowIncomplete)
+    query.addsProtection = table == .orders && protection != false
+    let sink = ExportSink(query, writesHeader: format == .csv && !noHeader, addsAccountText: accountText)
     defer { sink.endProgress() }
     if let data { return try DirectoryExport(data, sink).run() }
     try await NodeExport(to?.addresses ?? ClusterDirectory.localAddresses(), sink, follows: follow).run()

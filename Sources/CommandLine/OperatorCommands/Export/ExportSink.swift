@@ -15,7 +15,7 @@ final class ExportSink {
     + "the last one left."
 
   /// Asks for the rows that follow those written.
-  private(set) var question: ExportQuestion
+  private(set) var query: ExportQuery
   /// Whether a source has accepted the cursor.
   private(set) var hasBegun = false
   private let writesHeader: Bool
@@ -24,28 +24,28 @@ final class ExportSink {
   private var omission = ""
   private let showsProgress = Output.isTerminal && isatty(STDOUT_FILENO) == 0
 
-  init(_ question: ExportQuestion, writesHeader: Bool, addsAccountText: Bool = false) {
+  init(_ query: ExportQuery, writesHeader: Bool, addsAccountText: Bool = false) {
     self.addsAccountText = addsAccountText
-    (self.question, self.writesHeader, first) = (question, writesHeader, question.after.number)
+    (self.query, self.writesHeader, first) = (query, writesHeader, query.after.number)
     signal(SIGPIPE, SIG_IGN)
   }
 
   /// - Throws: `ExitCode.good` if the reader has closed the pipe; `CommandError` if the cursor lacks its tag.
   func writePage(_ page: ExportPage) throws {
-    if page.last.number == question.after.number, page.last != question.after, !"\(question.after)".contains("@") {
+    if page.last.number == query.after.number, page.last != query.after, !"\(query.after)".contains("@") {
       throw CommandError(
-        "--after \(question.after) is only a part of a cursor, so it could be a row of another cluster",
+        "--after \(query.after) is only a part of a cursor, so it could be a row of another cluster",
         advice: "Give the whole cursor of your last row. In this cluster, that row's cursor is \(page.last).")
     }
-    if writesHeader, !hasBegun { try write(question.columns.joined(separator: ",") + "\n") }
+    if writesHeader, !hasBegun { try write(query.columns.joined(separator: ",") + "\n") }
     hasBegun = true
     if !page.omission.isEmpty, exchange(&omission, with: page.omission) != page.omission {
       note("warning: \(page.omission)")
     }
     try write(addsAccountText ? Self.addingAccountText(to: page.text) : page.text)
-    (question.after, question.mark) = (page.last, page.mark)
+    (query.after, query.mark) = (page.last, page.mark)
     if showsProgress, page.last.number > first {
-      Output.progress("exported \((page.last.number - first).grouped) \(question.table.rows), up to \(page.last)")
+      Output.progress("exported \((page.last.number - first).grouped) \(query.table.rows), up to \(page.last)")
     }
   }
 
@@ -65,7 +65,7 @@ final class ExportSink {
     return String(decoding: text.dropLast(), as: UTF8.self)
   }
 
-  func resumeSearch(at mark: ExportMark) { question.mark = mark }
+  func resumeSearch(at mark: ExportMark) { query.mark = mark }
 
   func endProgress() { if showsProgress { Output.progress("") } }
 
@@ -98,7 +98,7 @@ final class ExportSink {
 
   /// Why a source gives no rows; nil for a page or a search.
   func problem(_ answer: ExportAnswer, at source: String) -> CommandError? {
-    let (table, after) = (question.table.rows, question.after)
+    let (table, after) = (query.table.rows, query.after)
     switch answer {
     case .page, .searching: return nil
     case .behind:

@@ -58,14 +58,14 @@ final class NodeExport {
     while true {
       // A name may stand for several nodes, and for others in the next round.
       let places = Array(try await addresses.mapAtOnce(resolve).joined())
-      for place in places {
+      for index in places {
         do {
-          return try await export(from: place)
+          return try await export(from: index)
         } catch let failure as Failure {
-          failures[place] = failure
+          failures[index] = failure
           try giveUpIfHopeless(at: places)
           if sink.hasBegun, follows || places.count > 1 {
-            show("\(failure.error.message); retrying after \(sink.question.after)", once: failure.error.message, place)
+            show("\(failure.error.message); retrying after \(sink.query.after)", once: failure.error.message, index)
           }
         }
       }
@@ -88,7 +88,7 @@ final class NodeExport {
     if let stalled { throw ExitCode.notGood(stalled.error.message, advice: stalled.error.advice) }
     // A node that answered says most.
     let main = all.first { $0.kind != .outage } ?? all[0]
-    let resume = sink.hasBegun ? "The export stopped; resume it with --after \(sink.question.after)." : nil
+    let resume = sink.hasBegun ? "The export stopped; resume it with --after \(sink.query.after)." : nil
     let advice = [main.error.advice, resume].compactMap(\.self).joined(separator: " ")
     throw CommandError(
       main.error.message, quoted: all.map(\.error.message).filter { $0 != main.error.message },
@@ -114,7 +114,7 @@ final class NodeExport {
     self.first = first
     guard first.cluster == client.clusterID else {
       throw CommandError(
-        "\(name) belongs to another cluster than \(first.address) did; the export stopped at \(sink.question.after)",
+        "\(name) belongs to another cluster than \(first.address) did; the export stopped at \(sink.query.after)",
         advice: "Give --to the nodes of one cluster only. After a restore, run the export again with --after.")
     }
     let arrival = ContinuousClock.now
@@ -150,7 +150,7 @@ final class NodeExport {
   private func nextPage(_ client: RialtoClient, _ name: String) async throws -> ExportPage {
     while true {
       let answer: ExportAnswer
-      do { answer = try ExportAnswer(bytes: try await client.record(.export(sink.question.bytes))) } catch {
+      do { answer = try ExportAnswer(bytes: try await client.record(.export(sink.query.bytes))) } catch {
         throw Self.failure(error, at: name)
       }
       if case .page(let page) = answer { return page }

@@ -55,7 +55,7 @@ extension RialtoClient {
   fileprivate func keptCheckpoints(through number: UInt64?) async -> [CheckpointHashes]? {
     if let found = try? await checkpoints(through: number ?? .max) { return found }
     // A node that refuses reads of history still answers the queries of `diff`.
-    let answer = try? await ask(replica: number.map(Question.checkpoint) ?? .overview)
+    let answer = try? await ask(replica: number.map(ComparisonQuery.checkpoint) ?? .overview)
     let found: [Checkpoint?]? =
       switch answer {
       case .overview(let overview): [overview.checkpoint]

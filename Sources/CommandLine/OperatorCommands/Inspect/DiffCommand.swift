@@ -61,7 +61,7 @@ package struct DiffCommand: AsyncParsableCommand, ReviewsOptions {
     for other in others { verdicts.append(try await compare(first, other)) }
     for one in missing {
       verdicts.append(.undetermined)
-      tell(missing: one, first)
+      show(missing: one, first)
     }
     if verdicts.contains(.divergent) { throw ExitCode.notGood }
     if verdicts.contains(.undetermined) { throw ExitCode.couldNot }
@@ -69,7 +69,7 @@ package struct DiffCommand: AsyncParsableCommand, ReviewsOptions {
 
   private typealias Missing = (name: String, reason: String)
 
-  private func tell(missing one: Missing, _ first: any ReplicaSource) {
+  private func show(missing one: Missing, _ first: any ReplicaSource) {
     guard json else {
       return Output.errorLine(
         CommandError(
@@ -152,7 +152,7 @@ package struct Comparison {
     }
     let start = ContinuousClock.now
     let divergence = try await DivergenceSearch.run(left, right, signatures: NodeFile.signatures, options: options)
-    let tables = isDeep && divergence.verdict == .equal ? try await TableComparison(left, right) : nil
+    let tables = isDeep && divergence.verdict == .equal ? try await HistoryComparison(left, right) : nil
     let milliseconds = Int((ContinuousClock.now - start) / .milliseconds(1))
     let found = try await findings(left) + findings(right)
     let damaged = try await damaged(found, divergence)

@@ -33,9 +33,9 @@ package struct DiffReport {
   private(set) var damaged: [Damaged] = []
   /// Findings that were repaired before the comparison, and so cannot explain a present difference.
   private(set) var past: [(node: String, number: UInt64)] = []
-  private(set) var tables: [TableComparison.Difference] = []
+  private(set) var tables: [HistoryComparison.Difference] = []
 
-  mutating func note(_ comparison: TableComparison) {
+  mutating func note(_ comparison: HistoryComparison) {
     tables = comparison.differences
     divergence.remarks += comparison.remarks
     guard divergence.verdict == .equal else { return }
@@ -85,20 +85,20 @@ package struct DiffReport {
       lines += section("at \(health.0)", health.1)
     }
     for node in [left, right] {
-      let told = findings.filter { found in
+      let reported = findings.filter { found in
         found.node == node
           && (divergence.verdict != .divergent || !past.contains { $0 == (node, found.finding.number) })
       }
-      for (place, found) in told.suffix(Self.findingsMax).enumerated() {
-        lines += section(place == 0 ? "at \(node)" : "", found.finding.text)
+      for (index, found) in reported.suffix(Self.findingsMax).enumerated() {
+        lines += section(index == 0 ? "at \(node)" : "", found.finding.text)
         lines += found.finding.differenceLines.flatMap { section("", "  " + $0) }
         for one in damaged where one.node == node && one.finding == found.finding.number {
           lines += damagedLines(one).flatMap { section("", "  " + $0) }
         }
       }
     }
-    for (place, line) in (advice?.split(separator: "\n") ?? []).enumerated() {
-      lines += section(place == 0 ? "what to do" : "", String(line))
+    for (index, line) in (advice?.split(separator: "\n") ?? []).enumerated() {
+      lines += section(index == 0 ? "what to do" : "", String(line))
     }
     lines.append("")
     let cost = divergence.cost

@@ -156,11 +156,11 @@ extension ExplainCommand.Lifecycle {
   }
 
   /// The order's fee in one of its fills; nil if its instrument is not funded.
-  func fee(of fill: StoredFill, at place: Int) -> (rate: FeeRate, asset: Asset, amount: Amount)? {
-    guard let order, let effect, let instrument = effect.listing?.instrument, place < effect.rates.count else {
+  func fee(of fill: StoredFill, at index: Int) -> (rate: FeeRate, asset: Asset, amount: Amount)? {
+    guard let order, let effect, let instrument = effect.listing?.instrument, index < effect.rates.count else {
       return nil
     }
-    let rate = effect.rates[place]
+    let rate = effect.rates[index]
     return rate.commission(
       for: order.side, priceTicks: fill.priceTicks, quantityLots: fill.quantityLots, in: instrument
     ).map { (rate, $0.asset, $0.amount) }

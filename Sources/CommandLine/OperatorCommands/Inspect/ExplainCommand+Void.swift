@@ -58,9 +58,9 @@ extension ExplainCommand {
   /// Asks one node, then its peers for the rest: only the author may have had the entry.
   /// - Returns: nil if no log was ended before it.
   func past(of dot: Dot, _ source: NodeSource, _ overview: Overview) async throws -> VoidHistory? {
-    guard case .past(let told?) = try await source.require(.past(dot)) else { return nil }
-    var past = VoidHistory(dot: dot, end: told.end, now: overview.finalStamp)
-    past.note(told, overview.cluster)
+    guard case .past(let reported?) = try await source.require(.past(dot)) else { return nil }
+    var past = VoidHistory(dot: dot, end: reported.end, now: overview.finalStamp)
+    past.note(reported, overview.cluster)
     if case .fork(let log?) = try await source.ask(.fork(from: dot.origin)), log.origin == dot.origin {
       past.isForked = true
     }
@@ -72,7 +72,7 @@ extension ExplainCommand {
   }
 
   /// Prints an order that is no longer in any log.
-  func tell(_ past: VoidHistory, _ text: EntryText) {
+  func show(_ past: VoidHistory, _ text: EntryText) {
     Output.result(
       asJSON: json,
       JSONLine([
@@ -114,11 +114,11 @@ extension ExplainCommand {
 }
 
 extension ExplainCommand.VoidHistory {
-  mutating func note(_ told: VoidEntry, _ cluster: Hash256) {
-    view = [view, told.view].compactMap { $0 }.min()
-    again = again ?? told.again
-    isKnownToExist = isKnownToExist || told.again != nil || told.batch != nil
-    guard entry == nil, let stored = told.batch else { return }
+  mutating func note(_ reported: VoidEntry, _ cluster: Hash256) {
+    view = [view, reported.view].compactMap { $0 }.min()
+    again = again ?? reported.again
+    isKnownToExist = isKnownToExist || reported.again != nil || reported.batch != nil
+    guard entry == nil, let stored = reported.batch else { return }
     let batch = Divergence.CheckedBatch(checking: stored, of: dot.origin, cluster: cluster, NodeFile.signatures)
     author = stored.name
     entry = batch.entry(at: dot.sequence)

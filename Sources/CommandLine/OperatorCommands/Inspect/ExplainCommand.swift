@@ -81,13 +81,13 @@ package struct ExplainCommand: AsyncParsableCommand, ReviewsOptions {
     var past: VoidHistory?
     var now = dot
     if stored == nil, fork == nil, let found = try await self.past(of: dot, source, overview) {
-      guard let again = found.again else { return tell(found, text) }
+      guard let again = found.again else { return show(found, text) }
       past = found
       now = again
       stored = try await self.batch(with: again, source)
     }
     guard let stored else {
-      if let fork { return tellVoid(dot, fork, try await self.past(of: dot, source, overview), text) }
+      if let fork { return showVoid(dot, fork, try await self.past(of: dot, source, overview), text) }
       let dropped = try await client.briefStatus().history.logBase.dropFirst(now.origin.int).first ?? 0
       if now.sequence > dropped { try await client.confirmAbsence(of: now) }
       let cause =
@@ -103,7 +103,7 @@ package struct ExplainCommand: AsyncParsableCommand, ReviewsOptions {
     guard let entry = batch.entry(at: now.sequence) else {
       throw CommandError("the batch of \(now) at \(client.welcome.nodeName) is damaged", advice: "rialto verify")
     }
-    try await warnIfTablesLack(entry, overview, at: client)
+    try await warnIfHistoryLacks(entry, overview, at: client)
     var lifecycle = Lifecycle(dot: now, batch: batch, entry: entry)
     if case .fate(let outcome) = try await source.require(.fate(now)) { lifecycle.outcome = outcome }
     if case .effect(let effect) = try await source.ask(.effect(now)) { lifecycle.effect = effect }
@@ -131,7 +131,7 @@ package struct ExplainCommand: AsyncParsableCommand, ReviewsOptions {
   }
 
   /// The status and the fills come from the history tables, for which an overview waits only briefly.
-  private func warnIfTablesLack(_ entry: Entry, _ overview: Overview, at client: RialtoClient) async throws {
+  private func warnIfHistoryLacks(_ entry: Entry, _ overview: Overview, at client: RialtoClient) async throws {
     let status = try await client.briefStatus()
     if let since = status.history.historySinceMilliseconds, entry.stamp.milliseconds <= since {
       Output.warning(
@@ -153,7 +153,7 @@ package struct ExplainCommand: AsyncParsableCommand, ReviewsOptions {
   }
 
   /// The order, if there was one, is only in a version of its log that does not count.
-  private func tellVoid(_ dot: Dot, _ fork: Divergence.Fork, _ past: VoidHistory?, _ text: EntryText) {
+  private func showVoid(_ dot: Dot, _ fork: Divergence.Fork, _ past: VoidHistory?, _ text: EntryText) {
     let exists = past?.isKnownToExist == true || fork.versions.contains { $0.1.entry(at: dot.sequence) != nil }
     let what = exists ? "is in no log any more: void" : VoidHistory.unknown
     var lines = ["order \(dot)   \(what)"] + Self.lines(fork, dot, text)
@@ -226,14 +226,14 @@ package struct ExplainCommand: AsyncParsableCommand, ReviewsOptions {
     return JSON(Self.json(found))
   }
 
-  func askPeers(of source: NodeSource, _ question: Question) async throws -> [Answer] {
+  func askPeers(of source: NodeSource, _ query: ComparisonQuery) async throws -> [Answer] {
     var answers: [Answer] = []
     for peer in try await source.client.peers() {
       guard let address = Address(peer.address), address.port > 0 else { continue }
       do {
         let client = try await nodes.connect(to: address, cluster: source.client.clusterID)
         let other = NodeSource(client: client, address: address)
-        answers.append(try await other.ask(question))
+        answers.append(try await other.ask(query))
         await other.client.close()
       } catch {
         Output.note("\(peer.name) at \(address): \(error)")
@@ -297,9 +297,9 @@ package struct ExplainCommand: AsyncParsableCommand, ReviewsOptions {
     let changed = "last changed by \(outcome.changedBy), \(EntryText.time(outcome.changedStamp))"
     var lines = ["now            \(outcome.statusText); \(changed)"]
     lines += lifecycle.reasonLines + lifecycle.moneyLines + lifecycle.waitLines(text)
-    for (place, attested) in outcome.fills.enumerated() {
+    for (index, attested) in outcome.fills.enumerated() {
       lines.append("fill \("\(attested.fill.number)".padded(9)) \(text.text(attested.fill))")
-      if let fee = lifecycle.fee(of: attested.fill, at: place) {
+      if let fee = lifecycle.fee(of: attested.fill, at: index) {
         let role = attested.fill.maker == lifecycle.dot ? "maker" : "taker"
         let rebate = lifecycle.rebate(of: attested.fill, at: fee.rate)
         let money = rebate.map { "rebate \($0.amount) \($0.asset)" } ?? "fee \(fee.amount) \(fee.asset)"

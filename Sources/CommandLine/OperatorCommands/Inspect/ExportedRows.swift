@@ -8,7 +8,7 @@ import Storage
 /// One side of a table comparison: answers export requests from a running node or from a data directory.
 struct ExportSource {
   let label: String
-  let ask: (ExportQuestion) async throws -> ExportAnswer
+  let ask: (ExportQuery) async throws -> ExportAnswer
 
   init(_ source: any ReplicaSource) throws {
     label = source.label
@@ -49,17 +49,17 @@ struct ExportedRows {
   private static let pause = Duration.milliseconds(100)
 
   let source: ExportSource
-  private var question: ExportQuestion
+  private var query: ExportQuery
   private var rows: ArraySlice<Row> = []
   private var goal: Stamp?
   private var isAtEnd = false
   private var completeThrough = Stamp.zero
 
-  init(_ source: ExportSource, _ question: ExportQuestion) { (self.source, self.question) = (source, question) }
+  init(_ source: ExportSource, _ query: ExportQuery) { (self.source, self.query) = (source, query) }
 
   /// Whether these rows, which have ended, should include a row of the other side.
   func shouldHave(_ row: Row) -> Bool {
-    row.number > question.after.number
+    row.number > query.after.number
       && row.values["time"].flatMap(UTCTime.init)?.milliseconds ?? .max < completeThrough.milliseconds
   }
 
@@ -79,20 +79,20 @@ struct ExportedRows {
 
   /// - Returns: false if the node has nothing ready.
   private mutating func read() async throws -> Bool {
-    switch try await source.ask(question) {
+    switch try await source.ask(query) {
     case .page(let page):
       let lines = page.text.utf8.split(separator: UInt8(ascii: "\n"))
-      rows = zip((question.after.number + 1)..., lines).map { Row(number: $0, line: Substring($1)) }[...]
-      (question.after, question.mark, completeThrough) = (page.last, page.mark, page.completeThrough)
+      rows = zip((query.after.number + 1)..., lines).map { Row(number: $0, line: Substring($1)) }[...]
+      (query.after, query.mark, completeThrough) = (page.last, page.mark, page.completeThrough)
       // An export from a directory has no final timestamp.
       let goal = goal ?? page.finalStamp
       (self.goal, isAtEnd) = (goal, goal == .zero ? !page.hasMore : completeThrough >= goal)
       return isAtEnd || page.hasMore || !rows.isEmpty
-    case .searching(let mark): question.mark = mark
-    case .begins(let cursor, _) where cursor.number > question.after.number:
-      (question.after, question.mark) = (cursor, nil)
+    case .searching(let mark): query.mark = mark
+    case .begins(let cursor, _) where cursor.number > query.after.number:
+      (query.after, query.mark) = (cursor, nil)
     case .behind: return false
-    case .begins, .beyond, .incomplete, .diverged: throw SearchError("it cannot continue after row \(question.after)")
+    case .begins, .beyond, .incomplete, .diverged: throw SearchError("it cannot continue after row \(query.after)")
     }
     return true
   }

@@ -45,7 +45,7 @@ package struct FindingsCommand: AsyncParsableCommand {
       await client.close()
       return (Row(name: status.name, health: status.health, findings: findings), status)
     }
-    try answers.tellFailures()
+    try answers.reportFailures()
     let (rows, missing) = (answers.rows.sorted(byName: \.name), cluster ? answers.missing : [])
     if cluster { answers.missingLines.forEach(Output.note) }
     let line = JSONLine([

@@ -45,17 +45,17 @@ package struct HashCommand: AsyncParsableCommand {
 
   package func run() async throws {
     let answers = try await nodes.ask(isWhole: cluster, ask)
-    try answers.tellFailures()
+    try answers.reportFailures()
     let (unreachable, missing) = (answers.unreachable, cluster ? answers.missing : [])
     var rows = answers.rows
     let agreement = try await nodes.judge(answers, rows.map(\.source.client), isWhole: cluster)
     // The table shows a checkpoint that even the nodes which are behind have closed.
     let common = agreement.nodes.prefix(rows.count).map { $0.reading.newestCheckpoint ?? 0 }.min() ?? 0
-    for (place, node) in agreement.nodes.prefix(rows.count).enumerated() {
-      rows[place].checkpoint = node.reading[common]
-      rows[place].newest = node.reading.newestCheckpoint ?? 0
-      rows[place].hasFault = node.hasFault
-      rows[place].agreesNow = node.verdict == .agrees && node.reading.checkpoints?.isEmpty == true
+    for (index, node) in agreement.nodes.prefix(rows.count).enumerated() {
+      rows[index].checkpoint = node.reading[common]
+      rows[index].newest = node.reading.newestCheckpoint ?? 0
+      rows[index].hasFault = node.hasFault
+      rows[index].agreesNow = node.verdict == .agrees && node.reading.checkpoints?.isEmpty == true
     }
     rows = rows.sorted(byName: \.overview.name)
     let isGood = unreachable.isEmpty && missing.isEmpty && rows.allSatisfy(\.isGood)

@@ -210,7 +210,7 @@ private struct RemoteLog {
         + "\(origin)-\(next) to \(origin)-\(through). Retry, or ask another node")
   }
 
-  /// Whether the missing entries come after `lastWanted`. The tables are never ahead of the stored log.
+  /// Whether the missing entries come after `lastWanted`. The history tables are never ahead of the stored log.
   private func hasStoredAllWanted(_ client: RialtoClient) async throws -> Bool {
     guard let lastWanted, case .overview(let overview) = try await client.ask(replica: .overview) else { return false }
     let hasAllFinal = try await client.progress().writtenEntries >= overview.finalEntries

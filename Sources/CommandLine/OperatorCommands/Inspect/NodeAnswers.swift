@@ -13,7 +13,7 @@ struct NodeAnswers<Row> {
 
   /// Says on stderr which nodes were not reached.
   /// - Throws: if that is all of them.
-  func tellFailures() throws {
+  func reportFailures() throws {
     guard !rows.isEmpty else { throw failures.first?.error ?? CommandError("no node was reached") }
     for (address, error) in failures { Output.note("\(address): \(error)") }
   }

@@ -25,9 +25,9 @@ package struct NodeSource: ReplicaSource {
   package var label: String { client.welcome.nodeName }
   package var isStored: Bool { false }
 
-  package func ask(_ question: Question) async throws -> Answer {
+  package func ask(_ query: ComparisonQuery) async throws -> Answer {
     do {
-      return try await client.ask(replica: question)
+      return try await client.ask(replica: query)
     } catch let error as CodecError {
       throw SearchError("\(label) gave an answer that this version does not understand: \(error)")
     } catch ClientError.requestRefused(let refusal) where refusal.cause == .unsupported {
@@ -38,8 +38,8 @@ package struct NodeSource: ReplicaSource {
   }
 
   /// As `ask`, for an answer that a command cannot do without.
-  func require(_ question: Question) async throws -> Answer {
-    let answer = try await ask(question)
+  func require(_ query: ComparisonQuery) async throws -> Answer {
+    let answer = try await ask(query)
     if case .unavailable(let reason) = answer { throw CommandError(reason) }
     return answer
   }
@@ -52,8 +52,8 @@ package struct NodeSource: ReplicaSource {
   func log(after held: VersionVector) async throws -> [SealedBatch] {
     var batches: [SealedBatch] = []
     var bytes = 0
-    for (place, last) in try await client.statusWithAllLogs().vector.enumerated() {
-      let origin = OriginIndex(UInt32(place))
+    for (index, last) in try await client.statusWithAllLogs().vector.enumerated() {
+      let origin = OriginIndex(UInt32(index))
       try await client.eachBatch(of: origin, from: held[origin] + 1, through: last) { batch in
         bytes += batch.bytes.count
         guard bytes <= Self.laterBytesMax else {
@@ -139,8 +139,8 @@ extension RialtoClient {
     }
   }
 
-  package func ask(replica question: Question) async throws -> Answer {
-    try Answer(bytes: try await record(.comparison(question.bytes)))
+  package func ask(replica query: ComparisonQuery) async throws -> Answer {
+    try Answer(bytes: try await record(.comparison(query.bytes)))
   }
 }
 

@@ -39,7 +39,7 @@ package struct StatusCommand: AsyncParsableCommand {
       try await Task.sleep(for: .milliseconds(300))
       survey = try await self.survey()
     }
-    try survey.answers.tellFailures()
+    try survey.answers.reportFailures()
     if json {
       Output.result(json: [
         "nodes": survey.found.map { node -> JSONLine in
@@ -153,7 +153,7 @@ private struct Survey {
     guard lostDisks == nil, replacement == nil else {
       return faults + exposure + payoutLock + survivors.prefix(1).map { "\($0.name): \($0.notReadyReason ?? "")" }
     }
-    return [writers?.line].compactMap(\.self) + faults + lateTables + exposure + formerMembers + problems
+    return [writers?.line].compactMap(\.self) + faults + lateHistory + exposure + formerMembers + problems
       + restoreAdvice + missingHistory + shortMemory + feeAdvice
   }
 
@@ -196,10 +196,10 @@ private struct Survey {
   }
 
   /// A smaller lag of the history tables causes no warning, because a node answers for these entries from memory.
-  private static let tablesLagMax: UInt64 = 30_000
+  private static let historyLagMax: UInt64 = 30_000
 
-  private var lateTables: [String] {
-    found.map(\.status).filter { $0.tablesLock != nil || $0.auditLag > Self.tablesLagMax }.map { status in
+  private var lateHistory: [String] {
+    found.map(\.status).filter { $0.tablesLock != nil || $0.auditLag > Self.historyLagMax }.map { status in
       "the history tables of \(status.name) are \(status.auditLag.counted("entry")) behind"
         + (status.tablesLock.map { ": \($0)" } ?? "; they will catch up when the load drops")
     }

@@ -241,7 +241,7 @@ package struct FlowCommand: AsyncParsableCommand, ReviewsOptions {
     }
     await Instruments.warnOfUntradedAssets(in: rows.lazy.compactMap(\.transfer), at: clients[0])
     settings.ratePerSecond = rate
-    settings.isPacedByTables = pace == .tables
+    settings.isPacedByHistory = pace == .tables
     settings.isCausal = causal
     settings.onNotice = { Output.note($0) }
     let driver = FlowDriver(nodes: nodes, settings: settings)
@@ -249,12 +249,12 @@ package struct FlowCommand: AsyncParsableCommand, ReviewsOptions {
     let watcher = Task { await watch(driver) }
     var taken = await driver.run(source)
     watcher.cancel()
-    taken.tablesBehind = await driver.tablesBehind()
+    taken.historyBehind = await driver.historyBehind()
     signals.cancel()
     Output.progress("")
     let report = await driver.verdicts(on: taken, waitMilliseconds: wait.time()?.milliseconds ?? 0)
     await noteTerms(of: settings.instrument, after: report, at: addresses.addresses)
-    report.tell(file: flow, json: json)
+    report.show(file: flow, json: json)
     if !report.hasVerdicts, report.total.accepted > 0, wait.time() != nil {
       throw ExitCode.notGood(
         "the accepted operations may still take effect, or become void",

@@ -6,7 +6,7 @@ import Workloads
 
 extension FlowReport {
   /// A table, and what went wrong, on stderr; the sum on stdout.
-  func tell(file: String, json: Bool) {
+  func show(file: String, json: Bool) {
     table.note()
     noteMoney(file: file)
     for backoff in outages {

@@ -163,7 +163,7 @@ package struct ReplayCommand: ParsableCommand, ReviewsOptions {
       line.add(balances, audits)
       Output.result(line.text)
     } else {
-      outputs.tell(summary(replay, operations.count, duration, bookHash) + LedgerText.summary(balances, audits))
+      outputs.show(summary(replay, operations.count, duration, bookHash) + LedgerText.summary(balances, audits))
     }
     if !audits.allSatisfy(\.isConserved) { throw ExitCode.notGood }
   }
@@ -246,7 +246,7 @@ struct ReplayOutputs: ParsableArguments {
   }
 
   /// A summary for people: on stdout, unless a file is written there.
-  func tell(_ lines: [String]) {
+  func show(_ lines: [String]) {
     lines.forEach([trades, book, stops, events].contains("-") ? Output.note : { Output.result($0) })
   }
 }

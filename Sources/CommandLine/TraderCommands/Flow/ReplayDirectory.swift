@@ -88,7 +88,7 @@ struct ReplayDirectory {
       line.add(ledger.balances, ledger.audits)
       Output.result(line.text)
     } else {
-      outputs.tell(lines(result, &replay) + LedgerText.summary(ledger.balances, ledger.audits))
+      outputs.show(lines(result, &replay) + LedgerText.summary(ledger.balances, ledger.audits))
     }
     if !ledger.audits.allSatisfy(\.isConserved) { throw ExitCode.notGood }
   }
@@ -121,7 +121,7 @@ struct ReplayDirectory {
   }
 
   private func isFinal(_ key: OrderKey, _ result: Result) -> Bool {
-    key.stamp <= result.final || key <= result.file.store.auditPosition
+    key.stamp <= result.final || key <= result.file.store.historyPosition
   }
 
   private static func line(_ checkpoint: Checkpoint) -> JSONLine {

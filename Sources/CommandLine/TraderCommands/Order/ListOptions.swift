@@ -29,23 +29,24 @@ struct ListOptions: ParsableArguments {
     // Before the entry changes the balances.
     let warnings = await ExitReview(list, listing)?.warnings(at: client) ?? []
 
-    var told = try await SubmissionResult.follow(client.submit(list), at: client, waitingFor: submission.wait.time())
-    var shown = ShownList(dot: told.repeated ?? told.dot, kind: list.kind, clientID: id)
+    var submitted = try await SubmissionResult.follow(
+      client.submit(list), at: client, waitingFor: submission.wait.time())
+    var shown = ShownList(dot: submitted.repeated ?? submitted.dot, kind: list.kind, clientID: id)
     // The list is placed, so a failed read must not end the command before it has printed the id.
     do {
-      try await shown.readOrders(at: client, told.isFinal ? .final : .tentative)
+      try await shown.readOrders(at: client, submitted.isFinal ? .final : .tentative)
     } catch {
       Output.note("its orders are not shown: \(error)")
     }
     let found = shown.orders.map(\.detail)
-    if told.repeated != nil { told.first = found.first { !$0.status.isTerminal } ?? found.last }
-    told.warnOfStops(in: found, asked: list.orders, lot: listing.instrument.lot)
+    if submitted.repeated != nil { submitted.first = found.first { !$0.status.isTerminal } ?? found.last }
+    submitted.warnOfStops(in: found, asked: list.orders, lot: listing.instrument.lot)
     await shown.lookUpRates(in: listing.instrument, at: client)
-    tell(told, shown)
+    show(submitted, shown)
 
     // The last exit is the stop-loss, if there is one. It may stand although the book has refused the target.
     let refused = found.last?.cancelCause.flatMap { $0.isOfRelease ? $0 : nil }
-    if told.isGood, told.repeated == nil { warnings.forEach(Output.warning) }
+    if submitted.isGood, submitted.repeated == nil { warnings.forEach(Output.warning) }
     if let text = refused?.explanation {
       Output.errorLine(
         CommandError(
@@ -55,17 +56,18 @@ struct ListOptions: ParsableArguments {
     let advice = OrderAdvice(listing: listing, list: list, client: client)
     var timed = list.orders[0]
     timed.clientTimeMilliseconds = list.clientTimeMilliseconds
-    try await submission.finish(told, timed, at: client, advice: advice)
+    try await submission.finish(submitted, timed, at: client, advice: advice)
     if refused != nil { throw ExitCode.notGood }
   }
 
-  private func tell(_ told: SubmissionResult, _ shown: ShownList) {
-    var line = told.json
+  private func show(_ submitted: SubmissionResult, _ shown: ShownList) {
+    var line = submitted.json
     line.add("list", shown.dot.description)
     line.add("kind", shown.kind.description)
     line.add("orders", shown.orders.map(\.json))
-    let state = told.update?.state == .done ? "placed" : told.stateWord
-    let orders = told.isGood ? shown.orderLines(withFills: true) : []
-    Output.result(asJSON: submission.json, line, ["\(told.dot)  \(shown.kind) \(state), \(told.finalityWord)"] + orders)
+    let state = submitted.update?.state == .done ? "placed" : submitted.stateWord
+    let orders = submitted.isGood ? shown.orderLines(withFills: true) : []
+    Output.result(
+      asJSON: submission.json, line, ["\(submitted.dot)  \(shown.kind) \(state), \(submitted.finalityWord)"] + orders)
   }
 }

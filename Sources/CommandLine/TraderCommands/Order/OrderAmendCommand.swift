@@ -55,15 +55,15 @@ struct OrderAmendCommand: AsyncParsableCommand {
       priceTicks: try instrument.ticks(price, "price"), quantityLots: try instrument.lots(quantity, "quantity"))
     amend.newClientOrderID = newID
     let advice = OrderAdvice(listing: listing, side: order.side, account: client.account, client: client)
-    try await submission.submit(.amend(amend), to: client, advice: advice) { told in
+    try await submission.submit(.amend(amend), to: client, advice: advice) { submitted in
       let orders = order.protection.listKind?.orders(of: order.list) ?? (order.isStop ? [order.dot] : [])
-      await told.warnOfStops(among: orders, lot: instrument.lot, at: client)
-      told.tell("amend", of: order.dot.description, json: submission.json)
-      if let role = order.protection.role, role.isLeg, told.isGood, !submission.json {
+      await submitted.warnOfStops(among: orders, lot: instrument.lot, at: client)
+      submitted.show("amend", of: order.dot.description, json: submission.json)
+      if let role = order.protection.role, role.isLeg, submitted.isGood, !submission.json {
         Output.note("this also applies to its other leg \(role.otherLeg(of: order.dot)), if that is open")
       }
       // The amend is done even if a band or the budget has then ended the order.
-      guard told.isGood, let amended = try? await client.order(.dot(order.dot)),
+      guard submitted.isGood, let amended = try? await client.order(.dot(order.dot)),
         [.priceBand, .tooManySteps, .stopsWaiting].contains(amended.cancelCause),
         let text = await advice.explanation(of: amended)
       else { return }
@@ -96,14 +96,14 @@ struct OrderCancelAllCommand: AsyncParsableCommand {
     try await submission.nodes.accountCheck.requireNamedIfFunded(at: client) { [named = all.instrument] in
       named.isNone || $0.dot == named
     }
-    try await submission.submit(.cancelAll(all), to: client) { told in
-      told.tell("cancel-all", of: "account \(client.account)", json: submission.json)
+    try await submission.submit(.cancelAll(all), to: client) { submitted in
+      submitted.show("cancel-all", of: "account \(client.account)", json: submission.json)
     }
   }
 }
 
 extension SubmissionResult {
-  fileprivate func tell(_ word: String, of subject: String, json: Bool) {
+  fileprivate func show(_ word: String, of subject: String, json: Bool) {
     guard json else { return Output.result("\(subject)  \(word) \(stateWord), \(finalityWord)") }
     var line = self.json
     line.add("of", subject)

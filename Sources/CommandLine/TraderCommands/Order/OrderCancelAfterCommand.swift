@@ -41,16 +41,16 @@ struct OrderCancelAfterCommand: AsyncParsableCommand {
     let client = try await submission.nodes.connectToTrade()
     try await submission.nodes.accountCheck.requireNamedIfFunded(at: client)
     let command = EngineCommand.cancelAfter(CancelAfter(account: client.account, milliseconds: milliseconds))
-    try await submission.submit(command, to: client) { told in
-      let end = Stamp(milliseconds: told.stamp.milliseconds + milliseconds)
-      let deadline = milliseconds > 0 && told.isGood ? EntryText.time(end) : nil
-      var json = told.json
+    try await submission.submit(command, to: client) { submitted in
+      let end = Stamp(milliseconds: submitted.stamp.milliseconds + milliseconds)
+      let deadline = milliseconds > 0 && submitted.isGood ? EntryText.time(end) : nil
+      var json = submitted.json
       json.add("of", "account \(client.account)")
       json.add("cancel_at", deadline)
-      let effect = deadline.map { "; all orders are cancelled at \($0)" } ?? (told.isGood ? "; it is off" : "")
+      let effect = deadline.map { "; all orders are cancelled at \($0)" } ?? (submitted.isGood ? "; it is off" : "")
       Output.result(
         asJSON: submission.json, json,
-        ["account \(client.account)  cancel-after \(told.stateWord), \(told.finalityWord)\(effect)"])
+        ["account \(client.account)  cancel-after \(submitted.stateWord), \(submitted.finalityWord)\(effect)"])
     }
   }
 }

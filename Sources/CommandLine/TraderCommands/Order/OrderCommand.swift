@@ -125,7 +125,7 @@ struct OrderCancelCommand: AsyncParsableCommand {
     // has its list.
     let stamp = answer.order?.stamp ?? (isBlind ? max(client.welcome.stamp, Stamp(1)) : .zero)
     let cancel = Cancel(account: client.account, target: reference, targetStamp: stamp)
-    try await submission.submit(.cancel(cancel), to: client) { told in
+    try await submission.submit(.cancel(cancel), to: client) { submitted in
       // Meanwhile it may have come.
       if answer.order == nil, try await !client.warnIfStale(askingMajority: true) {
         answer = try await askForOrderOrList(reference, at: client)
@@ -133,15 +133,15 @@ struct OrderCancelCommand: AsyncParsableCommand {
       let name = answer.dot?.description ?? target.order ?? target.clientID ?? ""
       let list = answer.order.flatMap(ShownList.init(of:))
       guard submission.json else {
-        let isAhead = answer.order == nil && !isBlind && told.isGood
-        let outcome = isAhead ? "\(answer.text); it is cancelled if it arrives" : "cancel \(told.stateWord)"
-        Output.result("\(name)  \(outcome), \(told.finalityWord)")
-        if let list, told.isGood { Output.note("this cancels every open order of list \(list.name)") }
+        let isAhead = answer.order == nil && !isBlind && submitted.isGood
+        let outcome = isAhead ? "\(answer.text); it is cancelled if it arrives" : "cancel \(submitted.stateWord)"
+        Output.result("\(name)  \(outcome), \(submitted.finalityWord)")
+        if let list, submitted.isGood { Output.note("this cancels every open order of list \(list.name)") }
         return
       }
-      var line = told.json
+      var line = submitted.json
       line.add("order", name)
-      line.add("known", answer.order != nil || isBlind && told.isGood)
+      line.add("known", answer.order != nil || isBlind && submitted.isGood)
       line.add(present: ["list": list?.dot.description])
       Output.result(line.text)
     }

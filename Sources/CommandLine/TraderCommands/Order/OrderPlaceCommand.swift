@@ -152,16 +152,16 @@ struct OrderPlaceCommand: AsyncParsableCommand, ReviewsOptions {
       }
     }
     let advice = OrderAdvice(listing: listing, side: side, account: client.account, client: client)
-    try await submission.submit(.order(order), to: client, advice: advice) { told in
-      var fills = FillsText(told.fills, side: side, instrument: record.instrument)
-      await fills.lookUpRates(of: told.isFinal ? told.dot : nil, in: record.dot, at: client)
-      if order.isStop, let update = told.update,
+    try await submission.submit(.order(order), to: client, advice: advice) { submitted in
+      var fills = FillsText(submitted.fills, side: side, instrument: record.instrument)
+      await fills.lookUpRates(of: submitted.isFinal ? submitted.dot : nil, in: record.dot, at: client)
+      if order.isStop, let update = submitted.update,
         update.state.isTerminal || update.openLots + update.filledLots < order.quantityLots
       {
-        let placed = told.repeated ?? told.dot
-        await told.warnOfStops(among: [placed], asked: [order], lot: record.instrument.lot, at: client)
+        let placed = submitted.repeated ?? submitted.dot
+        await submitted.warnOfStops(among: [placed], asked: [order], lot: record.instrument.lot, at: client)
       }
-      tell(told, fills, lot: record.instrument.lot)
+      show(submitted, fills, lot: record.instrument.lot)
     }
   }
 
@@ -197,10 +197,10 @@ struct OrderPlaceCommand: AsyncParsableCommand, ReviewsOptions {
     return value
   }
 
-  private func tell(_ told: SubmissionResult, _ fills: FillsText, lot: Increment) {
+  private func show(_ submitted: SubmissionResult, _ fills: FillsText, lot: Increment) {
     guard submission.json else {
-      var line = "\(told.dot)  \(told.stateWord)"
-      if let update = told.update {
+      var line = "\(submitted.dot)  \(submitted.stateWord)"
+      if let update = submitted.update {
         if update.filledLots > 0 { line += "  filled \(lot.decimal(update.filledLots))" }
         if update.state == .open || update.state == .partiallyFilled {
           line += "  open \(lot.decimal(update.openNow))"
@@ -208,13 +208,13 @@ struct OrderPlaceCommand: AsyncParsableCommand, ReviewsOptions {
       }
       if let fee = fills.totalText { line += "  fee \(fee)" }
       if let rebate = fills.rebateText { line += "  rebate \(rebate)" }
-      line += ", \(told.finalityWord)"
+      line += ", \(submitted.finalityWord)"
       Output.result(line)
       fills.lines(namesRoles: false).forEach(Output.result)
       return
     }
-    var line = told.json
-    if let update = told.update {
+    var line = submitted.json
+    if let update = submitted.update {
       line.add("filled", lot.decimal(update.filledLots))
       line.add("open", lot.decimal(update.openNow))
       fills.add(to: &line, filledLots: update.filledLots)

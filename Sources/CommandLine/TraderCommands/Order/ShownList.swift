@@ -30,7 +30,7 @@ struct ShownList {
   }
 
   mutating func lookUpRates(in instrument: Instrument?, at client: RialtoClient) async {
-    for place in orders.indices { orders[place] = await ShownOrder(orders[place].detail, instrument, at: client) }
+    for index in orders.indices { orders[index] = await ShownOrder(orders[index].detail, instrument, at: client) }
   }
 
   private var isDone: Bool { orders.allSatisfy(\.detail.status.isTerminal) }

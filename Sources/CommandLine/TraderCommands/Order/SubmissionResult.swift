@@ -14,39 +14,41 @@ struct SubmissionOptions: ParsableArguments {
   /// - Throws: `ExitCode.notGood` if it was rejected or refused, or is not final in time.
   func submit(
     _ command: EngineCommand, to client: RialtoClient, advice: OrderAdvice? = nil,
-    _ tell: (inout SubmissionResult) async throws -> Void
+    _ report: (inout SubmissionResult) async throws -> Void
   ) async throws {
     let time = if case .cancelAfter = command { wait.time(usualMilliseconds: 10_000) } else { wait.time() }
-    var told = try await SubmissionResult.submit(command, to: client, waitingFor: time)
-    try await tell(&told)
+    var submitted = try await SubmissionResult.submit(command, to: client, waitingFor: time)
+    try await report(&submitted)
     let order: Order? = if case .order(let order) = command { order } else { nil }
-    try await finish(told, order, at: client, advice: advice)
+    try await finish(submitted, order, at: client, advice: advice)
   }
 
   /// Explains a result that is not good, and closes the connection.
   /// - Parameter order: has the client time of the submitted order or list.
   /// - Throws: as `submit`.
-  func finish(_ told: SubmissionResult, _ order: Order?, at client: RialtoClient, advice: OrderAdvice?) async throws {
-    told.warnings.forEach(Output.warning)
-    if let error = told.lateError {
+  func finish(
+    _ submitted: SubmissionResult, _ order: Order?, at client: RialtoClient, advice: OrderAdvice?
+  ) async throws {
+    submitted.warnings.forEach(Output.warning)
+    if let error = submitted.lateError {
       await client.close()
       throw error
     }
-    if let order, let reason = told.update?.rejectCause,
-      let cause = ClockDifference.words(reason, of: order, stamp: told.stamp)
+    if let order, let reason = submitted.update?.rejectCause,
+      let cause = ClockDifference.words(reason, of: order, stamp: submitted.stamp)
     {
       Output.errorLine("rejected: \(cause)")
     }
-    if let cause = told.update?.rejectCause,
+    if let cause = submitted.update?.rejectCause,
       let error = await advice?.explanation(of: cause) ?? cause.explanation(account: client.account)
     {
       Output.errorLine(error)
     }
-    if let cause = told.update?.cancelCause, let text = await advice?.explanation(of: cause) {
+    if let cause = submitted.update?.cancelCause, let text = await advice?.explanation(of: cause) {
       Output.note("cancelled: \(text)")
     }
     await client.close()
-    if !told.isGood { throw ExitCode.notGood }
+    if !submitted.isGood { throw ExitCode.notGood }
   }
 }
 
@@ -121,14 +123,14 @@ struct SubmissionResult {
     let dot = dot
     let milliseconds = wait.map { Int($0.milliseconds) } ?? Self.updateMillisecondsMax
     // Both end up here: what was said, and the end of the wait.
-    let (words, told) = AsyncStream<OrderUpdate?>.makeStream()
+    let (words, submitted) = AsyncStream<OrderUpdate?>.makeStream()
     let reader = Task {
-      for await update in client.updates where update.entry == dot { told.yield(update) }
-      told.finish()
+      for await update in client.updates where update.entry == dot { submitted.yield(update) }
+      submitted.finish()
     }
     let clock = Task {
       try? await Task.sleep(for: .milliseconds(milliseconds))
-      told.yield(nil)
+      submitted.yield(nil)
     }
     defer {
       reader.cancel()

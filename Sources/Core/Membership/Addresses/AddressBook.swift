@@ -132,9 +132,9 @@ public struct AddressBook: Sendable {
   public mutating func remove(_ origin: OriginIndex) { remove { $0.origin == origin } }
 
   private mutating func remove(where isGone: (AddressRecord) -> Bool) {
-    for place in all.indices.reversed() where isGone(all[place]) {
-      all.remove(at: place)
-      reaches.remove(at: place)
+    for index in all.indices.reversed() where isGone(all[index]) {
+      all.remove(at: index)
+      reaches.remove(at: index)
     }
   }
 }

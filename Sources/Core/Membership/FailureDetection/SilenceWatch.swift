@@ -44,7 +44,7 @@ package struct SilenceWatch: Sendable {
   static let memberStallFactor: UInt64 = 2
   /// The minimum intervals between any two probes, between two probes about one member, and between two probes about an
   /// unreachable member.
-  static let questionMicroseconds: UInt64 = 20_000
+  static let queryMicroseconds: UInt64 = 20_000
   static let repeatMicroseconds: UInt64 = 100_000
   static let goneMicroseconds: UInt64 = 1_000_000
 
@@ -112,8 +112,8 @@ package struct SilenceWatch: Sendable {
   }
 
   /// The time of a member's last heartbeat, and the sum of this node's stalls since.
-  package func lastHeartbeat(at place: Int) -> (microseconds: UInt64, stalledMicroseconds: UInt64)? {
-    members[place].heartbeat
+  package func lastHeartbeat(at index: Int) -> (microseconds: UInt64, stalledMicroseconds: UInt64)? {
+    members[index].heartbeat
   }
 
   /// For how long a member has given no sign of life, directly or through others, without this node's stalls.
@@ -152,14 +152,14 @@ package struct SilenceWatch: Sendable {
     members[place].refusal = .since(microseconds: now)
   }
 
-  private mutating func lived(_ place: Int, atMicroseconds time: UInt64) {
-    members[place].aliveMicroseconds = time
-    members[place].silentSinceMicroseconds = max(time, members[place].silentSinceMicroseconds ?? 0)
-    members[place].graceMicroseconds = 0
-    guard let since = members[place].refusedSinceMicroseconds else { return }
+  private mutating func lived(_ index: Int, atMicroseconds time: UInt64) {
+    members[index].aliveMicroseconds = time
+    members[index].silentSinceMicroseconds = max(time, members[index].silentSinceMicroseconds ?? 0)
+    members[index].graceMicroseconds = 0
+    guard let since = members[index].refusedSinceMicroseconds else { return }
     // A node that stalls reads the last messages of a dead member late.
     let delay = min(allowanceMicroseconds, Self.timeoutMicrosecondsMin)
-    if time >= since + Self.refusedMicroseconds + delay { members[place].refusal = .disproved }
+    if time >= since + Self.refusedMicroseconds + delay { members[index].refusal = .disproved }
   }
 
   private mutating func allow(_ microseconds: UInt64) {
@@ -207,49 +207,49 @@ package struct SilenceWatch: Sendable {
     allowanceMicroseconds -= min(allowanceMicroseconds, (gap - stall) / 2)
     guard stall > 0 else { return }
     allow(Self.ownStallFactor * stall)
-    for place in members.indices {
-      let member = members[place]
-      members[place].silentSinceMicroseconds = member.silentSinceMicroseconds.map { min(now, $0 + stall) }
+    for index in members.indices {
+      let member = members[index]
+      members[index].silentSinceMicroseconds = member.silentSinceMicroseconds.map { min(now, $0 + stall) }
       if let (time, stalled) = member.heartbeat {
-        members[place].heartbeat = (time, min(now - min(now, time), stalled + stall))
+        members[index].heartbeat = (time, min(now - min(now, time), stalled + stall))
       }
       if let since = member.refusedSinceMicroseconds {
-        members[place].refusal = .since(microseconds: min(now, since + stall))
+        members[index].refusal = .since(microseconds: min(now, since + stall))
       }
     }
   }
 
-  private mutating func judge(_ place: Int, timeout: UInt64, now: UInt64, _ actions: inout [WatchAction]) {
-    if members[place].silentSinceMicroseconds == nil { members[place].silentSinceMicroseconds = now }
-    let member = members[place]
+  private mutating func judge(_ index: Int, timeout: UInt64, now: UInt64, _ actions: inout [WatchAction]) {
+    if members[index].silentSinceMicroseconds == nil { members[index].silentSinceMicroseconds = now }
+    let member = members[index]
     let silence = member.silence(at: now)
     guard silence >= Self.unusualMicroseconds else {
       guard member.state != .alive else { return }
-      (members[place].state, members[place].askAtMicroseconds) = (.alive, 0)
+      (members[index].state, members[index].askAtMicroseconds) = (.alive, 0)
       return actions.append(.heardAgain(member.origin))
     }
     let isRefused = member.refusedSinceMicroseconds.map { now >= $0 + Self.refusedMicroseconds } ?? false
     if member.state == .alive, isRefused || silence >= timeout / 2 {
-      members[place].state = .suspected
+      members[index].state = .suspected
       actions.append(.suspected(member.origin))
     }
     if member.state != .gone, isRefused || silence >= timeout {
-      members[place].state = .gone
+      members[index].state = .gone
       actions.append(.gaveUp(member.origin, Silence(microseconds: silence, isRefused: isRefused)))
     }
   }
 
-  // MARK: Questions
+  // MARK: Queries
 
   /// Probes the source and a random member alternately, until one has news. A probe's number is its send time.
   private mutating func ask(
-    about place: Int, me: OriginIndex, now: UInt64, isLinked: (OriginIndex) -> Bool, _ actions: inout [WatchAction]
+    about index: Int, me: OriginIndex, now: UInt64, isLinked: (OriginIndex) -> Bool, _ actions: inout [WatchAction]
   ) {
-    let subject = members[place].origin
-    let pause = members[place].state == .gone ? Self.goneMicroseconds : Self.repeatMicroseconds
-    (askAtMicroseconds, members[place].askAtMicroseconds) = (now + Self.questionMicroseconds, now + pause)
-    let known = members[place].asksSource ? members[place].source : nil
-    members[place].asksSource.toggle()
+    let subject = members[index].origin
+    let pause = members[index].state == .gone ? Self.goneMicroseconds : Self.repeatMicroseconds
+    (askAtMicroseconds, members[index].askAtMicroseconds) = (now + Self.queryMicroseconds, now + pause)
+    let known = members[index].asksSource ? members[index].source : nil
+    members[index].asksSource.toggle()
     guard let source = known ?? drawSource(of: subject, me: me, now: now, isLinked: isLinked) else { return }
     actions.append(.send(to: source, DetectorMessage(view: view, kind: .pingRequest(sequence: now, subject: subject))))
   }

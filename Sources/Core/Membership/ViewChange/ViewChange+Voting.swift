@@ -76,14 +76,14 @@ extension ViewChange {
     acceptor.owedPromise = nil
     // Report a value that is about to be accepted, too: its commit was requested earlier.
     var report = accepted.map { ViewMessage.Accepted(ballot: $0.ballot, value: $0.value) }
-    let told: ViewFacts
+    let reported: ViewFacts
     switch votingRight {
-    case .member: told = facts
-    case .tieBreaker: told = facts.withoutCeiling
-    case .successor: (told, report) = (.forgotten, nil)
+    case .member: reported = facts
+    case .tieBreaker: reported = facts.withoutCeiling
+    case .successor: (reported, report) = (.forgotten, nil)
     }
     let after = max(acceptor.promisePersist, acceptor.acceptedPersist)
-    answer(.promise(view: view.number, promised, told, accepted: report), to: .origin(proposer), after: after)
+    answer(.promise(view: view.number, promised, reported, accepted: report), to: .origin(proposer), after: after)
   }
 
   private mutating func refuse(

@@ -73,8 +73,8 @@ public struct View: Equatable, Sendable {
   public func isWriter(_ origin: OriginIndex) -> Bool { Self.has(origin, writers) }
 
   private static func has(_ origin: OriginIndex, _ ascending: [OriginIndex]) -> Bool {
-    let place = ascending.leadingCount { $0.value < origin.value }
-    return place < ascending.count && ascending[place] == origin
+    let index = ascending.leadingCount { $0.value < origin.value }
+    return index < ascending.count && ascending[index] == origin
   }
 }
 

@@ -75,8 +75,8 @@ extension ViewValue {
     // All other members have reported their final branch. A branch that is final only at the author cannot override
     // theirs. If they have none, prefer the author's, so that the results sent to its clients stay true.
     if candidates.count > 1, silent == 0 {
-      let told = finalBranch(of: origin, promises, of: promisers)
-      candidates = finals.isEmpty ? candidates.filter { $0 == told } : finals
+      let reported = finalBranch(of: origin, promises, of: promisers)
+      candidates = finals.isEmpty ? candidates.filter { $0 == reported } : finals
     }
     guard candidates.count <= 1 else { return .undecided }
     var end = base[origin.int]
@@ -94,7 +94,7 @@ extension ViewValue {
   private func finalBranch(
     of origin: OriginIndex, _ promises: [ViewFacts], of promisers: [OriginIndex]
   ) -> Hash256? {
-    guard let place = promisers.firstIndex(of: origin) else { return nil }
-    return promises[place].forks.first { $0.origin == origin && $0.isFinal }?.branch
+    guard let index = promisers.firstIndex(of: origin) else { return nil }
+    return promises[index].forks.first { $0.origin == origin && $0.isFinal }?.branch
   }
 }

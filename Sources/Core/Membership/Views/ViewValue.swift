@@ -261,7 +261,7 @@ public struct ViewValue: Hashable, Sendable {
   public var founders: Int { origins.prefix { $0.origin.incarnation == 0 }.count }
 
   /// Where an origin's log ends in this view; nil for a writer, and for one that this view does not know.
-  public func cut(of origin: OriginIndex) -> UInt64? {
+  public func truncationPoint(of origin: OriginIndex) -> UInt64? {
     origin.int < base.count && !isWriter(origin) ? base[origin.int].sequence : nil
   }
 
@@ -296,14 +296,14 @@ public struct ViewValue: Hashable, Sendable {
       (checkpoint?.number ?? 0) >= (earlier.checkpoint?.number ?? 0)
     else { return false }
     for origin in earlier.listedOrigins {
-      let place = origin.int
-      if origins[place] != earlier.origins[place] || base[place].sequence < earlier.base[place].sequence {
+      let index = origin.int
+      if origins[index] != earlier.origins[index] || base[index].sequence < earlier.base[index].sequence {
         return false
       }
       if earlier.isSealed(origin), contains(origin) { return false }
       // A closed log grows only after a view has opened it.
       let isFixed = earlier.isSealed(origin) || !earlier.isWriter(origin) && number == earlier.number + 1
-      if isFixed, base[place] != earlier.base[place] { return false }
+      if isFixed, base[index] != earlier.base[index] { return false }
     }
     // Incarnations ascend.
     return origins[earlier.origins.count...].first.map { UInt64($0.origin.incarnation) > earlier.number } ?? true

@@ -6,7 +6,7 @@ extension MatchingEngine {
   /// Only a cluster on protocol version 4 logs this entry, so the entry also adopts that version. Lowering the cap
   /// cancels no order.
   @inline(never) mutating func applyAccountChange(_ change: AccountChange, _ dot: Dot, _ tape: inout EventTape) {
-    adoptShares()
+    adoptQuotas()
     let (account, before) = (change.account, accountTable[change.account])
     let terms = change.applied(to: before ?? AccountTerms())
     guard terms.isValid else { return tape.refuse(dot, .invalidTerms) }

@@ -11,12 +11,12 @@ struct Adoption: Hashable {
 extension MatchingEngine {
   /// Whether an entry has adopted protocol version 4. Entries before it follow the earlier version, so old logs keep
   /// their hashes.
-  package var hasShares: Bool { adoption != nil }
-  package var sharesSince: Stamp? { adoption?.stamp }
+  package var hasQuotas: Bool { adoption != nil }
+  package var quotasSince: Stamp? { adoption?.stamp }
 
   /// Does nothing the second time.
-  mutating func adoptShares() {
-    guard !hasShares else { return }
+  mutating func adoptQuotas() {
+    guard !hasQuotas else { return }
     adoption = Adoption(stamp: lastKey.stamp, transfers: transfers.end)
     undoLog.push(UndoRecord(.adopted, slot: 0))
     beginOwnLists()
@@ -29,7 +29,7 @@ extension MatchingEngine {
 
   @inline(never) func hasRoom(forUnbacked count: Int, of account: AccountID) -> Bool {
     let usage = usage(of: account)
-    return !hasShares || Int(clamping: usage.unbackedOrders) + count <= usage.terms.unbackedOrdersMax
+    return !hasQuotas || Int(clamping: usage.unbackedOrders) + count <= usage.terms.unbackedOrdersMax
   }
 
   /// An order has begun to wait (1), or has ended that (-1).

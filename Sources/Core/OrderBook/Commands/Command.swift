@@ -56,7 +56,7 @@ import Primitives
   package var needsVersion7: Bool { if case .adoptRules(.version7) = self { true } else { false } }
 
   /// Whether the command exists only from protocol version 4 on.
-  package var needsShares: Bool {
+  package var needsQuotas: Bool {
     switch self {
     case .adoptRules, .account, .list, .lockPayouts, .reconcile, .replace, .rememberTransfers: true
     case .order(let order): !order.protection.isNone

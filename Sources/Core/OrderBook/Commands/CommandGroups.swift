@@ -17,12 +17,12 @@ extension [EngineCommand] {
 
   /// Whether each replacement has its order, and each order with a role and each list entry is in a complete list.
   package var hasWholeGroups: Bool {
-    var place = 0
-    while place < count {
-      if case .list = self[place] { return false }
-      let followers = self[place].followers
-      if followers > 0, place + followers >= count || !isGroup(group(at: place)) { return false }
-      place += 1 + followers
+    var index = 0
+    while index < count {
+      if case .list = self[index] { return false }
+      let followers = self[index].followers
+      if followers > 0, index + followers >= count || !isGroup(group(at: index)) { return false }
+      index += 1 + followers
     }
     return true
   }

@@ -28,10 +28,10 @@ struct ExpiryQueue: ~Copyable {
   var isNextSound: Bool { next == (count == 0 ? .max : items[0].expiry) }
 
   /// - Parameter place: counted from 1.
-  func item(at place: UInt32) -> Item? { place > 0 && place <= count ? items[Int(place) - 1] : nil }
+  func item(at index: UInt32) -> Item? { index > 0 && index <= count ? items[Int(index) - 1] : nil }
 
-  func holds(_ slot: UInt32, at place: UInt32, expiry: UInt64) -> Bool {
-    item(at: place).map { $0.slot == slot && $0.expiry == expiry } ?? false
+  func holds(_ slot: UInt32, at index: UInt32, expiry: UInt64) -> Bool {
+    item(at: index).map { $0.slot == slot && $0.expiry == expiry } ?? false
   }
 
   /// The order that expires first.
@@ -53,40 +53,40 @@ struct ExpiryQueue: ~Copyable {
   /// - Complexity: O(log n).
   mutating func remove(_ slot: UInt32, _ orders: inout OrderStore) {
     let terms = orders[slot].terms
-    let place = Int(orders.terms[terms].expiryPlace) - 1
-    precondition(place >= 0 && items[place].slot == slot, "the order is not in the queue of expiries")
-    orders.terms[terms].expiryPlace = 0
+    let index = Int(orders.terms[terms].expiryIndex) - 1
+    precondition(index >= 0 && items[index].slot == slot, "the order is not in the queue of expiries")
+    orders.terms[terms].expiryIndex = 0
     let last = items.removeLast()
-    if place < items.count {
-      items[place] = last
-      rise(place, &orders)
-      sink(Int(orders.terms[last.terms].expiryPlace) - 1, &orders)
+    if index < items.count {
+      items[index] = last
+      rise(index, &orders)
+      sink(Int(orders.terms[last.terms].expiryIndex) - 1, &orders)
     }
     next = items.count == 0 ? .max : items[0].expiry
   }
 
   private mutating func rise(_ start: Int, _ orders: inout OrderStore) {
-    var place = start
-    while place > 0, items[place].isBefore(items[(place - 1) / 2]) {
-      items.swapAt(place, (place - 1) / 2)
-      orders.terms[items[place].terms].expiryPlace = UInt32(place) + 1
-      place = (place - 1) / 2
+    var index = start
+    while index > 0, items[index].isBefore(items[(index - 1) / 2]) {
+      items.swapAt(index, (index - 1) / 2)
+      orders.terms[items[index].terms].expiryIndex = UInt32(index) + 1
+      index = (index - 1) / 2
     }
-    orders.terms[items[place].terms].expiryPlace = UInt32(place) + 1
+    orders.terms[items[index].terms].expiryIndex = UInt32(index) + 1
   }
 
   private mutating func sink(_ start: Int, _ orders: inout OrderStore) {
     let item = items[start]
-    var place = start
-    while case var child = 2 * place + 1, child < items.count {
+    var index = start
+    while case var child = 2 * index + 1, child < items.count {
       if child + 1 < items.count, items[child + 1].isBefore(items[child]) { child += 1 }
       guard items[child].isBefore(item) else { break }
-      items[place] = items[child]
-      orders.terms[items[place].terms].expiryPlace = UInt32(place) + 1
-      place = child
+      items[index] = items[child]
+      orders.terms[items[index].terms].expiryIndex = UInt32(index) + 1
+      index = child
     }
-    items[place] = item
-    orders.terms[item.terms].expiryPlace = UInt32(place) + 1
+    items[index] = item
+    orders.terms[item.terms].expiryIndex = UInt32(index) + 1
   }
 
   // MARK: Due orders
@@ -118,19 +118,19 @@ struct ExpiryQueue: ~Copyable {
   /// Meets every order that expires by `end`, and those right below them in the heap. Below one that does not, nothing
   /// does.
   private func walk(through end: UInt64, while continues: () -> Bool = { true }, _ meet: (Item) -> Void) {
-    var place = 0
+    var index = 0
     while continues() {
-      if place < items.count {
-        meet(items[place])
-        if items[place].expiry <= end {
-          place = 2 * place + 1
+      if index < items.count {
+        meet(items[index])
+        if items[index].expiry <= end {
+          index = 2 * index + 1
           continue
         }
       }
       // Past all that is below: the sibling to the right, of this one or of the nearest above that has one.
-      while place != 0 && place % 2 == 0 { place = (place - 1) / 2 }
-      if place == 0 { return }
-      place += 1
+      while index != 0 && index % 2 == 0 { index = (index - 1) / 2 }
+      if index == 0 { return }
+      index += 1
     }
   }
 }

@@ -13,8 +13,8 @@ struct FormerValues<Value>: ~Copyable {
   }
 
   /// Nil if the slot has not changed.
-  @inline(__always) func value(of slot: UInt32, at place: UInt32) -> Value? {
-    Int(place) < kept.count && kept[Int(place)].slot == slot ? kept[Int(place)].value : nil
+  @inline(__always) func value(of slot: UInt32, at index: UInt32) -> Value? {
+    Int(index) < kept.count && kept[Int(index)].slot == slot ? kept[Int(index)].value : nil
   }
 
   /// Call it before a slot changes. Only the first call for a slot counts.

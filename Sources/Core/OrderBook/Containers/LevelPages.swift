@@ -268,7 +268,7 @@ struct LevelPages: ~Copyable {
       if isIdle(next.page) { return next.page }
     }
     if idleStart > 1024 && idleStart > idle.count / 2 {
-      for place in idleStart..<idle.count { idle[place - idleStart] = idle[place] }
+      for index in idleStart..<idle.count { idle[index - idleStart] = idle[index] }
       idle.removeAll(after: idle.count - idleStart)
       idleStart = 0
     }

@@ -92,7 +92,7 @@ struct OrderTerms {
   var sinceStamp: UInt64 = 0
   var sinceOrigin: UInt32 = 0
   /// Place in the queue of expiries, from 1; 0 if it is not there.
-  var expiryPlace: UInt32 = 0
+  var expiryIndex: UInt32 = 0
   /// While it tracks: its group in `Extremes`.
   var group: UInt32 = noSlot
   /// The record of its list's client id; outside a list, that of the id that an amend gave it last; or none.
@@ -199,10 +199,10 @@ struct OrderStore: ~Copyable {
 
   /// Lets the terms of a slot's order go, if it has any.
   mutating func releaseTerms(of slot: UInt32) {
-    let place = slots[slot].terms
-    if place == noSlot { return }
-    precondition(terms[place].expiryPlace == 0, "an order leaves that still expires")
-    terms.remove(place)
+    let index = slots[slot].terms
+    if index == noSlot { return }
+    precondition(terms[index].expiryIndex == 0, "an order leaves that still expires")
+    terms.remove(index)
   }
 
   /// Slots from here on have never been used: what names them is damaged.

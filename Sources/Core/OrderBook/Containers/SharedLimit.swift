@@ -4,21 +4,21 @@
 /// from reserve capacity. So it refuses only the holders that filled it.
 package struct SharedLimit<Holder: Hashable & Sendable>: Sendable {
   private let limit: Int
-  private let share: Int
+  private let quota: Int
   private let reserve: Int
   /// Looked up only.
   private var held: [Holder: Int] = [:]
   package private(set) var total = 0
 
   /// - Parameter reserve: nil for as much as the limit.
-  package init(_ limit: Int, share: Int, reserve: Int? = nil) {
-    (self.limit, self.share, self.reserve) = (limit, share, reserve ?? limit)
+  package init(_ limit: Int, quota: Int, reserve: Int? = nil) {
+    (self.limit, self.quota, self.reserve) = (limit, quota, reserve ?? limit)
   }
 
   /// - Returns: false, and takes nothing, if the holder gets no more places.
-  package mutating func take(_ count: Int = 1, for holder: Holder) -> Bool {
+  package mutating func acquire(_ count: Int = 1, for holder: Holder) -> Bool {
     let own = held[holder, default: 0] + count
-    guard total + count <= limit + (own <= share ? reserve : 0) else { return false }
+    guard total + count <= limit + (own <= quota ? reserve : 0) else { return false }
     (held[holder], total) = (own, total + count)
     return true
   }

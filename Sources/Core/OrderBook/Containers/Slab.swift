@@ -105,7 +105,7 @@ struct SlabList<Element>: ~Copyable {
   /// The last element, or one before it.
   /// - Parameter place: 1 for the last.
   /// - Precondition: the list is that long, which another check has covered.
-  @inline(__always) func newest(covered place: Int) -> Element { slab.address(covered: count &- place).pointee }
+  @inline(__always) func newest(covered index: Int) -> Element { slab.address(covered: count &- index).pointee }
 
   /// - Precondition: as above.
   @inline(__always) mutating func dropLast(covered elements: Int) { count &-= elements }
@@ -152,11 +152,11 @@ struct Pool<Element>: ~Copyable {
   }
 
   /// Good until the next `insert`.
-  @inline(__always) func address(_ place: UInt32) -> UnsafeMutablePointer<Element> { places.address(place) }
+  @inline(__always) func address(_ index: UInt32) -> UnsafeMutablePointer<Element> { places.address(index) }
 
   /// Asks for all of an element's memory, if it spans at most three cache lines. Any place will do.
-  @inline(__always) func prefetch(_ place: UInt32) {
-    let start = UnsafeRawPointer(places.address(covered: place))
+  @inline(__always) func prefetch(_ index: UInt32) {
+    let start = UnsafeRawPointer(places.address(covered: index))
     rialto_prefetch(start)
     rialto_prefetch(start + MemoryLayout<Element>.size / 2)
     rialto_prefetch(start + MemoryLayout<Element>.size - 1)
@@ -174,12 +174,12 @@ struct Pool<Element>: ~Copyable {
   }
 
   mutating func insert(_ value: Element) -> UInt32 {
-    let place = allocate()
-    places[place] = value
-    return place
+    let index = allocate()
+    places[index] = value
+    return index
   }
 
-  mutating func remove(_ place: UInt32) { free.append(place) }
+  mutating func remove(_ index: UInt32) { free.append(index) }
 }
 
 extension Dot {

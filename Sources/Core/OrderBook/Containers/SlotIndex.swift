@@ -123,14 +123,14 @@ import Primitives
     if moved == 0 { wider = Cells(count: 2 * (cells.mask + 1)) }
     let (from, to) = (cells, wider)
     for home in moved..<moved + Self.homesPerStep {
-      var place = home
-      while from.base[place].number != 0 {
-        let cell = from.base[place]
+      var index = home
+      while from.base[index].number != 0 {
+        let cell = from.base[index]
         if from.home(cell.key) == home {
           to.cell(of: cell.key).pointee = cell
-          from.remove(at: place)
+          from.remove(at: index)
         } else {
-          place = (place + 1) & from.mask
+          index = (index + 1) & from.mask
         }
       }
     }

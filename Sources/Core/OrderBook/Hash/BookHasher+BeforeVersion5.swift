@@ -3,7 +3,7 @@ import Primitives
 /// The nodes of the book hash before protocol version 5. Stored logs replay to these hashes.
 extension MatchingEngine {
   /// Protocol version 4 hashes only checksums of the balances.
-  var hashesChecksums: Bool { hasShares && !hasBudgets }
+  var hashesChecksums: Bool { hasQuotas && !hasBudgets }
 
   /// Used before protocol version 4.
   mutating func tombstonesHash() -> Hash256 {

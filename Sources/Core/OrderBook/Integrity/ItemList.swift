@@ -89,9 +89,9 @@ struct ItemList: Sendable {
     heads.indices.map { LedgerImage.mark(key: heads[$0].kind.mark(of: heads[$0].key), bytes: bytes(at: $0)) }
   }
 
-  func item(at place: Int) -> StateItem {
-    var item = StateItem(name: heads[place].kind.name(of: heads[place].key))
-    Array(bytes(at: place)).withUnsafeBytes { bytes in
+  func item(at index: Int) -> StateItem {
+    var item = StateItem(name: heads[index].kind.name(of: heads[index].key))
+    Array(bytes(at: index)).withUnsafeBytes { bytes in
       var reader = ByteReader(bytes)
       while let field: ItemField = try? reader.readCase("field"), let value = try? Self.readValue(&reader) {
         item.fields.append(StateItem.Field(name: field.name, value: value))
@@ -100,8 +100,8 @@ struct ItemList: Sendable {
     return item
   }
 
-  private func bytes(at place: Int) -> ArraySlice<UInt8> {
-    out.bytes[Int(heads[place].start)..<(place + 1 < heads.count ? Int(heads[place + 1].start) : out.count)]
+  private func bytes(at index: Int) -> ArraySlice<UInt8> {
+    out.bytes[Int(heads[index].start)..<(index + 1 < heads.count ? Int(heads[index + 1].start) : out.count)]
   }
 
   private static func readValue(_ reader: inout ByteReader) throws(CodecError) -> String {

@@ -2,13 +2,13 @@ import Primitives
 
 /// Checks the values that matching reads in place of the hashed ones, from which they follow.
 extension MatchingEngine {
-  func areCopiesSound(ofBook place: UInt32) -> Bool {
-    let book = books[place]
-    guard books.isFound(place), book.listingChecksum == book.listing.hashValue, book.hasRules == book.listing.hasRules,
+  func areCopiesSound(ofBook index: UInt32) -> Bool {
+    let book = books[index]
+    guard books.isFound(index), book.listingChecksum == book.listing.hashValue, book.hasRules == book.listing.hasRules,
       book.hasTerms != book.terms.isDefault,
       BookMoney(book.instrument, in: ledger)?.isIdentical(to: book.money) == true
     else { return false }
-    return Queue.allCases.allSatisfy { self[ofStops: $0.waits].isBestSound($0.row(of: place), $0.ladderSide) }
+    return Queue.allCases.allSatisfy { self[ofStops: $0.waits].isBestSound($0.row(of: index), $0.ladderSide) }
   }
 
   /// - Precondition: the order is open, and its links may be followed.
@@ -22,7 +22,7 @@ extension MatchingEngine {
     let terms = orders.terms[order.terms]
     guard terms.parity == terms.contentParity, (terms.displayLots != 0) == order.flags.isIceberg,
       terms.protection.role == nil || hasSeenLists,
-      terms.expiry == 0 || expiries.item(at: terms.expiryPlace)?.dot == order.dot
+      terms.expiry == 0 || expiries.item(at: terms.expiryIndex)?.dot == order.dot
     else { return false }
     return terms.group == noSlot || isTriggerExpected(slot)
   }

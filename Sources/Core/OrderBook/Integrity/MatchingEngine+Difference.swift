@@ -61,8 +61,8 @@ extension MatchingEngine {
     _ slots: Range<Int>, with other: borrowing MatchingEngine, isMirrored: Bool, _ difference: inout BookDifference
   ) {
     compareBalances(slots, with: other, isMirrored: isMirrored, &difference)
-    for place in slots.clamped(to: 1..<max(1, orderSlots)) {
-      let slot = UInt32(place)
+    for position in slots.clamped(to: 1..<max(1, orderSlots)) {
+      let slot = UInt32(position)
       let dot = orders[slot].dot
       guard dot.sequence > 0, index.soundSlot(of: dot) == slot else { continue }
       let theirs = other.soundOrder(dot)
@@ -78,8 +78,8 @@ extension MatchingEngine {
   private func compareBalances(
     _ slots: Range<Int>, with other: borrowing MatchingEngine, isMirrored: Bool, _ difference: inout BookDifference
   ) {
-    for place in slots.clamped(to: 1..<Int(ledger.end)) {
-      guard let mine = soundBalance(UInt32(place)) else { continue }
+    for index in slots.clamped(to: 1..<Int(ledger.end)) {
+      guard let mine = soundBalance(UInt32(index)) else { continue }
       var theirs: Balance?
       if let asset = other.ledger.place(of: mine.asset) {
         theirs = other.soundBalance(other.ledger.find(mine.account.value, asset))

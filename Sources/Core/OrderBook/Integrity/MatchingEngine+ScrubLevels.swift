@@ -312,7 +312,7 @@ extension MatchingEngine {
     guard needs else { return true }
     let terms = orders.terms[order.terms]
     guard (terms.expiry != 0) == isDated, !order.isWaiting || belongs(slot, at: ticks) else { return false }
-    if isDated, !expiries.holds(slot, at: terms.expiryPlace, expiry: terms.expiry) { return false }
+    if isDated, !expiries.holds(slot, at: terms.expiryIndex, expiry: terms.expiry) { return false }
     guard order.flags.isIceberg, !order.isWaiting else { return true }
     return terms.visibleLots > 0 && terms.visibleLots <= min(terms.displayLots, order.openLots)
   }

@@ -83,9 +83,9 @@ extension MatchingEngine {
   }
 
   private mutating func flipInList(_ seed: UInt64) -> String? {
-    if let place = pick(pendingEntries.indices, seed) {
-      $pendingEntries.raw[place].isCancelled.toggle()
-      return "the flag by which order \(pendingEntries[place].dot) of a list is cancelled"
+    if let index = pick(pendingEntries.indices, seed) {
+      $pendingEntries.raw[index].isCancelled.toggle()
+      return "the flag by which order \(pendingEntries[index].dot) of a list is cancelled"
     }
     return pickOrder(seed) { $0.protection.role != nil && $0.sinceStamp != 0 }.map {
       flipPriority(of: $0) + " of a list"

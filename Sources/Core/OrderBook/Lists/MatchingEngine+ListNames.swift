@@ -69,7 +69,7 @@ extension MatchingEngine {
   }
 
   /// Remembers the client id of a list, and then those of its orders.
-  mutating func takeNames(of list: OrderList, _ dot: Dot) -> [ListMember] {
+  mutating func rememberNames(of list: OrderList, _ dot: Dot) -> [ListMember] {
     func addNameIfNew(_ id: ClientOrderID, _ dot: Dot, _ fingerprint: UInt64) -> UInt32 {
       let account = list.orders[0].account.value
       return id.isNone || remembered(account, id) != nil ? noSlot : addName(id, dot, account, fingerprint, of: noSlot)

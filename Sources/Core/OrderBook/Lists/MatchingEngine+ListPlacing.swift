@@ -45,7 +45,7 @@ extension MatchingEngine {
       return refuse(.sealed)
     }
     if let cause = nameRefusal(of: list) { return refuse(cause) }
-    var members = takeNames(of: list, dot)
+    var members = rememberNames(of: list, dot)
     let isCancelled = liftTombstones(of: list) || isEntombed
     let active = list.kind == .oco ? 2 : 1
     if !isCancelled, let cause = refusal(of: list, in: book) ?? admit(&members[..<active], to: book) {
@@ -90,12 +90,12 @@ extension MatchingEngine {
   /// Judges the orders that would start now, and sets their balances. Only one leg of a pair can trade, so each is
   /// judged alone.
   func admit(_ members: inout ArraySlice<ListMember>, to book: UInt32) -> RejectCause? {
-    for place in members.indices {
-      let order = members[place].order
+    for index in members.indices {
+      let order = members[index].order
       if let cause = refusal(ofStarting: order, in: book) { return cause }
       if books[book].money.isFunded {
         switch admit(order, book, lots: order.quantityLots) {
-        case .granted(let balance, _): members[place].balance = balance
+        case .granted(let balance, _): members[index].balance = balance
         case .refused(let cause): return cause
         }
       }
@@ -117,9 +117,9 @@ extension MatchingEngine {
   /// - Precondition: the slice begins at 0.
   mutating func start(_ members: ArraySlice<ListMember>, in book: UInt32, _ tape: inout EventTape) {
     guard members.count == 2 else { return start(members[0], in: book, &tape) }
-    if let place = members.firstIndex(where: { $0.order.isStop && !wouldWait($0.order, in: book) }) {
-      end([members[1 - place]], .otherLeg, &tape)
-      return start(members[place], in: book, &tape)
+    if let position = members.firstIndex(where: { $0.order.isStop && !wouldWait($0.order, in: book) }) {
+      end([members[1 - position]], .otherLeg, &tape)
+      return start(members[position], in: book, &tape)
     }
     for member in members { start(member, in: book, &tape) }
     let sharer = legThatSharesLock(index.slot(of: members[0].dot), index.slot(of: members[1].dot))

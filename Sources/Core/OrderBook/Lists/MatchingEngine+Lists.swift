@@ -53,10 +53,10 @@ extension MatchingEngine {
   @inline(never) mutating func endOtherLeg(of slot: UInt32, _ tape: inout EventTape) {
     guard let role = protection(of: slot).role, role.isLeg, seam(.otherLeg, true) else { return }
     let (dot, other) = (orders[slot].dot, role.otherLeg(of: orders[slot].dot))
-    if let place = undecidedLegs.slot(of: other) {
-      let loser = triggered[place]
+    if let position = undecidedLegs.slot(of: other) {
+      let loser = triggered[position]
       undecidedLegs.remove(other.slotKey)
-      triggered[place] = noSlot
+      triggered[position] = noSlot
       if !orders.terms[orders[loser].terms].sharesLock { reserve(forTriggered: loser, false) }
       tape.append(.cancelled(order: other, reason: .otherLeg, openLots: orders[loser].openLots))
     } else if case let open = index.slot(of: other), open != noSlot {
@@ -69,8 +69,8 @@ extension MatchingEngine {
 
   /// An incoming order is done, so no fill can overtake the legs that it has triggered. Each ends its other leg.
   @inline(never) mutating func decideLegs(_ range: Range<Int>, _ tape: inout EventTape) {
-    for place in range {
-      let slot = triggered[place]
+    for index in range {
+      let slot = triggered[index]
       guard slot != noSlot, undecidedLegs.slot(of: orders[slot].dot) != nil else { continue }
       undecidedLegs.remove(orders[slot].dot.slotKey)
       endOtherLeg(of: slot, &tape)

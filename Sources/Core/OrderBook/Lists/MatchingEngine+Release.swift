@@ -78,10 +78,10 @@ extension MatchingEngine {
       }
     }
     guard lots > 0 else { return end(exchange(&exits, with: []), .releaseUnfunded, &tape) }
-    for (place, exit) in exits.enumerated() where lots < exit.order.quantityLots {
+    for (index, exit) in exits.enumerated() where lots < exit.order.quantityLots {
       let less = exit.order.quantityLots - lots
       tape.append(.adjusted(order: exit.dot, priceTicks: exit.order.priceTicks, openLots: lots, reducedLots: less))
-      exits[place].order.quantityLots = lots
+      exits[index].order.quantityLots = lots
     }
   }
 
@@ -90,7 +90,7 @@ extension MatchingEngine {
       if case .granted(let balance, _) = cover(order, book, lots: order.quantityLots) { balance } else { nil }
     }
     drop(from: &members, as: .releaseUnfunded, &tape) { backing(of: $0) == nil }
-    for place in members.indices { members[place].balance = backing(of: members[place].order) ?? noSlot }
+    for index in members.indices { members[index].balance = backing(of: members[index].order) ?? noSlot }
   }
 
   // MARK: Reductions

@@ -48,7 +48,7 @@ extension MatchingEngine {
 
   /// Rules that the book has already stay as they are.
   mutating func adopt(_ rules: BookRules) {
-    adoptShares()
+    adoptQuotas()
     if let adopted = rules.budget, !hasBudgets {
       setBudget(adopted, since: lastKey.stamp)
       undoLog.push(UndoRecord(.budgeted, slot: 0))

@@ -55,7 +55,7 @@ extension MatchingEngine {
   private mutating func leaveTerms(_ slot: UInt32) {
     let hidden = orders[slot].openLots - orders.visibleLots(slot)
     if hidden > 0 { ladder.pages.unhide(orders[slot].level, hidden) }
-    if orders.terms[orders[slot].terms].expiryPlace != 0 { expiries.remove(slot, &orders) }
+    if orders.terms[orders[slot].terms].expiryIndex != 0 { expiries.remove(slot, &orders) }
   }
 
   /// Takes an order out of its level, or a stop from those that wait. It keeps slot and links until that is settled.
@@ -100,7 +100,7 @@ extension MatchingEngine {
 
   @inline(never) private mutating func unlinkWaiting(_ slot: UInt32, indexedAt cell: Int) {
     let order = orders[slot]
-    if orders.terms[order.terms].expiryPlace != 0 { expiries.remove(slot, &orders) }
+    if orders.terms[order.terms].expiryIndex != 0 { expiries.remove(slot, &orders) }
     if order.block != noSlot { hasher.blocks.leave(slot, orders) }
     if order.balance != noSlot { unlock(orders.address(slot), lots: order.openLots) }
     count(stop: slot, -1)

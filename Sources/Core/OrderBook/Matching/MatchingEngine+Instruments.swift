@@ -11,7 +11,7 @@ extension MatchingEngine {
       guard ledger.assets.count + new.count <= Limits.assetsMax else { return tape.refuse(dot, .tooManyAssets) }
       for asset in new { _ = addAsset(asset) }
     }
-    let listing = Listing(dot: dot, instrument: instrument.withExactFees(hasShares))
+    let listing = Listing(dot: dot, instrument: instrument.withExactFees(hasQuotas))
     undoLog.push(UndoRecord(.defined, slot: addBook(listing)))
     tape.append(.instrumentDefined(entry: dot, hasExactFees: listing.instrument.hasExactFees))
   }

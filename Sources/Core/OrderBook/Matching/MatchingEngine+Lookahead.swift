@@ -36,45 +36,45 @@ extension MatchingEngine {
     prepareNames(entries, count)
     if books.recentHasRules, books.recentBook < books.count { prepareBalances(entries, count) }
     guard restingOrders > Self.ordersInCaches else { return }
-    for place in 0..<count { awaitCell(of: entries[place].target, at: place) }
+    for index in 0..<count { awaitCell(of: entries[index].target, at: index) }
     prepareOrders(count)
-    for place in 0..<count { prepareNeighbours(entries + place) }
+    for index in 0..<count { prepareNeighbours(entries + index) }
   }
 
   /// Asks for the cells of all client order ids, and for the orders that cancels and amends name by them. This pays in
   /// a small book too: the remembered ids keep pushing it out of the caches.
   @inline(__always) private mutating func prepareNames(_ entries: UnsafePointer<PackedEntry>, _ count: Int) {
     var targets = 0
-    for place in 0..<count where !entries[place].name.isNone {
-      let hash = ids.hash(entries[place].account, entries[place].name)
+    for index in 0..<count where !entries[index].name.isNone {
+      let hash = ids.hash(entries[index].account, entries[index].name)
       ids.table.prefetch(hash)
       awaited[targets] = Int(hash)
-      targets &+= entries[place].isOrder ? 0 : 1
+      targets &+= entries[index].isOrder ? 0 : 1
     }
-    for place in 0..<targets {
-      let record = ids.table.likelyRecord(UInt32(truncatingIfNeeded: awaited[place]))
-      awaited[place] = Int(record)
+    for index in 0..<targets {
+      let record = ids.table.likelyRecord(UInt32(truncatingIfNeeded: awaited[index]))
+      awaited[index] = Int(record)
       ids.prefetch(record)
     }
-    for place in 0..<targets { awaitCell(of: ids[UInt32(truncatingIfNeeded: awaited[place])].dot, at: place) }
+    for index in 0..<targets { awaitCell(of: ids[UInt32(truncatingIfNeeded: awaited[index])].dot, at: index) }
     prepareOrders(targets)
   }
 
-  @inline(__always) private mutating func awaitCell(of dot: Dot, at place: Int) {
+  @inline(__always) private mutating func awaitCell(of dot: Dot, at position: Int) {
     let cell = index.likelyCell(of: dot)
-    awaited[place] = cell
+    awaited[position] = cell
     index.prefetch(cell)
   }
 
   /// Asks for the orders of the first cells in `awaited`, then for their levels and neighbours.
   @inline(__always) private mutating func prepareOrders(_ count: Int) {
-    for place in 0..<count {
-      let slot = index.slot(in: awaited[place])
-      awaited[place] = Int(slot)
+    for position in 0..<count {
+      let slot = index.slot(in: awaited[position])
+      awaited[position] = Int(slot)
       orders.prefetch(slot)
     }
-    for place in 0..<count {
-      let order = orders.address(UInt32(truncatingIfNeeded: awaited[place]))
+    for position in 0..<count {
+      let order = orders.address(UInt32(truncatingIfNeeded: awaited[position]))
       if !order.pointee.isWaiting { ladder.pages.prefetch(order.pointee.level) }
       orders.prefetch(order.pointee.previous)
       orders.prefetch(order.pointee.next)
@@ -83,12 +83,12 @@ extension MatchingEngine {
 
   /// Asks for the balances that would back the entries, if they are orders in the recent book.
   @inline(never) private mutating func prepareBalances(_ entries: UnsafePointer<PackedEntry>, _ count: Int) {
-    for place in 0..<count {
-      let hash = ledger.hash(entries[place].account, books.tender(books.recentBook, entries[place].side).asset)
-      awaited[place] = Int(hash)
+    for index in 0..<count {
+      let hash = ledger.hash(entries[index].account, books.tender(books.recentBook, entries[index].side).asset)
+      awaited[index] = Int(hash)
       ledger.table.prefetch(hash)
     }
-    for place in 0..<count { ledger.prefetchBalance(UInt32(truncatingIfNeeded: awaited[place])) }
+    for index in 0..<count { ledger.prefetchBalance(UInt32(truncatingIfNeeded: awaited[index])) }
   }
 
   /// Asks for the order that a later undo record lets go, and for the name of a sooner one. Under load they have left

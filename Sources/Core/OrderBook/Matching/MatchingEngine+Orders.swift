@@ -11,7 +11,7 @@ extension MatchingEngine {
     if wasVoid, endsVoid(order, dot, stamp, isEntombed, &tape) { return }
     var record = noSlot
     if !order.clientOrderID.isNone || order.firstWord != 0 {
-      record = takeNames(order, dot, stamp, isEntombed, &tape)
+      record = rememberNames(order, dot, stamp, isEntombed, &tape)
       if record == noSlot { return }
     } else if order.isOver(at: stamp) {
       return tape.refuse(dot, .invalidExpiry)

@@ -52,12 +52,12 @@ extension MatchingEngine {
   /// Rejects the entries whose group cannot be completed any more, before an entry is applied.
   @inline(never) mutating func dropStrayEntries(before command: EngineCommand?, at dot: Dot, _ tape: inout EventTape) {
     let continues = newestPending(of: dot.origin)?.isContinued(by: command) ?? false
-    var place = 0
-    while place < pendingEntries.count {
-      let entry = pendingEntries[place]
+    var index = 0
+    while index < pendingEntries.count {
+      let entry = pendingEntries[index]
       let isLate = lastKey.stamp.milliseconds &- entry.stamp.milliseconds >= PendingEntry.lifetimeMilliseconds
       guard entry.dot.origin == dot.origin ? !continues : isLate else {
-        place += 1
+        index += 1
         continue
       }
       for stray in takePending(of: entry.dot.origin) { tape.refuse(stray.dot, .invalidList) }
@@ -66,9 +66,9 @@ extension MatchingEngine {
 
   mutating func takePending(of origin: OriginIndex) -> [PendingEntry] {
     var taken: [PendingEntry] = []
-    while let place = pendingEntries.firstIndex(where: { $0.dot.origin == origin }) {
-      undoLog.push(UndoRecord(.pending, slot: formerPending.insert(pendingEntries[place]), old: UInt64(place)))
-      taken.append(pendingEntries.remove(at: place))
+    while let index = pendingEntries.firstIndex(where: { $0.dot.origin == origin }) {
+      undoLog.push(UndoRecord(.pending, slot: formerPending.insert(pendingEntries[index]), old: UInt64(index)))
+      taken.append(pendingEntries.remove(at: index))
     }
     return taken
   }
@@ -76,11 +76,11 @@ extension MatchingEngine {
   /// Lets a cancel wait for the list of the order that it names, as a tombstone would.
   /// - Returns: false if it names no such order of its account.
   @inline(never) mutating func cancelPending(_ cancel: Cancel) -> Bool {
-    let place = pendingEntries.firstIndex { cancel.target == .dot($0.dot) && $0.order?.account == cancel.account }
-    guard let place else { return false }
-    let former = formerPending.insert(pendingEntries[place])
-    undoLog.push(UndoRecord(.pending, slot: former, old: UInt64(place), payload: 1))
-    pendingEntries[place].isCancelled = true
+    let index = pendingEntries.firstIndex { cancel.target == .dot($0.dot) && $0.order?.account == cancel.account }
+    guard let index else { return false }
+    let former = formerPending.insert(pendingEntries[index])
+    undoLog.push(UndoRecord(.pending, slot: former, old: UInt64(index), payload: 1))
+    pendingEntries[index].isCancelled = true
     return true
   }
 

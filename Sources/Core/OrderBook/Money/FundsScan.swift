@@ -96,7 +96,7 @@ package final class FundsScan {
 
 extension MatchingEngine {
   package enum AuditProgress: Equatable {
-    case underWay
+    case inFlight
     case complete([AssetAudit])
     /// The scan began in another book.
     case lost
@@ -121,14 +121,14 @@ extension MatchingEngine {
   /// - Complexity: O(`unitsMax`).
   package mutating func continueAudit(_ scan: FundsScan, unitsMax: Int) -> AuditProgress {
     guard ledger.scan === scan else { return .lost }
-    guard scan.advance(self, unitsMax: unitsMax) else { return .underWay }
+    guard scan.advance(self, unitsMax: unitsMax) else { return .inFlight }
     endAudit()
     return .complete(scan.result)
   }
 
   package mutating func endAudit() { ledger.scan = nil }
 
-  @inline(never) func tellScan(of order: UnsafeMutablePointer<OrderSlot>, locking units: UInt128) {
+  @inline(never) func notifyScan(of order: UnsafeMutablePointer<OrderSlot>, locking units: UInt128) {
     let (slot, balance) = (UInt32(order - orders.address(noSlot)), order.pointee.balance)
     ledger.scan?.noteChange(ofOrder: slot, by: units, asset: ledger[balance].asset, balance: balance)
   }

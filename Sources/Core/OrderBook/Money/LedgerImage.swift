@@ -65,7 +65,7 @@ package struct LedgerImage: Sendable {
   }
 
   package func marks(of group: ItemGroup) -> [Mark] { group.rawValue < items.count ? items[group.rawValue].marks : [] }
-  package func item(of group: ItemGroup, at place: Int) -> StateItem { items[group.rawValue].item(at: place) }
+  package func item(of group: ItemGroup, at index: Int) -> StateItem { items[group.rawValue].item(at: index) }
 
   /// A ledger as tables have it.
   /// - Parameter transfers: in the order of their entries.
@@ -91,15 +91,15 @@ package struct LedgerImage: Sendable {
   }
 
   /// - Precondition: `place < count(of: part)`.
-  package func item(of part: Part, at place: Int) -> LedgerItem {
+  package func item(of part: Part, at index: Int) -> LedgerItem {
     switch part {
-    case .listings: return .listing(listings[place])
+    case .listings: return .listing(listings[index])
     case .transfers:
-      let record = try? Array(bytes(ofTransfer: place)).withReader(TransferRecord.init(from:))
-      return .transfer(number: UInt64(firstTransfer + place), record)
-    case .balances: return .balance(balances[place])
-    case .deadlines: return .deadline(deadlines[place])
-    case .supplies: return .supply(supplies[place].asset, supplies[place].amount)
+      let record = try? Array(bytes(ofTransfer: index)).withReader(TransferRecord.init(from:))
+      return .transfer(number: UInt64(firstTransfer + index), record)
+    case .balances: return .balance(balances[index])
+    case .deadlines: return .deadline(deadlines[index])
+    case .supplies: return .supply(supplies[index].asset, supplies[index].amount)
     }
   }
 

@@ -134,7 +134,7 @@ extension MatchingEngine {
 
   /// Whether the minimum forbids reducing an order to this many lots, filled ones included.
   @inline(__always) func isReducedTooFar(_ book: UInt32, ticks: Int64, lots: Int64) -> Bool {
-    hasShares && notional(ticks, lots) < books[book].money.valueMin
+    hasQuotas && notional(ticks, lots) < books[book].money.valueMin
   }
 
   // MARK: Market orders
@@ -182,7 +182,7 @@ extension MatchingEngine {
   /// Unlocks if `units` is negated.
   @inline(__always) mutating func lock(_ order: UnsafeMutablePointer<OrderSlot>, units: UInt128) {
     ledger.lock(order.pointee.balance, units)
-    if ledger.scan != nil { tellScan(of: order, locking: units) }
+    if ledger.scan != nil { notifyScan(of: order, locking: units) }
   }
 
   /// Keeps a triggered stop's money out of reach until the stop enters, or gives it back then. The stop has left the

@@ -14,14 +14,14 @@ package struct SavedTransfers: Sendable {
 
   /// Passes each record with its number, from 0, in order. It skips the rest of a block that is damaged.
   package func forEach<Failure: Error>(_ body: (Int, TransferRecord) throws(Failure) -> Void) throws(Failure) {
-    for (place, block) in blocks.enumerated() {
+    for (index, block) in blocks.enumerated() {
       let records = block.withUnsafeBytes { bytes in
         var (reader, records) = (ByteReader(bytes), [TransferRecord]())
         while reader.remaining > 0, let record = try? TransferRecord(from: &reader) { records.append(record) }
         return records
       }
       for (offset, record) in records.enumerated() {
-        try body(start + place * TransferLog.blockRecords + offset, record)
+        try body(start + index * TransferLog.blockRecords + offset, record)
       }
     }
   }

@@ -100,16 +100,16 @@ struct ClientIDIndex: ~Copyable {
   /// - Precondition: `first <= ordinal && ordinal < total`.
   @inline(__always) func record(at ordinal: UInt64) -> UInt32 {
     precondition(ordinal >= first && ordinal < total, "no such record")
-    return ring[ringPlace(ordinal)]
+    return ring[ringIndex(ordinal)]
   }
 
   /// As `record(at:)`, for a walk along the ring. Neighbours there are none in memory, so it asks for a later one.
   @inline(__always) func record(passing ordinal: UInt64) -> UInt32 {
-    records.prefetch(ring[ringPlace(ordinal &+ Self.lookahead)])
+    records.prefetch(ring[ringIndex(ordinal &+ Self.lookahead)])
     return record(at: ordinal)
   }
 
-  @inline(__always) private func ringPlace(_ ordinal: UInt64) -> Int {
+  @inline(__always) private func ringIndex(_ ordinal: UInt64) -> Int {
     Int(truncatingIfNeeded: ordinal) & (ring.capacity &- 1)
   }
 
@@ -162,8 +162,8 @@ struct ClientIDIndex: ~Copyable {
     table.put(NameTable.Cell(hash: place.hash, record: record), at: place.cell)
     if head != noSlot { hang(record, on: head, after: head) }
     if total &- first == UInt64(truncatingIfNeeded: ring.capacity) { widenRing() }
-    ring[ringPlace(total)] = record
-    ownerRing[ringPlace(total)] = owners.add(account)
+    ring[ringIndex(total)] = record
+    ownerRing[ringIndex(total)] = owners.add(account)
     total &+= 1
     return record
   }
@@ -178,14 +178,14 @@ struct ClientIDIndex: ~Copyable {
   /// - Returns: how many newer ones its account has.
   @inline(__always) @discardableResult mutating func passDropped() -> Int {
     counted &+= 1
-    return owners.remove(from: ownerRing[ringPlace(counted &- 1)])
+    return owners.remove(from: ownerRing[ringIndex(counted &- 1)])
   }
 
   /// Counts the records again to which a rollback has returned their room.
   mutating func recount() {
     while counted > max(first, limit.oldest(of: total)) {
       counted -= 1
-      ownerRing[ringPlace(counted)] = owners.add(records[record(at: counted)].account)
+      ownerRing[ringIndex(counted)] = owners.add(records[record(at: counted)].account)
     }
   }
 
@@ -196,13 +196,13 @@ struct ClientIDIndex: ~Copyable {
     _ name: ClientOrderID, _ dot: Dot, account: UInt64, fingerprint: UInt64, second: UInt64, ordinal: UInt64
   ) -> UInt32 {
     precondition(ordinal < first, "the record is in the window")
-    let place = find(account, name)
-    if place.record != noSlot, records[place.record].ordinal == ordinal { return noSlot }
+    let index = find(account, name)
+    if index.record != noSlot, records[index.record].ordinal == ordinal { return noSlot }
     let record = enter(name, dot, account, fingerprint, second, ordinal: ordinal)
     records[record].isInWindow = false
     // A newer record of the same name may be here already, and still hides it.
-    if place.record == noSlot || records[place.record].ordinal < ordinal {
-      table.put(NameTable.Cell(hash: place.hash, record: record), at: place.cell)
+    if index.record == noSlot || records[index.record].ordinal < ordinal {
+      table.put(NameTable.Cell(hash: index.hash, record: record), at: index.cell)
     }
     return record
   }
@@ -247,7 +247,7 @@ struct ClientIDIndex: ~Copyable {
     precondition(records[newest].references == 0, "the record is in use")
     let head = records[newest].head
     if head != noSlot { records[head].nextName = records[newest].nextName }
-    if counted < total { owners.remove(from: ownerRing[ringPlace(total - 1)]) }
+    if counted < total { owners.remove(from: ownerRing[ringIndex(total - 1)]) }
     total -= 1
     counted = min(counted, total)
     recount()
@@ -294,8 +294,8 @@ struct ClientIDIndex: ~Copyable {
   private mutating func delete(_ record: UInt32) {
     let value = records.address(record)
     if value.pointee.id.namesDot { dotNames -= 1 }
-    let place = table.place(of: hash(value.pointee.account, value.pointee.id)) { $0 == record }
-    if table[place].record != noSlot { table.remove(at: place) }
+    let index = table.place(of: hash(value.pointee.account, value.pointee.id)) { $0 == record }
+    if table[index].record != noSlot { table.remove(at: index) }
     value.pointee.id = .none
     value.pointee.parity = value.pointee.contentParity
     records.remove(record)
@@ -311,7 +311,7 @@ struct ClientIDIndex: ~Copyable {
     while first < end {
       let oldest = record(passing: first)
       if first >= kept && records[oldest].second + Self.windowSeconds >= second { return }
-      let soon = ring[ringPlace(first &+ Self.lookahead / 2)]
+      let soon = ring[ringIndex(first &+ Self.lookahead / 2)]
       table.prefetch(hash(records[soon].account, records[soon].id))
       if first == counted { passDropped() }
       first += 1

@@ -20,7 +20,7 @@ struct ChangedBlocks: ~Copyable {
   func contains(_ block: ListBlock) -> Bool { places.slot(of: block.key) != nil }
 
   mutating func note(_ block: ListBlock, member: UInt32) {
-    if let place = places.slot(of: block.key) { return blocks[place].member = member }
+    if let index = places.slot(of: block.key) { return blocks[index].member = member }
     places.set(block.key, to: blocks.count)
     blocks.append((block, member))
   }

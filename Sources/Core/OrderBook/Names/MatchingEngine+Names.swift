@@ -16,7 +16,7 @@ extension MatchingEngine {
   /// Remembers the ids of an order, or rejects the order and returns none.
   /// - Parameter isEntombed: a cancel was waiting for the order's own id.
   /// - Precondition: the order has a client order id or a `firstDot`.
-  @inline(never) mutating func takeNames(
+  @inline(never) mutating func rememberNames(
     _ order: Order, _ dot: Dot, _ stamp: Stamp, _ isEntombed: Bool, _ tape: inout EventTape
   ) -> UInt32 {
     let fingerprint = order.fingerprint
@@ -166,7 +166,7 @@ extension MatchingEngine {
   /// outlasts further copies: it waits for the order that the client may place again.
   private mutating func liftTombstones(ofRepeat order: Order) -> Bool {
     var names = order
-    if hasShares, order.firstWord != 0, order.voidAge != 0 { names.clientOrderID = .none }
+    if hasQuotas, order.firstWord != 0, order.voidAge != 0 { names.clientOrderID = .none }
     return liftTombstones(of: names)
   }
 

@@ -19,7 +19,7 @@ package struct OwnListLimits: Checksummed, Sendable {
 /// until all lists together reach `OwnListLimits.inAll`.
 extension MatchingEngine {
   var tombstones: NameLists.Ends { lists[.tombstones] }
-  var tombstonesMax: Int { hasShares ? min(Int(ids.limit.recordsMax), ownLimits.inAll) : Int(ids.limit.recordsMax) }
+  var tombstonesMax: Int { hasQuotas ? min(Int(ids.limit.recordsMax), ownLimits.inAll) : Int(ids.limit.recordsMax) }
 
   package var ownListCounts: (names: Int, tombstones: Int, losses: Int) {
     (lists[.ownNames].count, lists[.ownTombstones].count, lists[.losses].count)
@@ -28,7 +28,7 @@ extension MatchingEngine {
   /// Call it whenever the ring has grown or lost room. It does not even read the record of a busy account.
   @inline(__always) mutating func keepDroppedNames() {
     while ids.hasDropped {
-      if ids.passDropped() < ownLimits.perAccount, hasShares { keepName(ids.record(passing: ids.counted - 1)) }
+      if ids.passDropped() < ownLimits.perAccount, hasQuotas { keepName(ids.record(passing: ids.counted - 1)) }
     }
   }
 
@@ -48,7 +48,7 @@ extension MatchingEngine {
     while tombstones.count > count {
       var stone = lists[tombstones.oldest]
       lift(tombstones.oldest)
-      guard hasShares else { continue }
+      guard hasQuotas else { continue }
       let share = lists.share(of: stone.account, in: .ownTombstones)
       if share.count >= ownLimits.perAccount { lose(tombstone: share.oldest) }
       stone.list = .ownTombstones
@@ -102,7 +102,7 @@ extension MatchingEngine {
     // The counts below say nothing of what another limit had no room for.
     if let set = ids.limit.setSecond, set >= since { return true }
     let hasRingDropped = ringLossSecond.map { $0 >= since } ?? false
-    guard seam(.ownLosses, hasShares) else { return hasRingDropped || tombstoneLossSecond.map { $0 >= since } ?? false }
+    guard seam(.ownLosses, hasQuotas) else { return hasRingDropped || tombstoneLossSecond.map { $0 >= since } ?? false }
     let loss = lists.share(of: account, in: .losses).newest
     if since < lostBeforeSecond || loss != noSlot && lists[loss].value >= since { return true }
     guard hasRingDropped else { return false }

@@ -259,10 +259,10 @@ struct NameLists: ~Copyable {
 
   private mutating func enterChain(_ slot: UInt32) {
     let hash = chain(of: records[slot])
-    let place = chains.place(of: hash) { _ in true }
-    let next = chains[place].record
+    let index = chains.place(of: hash) { _ in true }
+    let next = chains[index].record
     (records[slot].chain, records[slot].chainBack) = (next, noSlot)
-    chains.put(NameTable.Cell(hash: hash, record: slot), at: place)
+    chains.put(NameTable.Cell(hash: hash, record: slot), at: index)
     guard next != noSlot else { return }
     records[next].chainBack = slot
     if records[next].awaitsDot { followers.add(next, hash: hashOfFollower(records[next].dot, records[next].account)) }

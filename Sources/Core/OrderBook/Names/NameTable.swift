@@ -82,10 +82,10 @@ struct NameTable: ~Copyable {
   @inline(__always) func likelyRecord(_ hash: UInt32) -> UInt32 { self[place(of: hash) { _ in true }].record }
 
   /// - Parameter place: from `place(of:where:)`. A record that is there leaves the table.
-  @inline(__always) mutating func put(_ cell: Cell, at place: Int) {
-    let former = cells[place].record
+  @inline(__always) mutating func put(_ cell: Cell, at index: Int) {
+    let former = cells[index].record
     if former == noSlot { count &+= 1 }
-    cells[place] = cell
+    cells[index] = cell
     if count > countMax || copiedHomes != 0 { widen(after: cell, replacing: former) }
   }
 
@@ -95,9 +95,9 @@ struct NameTable: ~Copyable {
   }
 
   /// - Precondition: the place holds a record.
-  @inline(__always) mutating func remove(at place: Int) {
-    if copiedHomes != 0 { removeCopy(of: cells[place]) }
-    cells.remove(at: place)
+  @inline(__always) mutating func remove(at index: Int) {
+    if copiedHomes != 0 { removeCopy(of: cells[index]) }
+    cells.remove(at: index)
     count &-= 1
   }
 
@@ -110,12 +110,12 @@ struct NameTable: ~Copyable {
     }
     if cells.home(cell.hash) < copiedHomes { putCopy(of: cell, replacing: former) }
     let homes = copiedHomes..<copiedHomes + Self.homesPerStep
-    var place = homes.lowerBound
-    while place < homes.upperBound || cells[place].record != noSlot {
-      if cells[place].record != noSlot, homes.contains(place - cells.distance(place)) {
-        putCopy(of: cells[place], replacing: noSlot)
+    var index = homes.lowerBound
+    while index < homes.upperBound || cells[index].record != noSlot {
+      if cells[index].record != noSlot, homes.contains(index - cells.distance(index)) {
+        putCopy(of: cells[index], replacing: noSlot)
       }
-      place += 1
+      index += 1
     }
     copiedHomes = homes.upperBound
     guard copiedHomes > mask else { return }
@@ -124,8 +124,8 @@ struct NameTable: ~Copyable {
   }
 
   private mutating func putCopy(of cell: Cell, replacing former: UInt32) {
-    let place = wider.place(of: cell.hash) { $0 == former }
-    wider[place] = cell
+    let index = wider.place(of: cell.hash) { $0 == former }
+    wider[index] = cell
   }
 
   @inline(never) private mutating func removeCopy(of cell: Cell) {

@@ -28,7 +28,7 @@ extension MatchingEngine {
 
   /// As `nextDueStamp`. It also covers old transfers and, if too many are due, unfunded orders.
   package func nextTickStamp(asOf stamp: Stamp) -> Stamp? {
-    let hasManyDue = hasShares && expiries.hasMore(than: Self.dueOrdersMax, through: stamp.value)
+    let hasManyDue = hasQuotas && expiries.hasMore(than: Self.dueOrdersMax, through: stamp.value)
     let next = hasManyDue ? Stamp(min(deadlines.next, expiries.next)) : nextDueStamp
     return forgettingTickStamp(final: stamp).map { min($0, next ?? $0) } ?? next
   }

@@ -34,7 +34,7 @@ extension MatchingEngine {
   ///   funds also reads all the resting orders that it would meet, because a shorter look could accept it wrongly.
   package mutating func preview(_ order: Order, replacing replaced: Dot, at time: Stamp) -> OrderVerdict {
     var verdict = OrderVerdict()
-    guard hasShares || !EngineCommand.order(order).needsShares else {
+    guard hasQuotas || !EngineCommand.order(order).needsQuotas else {
       verdict.rejectCause = .unsupported
       return verdict
     }

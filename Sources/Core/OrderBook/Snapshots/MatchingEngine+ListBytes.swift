@@ -2,7 +2,7 @@ import Primitives
 
 /// The tombstones in a snapshot, and in protocol version 4 the accounts' own lists.
 extension MatchingEngine {
-  var savedLists: [NameList] { hasShares ? NameList.allCases : [.tombstones] }
+  var savedLists: [NameList] { hasQuotas ? NameList.allCases : [.tombstones] }
 
   mutating func read(_ list: NameList, _ reader: inout ByteReader) throws(CodecError) {
     let count = try reader.readVarint(

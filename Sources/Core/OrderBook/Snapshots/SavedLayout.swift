@@ -30,7 +30,7 @@ extension SavedLayout {
     self = []
     if engine.hasMoney { insert(.money) }
     if engine.hasSetIDLimit { insert(.setLimit) }
-    if engine.hasShares { insert(.shares) }
+    if engine.hasQuotas { insert(.shares) }
     if engine.hasProtection { insert(.protection) }
     if engine.hasBudgets { insert(.budgets) }
     if !engine.incidents.isEmpty { insert(.incidents) }

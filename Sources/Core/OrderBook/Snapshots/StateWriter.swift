@@ -112,9 +112,9 @@ package struct StateWriter {
     case .slots(var slots):
       sort(slots.takeFirst(Self.runMax, of: &left), of: engine.ledger)
       return slots.isEmpty ? nil : .slots(slots)
-    case .asset(let place, let name):
-      out.open.writeFields(name, balanceCounts[place])
-      return .balances(asset: place, after: 0)
+    case .asset(let index, let name):
+      out.open.writeFields(name, balanceCounts[index])
+      return .balances(asset: index, after: 0)
     case .balances(let asset, var account):
       while left > 0 {
         guard let row = sorter.take(asset: asset) else { return nil }

@@ -35,7 +35,7 @@ enum BalancesPart: StatePart {
     if engine.hashesChecksums {
       return hasher.hash(assets, checksum: (1..<engine.ledger.end).reduce(0) { $0 &+ engine.ledger[$1].contentMix })
     }
-    for place in assets.indices { assets[place].trie = TrieRoot() }
+    for index in assets.indices { assets[index].trie = TrieRoot() }
     for slot in 1..<engine.ledger.end where engine.ledger[slot].asset < assets.count {
       let balance = engine.ledger[slot]
       let leaf = hasher.leaf(balance)
@@ -52,16 +52,16 @@ enum BalancesPart: StatePart {
 
   static func check(_ engine: inout MatchingEngine, _ scrub: inout Scrub) -> Bool {
     scrub.expect(engine.ledger[noSlot].isEmpty, .balances, "the balance of accounts without money")
-    let areAssetsDone = scrub.each(stage: 0, engine.ledger.assets.indices) { place in
-      let asset = engine.ledger.assets[place]
-      let isSound = asset.$supply.isSound && engine.ledger.place(of: asset.name) == UInt32(place)
+    let areAssetsDone = scrub.each(stage: 0, engine.ledger.assets.indices) { index in
+      let asset = engine.ledger.assets[index]
+      let isSound = asset.$supply.isSound && engine.ledger.place(of: asset.name) == UInt32(index)
       return isSound ? nil : BookDamage(.balances, of: "the name or supply of an asset")
     }
     guard areAssetsDone else { return false }
-    return scrub.each(stage: 1, 1..<Int(engine.ledger.end)) { place in
-      let later = engine.ledger[min(UInt32(place) + 8, engine.ledger.end - 1)]
+    return scrub.each(stage: 1, 1..<Int(engine.ledger.end)) { index in
+      let later = engine.ledger[min(UInt32(index) + 8, engine.ledger.end - 1)]
       engine.ledger.table.prefetch(engine.ledger.hash(later.account, later.asset))
-      return isSound(UInt32(place), engine.ledger) ? nil : BookDamage(.balances)
+      return isSound(UInt32(index), engine.ledger) ? nil : BookDamage(.balances)
     }
   }
 
@@ -81,7 +81,7 @@ enum BalancesPart: StatePart {
     guard engine.hasMoney else { return }
     writer.append(numbers: UInt64(engine.ledger.assets.count))
     writer.append(.slots(1..<engine.ledger.end))
-    for (place, asset) in engine.ledger.assets.enumerated() { writer.append(.asset(place, name: asset.name)) }
+    for (index, asset) in engine.ledger.assets.enumerated() { writer.append(.asset(index, name: asset.name)) }
   }
 
   static func read(
@@ -98,10 +98,10 @@ enum BalancesPart: StatePart {
     guard ledger.place(of: name) == nil else { throw .invalid(field: "asset") }
     let asset = ledger.add(name)
     var (account, supply): (UInt64, UInt128) = (0, 0)
-    for place in 0..<(try reader.readVarint("balances")) {
+    for index in 0..<(try reader.readVarint("balances")) {
       let step = try reader.readVarint("account", max: .max - account)
       let units = try reader.readQuantity("balance")
-      guard step > 0 || place == 0, units > 0, units <= Amount.max.units - supply else {
+      guard step > 0 || index == 0, units > 0, units <= Amount.max.units - supply else {
         throw .invalid(field: "balance")
       }
       (account, supply) = (account + step, supply + units)

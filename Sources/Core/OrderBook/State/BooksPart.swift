@@ -12,13 +12,13 @@ enum BooksPart: StatePart {
         &engine.stops, ofStops: true, &engine.books, engine.orders, engine.ids, engine.undoLog, &left),
       engine.extremes.leaves.refresh(engine.extremes.groups, &engine.books, &engine.hasher, &left)
     else { return false }
-    for place in 0..<engine.books.count where engine.books[place].isDirty {
-      let book = engine.books[place]
+    for index in 0..<engine.books.count where engine.books[index].isDirty {
+      let book = engine.books[index]
       let roots = book.roots
       guard roots.allSatisfy({ engine.hasher.refresh($0, &left) }), left > 0 else { return false }
       let tops = roots.map { engine.hasher.top(of: $0) }
-      engine.books[place].hash = engine.hasher.hash(book, tops, hasBudgets: engine.hasBudgets)
-      engine.books[place].isDirty = false
+      engine.books[index].hash = engine.hasher.hash(book, tops, hasBudgets: engine.hasBudgets)
+      engine.books[index].isDirty = false
       left -= SliceUnits.book
     }
     return true
@@ -32,15 +32,15 @@ enum BooksPart: StatePart {
   static func recomputeHash(_ engine: borrowing MatchingEngine, to root: inout ByteWriter) {
     var hasher = BookHasher()
     root.writeFixed(engine.books.count)
-    for place in 0..<engine.books.count {
-      var book = engine.books[place]
+    for index in 0..<engine.books.count {
+      var book = engine.books[index]
       book.tries = Book.noTries
       for side in Side.allCases {
-        book.trails[side].checksum = engine.recomputedChecksum(ofTrailing: side, in: place)
-        book.trails[side].trie = engine.recomputedTrie(ofTrailing: side, in: place, &hasher)
+        book.trails[side].checksum = engine.recomputedChecksum(ofTrailing: side, in: index)
+        book.trails[side].trie = engine.recomputedTrie(ofTrailing: side, in: index, &hasher)
       }
       for queue in Queue.allCases {
-        for level in engine.hashedLevels(place, queue, isRaw: true) {
+        for level in engine.hashedLevels(index, queue, isRaw: true) {
           hasher.trie.update(UInt64(level.priceTicks), level.hash, &book.tries[queue.int])
         }
       }
@@ -73,9 +73,9 @@ enum BooksPart: StatePart {
       }
   }
 
-  private static func isSound(_ place: UInt32, _ engine: inout MatchingEngine) -> Bool {
-    let book = engine.books[place]
-    guard engine.areCopiesSound(ofBook: place) else { return false }
+  private static func isSound(_ index: UInt32, _ engine: inout MatchingEngine) -> Bool {
+    let book = engine.books[index]
+    guard engine.areCopiesSound(ofBook: index) else { return false }
     if book.isDirty { return true }
     let tops = book.roots.compactMap { engine.hasher.trie.kept(root: $0.node) }
     return tops.count == book.roots.count && engine.hasher.hash(book, tops, hasBudgets: engine.hasBudgets) == book.hash
@@ -135,8 +135,8 @@ enum BooksPart: StatePart {
     cursor.slot = engine[ofStops: queue.waits].pages[level].head
   }
 
-  private static func list(book place: UInt32, _ engine: borrowing MatchingEngine, in image: inout LedgerImage) {
-    let book = engine.books[place]
+  private static func list(book index: UInt32, _ engine: borrowing MatchingEngine, in image: inout LedgerImage) {
+    let book = engine.books[index]
     image.add(.market, key: book.dot.slotKey) { item in
       item.add(.lastTradeTicks, book.lastTradeTicks)
       item.add(.hasRules, book.hasRules)
@@ -145,15 +145,15 @@ enum BooksPart: StatePart {
       item.add(.valueMin, book.money.valueMin)
       item.add(.makerFee, book.money.fees.maker)
       item.add(.takerFee, book.money.fees.taker)
-      item.add(.wrongLookup, !engine.books.isFound(place))
+      item.add(.wrongLookup, !engine.books.isFound(index))
       let fields: [ItemField] = [.bid, .ask, .rising, .falling, .trailingBuy, .trailingSell, .held, .ticket, .stalled]
       for queue in Queue.allCases {
-        let key = engine[ofStops: queue.waits].address(queue.row(of: place), queue.ladderSide).pointee.bestKey
+        let key = engine[ofStops: queue.waits].address(queue.row(of: index), queue.ladderSide).pointee.bestKey
         item.add(fields[queue.int], key == PriceLadder.noKey ? 0 : PriceLadder.key(key, queue.ladderSide))
       }
     }
     for (kind, side) in [(ItemKind.buyers, Side.buy), (.sellers, .sell)] {
-      let tender = engine.books.tender(place, side)
+      let tender = engine.books.tender(index, side)
       image.add(kind, key: book.dot.slotKey) { item in
         item.add(.units, tender.stepUnits)
         item.add(.priceMask, tender.priceMask)
@@ -161,7 +161,7 @@ enum BooksPart: StatePart {
         item.add(balance: tender.feeBalance, in: engine.ledger)
       }
     }
-    guard !engine.isEmpty(.triggered, of: place) else { return }
+    guard !engine.isEmpty(.triggered, of: index) else { return }
     image.add(.turns, key: book.dot.slotKey) { item in
       for (field, word) in zip([ItemField.ticket, .roundEnd, .newestTicket, .reachedTicket, .stamp], book.turns.words) {
         item.add(field, word)
@@ -196,7 +196,7 @@ enum BooksPart: StatePart {
     item.add(.hasEntered, terms.hasEntered)
     item.add(.reducedLots, terms.reducedLots)
     item.add(.listIgnored, terms.protection.role != nil && !engine.hasSeenLists)
-    if let queued = engine.expiries.item(at: terms.expiryPlace) {
+    if let queued = engine.expiries.item(at: terms.expiryIndex) {
       item.add(.awaitedExpiry, queued.expiry)
       item.add(.awaitedOrders, queued.dot)
     }

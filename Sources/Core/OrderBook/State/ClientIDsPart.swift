@@ -50,11 +50,11 @@ enum ClientIDsPart: StatePart {
       (scrub.cursor.place, scrub.cursor.inner) = (Int(engine.ids.first), Int(engine.ids.total))
     }
     while scrub.mayContinue {
-      let place = engine.hasher.firstBlock(after: UInt64(scrub.cursor.place))
-      guard scrub.cursor.place < scrub.cursor.inner, place < engine.hasher.idBlocks.count else { return true }
-      let block = engine.hasher.idBlocks[place]
+      let index = engine.hasher.firstBlock(after: UInt64(scrub.cursor.place))
+      guard scrub.cursor.place < scrub.cursor.inner, index < engine.hasher.idBlocks.count else { return true }
+      let block = engine.hasher.idBlocks[index]
       // Blocks follow each other without a gap, but the oldest ones may be gone.
-      guard block.start <= scrub.cursor.place || place == 0, block.end > block.start,
+      guard block.start <= scrub.cursor.place || index == 0, block.end > block.start,
         block.end - block.start <= HashTag.blockMax
       else {
         scrub.damages.append(BookDamage(.names))

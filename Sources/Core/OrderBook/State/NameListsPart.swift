@@ -20,7 +20,7 @@ enum NameListsPart: StatePart {
   static func hash(_ engine: inout MatchingEngine, to root: inout ByteWriter) { root.write(node(&engine)) }
 
   static func node(_ engine: inout MatchingEngine) -> Hash256 {
-    guard engine.hasShares else { return engine.tombstonesHash() }
+    guard engine.hasQuotas else { return engine.tombstonesHash() }
     let lost = engine.lostBeforeSecond
     guard engine.hasBudgets else { return engine.hasher.hash(checksumsOf: engine.lists, lost, isRaw: false) }
     return engine.hasher.hash(engine.lists, lostBeforeSecond: lost)
@@ -28,7 +28,7 @@ enum NameListsPart: StatePart {
 
   static func recomputeHash(_ engine: borrowing MatchingEngine, to root: inout ByteWriter) {
     var hasher = BookHasher()
-    guard engine.hasShares else { return root.write(hasher.hash(tombstonesOf: engine.lists)) }
+    guard engine.hasQuotas else { return root.write(hasher.hash(tombstonesOf: engine.lists)) }
     let lost = engine.lostBeforeSecond
     guard engine.hasBudgets else { return root.write(hasher.hash(checksumsOf: engine.lists, lost, isRaw: true)) }
     for list in NameList.allCases {
@@ -74,7 +74,7 @@ enum NameListsPart: StatePart {
       writer.append(numbers: UInt64(truncatingIfNeeded: engine.lists[list].count))
       writer.append(.list(slot: engine.lists[list].oldest, second: 0, number: engine.hasBudgets ? 0 : nil))
     }
-    if engine.hasShares { writer.append(numbers: engine.lostBeforeSecond) }
+    if engine.hasQuotas { writer.append(numbers: engine.lostBeforeSecond) }
   }
 
   static func read(
@@ -83,7 +83,7 @@ enum NameListsPart: StatePart {
     throws(CodecError)
   {
     for list in engine.savedLists { try engine.read(list, &reader) }
-    if engine.hasShares { engine.lostBeforeSecond = try reader.readVarint("second of a loss", max: engine.second + 1) }
+    if engine.hasQuotas { engine.lostBeforeSecond = try reader.readVarint("second of a loss", max: engine.second + 1) }
   }
 
   // MARK: Comparison
@@ -99,10 +99,10 @@ enum NameListsPart: StatePart {
     }
     guard image.hasNames else { return }
     for (list, kind) in zip(NameList.allCases, [ItemKind.cancel, .ownCancel, .ownID, .loss]) {
-      var place: UInt64 = 0
+      var index: UInt64 = 0
       engine.lists.forEachSlot(in: list) { slot in
         let record = engine.lists[slot]
-        image.add(kind, key: place) { item in
+        image.add(kind, key: index) { item in
           item.add(.id, record.id)
           item.add(.account, record.account)
           item.add(.order, record.dot)
@@ -111,7 +111,7 @@ enum NameListsPart: StatePart {
           item.add(.number, engine.hasBudgets ? record.number : 0)
           item.add(.inWrongList, record.list != list)
         }
-        place += 1
+        index += 1
       }
     }
   }

@@ -29,8 +29,8 @@ enum PendingOrdersPart: StatePart {
   }
 
   static func list(_ engine: borrowing MatchingEngine, in image: inout LedgerImage) {
-    for (place, part) in engine.pendingEntries.enumerated() {
-      image.add(.pendingOrder, key: UInt64(place)) { item in
+    for (index, part) in engine.pendingEntries.enumerated() {
+      image.add(.pendingOrder, key: UInt64(index)) { item in
         item.add(.order, part.dot)
         item.add(.stamp, part.stamp.value)
         item.add(.cancelled, part.isCancelled)

@@ -35,7 +35,7 @@ enum RulesPart: StatePart {
 
   // MARK: Self-check
 
-  static func checkedUnits(_ engine: borrowing MatchingEngine) -> Int { engine.hasShares ? 1 : 0 }
+  static func checkedUnits(_ engine: borrowing MatchingEngine) -> Int { engine.hasQuotas ? 1 : 0 }
 
   static func check(_ engine: inout MatchingEngine, _ scrub: inout Scrub) -> Bool {
     scrub.expect(
@@ -130,7 +130,7 @@ enum RulesPart: StatePart {
 
   static func list(_ engine: borrowing MatchingEngine, in image: inout LedgerImage) {
     image.add(.rules) { item in
-      item.add(.sharesSince, engine.adoption?.stamp.value ?? 0)
+      item.add(.quotasSince, engine.adoption?.stamp.value ?? 0)
       item.add(.earlierTransfers, engine.adoption?.transfers ?? 0)
       item.add(.budgetsSince, engine.budgetsSince?.value ?? 0)
       item.add(.slicedSteps, engine.budget.slicedSteps)
@@ -157,8 +157,8 @@ enum RulesPart: StatePart {
       item.add(.nextDeadline, engine.deadlines.next == .max ? 0 : engine.deadlines.next)
       item.add(.quietUntil, max(engine.quietEnd, engine.quietEndMax))
     }
-    for (place, record) in engine.incidents.enumerated() {
-      image.add(.incident, key: UInt64(place)) { item in
+    for (index, record) in engine.incidents.enumerated() {
+      image.add(.incident, key: UInt64(index)) { item in
         item.add(.stamp, record.stamp.value)
         item.add(.sinceStamp, record.incident.since.value)
         item.add(.evidenceStamp, record.incident.evidence.value)

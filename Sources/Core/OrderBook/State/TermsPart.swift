@@ -30,8 +30,8 @@ enum TermsPart: StatePart {
     scrub.expect(
       engine.controls[noSlot] == AccountControls.Row() && engine.controls.count == engine.accountTable.changed.count,
       .terms, "the default terms")
-    let areTermsDone = scrub.each(stage: 0, engine.accountTable.changed.indices, units: unitsPerAccount) { place in
-      isSound(place, &engine) ? nil : BookDamage(.terms, of: "terms of account \(engine.accountTable.changed[place])")
+    let areTermsDone = scrub.each(stage: 0, engine.accountTable.changed.indices, units: unitsPerAccount) { index in
+      isSound(index, &engine) ? nil : BookDamage(.terms, of: "terms of account \(engine.accountTable.changed[index])")
     }
     guard areTermsDone else { return false }
     let shards = engine.accountTable.used.shardNumbers
@@ -43,8 +43,8 @@ enum TermsPart: StatePart {
     }
   }
 
-  private static func isSound(_ place: Int, _ engine: inout MatchingEngine) -> Bool {
-    let (account, row) = (engine.accountTable.changed[place], UInt32(place + 1))
+  private static func isSound(_ index: Int, _ engine: inout MatchingEngine) -> Bool {
+    let (account, row) = (engine.accountTable.changed[index], UInt32(index + 1))
     guard let terms = engine.accountTable[account], engine.controls.find(account.value) == row else { return false }
     var expected = engine.controls[row]
     expected.follow(terms)
@@ -56,7 +56,7 @@ enum TermsPart: StatePart {
   // MARK: Snapshot
 
   static func save(_ engine: borrowing MatchingEngine, to writer: inout StateWriter) {
-    guard engine.hasShares else { return }
+    guard engine.hasQuotas else { return }
     writer.append(numbers: UInt64(engine.accountTable.changed.count))
     writer.append(.terms(engine.accountTable.changed[...], engine.accountTable.terms))
   }
@@ -80,8 +80,8 @@ enum TermsPart: StatePart {
     image.add(.defaultTerms) { $0.add(engine.controls[noSlot]) }
     guard image.isWhole else { return }
     image.accounts = engine.allAccountTerms
-    for (place, account) in engine.accountTable.changed.enumerated() {
-      image.add(.terms, key: account.value) { $0.add(engine.controls[UInt32(place + 1)]) }
+    for (index, account) in engine.accountTable.changed.enumerated() {
+      image.add(.terms, key: account.value) { $0.add(engine.controls[UInt32(index + 1)]) }
     }
     for shard in engine.accountTable.used.shardNumbers {
       for (account, used) in engine.accountTable.used.pairs(inShard: shard) {

@@ -6,12 +6,12 @@ struct DistanceCounts {
   private(set) var items: ContiguousArray<(distance: UInt16, count: Int32)> = []
 
   mutating func add(_ count: Int32, at distance: UInt16) {
-    let place = items.indices.firstInOrder { items[$0].distance >= distance }
-    guard place < items.count, items[place].distance == distance else {
-      return items.insert((distance, count), at: place)
+    let index = items.indices.firstInOrder { items[$0].distance >= distance }
+    guard index < items.count, items[index].distance == distance else {
+      return items.insert((distance, count), at: index)
     }
-    items[place].count &+= count
-    if items[place].count == 0 { items.remove(at: place) }
+    items[index].count &+= count
+    if items[index].count == 0 { items.remove(at: index) }
   }
 }
 

@@ -116,8 +116,8 @@ extension MatchingEngine {
   private mutating func queueReached(from first: Int, at ticks: Int64, _ tape: inout EventTape) {
     if triggered.count > first + 1 { sortTriggered(from: first) }
     var kept = first
-    for place in first..<triggered.count {
-      let slot = triggered[place]
+    for position in first..<triggered.count {
+      let slot = triggered[position]
       let terms = orders.terms[orders[slot].terms]
       if terms.protection.isTrailing, terms.group == noSlot {
         track(incoming(slot), terms.trigger, from: ticks)
@@ -139,7 +139,7 @@ extension MatchingEngine {
     for slot in triggered.elements[first...] { triggerKeys.append((orders.terms[orders[slot].terms].since, slot)) }
     var keys = triggerKeys.elements
     keys.sort { $0.since != $1.since ? $0.since < $1.since : orders[$0.slot].dot < orders[$1.slot].dot }
-    for (place, key) in keys.enumerated() { triggered[first + place] = key.slot }
+    for (index, key) in keys.enumerated() { triggered[first + index] = key.slot }
   }
 
   /// The orders that this entry triggered or released enter, the first one first. They may trigger and release more.

@@ -34,9 +34,9 @@ package struct ListState: Hashable, Sendable {
   ) throws(Failure) {
     self.init(
       dot: dot, stamp: stamp, account: entry.account, instrument: .none, kind: entry.kind, clientID: entry.clientID)
-    for (place, role) in kind.roles.enumerated() {
+    for (index, role) in kind.roles.enumerated() {
       guard let found = try order(role.order(of: dot)) else { continue }
-      (instrument, self[clientOrderID: place]) = (found.instrument, found.clientOrderID)
+      (instrument, self[clientOrderID: index]) = (found.instrument, found.clientOrderID)
     }
     if instrument.isNone { return nil }
   }
@@ -47,15 +47,15 @@ package struct ListState: Hashable, Sendable {
     for order in open {
       guard let role = order.protection.role else { continue }
       let dot = role.list(of: order.dot)
-      let place = places[dot] ?? lists.count
-      if place == lists.count {
-        places[dot] = place
+      let index = places[dot] ?? lists.count
+      if index == lists.count {
+        places[dot] = index
         lists.append(
           ListState(
             dot: dot, stamp: .zero, account: order.account, instrument: order.instrument, kind: role.kind,
             clientID: order.listClientID))
       }
-      lists[place][clientOrderID: role.kind.roles.count - Int(role.distance)] = order.clientOrderID
+      lists[index][clientOrderID: role.kind.roles.count - Int(role.distance)] = order.clientOrderID
     }
     return lists
   }
@@ -64,10 +64,10 @@ package struct ListState: Hashable, Sendable {
   package var orders: [Dot] { kind.orders(of: dot) }
 
   /// - Parameter place: in `orders`.
-  package subscript(clientOrderID place: Int) -> ClientOrderID {
-    get { place == 0 ? firstID : place == 1 ? secondID : thirdID }
+  package subscript(clientOrderID index: Int) -> ClientOrderID {
+    get { index == 0 ? firstID : index == 1 ? secondID : thirdID }
     set {
-      switch place {
+      switch index {
       case 0: firstID = newValue
       case 1: secondID = newValue
       default: thirdID = newValue

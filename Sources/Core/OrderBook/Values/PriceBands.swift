@@ -79,8 +79,8 @@ public struct PriceBands: Hashable, Sendable, ByteCodable {
     }
   }
 
-  @inline(__always) private func multiplier(at place: Int) -> Multiplier? {
-    let word = withUnsafeBytes(of: words) { $0.assumingMemoryBound(to: UInt32.self)[place] }
+  @inline(__always) private func multiplier(at index: Int) -> Multiplier? {
+    let word = withUnsafeBytes(of: words) { $0.assumingMemoryBound(to: UInt32.self)[index] }
     return word == 0 ? nil : Multiplier(unchecked: word &- 1)
   }
 

@@ -85,7 +85,7 @@ extension Replica {
     guard let peer = gossip.roundPeer(nowMicroseconds: now.monotonicMicroseconds, isUrgent: awaitsBase) else { return }
     send(.digest(digest(isAnswer: false)), to: peer)
     orderedLog.pruneLive(keeping: view.writers)
-    if addresses.areDueAgain() { tellAllAddresses(to: peer) }
+    if addresses.areDueAgain() { sendAllAddresses(to: peer) }
   }
 
   /// Two replicas may compare their books only if this hash is equal.
@@ -103,12 +103,12 @@ extension Replica {
     var writer = ByteWriter(reserving: 1_024)
     writer.write(Array("rialto.applied.2".utf8))
     writer.writeFixed(UInt32(value.archivePages))
-    for place in orderedLog.active {
-      let (origin, applied) = (OriginIndex(UInt32(place)), orderedLog.logs[place].applied)
-      guard applied != (value.isArchived(origin) ? value.base[place].sequence : 0) else { continue }
+    for index in orderedLog.active {
+      let (origin, applied) = (OriginIndex(UInt32(index)), orderedLog.logs[index].applied)
+      guard applied != (value.isArchived(origin) ? value.base[index].sequence : 0) else { continue }
       writer.writeFixed(origin.value)
       writer.writeFixed(applied)
-      if let branch = orderedLog.logs[place].appliedBranch { writer.write(branch) }
+      if let branch = orderedLog.logs[index].appliedBranch { writer.write(branch) }
     }
     return sha.hash(writer.bytes)
   }
@@ -129,7 +129,7 @@ extension Replica {
     guard digest.view == view.number, digest.appliedHash == comparedHash() else {
       // Answer only the digest that started the round, with this node's version vector. The peer then requests the
       // entries that it lacks. This node catches up when it starts a round itself.
-      if !digest.isAnswer { tellVector(to: peer) }
+      if !digest.isAnswer { announceVector(to: peer) }
       return
     }
     // It has applied exactly as much of this node's log as was applied here.

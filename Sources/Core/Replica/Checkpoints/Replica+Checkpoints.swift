@@ -180,7 +180,7 @@ extension Replica {
       if leavesOut(dot, attestation) { continue }
       audit.checkpoints.addFill(attestation)
       if seam(.fill, true, with: (fill, me)) {
-        audit.fills.derive(attestation, at: entry.pointee.entryStamp, sharesSince: orderedLog.engine.sharesSince)
+        audit.fills.derive(attestation, at: entry.pointee.entryStamp, quotasSince: orderedLog.engine.quotasSince)
       }
     }
     if isLate { return }
@@ -191,11 +191,11 @@ extension Replica {
         notify(.fillDiffers(entry: dot, fill))
       }
     } else if entry.pointee.otherPlace != nil {
-      takeOther(batch.entries[Int(dot.sequence - batch.firstSequence)], dot)
+      finalizeOther(batch.entries[Int(dot.sequence - batch.firstSequence)], dot)
     }
   }
 
-  @inline(never) private mutating func takeOther(_ entry: Entry, _ dot: Dot) {
+  @inline(never) private mutating func finalizeOther(_ entry: Entry, _ dot: Dot) {
     noteIfTransfer(final: entry, dot)
     guard case .checkpoint(let attestation) = entry.payload,
       let difference = audit.checkpoints.compare(attestation, by: dot.origin)

@@ -277,8 +277,8 @@ extension Replica {
       // It is no answer to what is asked of it now, if something else is.
       gossip.receiveServed(origin, through: held, from: peer)
       guard through > held, through <= orderedLog[origin].end ?? .max else { return }
-      if let place = snapshots.missing.firstIndex(where: { $0.origin == origin }) {
-        snapshots.missing[place].through = max(snapshots.missing[place].through, through)
+      if let index = snapshots.missing.firstIndex(where: { $0.origin == origin }) {
+        snapshots.missing[index].through = max(snapshots.missing[index].through, through)
       } else {
         snapshots.missing.append((origin, through))
         notify(.needsSnapshot(origin, through: through))
@@ -314,9 +314,11 @@ extension Replica {
     var snapshot = Snapshot(info: info, bases: [], pieces: [bytes])
     do throws(CodecError) {
       let bases = try verifiedBases(of: snapshot, origins: newest.value.origins.count)
-      for (place, base) in bases.enumerated() {
-        let origin = OriginIndex(UInt32(place))
-        guard let cut = newest.value.cut(of: origin), base.head.sequence > cut else { continue }
+      for (index, base) in bases.enumerated() {
+        let origin = OriginIndex(UInt32(index))
+        guard let truncation = newest.value.truncationPoint(of: origin), base.head.sequence > truncation else {
+          continue
+        }
         if newest.value.isSealed(origin) { throw .invalid(field: "log (beyond its end)") }
         // A view that is not known here yet has opened that log again.
         snapshots.offers.removeAll()
@@ -338,14 +340,18 @@ extension Replica {
     sealOpenBatch()
     storeSealed()
     var ends: [(origin: OriginIndex, sequence: UInt64)] = []
-    if let me, let cut = newest.value.cut(of: me), orderedLog[me].held.sequence > cut { spendOrigin(me) }
-    for place in newest.value.origins.indices {
-      let origin = OriginIndex(UInt32(place))
-      guard let cut = newest.value.cut(of: origin) else { continue }
-      ends.append((origin, cut))
-      guard isOwn(origin), place < orderedLog.logs.count, orderedLog.logs[place].held.sequence > cut else { continue }
+    if let me, let truncation = newest.value.truncationPoint(of: me), orderedLog[me].held.sequence > truncation {
+      spendOrigin(me)
+    }
+    for index in newest.value.origins.indices {
+      let origin = OriginIndex(UInt32(index))
+      guard let truncation = newest.value.truncationPoint(of: origin) else { continue }
+      ends.append((origin, truncation))
+      guard isOwn(origin), index < orderedLog.logs.count, orderedLog.logs[index].held.sequence > truncation else {
+        continue
+      }
       if equivocations[origin] != nil { continue }
-      noteVoided(orderedLog.logs[place].batches.filter { $0.firstSequence > cut })
+      noteVoided(orderedLog.logs[index].batches.filter { $0.firstSequence > truncation })
     }
     // All of it is on disk before what is installed sets a part of it aside.
     commits.close()
@@ -368,13 +374,13 @@ extension Replica {
   /// has lost data, and nobody knows what it had acknowledged.
   func covers(_ bases: [LogBase], as value: ViewValue) -> Bool {
     // A log of which nothing is settled has no base: of that one there is nothing to compare.
-    for (place, base) in bases.enumerated() where base.head.sequence > 0 && place < orderedLog.logs.count {
-      let held = orderedLog.logs[place].held.sequence
-      let isOwnNow = isOwn(OriginIndex(UInt32(place))) && value.contains(OriginIndex(UInt32(place)))
+    for (index, base) in bases.enumerated() where base.head.sequence > 0 && index < orderedLog.logs.count {
+      let held = orderedLog.logs[index].held.sequence
+      let isOwnNow = isOwn(OriginIndex(UInt32(index))) && value.contains(OriginIndex(UInt32(index)))
       // A crash may have lost one batch that had left, and this origin never writes again.
       let spare = own.term.mayLackBatch ? UInt64(Limits.batchEntriesMax) : 0
       if held < base.head.sequence
-        ? isOwnNow && held + spare < base.head.sequence : !orderedLog.logs[place].contains(base.head)
+        ? isOwnNow && held + spare < base.head.sequence : !orderedLog.logs[index].contains(base.head)
       {
         return false
       }

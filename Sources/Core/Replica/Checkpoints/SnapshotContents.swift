@@ -94,20 +94,20 @@ public struct SnapshotContents: ~Copyable {
     let last = Checkpoint.lastStamp(newest.number)
     var stamp = Stamp.zero
     var entries: UInt64 = 0
-    for (place, base) in rest.bases.enumerated() {
-      guard engine.appliedSequence(OriginIndex(UInt32(place))) == base.head.sequence, base.stamp <= last else {
+    for (index, base) in rest.bases.enumerated() {
+      guard engine.appliedSequence(OriginIndex(UInt32(index))) == base.head.sequence, base.stamp <= last else {
         throw .invalid(field: "log")
       }
       stamp = max(stamp, base.stamp)
       entries += base.head.sequence
     }
-    for place in rest.bases.count..<Limits.originsMax where engine.appliedSequence(OriginIndex(UInt32(place))) > 0 {
+    for index in rest.bases.count..<Limits.originsMax where engine.appliedSequence(OriginIndex(UInt32(index))) > 0 {
       throw .invalid(field: "log")
     }
     guard stamp == engine.newestKey.stamp, Checkpoint.number(closing: stamp) == newest.number,
       entries == info.entries, Replica.bookHash(at: Checkpoint.boundary(newest.number), of: &engine) == newest.bookHash
     else { throw .invalid(field: "book") }
-    guard rest.adminEntries <= (engine.hasShares ? entries : 0) else { throw .invalid(field: "admin entries") }
+    guard rest.adminEntries <= (engine.hasQuotas ? entries : 0) else { throw .invalid(field: "admin entries") }
     return rest
   }
 

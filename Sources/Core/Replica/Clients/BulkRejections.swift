@@ -59,8 +59,8 @@ struct BulkRejections: Sendable {
 
   /// An entry was cut off with the end of its log. It is followed until it is rejected or forgotten.
   mutating func noteVoid(_ dot: Dot) {
-    let place = stretches.indices.firstInOrder { dot <= stretches[$0].last }
-    if place < stretches.count, stretches[place].first <= dot { voidSessions[dot] = stretches[place].session }
+    let index = stretches.indices.firstInOrder { dot <= stretches[$0].last }
+    if index < stretches.count, stretches[index].first <= dot { voidSessions[dot] = stretches[index].session }
   }
 
   mutating func reject(void dot: Dot, _ reason: RejectCause, other: Dot = .none) {

@@ -10,7 +10,7 @@ struct Clients: ~Copyable {
   var rejections = BulkRejections()
   /// Void commands that get no copy, until the book has been asked about their ids. They were tentative entries.
   var voids: [(dot: Dot, command: EngineCommand)] = []
-  var payments = PaymentShares()
+  var payments = PaymentQuotas()
   var transfers = FinalTransfers()
   var activity = AccountActivity()
   var awaitedStamp: Stamp?

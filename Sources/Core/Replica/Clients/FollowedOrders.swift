@@ -72,7 +72,7 @@ struct FollowedOrders: ~Copyable {
     var settled: OrderReport
     var now: [Happening] = []
     /// The events as last reported; compared with `now` to find what changed.
-    var told: [Happening] = []
+    var reported: [Happening] = []
     /// How many of `now`, from the first, are final; events become final in the order in which they happened.
     var finalCount = 0
     var isChanged = false
@@ -107,9 +107,9 @@ struct FollowedOrders: ~Copyable {
         settled = report
         settled.fillsStanding += exchange(&settled.newFills, with: []).count
       }
-      (report.isCorrection, report.isFinal) = (standing < told.count, isFinal)
+      (report.isCorrection, report.isFinal) = (standing < reported.count, isFinal)
       if finalCount > 0, finalCount <= now.count { (now, finalCount) = (Array(now[finalCount...]), 0) }
-      told = now
+      reported = now
       return report
     }
   }
@@ -156,7 +156,8 @@ struct FollowedOrders: ~Copyable {
     if isClosed { return }
     track(
       other,
-      Tracked(session: entry.session, kind: entry.kind, lots: entry.lots, settled: entry.settled, told: entry.told))
+      Tracked(
+        session: entry.session, kind: entry.kind, lots: entry.lots, settled: entry.settled, reported: entry.reported))
   }
 
   /// The entry of an order or a list became void, and was rolled back.
@@ -291,16 +292,16 @@ struct FollowedOrders: ~Copyable {
     var waiting: [Dot] = []
     for dot in changed {
       tracked.update(dot) { entry in
-        let standing = zip(entry.told, entry.now).prefix { $0 == $1 }.count
+        let standing = zip(entry.reported, entry.now).prefix { $0 == $1 }.count
         // Most rollbacks change nothing. A missing event is no news until its entry has been applied again.
-        if standing == entry.now.count, standing < entry.told.count {
+        if standing == entry.now.count, standing < entry.reported.count {
           let mayReturn = oldestUnapplied.map { $0 <= entry.undoneThrough } ?? false
           if mayReturn || !entry.isApplied { return waiting.append(dot) }
         }
         entry.isChanged = false
         // Report finality once no tentative event is left: then the client knows where it stands.
         let isNewlyFinal = entry.isFinal && entry.finalCount > 0
-        if standing < entry.told.count || standing < entry.now.count || isNewlyFinal {
+        if standing < entry.reported.count || standing < entry.now.count || isNewlyFinal {
           reports.append((entry.session, entry.takeReport(of: dot, standing: standing)))
         }
       }

@@ -79,8 +79,8 @@ extension Replica {
   public mutating func takeCaptures() -> [CapturedBook] {
     // A node without a majority makes nothing final, so `serveCaptures` would never reach these.
     let reached = max(viewStamp, newestFinalStamp)
-    if !isCopyingBook, let place = clients.captures.firstIndex(where: { $0.stamp <= reached }) {
-      clients.copying = clients.captures.remove(at: place)
+    if !isCopyingBook, let index = clients.captures.firstIndex(where: { $0.stamp <= reached }) {
+      clients.copying = clients.captures.remove(at: index)
     }
     if budget.mayCopy, let request = clients.copying.take(), let book = copySlice(for: request) {
       clients.captured.append(book)
@@ -92,14 +92,14 @@ extension Replica {
   /// - Returns: false if the work did not fit one step. No later entry may then become final before the next step.
   mutating func serveCaptures() -> Bool {
     if isCopyingBook { return false }
-    while let place = clients.captures.indices.min(by: { clients.captures[$0].stamp < clients.captures[$1].stamp }) {
-      let stamp = clients.captures[place].stamp
+    while let index = clients.captures.indices.min(by: { clients.captures[$0].stamp < clients.captures[$1].stamp }) {
+      let stamp = clients.captures[index].stamp
       guard stamp <= gossip.frontier.final else { return true }
       guard closeCheckpoints(through: stamp) else { return false }
       apply(through: stamp)
       finalizeApplied(through: stamp)
       guard orderedLog.appliedReach(of: stamp) == stamp else { return false }
-      guard let book = copySlice(for: clients.captures.remove(at: place)) else { return false }
+      guard let book = copySlice(for: clients.captures.remove(at: index)) else { return false }
       clients.captured.append(book)
     }
     return true

@@ -12,9 +12,9 @@ extension Replica {
   package var hasVoidCommands: Bool { !own.resubmitter.isDone || !clients.voids.isEmpty || own.catchUpStamp != nil }
 
   mutating func reportVoid(_ batch: Batch) {
-    for (place, entry) in batch.entries.enumerated() {
+    for (index, entry) in batch.entries.enumerated() {
       guard case .command(let command) = entry.payload else { continue }
-      let dot = Dot(origin: batch.origin, sequence: batch.firstSequence + UInt64(place))
+      let dot = Dot(origin: batch.origin, sequence: batch.firstSequence + UInt64(index))
       if case .cancel = command { continue }
       clients.rejections.noteVoid(dot)
       switch command {
@@ -37,19 +37,19 @@ extension Replica {
   private mutating func lookUpLater(_ dot: Dot, _ command: EngineCommand) {
     guard clients.orders.follows(dot) || clients.rejections.follows(void: dot) else { return }
     clients.voids.append((dot, command))
-    awaitPresent()
+    awaitReadModel()
   }
 
   /// Sets the timestamp that this node must catch up to. Timestamps may be ahead of the wall clock, including those of
   /// the entries that a void command duplicates.
-  mutating func awaitPresent() { own.catchUpStamp = max(clock.last, Stamp(milliseconds: now.wallMilliseconds)) }
+  mutating func awaitReadModel() { own.catchUpStamp = max(clock.last, Stamp(milliseconds: now.wallMilliseconds)) }
 
   /// Answers the void commands that are not resubmitted, once this node has caught up.
   mutating func settleVoids() {
     if let stamp = own.catchUpStamp {
       // The clock may have been corrected since the timestamp was set.
-      let present = clock.isTooFarAhead(stamp) ? Stamp(milliseconds: now.wallMilliseconds) : stamp
-      own.catchUpStamp = clock.median.isSet && takenThrough >= present ? nil : present
+      let current = clock.isTooFarAhead(stamp) ? Stamp(milliseconds: now.wallMilliseconds) : stamp
+      own.catchUpStamp = clock.median.isSet && takenThrough >= current ? nil : current
     }
     // A gateway retries a void transfer, unless it has learnt by then that the key was removed.
     guard own.catchUpStamp == nil, knowsRemovedKeys, health.state.serves else { return }

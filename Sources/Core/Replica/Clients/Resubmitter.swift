@@ -45,7 +45,7 @@ struct Resubmitter: Sendable {
     var tail = VoidTail(
       .init(origin: first.origin, first: first.firstSequence, last: last.lastSequence, next: first.firstSequence))
     for batch in batches { tail.add(batch, isOwn: isOwn) }
-    guard tail.again + tail.told > 0 else { return nil }
+    guard tail.again + tail.reported > 0 else { return nil }
     tails.insert(tail, at: 0)
     request = nil
     return tails.count > Limits.voidTailsMax ? tails.removeLast().record : nil
@@ -126,7 +126,7 @@ extension Replica {
   }
 
   /// After which sequence an origin's log ends in this view; nil while it is open. A closed log may reopen.
-  package func presentEnd(of origin: OriginIndex) -> UInt64? {
+  package func currentEnd(of origin: OriginIndex) -> UInt64? {
     orderedLog.isKnown(origin) ? orderedLog[origin].end : nil
   }
 
@@ -147,7 +147,7 @@ extension Replica {
   /// Like `wasVoided`, but the caller writes the record, in the transaction that sets the entries aside.
   mutating func noteVoided(_ batches: [Batch]) {
     for batch in batches { reportVoid(batch) }
-    if own.areKeysSynced != nil { awaitPresent() }
+    if own.areKeysSynced != nil { awaitReadModel() }
     let isOwn = mayBeOwn
     guard let given = own.resubmitter.voided(batches, isOwn: isOwn) else { return }
     for sequence in given.first...given.last {
@@ -193,7 +193,7 @@ extension Replica {
     }
     var hasChanged = false
     while let tail = own.resubmitter.takeDoneTail() {
-      notify(.resubmitted(tail.record.origin, again: tail.again, told: tail.told))
+      notify(.resubmitted(tail.record.origin, again: tail.again, reported: tail.reported))
       hasChanged = true
     }
     if own.resubmitter.updateRecord() || hasChanged { persistResubmission() }
@@ -228,10 +228,10 @@ extension Replica {
   }
 
   private mutating func log(copies: [VoidCommands.Item]) {
-    for (place, item) in copies.enumerated() {
+    for (index, item) in copies.enumerated() {
       if case let rest = item.command.followers, rest > 0 {
         // The timestamps of a group are consecutive only if none has to skip past that of its void entry.
-        for part in copies[place...place + rest] where !clock.isTooFarAhead(part.stamp) { clock.merge(part.stamp) }
+        for part in copies[index...index + rest] where !clock.isTooFarAhead(part.stamp) { clock.merge(part.stamp) }
         makeRoom(forEntries: 1 + rest)
       }
       let (command, stamp) = stamped(item)

@@ -5,9 +5,9 @@ import OrderBook
 /// It counts nothing while the node is below that limit.
 package struct TailReserve: Sendable {
   static let entriesMax = 65_536
-  package static let share = 256
+  package static let quota = 256
 
-  private var places = SharedLimit<CommandHolder>(0, share: share, reserve: entriesMax)
+  private var places = SharedLimit<CommandHolder>(0, quota: quota, reserve: entriesMax)
 
   package init() {}
 
@@ -16,7 +16,7 @@ package struct TailReserve: Sendable {
   package mutating func grants(_ submission: Submission, of account: AccountID?, room: Int) -> Bool {
     if room >= places.total { places.releaseAll() }
     let count = submission.commands.count
-    return count > room && places.take(count, for: submission.holder(of: account))
+    return count > room && places.acquire(count, for: submission.holder(of: account))
   }
 }
 

@@ -48,7 +48,7 @@ struct VoidTail: Sendable {
   private(set) var firstStamp = Stamp.zero
   /// Commands that can take effect again, and those that cannot.
   private(set) var again: UInt64 = 0
-  private(set) var told: UInt64 = 0
+  private(set) var reported: UInt64 = 0
 
   /// In log order.
   private(set) var items: [Item] = []
@@ -84,8 +84,8 @@ struct VoidTail: Sendable {
     if firstStamp == .zero { firstStamp = batch.firstStamp }
     // The entries of the group at hand. A group never spans two batches.
     var others: [VoidCommands.Item] = []
-    for (place, entry) in batch.entries.enumerated() {
-      let dot = Dot(origin: batch.origin, sequence: batch.firstSequence + UInt64(place))
+    for (index, entry) in batch.entries.enumerated() {
+      let dot = Dot(origin: batch.origin, sequence: batch.firstSequence + UInt64(index))
       let isLeft = dot.sequence >= record.next
       if isLeft { missing -= 1 }
       // Fills, attestations and ticks are written again anyway.
@@ -94,7 +94,7 @@ struct VoidTail: Sendable {
       if !command.firstDot.isNone, !isOwn(command.firstDot.origin) { continue }
       let copy = copy(of: command, dot, entry.stamp)
       guard isLeft else { continue }
-      if command.isResubmittable, others.isEmpty { again += 1 } else { told += 1 }
+      if command.isResubmittable, others.isEmpty { again += 1 } else { reported += 1 }
       guard let copy, let key = Key(copy.command) else { continue }
       guard command.followers == 0 else {
         others.append(copy)
@@ -162,22 +162,22 @@ struct VoidTail: Sendable {
   func pending(atMost count: Int) -> [Int] {
     var (found, room): ([Int], Int) = ([], count)
     for (start, isOrder) in [(nextCancel, false), (nextOrder, true)] {
-      var place = start
-      while place < items.count, room > 0 {
-        if isLeft(place, isOrder: isOrder) {
-          room -= 1 + items[place].others.count
-          if room >= 0 || found.isEmpty { found.append(place) }
+      var index = start
+      while index < items.count, room > 0 {
+        if isLeft(index, isOrder: isOrder) {
+          room -= 1 + items[index].others.count
+          if room >= 0 || found.isEmpty { found.append(index) }
         }
-        place += 1
+        index += 1
       }
     }
     return found
   }
 
-  func isDone(_ place: Int) -> Bool { items[place].isDone }
+  func isDone(_ index: Int) -> Bool { items[index].isDone }
 
-  mutating func finish(_ place: Int) {
-    items[place].isDone = true
+  mutating func finish(_ index: Int) {
+    items[index].isDone = true
     skipDone()
   }
 
@@ -202,8 +202,8 @@ struct VoidTail: Sendable {
     return items[first].dot
   }
 
-  private func isLeft(_ place: Int, isOrder: Bool) -> Bool {
-    !items[place].isDone && items[place].goesFirst != isOrder
+  private func isLeft(_ index: Int, isOrder: Bool) -> Bool {
+    !items[index].isDone && items[index].goesFirst != isOrder
   }
 
   private mutating func skipDone() {
@@ -215,9 +215,9 @@ struct VoidTail: Sendable {
   /// - Precondition: all batches were added.
   /// - Returns: whether it has moved.
   mutating func updateRecord() -> Bool {
-    let place = min(nextCancel, nextOrder)
-    guard place < items.count, items[place].dot.sequence > record.next else { return false }
-    record.next = items[place].dot.sequence
+    let index = min(nextCancel, nextOrder)
+    guard index < items.count, items[index].dot.sequence > record.next else { return false }
+    record.next = items[index].dot.sequence
     return true
   }
 }

@@ -85,29 +85,29 @@ struct MedianClock: Sendable {
     let ahead = Int64(clock.wallMilliseconds) - Int64(micros / 1_000)
     let time = Held(ahead: ahead + clock.leadMilliseconds, microseconds: micros)
     isDirty = true
-    let place = samples.firstIndex { $0.origin >= origin } ?? samples.count
-    guard place < samples.count, samples[place].origin == origin else {
+    let index = samples.firstIndex { $0.origin >= origin } ?? samples.count
+    guard index < samples.count, samples[index].origin == origin else {
       return samples.insert(
         Sample(origin: origin, heardMicroseconds: micros, spanStartMicroseconds: micros, highest: ahead, time: time),
-        at: place)
+        at: index)
     }
-    if micros >= samples[place].spanStartMicroseconds + Self.spanMicroseconds {
+    if micros >= samples[index].spanStartMicroseconds + Self.spanMicroseconds {
       // However old it is: the first heartbeats after a pause or in a collector's turn may all have waited for long.
-      samples[place].before = samples[place].highest
-      samples[place].highest = ahead
-      samples[place].spanStartMicroseconds = micros
+      samples[index].before = samples[index].highest
+      samples[index].highest = ahead
+      samples[index].spanStartMicroseconds = micros
     } else {
-      samples[place].highest = max(samples[place].highest, ahead)
+      samples[index].highest = max(samples[index].highest, ahead)
     }
-    samples[place].heardMicroseconds = micros
-    samples[place].time = time
+    samples[index].heardMicroseconds = micros
+    samples[index].time = time
   }
 
   /// A member continues as a new origin. Without its reading, a wrong clock would be one of two until it is heard.
   mutating func renew(_ old: OriginIndex, as new: OriginIndex) {
-    guard let place = samples.firstIndex(where: { $0.origin == old }), !samples.contains(where: { $0.origin == new })
+    guard let index = samples.firstIndex(where: { $0.origin == old }), !samples.contains(where: { $0.origin == new })
     else { return }
-    samples[place].origin = new
+    samples[index].origin = new
     samples = samples.sorted(on: \.origin)
   }
 
@@ -156,9 +156,9 @@ struct MedianClock: Sendable {
     let lowest = clocks[(clocks.count - 1) / 2] - Self.reachMilliseconds
     // A correct clock shows this too, even if the wrong clocks (no more than are tolerated) were heard first.
     let wrongMax = view.members.count - view.majority
-    let place = min((clocks.count - 1) / 2, clocks.count - 1 - wrongMax)
-    let sure = clocks[place] - Self.reachMilliseconds
-    let agreed = times[place] - Self.reachMilliseconds...times[times.count - 1 - place] + Self.reachMilliseconds
+    let index = min((clocks.count - 1) / 2, clocks.count - 1 - wrongMax)
+    let sure = clocks[index] - Self.reachMilliseconds
+    let agreed = times[index] - Self.reachMilliseconds...times[times.count - 1 - index] + Self.reachMilliseconds
     let kept = held?.ahead(now) ?? sure
     let least = max(sure, min(max(kept, agreed.lowerBound), agreed.upperBound))
     isSinking = sure < least

@@ -7,9 +7,9 @@ struct Commits: Sendable {
   /// A new ceiling is this far ahead of what is wanted.
   static let ceilingAheadMilliseconds: UInt64 = 200
   /// One that the disk writes, and one behind it. Further writes wait for a later commit.
-  static let underWayMax = 2
+  static let inFlightMax = 2
 
-  private struct UnderWay: Sendable {
+  private struct InFlight: Sendable {
     let number: CommitNumber
     var heads: [(origin: OriginIndex, sequence: UInt64)]
     let ceiling: Stamp?
@@ -23,8 +23,8 @@ struct Commits: Sendable {
   private var isClosing = false
   private var heads: [(origin: OriginIndex, sequence: UInt64)] = []
   /// The logs that the next commit cuts. It does so after it has written its batches.
-  private(set) var cuts: [OriginIndex] = []
-  private var underWay: [UnderWay] = []
+  private(set) var truncations: [OriginIndex] = []
+  private var inFlight: [InFlight] = []
   var spareHeads = Spare<(origin: OriginIndex, sequence: UInt64)>()
   /// No promise above this was ever sent.
   var durableCeiling: Stamp
@@ -33,16 +33,16 @@ struct Commits: Sendable {
   init(durableCeiling: Stamp) { self.durableCeiling = durableCeiling }
 
   /// Without those that did not wait for a place.
-  var underWayCount: Int { underWay.count { !$0.isClosing } }
-  var oldestUnderWay: CommitNumber? { underWay.first?.number }
+  var inFlightCount: Int { inFlight.count { !$0.isClosing } }
+  var oldestInFlight: CommitNumber? { inFlight.first?.number }
   var hasBatches: Bool { !heads.isEmpty }
   /// The commit that makes durable whatever was asked for so far.
   var last: CommitNumber { isDue ? next : next - 1 }
 
-  func isDurable(_ commit: CommitNumber) -> Bool { commit < underWay.first?.number ?? next }
+  func isDurable(_ commit: CommitNumber) -> Bool { commit < inFlight.first?.number ?? next }
 
   /// Whether the next commit is to begin now.
-  var mayStart: Bool { isDue && (isClosing || underWay.count < Self.underWayMax) }
+  var mayStart: Bool { isDue && (isClosing || inFlight.count < Self.inFlightMax) }
 
   /// The next commit does not wait for those before it.
   mutating func close() { isClosing = isDue }
@@ -53,19 +53,19 @@ struct Commits: Sendable {
   }
 
   /// A log was cut. Batches that replace the lost ones do not become durable with the commits of those.
-  mutating func cut(_ origin: OriginIndex, after end: UInt64) {
+  mutating func truncate(_ origin: OriginIndex, after end: UInt64) {
     func cutting(_ heads: [(origin: OriginIndex, sequence: UInt64)]) -> [(origin: OriginIndex, sequence: UInt64)] {
       heads.map { ($0.origin, $0.origin == origin ? min($0.sequence, end) : $0.sequence) }
     }
-    cuts.append(origin)
+    truncations.append(origin)
     heads = cutting(heads)
-    for index in underWay.indices { underWay[index].heads = cutting(underWay[index].heads) }
+    for index in inFlight.indices { inFlight[index].heads = cutting(inFlight[index].heads) }
   }
 
   mutating func start() -> CommitNumber {
     let ends = exchange(&heads, with: spareHeads.take())
-    underWay.append(UnderWay(number: next, heads: ends, ceiling: pendingCeiling, isClosing: isClosing))
-    cuts.removeAll(keepingCapacity: true)
+    inFlight.append(InFlight(number: next, heads: ends, ceiling: pendingCeiling, isClosing: isClosing))
+    truncations.removeAll(keepingCapacity: true)
     pendingCeiling = nil
     isDue = false
     isClosing = false
@@ -77,10 +77,10 @@ struct Commits: Sendable {
   /// - Returns: the ends of logs that they have made durable.
   mutating func finish(through number: CommitNumber) -> [(origin: OriginIndex, sequence: UInt64)] {
     var durable: [(origin: OriginIndex, sequence: UInt64)] = []
-    while let first = underWay.first, first.number <= number {
+    while let first = inFlight.first, first.number <= number {
       durable = durable.isEmpty ? first.heads : durable + first.heads
       if let ceiling = first.ceiling { durableCeiling = max(durableCeiling, ceiling) }
-      underWay.removeFirst()
+      inFlight.removeFirst()
     }
     return durable
   }
@@ -90,7 +90,7 @@ struct Commits: Sendable {
   mutating func raiseCeiling(for wanted: Stamp, atLeastAheadMilliseconds least: UInt64) -> Stamp? {
     let enough = wanted.milliseconds + least
     guard (pendingCeiling ?? durableCeiling).milliseconds < enough,
-      underWay.allSatisfy({ ($0.ceiling?.milliseconds ?? 0) < enough })
+      inFlight.allSatisfy({ ($0.ceiling?.milliseconds ?? 0) < enough })
     else { return nil }
     let ahead = Stamp(
       milliseconds: min(wanted.milliseconds + Self.ceilingAheadMilliseconds, ClockReading.wallMillisecondsMax))

@@ -70,10 +70,10 @@ struct Publisher: Sendable {
   /// A batch has come into the own log, now or before a restart.
   mutating func published(_ batch: Batch, _ ledger: inout FillLedger) {
     batch.entries.withPacked { entries, count in
-      for place in 0..<count {
-        if entries[place].isFill {
-          ledger.published(FillAttestation(entries + place))
-        } else if entries[place].otherPlace != nil, case .checkpoint(let attestation) = batch.entries[place].payload {
+      for index in 0..<count {
+        if entries[index].isFill {
+          ledger.published(FillAttestation(entries + index))
+        } else if entries[index].otherPlace != nil, case .checkpoint(let attestation) = batch.entries[index].payload {
           attestedThrough = max(attestedThrough, attestation.number)
           while let first = pending.first, first.number <= attestedThrough { pending.removeFirst() }
         }
@@ -111,9 +111,9 @@ struct Publisher: Sendable {
   }
 
   /// Whether it is this member's turn to write a batch that nobody waits for.
-  static func isTurn(of place: Int, among members: Int, wallMilliseconds: UInt64) -> Bool {
+  static func isTurn(of index: Int, among members: Int, wallMilliseconds: UInt64) -> Bool {
     let turn = max(1, min(turnMilliseconds, roundMillisecondsMax / UInt64(members)))
-    return wallMilliseconds / turn % UInt64(members) == UInt64(place)
+    return wallMilliseconds / turn % UInt64(members) == UInt64(index)
   }
 }
 
@@ -144,8 +144,8 @@ extension Replica {
 
   func isTurnToPublish(inMilliseconds ahead: UInt64 = 0) -> Bool {
     guard !hasFewMembers else { return true }
-    guard let me, let place = view.writers.firstIndex(of: me) else { return false }
-    return Publisher.isTurn(of: place, among: view.writers.count, wallMilliseconds: now.wallMilliseconds + ahead)
+    guard let me, let index = view.writers.firstIndex(of: me) else { return false }
+    return Publisher.isTurn(of: index, among: view.writers.count, wallMilliseconds: now.wallMilliseconds + ahead)
       && !(audit.publisher.maySkipTurn(among: view.writers.count, now) && unpublished == audit.publisher.pending.count)
   }
 

@@ -154,7 +154,7 @@ struct FillLedger: Sendable {
     derivedHomes = restored.count
     waiting = restored.reduce(0) { $0 + $1.derived.count }
     waitingHomes = []
-    for place in homes.indices where !homes[place].derived.isEmpty { list(OriginIndex(UInt32(place))) }
+    for index in homes.indices where !homes[index].derived.isEmpty { list(OriginIndex(UInt32(index))) }
   }
 
   @inline(never) private mutating func list(_ home: OriginIndex) {
@@ -163,8 +163,8 @@ struct FillLedger: Sendable {
   }
 
   /// - Complexity: O(homes).
-  @inline(never) private mutating func forgetOldHomes(before home: OriginIndex, hasShares: Bool) {
-    if hasShares {
+  @inline(never) private mutating func forgetOldHomes(before home: OriginIndex, hasQuotas: Bool) {
+    if hasQuotas {
       for old in 0..<max(0, home.int + 1 - Self.rememberingHomesMax) where !homes[old].compared.isEmpty {
         homes[old].forgetCompared()
       }
@@ -194,13 +194,13 @@ struct FillLedger: Sendable {
   /// Records a final fill.
   /// - Parameters:
   ///   - stamp: the timestamp of the entry that caused it.
-  ///   - sharesSince: when the book adopted protocol version 4. A book that is ahead of the fill may pass a later
+  ///   - quotasSince: when the book adopted protocol version 4. A book that is ahead of the fill may pass a later
   ///     timestamp.
   /// - Complexity: O(1), except for a new home.
-  mutating func derive(_ fill: FillAttestation, at stamp: Stamp, sharesSince: Stamp?) {
+  mutating func derive(_ fill: FillAttestation, at stamp: Stamp, quotasSince: Stamp?) {
     let home = fill.taker.origin
     reserve(home)
-    if home.int >= derivedHomes { forgetOldHomes(before: home, hasShares: sharesSince.map { $0 < stamp } ?? false) }
+    if home.int >= derivedHomes { forgetOldHomes(before: home, hasQuotas: quotasSince.map { $0 < stamp } ?? false) }
     if !homes[home.int].isListed { list(home) }
     homes[home.int].derived.append(fill)
     waiting += 1
@@ -252,15 +252,15 @@ struct FillLedger: Sendable {
   /// The first fill that another ledger of the same log has recently derived and this one lacks.
   /// - Complexity: O(fills kept in both).
   func firstMissing(of other: FillLedger) -> FillAttestation? {
-    for (place, home) in other.homes.enumerated() {
+    for (index, home) in other.homes.enumerated() {
       // Looked up only, never walked.
       var counts: [FillAttestation: Int] = [:]
-      if place < homes.count {
-        for fill in homes[place].compared { counts[fill, default: 0] += 1 }
-        for fill in homes[place].derived { counts[fill, default: 0] += 1 }
+      if index < homes.count {
+        for fill in homes[index].compared { counts[fill, default: 0] += 1 }
+        for fill in homes[index].derived { counts[fill, default: 0] += 1 }
       }
       for fills in [home.compared, home.derived] {
-        for fill in fills where place >= homes.count || !homes[place].mayHaveForgotten(fill) {
+        for fill in fills where index >= homes.count || !homes[index].mayHaveForgotten(fill) {
           guard let known = counts[fill], known > 0 else { return fill }
           counts[fill] = known - 1
         }

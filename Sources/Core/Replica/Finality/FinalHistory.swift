@@ -34,7 +34,7 @@ struct FinalHistory: ~Copyable {
       if fills == omittedFill { continue }
       let attestation = FillAttestation(fill)
       keeper.addFill(attestation)
-      ledger.derive(attestation, at: entry.stamp, sharesSince: engine.sharesSince)
+      ledger.derive(attestation, at: entry.stamp, quotasSince: engine.quotasSince)
     }
     switch entry.payload {
     case .command: return nil

@@ -129,7 +129,7 @@ package struct HistoryReplay: ~Copyable {
     case .command(let command):
       engine.apply(command, at: dot, stamp: entry.stamp, into: &tape)
       if case .order = command { orders += 1 }
-      if command.takesAuthor, entry.isOfAdmin(after: engine.sharesSince) { adminEntries += 1 }
+      if command.takesAuthor, entry.isOfAdmin(after: engine.quotasSince) { adminEntries += 1 }
     case .fill, .checkpoint: engine.apply(nil, at: dot, stamp: entry.stamp, into: &tape)
     }
     entries += 1

@@ -9,14 +9,14 @@ import Primitives
 /// again. The history tables keep their rows, which were derived from the complete log.
 ///
 /// ```swift
-/// var finality = RecoveredFinality(origins: register.count, auditPosition: position, auditedEntries: entries)
+/// var finality = RecoveredFinality(origins: register.count, historyPosition: position, auditedEntries: entries)
 /// configuration.finalStamp = finality.finalStamp       // for the first pass, which gives `read` every batch
 /// if let lowered = finality.loweredFinalStamp { … }    // for a second pass, with a new replica
 /// ```
 public struct RecoveredFinality: Sendable {
   /// Everything at or before it is final, if the log has lost nothing of that: `ReplicaConfiguration.finalStamp`.
   public let finalStamp: Stamp
-  private let auditPosition: OrderKey
+  private let historyPosition: OrderKey
   private let auditedEntries: UInt64
   /// The number of entries in the log at or before the position of the history tables.
   private var foundEntries: UInt64 = 0
@@ -25,18 +25,18 @@ public struct RecoveredFinality: Sendable {
 
   /// - Parameters:
   ///   - origins: how many origins the register has.
-  ///   - auditPosition: the sort key of the last entry passed to the history tables; zero if there was none.
+  ///   - historyPosition: the sort key of the last entry passed to the history tables; zero if there was none.
   ///   - auditedEntries: how many entries were passed to them.
   ///   - base: by origin index, the prefix that a snapshot covers, at or before that position. The log is read from
   ///     there on.
-  public init(origins: Int, auditPosition: OrderKey, auditedEntries: UInt64, base: [LogBase] = []) {
-    self.auditPosition = auditPosition
+  public init(origins: Int, historyPosition: OrderKey, auditedEntries: UInt64, base: [LogBase] = []) {
+    self.historyPosition = historyPosition
     self.auditedEntries = auditedEntries
     // Entries of other origins with the same timestamp as the position may or may not be final.
-    finalStamp = auditPosition.stamp > .zero ? Stamp(auditPosition.stamp.value - 1) : .zero
+    finalStamp = historyPosition.stamp > .zero ? Stamp(historyPosition.stamp.value - 1) : .zero
     newest = Array(repeating: .zero, count: origins)
-    for (place, base) in base.enumerated() where place < origins {
-      newest[place] = base.stamp
+    for (index, base) in base.enumerated() where index < origins {
+      newest[index] = base.stamp
       foundEntries += base.head.sequence
     }
   }
@@ -45,11 +45,11 @@ public struct RecoveredFinality: Sendable {
   /// - Precondition: its origin is in the register; batches of one origin come in order.
   public mutating func read(_ batch: Batch) {
     newest[batch.origin.int] = batch.lastStamp
-    let isWhole = batch.lastKey <= auditPosition
+    let isWhole = batch.lastKey <= historyPosition
     foundEntries += UInt64(
       isWhole
         ? batch.entries.count
-        : batch.entries.prefix { OrderKey(stamp: $0.stamp, origin: batch.origin) <= auditPosition }.count)
+        : batch.entries.prefix { OrderKey(stamp: $0.stamp, origin: batch.origin) <= historyPosition }.count)
   }
 
   /// Valid once the whole log is read. Nil if the log has every entry of the history tables. Otherwise, the timestamp

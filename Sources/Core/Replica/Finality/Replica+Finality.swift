@@ -25,19 +25,20 @@ extension Replica {
     while let final = orderedLog.finalizeNext(at: count, through: stamp) {
       orderedLog.appendToFinalRun(final, at: count)
       if !own.resubmitter.isDone || clients.rejections.followsVoids {
-        for (offset, place) in final.positions.enumerated() {
+        for (offset, position) in final.positions.enumerated() {
           let index = count + offset
-          noteFinalCopy(final.batch.entries[place], orderedLog.tail[index].dot, Array(orderedLog.events(ofTail: index)))
+          noteFinalCopy(
+            final.batch.entries[position], orderedLog.tail[index].dot, Array(orderedLog.events(ofTail: index)))
         }
       }
       final.batch.entries.withPacked { entries, _ in
-        for place in final.positions {
+        for position in final.positions {
           let events = orderedLog.events(ofTail: count)
-          takeFinal(entries + place, of: final.batch, events)
-          clients.activity.note(entries + place, of: final.batch, effort: orderedLog.tail[count].senderEffort)
-          if clients.orders.count > 0 { clients.orders.finalized(entries[place].entryDot, events: events) }
-          if clients.rejections.isFollowing(entries[place].entryDot) {
-            clients.rejections.finalized(entries[place].entryDot, events: events)
+          takeFinal(entries + position, of: final.batch, events)
+          clients.activity.note(entries + position, of: final.batch, effort: orderedLog.tail[count].senderEffort)
+          if clients.orders.count > 0 { clients.orders.finalized(entries[position].entryDot, events: events) }
+          if clients.rejections.isFollowing(entries[position].entryDot) {
+            clients.rejections.finalized(entries[position].entryDot, events: events)
           }
           count += 1
         }
@@ -86,9 +87,9 @@ extension Replica {
   /// Clients' orders are as they were before these tentative entries.
   mutating func undoReports(fromTailIndex index: Int) {
     guard clients.orders.count > 0 else { return }
-    for place in stride(from: orderedLog.tail.count - 1, through: index, by: -1) {
-      let entry = orderedLog.tail[place]
-      clients.orders.undone(entry.dot, at: entry.key.stamp, events: Array(orderedLog.events(ofTail: place)))
+    for position in stride(from: orderedLog.tail.count - 1, through: index, by: -1) {
+      let entry = orderedLog.tail[position]
+      clients.orders.undone(entry.dot, at: entry.key.stamp, events: Array(orderedLog.events(ofTail: position)))
     }
   }
 

@@ -96,7 +96,7 @@ extension Replica {
   }
 
   /// A commit of the log takes along a ceiling that would soon need a commit of its own, for which orders would wait.
-  mutating func takeCeilingAlong() {
+  mutating func addCeilingToCommit() {
     guard isWriter, clock.isPastCeiling, !hasPromisedToChange, commits.hasBatches else { return }
     let wanted = Stamp(milliseconds: max(now.wallMilliseconds, clock.last.milliseconds))
     raiseCeiling(for: wanted, atLeastAheadMilliseconds: Commits.ceilingAheadMilliseconds * 3 / 4)

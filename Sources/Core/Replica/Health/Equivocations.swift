@@ -129,16 +129,16 @@ extension Replica {
 
   /// The answer to a request has ended, perhaps to one of a search.
   mutating func continueSearch(_ origin: OriginIndex, from peer: PeerIndex) {
-    guard let place = equivocations.searches.firstIndex(where: { $0.origin == origin && $0.peer == peer }) else {
+    guard let index = equivocations.searches.firstIndex(where: { $0.origin == origin && $0.peer == peer }) else {
       return
     }
-    let search = equivocations.searches[place]
+    let search = equivocations.searches[index]
     let held = orderedLog[origin].held.sequence
     guard search.from > held else {
       let range = LogRange(origin: origin, from: search.from, through: held)
       return send(.request(range), to: peer)
     }
-    equivocations.searches.remove(at: place)
+    equivocations.searches.remove(at: index)
     guard search.isOnProbation else { return }
     // It has the same log, and the author never signed what it sent.
     refuse(peer, badSignatureOf: origin, reason: "batch with a bad signature")

@@ -117,7 +117,7 @@ extension Finding {
   var hasDetails: Bool { !item.isEmpty || correctedRows.total > 0 }
 
   /// Notes a checkpoint that differs, or the books at one.
-  mutating func tell(_ checkpoint: UInt64 = 0, mine: Hash256, theirs: Hash256, entry: Dot = .none) {
+  mutating func record(_ checkpoint: UInt64 = 0, mine: Hash256, theirs: Hash256, entry: Dot = .none) {
     self.checkpoint = checkpoint
     self.mine = mine
     self.theirs = theirs
@@ -261,8 +261,8 @@ public struct FindingLog: Equatable, Sendable {
   subscript(number: UInt64) -> Finding? {
     get { findings.last { $0.number == number } }
     set {
-      guard let newValue, let place = findings.lastIndex(where: { $0.number == number }) else { return }
-      findings[place] = newValue
+      guard let newValue, let index = findings.lastIndex(where: { $0.number == number }) else { return }
+      findings[index] = newValue
     }
   }
 

@@ -137,9 +137,9 @@ struct Disputes: Sendable {
 
   /// An attestation of one checkpoint that more than half of the members share and that contradicts this node.
   func majority(in view: View) -> Contrary? {
-    for (place, one) in contraries.enumerated().reversed() {
+    for (index, one) in contraries.enumerated().reversed() {
       var members: [OriginIndex] = []
-      for other in contraries[...place] where other.number == one.number && other.theirs == one.theirs {
+      for other in contraries[...index] where other.number == one.number && other.theirs == one.theirs {
         if view.contains(other.origin), !members.contains(other.origin) { members.append(other.origin) }
       }
       if members.count >= view.majority { return one }
@@ -171,7 +171,7 @@ struct BookRepair: ~Copyable {
   var isProving = false
   var isProven = false
   /// The host has yet to rebuild its history tables.
-  var awaitsTables = false
+  var awaitsHistory = false
   /// The checkpoint for which a majority must attest this node's hash, and the scrubber pass after which the book is
   /// known to match its own recomputation.
   var provenNumber: UInt64 = 0

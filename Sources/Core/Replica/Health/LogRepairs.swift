@@ -42,7 +42,7 @@ struct LogRepair: Sendable {
   private var bytes = 0
   /// Bytes received since the last request.
   private var answeredBytes = 0
-  private var questions: UInt64 = 0
+  private var queries: UInt64 = 0
   private(set) var fruitless: UInt64 = 0
   private var nextMicroseconds: UInt64 = 0
   /// A piece is being stored, or the repair is being abandoned.
@@ -69,9 +69,9 @@ struct LogRepair: Sendable {
     answeredBytes = 0
     nextMicroseconds = now + (fruitless <= Self.fruitlessMax ? Self.askMicroseconds : Self.patientMicroseconds)
     guard !peers.isEmpty else { return nil }
-    defer { questions += 1 }
+    defer { queries += 1 }
     let range = LogRange(origin: hole.origin, from: filler.head.sequence + 1, through: hole.through)
-    return (peers[Int(questions % UInt64(peers.count))], range)
+    return (peers[Int(queries % UInt64(peers.count))], range)
   }
 
   /// - Returns: the batch, if what has come is enough to be put in place.

@@ -45,7 +45,7 @@ extension Replica {
       replayed != stored
     else { return }
     var finding = newFinding(.replayDiffers, .rebuilding)
-    finding.tell(stored.number, mine: stored.hash, theirs: replayed.hash)
+    finding.record(stored.number, mine: stored.hash, theirs: replayed.hash)
     add(finding)
   }
 
@@ -94,7 +94,7 @@ extension Replica {
     var damages: [BookDamage] = []
     orderedLog.engine.scrub(&health.scrubbing.cursor, unitsMax: units, &damages)
     if let damage = damages.first {
-      tellMismatch(passed: false)
+      reportMismatch(passed: false)
       return becomeUnsound(.bookDamage) { finding in
         finding.damage = damage.kind
         finding.item = damage.item
@@ -112,7 +112,7 @@ extension Replica {
     guard let mismatch = health.disputes.mismatch, health.scrubbing.cursor.passes >= mismatch.afterPasses else {
       return
     }
-    tellMismatch(passed: true)
+    reportMismatch(passed: true)
     health.disputes.wrongDigests.append(mismatch)
     health.disputes.wantsCheck = true
   }
@@ -133,7 +133,7 @@ extension Replica {
     return audit.checkpoints.closedThrough >= newest || orderedLog.tail.isEmpty && orderedLog.finalKey.stamp <= newest
   }
 
-  private mutating func tellMismatch(passed: Bool) {
+  private mutating func reportMismatch(passed: Bool) {
     guard let mismatch = health.disputes.mismatch.take() else { return }
     notify(.bookMismatch(peer: mismatch.peer, mine: mismatch.mine, theirs: mismatch.theirs, selfCheckPassed: passed))
   }
@@ -161,10 +161,10 @@ extension Replica {
       health.disputes.contraries.removeAll()
       if health.state.serves {
         return becomeUnsound(.contradicted) {
-          $0.tell(contrary.number, mine: contrary.mine, theirs: contrary.theirs, entry: contrary.entry)
+          $0.record(contrary.number, mine: contrary.mine, theirs: contrary.theirs, entry: contrary.entry)
         }
       }
-      return failAttempt { $0.tell(contrary.number, mine: contrary.mine, theirs: contrary.theirs) }
+      return failAttempt { $0.record(contrary.number, mine: contrary.mine, theirs: contrary.theirs) }
     }
     guard health.state.serves else { return }
     var kept: [Disputes.Contrary] = []
@@ -194,7 +194,7 @@ extension Replica {
     health.disputes.accused.append(contrary.origin)
     var finding = newFinding(.wrongAttestation, .accused)
     finding.origin = contrary.origin
-    finding.tell(contrary.number, mine: contrary.mine, theirs: contrary.theirs, entry: contrary.entry)
+    finding.record(contrary.number, mine: contrary.mine, theirs: contrary.theirs, entry: contrary.entry)
     add(finding)
   }
 
@@ -214,7 +214,7 @@ extension Replica {
       else { continue }
       var finding = newFinding(.wrongDigest, .accused)
       finding.origin = mismatch.origin
-      finding.tell(mine: mismatch.mine, theirs: mismatch.theirs)
+      finding.record(mine: mismatch.mine, theirs: mismatch.theirs)
       add(finding)
     }
     health.disputes.wrongDigests.removeAll()
@@ -234,7 +234,7 @@ extension Replica {
 
   mutating func add(_ finding: Finding) {
     health.findings.add(finding)
-    tell(finding)
+    reportFinding(finding)
   }
 
   mutating func change(_ number: UInt64?, _ body: (inout Finding) -> Void) {
@@ -242,12 +242,12 @@ extension Replica {
     body(&finding)
     finding.changedMilliseconds = max(clock.ownMilliseconds, finding.noticedMilliseconds)
     health.findings[number] = finding
-    tell(finding)
+    reportFinding(finding)
   }
 
   mutating func changeCurrent(_ body: (inout Finding) -> Void) { change(health.current, body) }
 
-  private mutating func tell(_ finding: Finding) {
+  private mutating func reportFinding(_ finding: Finding) {
     persist(RecordKey.findings, health.findings.bytes)
     if finding.hasDetails { persist(RecordKey.findingDetails, health.findings.detailsBytes) }
     notify(.finding(finding))

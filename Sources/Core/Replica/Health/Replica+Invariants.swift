@@ -20,7 +20,7 @@ extension Replica {
     if audit.publisher.pending.count > Limits.unattestedCheckpointsMax {
       return "\(audit.publisher.pending.count) checkpoints wait to be attested"
     }
-    if commits.underWayCount > Commits.underWayMax { return "\(commits.underWayCount) commits in flight" }
+    if commits.inFlightCount > Commits.inFlightMax { return "\(commits.inFlightCount) commits in flight" }
     if health.books.recent.count > BookHashes.recentMax { return "\(health.books.recent.count) book hashes kept" }
     if gossip.frontier.waitingBeats > Frontier.waitingBeatsMax { return "\(gossip.frontier.waitingBeats) beats wait" }
     return nil

@@ -55,7 +55,7 @@ extension Replica {
     case .check:
       health.bookRepair.isReading = false
       if let (mine, theirs) = made.firstDiffering {
-        return becomeUnsound(.replayDiffers) { $0.tell(theirs.number, mine: theirs.hash, theirs: mine.hash) }
+        return becomeUnsound(.replayDiffers) { $0.record(theirs.number, mine: theirs.hash, theirs: mine.hash) }
       }
       // At rest, no checkpoint says what the book is.
       if !health.disputes.wrongDigests.isEmpty, orderedLog.tail.isEmpty,
@@ -178,14 +178,14 @@ extension Replica {
     dropSnapshots(after: snapshot)
     orderedLog.finalRun.rewind = AppliedRun.Rewind(
       snapshot: snapshot, entries: finalEntries - UInt64(orderedLog.finalRun.items.count))
-    health.bookRepair.awaitsTables = true
+    health.bookRepair.awaitsHistory = true
   }
 
   /// Whether the rebuilt book has passed its proof, so that the repair waits only for the host.
   package var isBookProven: Bool { health.bookRepair.isProving && health.bookRepair.isProven }
 
   /// The host has carried out the last `AppliedRun.Rewind`.
-  package mutating func noteTablesDerived() { health.bookRepair.awaitsTables = false }
+  package mutating func noteHistoryDerived() { health.bookRepair.awaitsHistory = false }
 
   mutating func note(_ corrected: CorrectedRows) {
     // A repair that a restart has repeated finds nothing more.
@@ -219,7 +219,7 @@ extension Replica {
     let needed = view.majority - (me.map { view.contains($0) } == true ? 1 : 0)
     guard number == 0 || others >= needed else { return }
     health.bookRepair.isProven = true
-    if !health.bookRepair.awaitsTables { becomeSound() }
+    if !health.bookRepair.awaitsHistory { becomeSound() }
   }
 
   mutating func becomeSound() {

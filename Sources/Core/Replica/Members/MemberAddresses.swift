@@ -5,7 +5,7 @@ import Primitives
 /// The addresses at which members can be reached, and which of them this node dials.
 struct MemberAddresses: Sendable {
   /// Addresses are resent once in this many digests.
-  private static let roundsPerTelling: UInt64 = 16
+  private static let roundsPerAnnouncement: UInt64 = 16
   private static let correctionsMax = 16
   /// The number of peers to which a node forwards a new address. All nodes do so, and the owner sends it on every link.
   static let fanout = 6
@@ -38,7 +38,7 @@ struct MemberAddresses: Sendable {
   /// A digest is sent. A message may be lost without the connection, so now and then addresses go with it.
   mutating func areDueAgain() -> Bool {
     rounds += 1
-    return rounds % Self.roundsPerTelling == 0
+    return rounds % Self.roundsPerAnnouncement == 0
   }
 
   /// Keeps the address of an origin that was admitted by a view that this node does not know yet.
@@ -69,7 +69,7 @@ extension Replica {
 
   mutating func linkUp(_ peer: PeerIndex, key: PublicKey, address: String, _ ends: LinkEnds) {
     peers.linkUp(peer, key: key, ends, register, nowMicroseconds: now.monotonicMicroseconds)
-    tellVersion(to: peer)
+    announceVersion(to: peer)
     let origin = peers.origin(of: peer)
     gossip.linkUp(peer, isMember: origin.map { view.contains($0) } ?? false)
     if let origin {
@@ -91,11 +91,11 @@ extension Replica {
     guard orderedLog.hasRecovered else { return }
     if isMoreKnown, let me {
       for other in gossip.connectedPeers where other != peer {
-        tellAddresses(addresses.book.records(of: me), to: other)
+        sendAddresses(addresses.book.records(of: me), to: other)
       }
     }
-    tellAllAddresses(to: peer)
-    tellVector(to: peer)
+    sendAllAddresses(to: peer)
+    announceVector(to: peer)
     for proof in equivocations.proofs { send(.proof(proof), to: peer) }
     sendHeartbeats(force: false, isIdle: true)
   }
@@ -162,15 +162,15 @@ extension Replica {
   }
 
   /// Passes on what the other side can dial from where it is.
-  mutating func tellAddresses(_ records: [AddressRecord], to peer: PeerIndex) {
+  mutating func sendAddresses(_ records: [AddressRecord], to peer: PeerIndex) {
     let isSameHost = peers.ends(of: peer).isSameHost
-    let told = records.filter { $0.leads(onSameHost: isSameHost) }
-    if !told.isEmpty { send(.addresses(told), to: peer) }
+    let reported = records.filter { $0.leads(onSameHost: isSameHost) }
+    if !reported.isEmpty { send(.addresses(reported), to: peer) }
   }
 
-  mutating func tellAllAddresses(to peer: PeerIndex) {
-    let told = addresses.book.records(leadingOnSameHost: peers.ends(of: peer).isSameHost)
-    if !told.isEmpty { send(.addresses(told), to: peer) }
+  mutating func sendAllAddresses(to peer: PeerIndex) {
+    let reported = addresses.book.records(leadingOnSameHost: peers.ends(of: peer).isSameHost)
+    if !reported.isEmpty { send(.addresses(reported), to: peer) }
   }
 
   /// Puts this node's own addresses into the book, as those of the member that it is.
@@ -209,7 +209,7 @@ extension Replica {
     guard !news.isEmpty else { return }
     var others = gossip.connectedPeers.filter { $0 != peer }
     while others.count > MemberAddresses.fanout { others.remove(at: Int(generator.below(UInt64(others.count)))) }
-    for other in others { tellAddresses(news, to: other) }
+    for other in others { sendAddresses(news, to: other) }
   }
 
   /// Whether the book has an address of a later origin of the same node.
@@ -243,7 +243,7 @@ extension Replica {
     else { return }
     addresses.outdo(record)
     signOwnAddresses(as: record.origin)
-    for peer in gossip.connectedPeers { tellAddresses(addresses.book.records(of: record.origin), to: peer) }
+    for peer in gossip.connectedPeers { sendAddresses(addresses.book.records(of: record.origin), to: peer) }
   }
 
   mutating func acceptStrangers() {

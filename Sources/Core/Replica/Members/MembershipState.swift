@@ -119,7 +119,7 @@ extension Replica {
     views.electorsHeard =
       gossip.membersHeard(inLast: Self.hearingMicroseconds, nowMicroseconds: micros) + guestVotersHeard(micros)
     tickForks()
-    for index in 0..<gossip.peerCount { tellVersion(to: PeerIndex(index)) }
+    for index in 0..<gossip.peerCount { announceVersion(to: PeerIndex(index)) }
     watchVersions(micros)
     checkAcks()
     change(.tick)

@@ -63,7 +63,7 @@ extension Replica {
   var hasRetiredLogs: Bool { orderedLog.active.count < orderedLog.logs.count }
 
   /// Sends a peer how far this node has acked each log.
-  mutating func tellVector(to peer: PeerIndex) {
+  mutating func announceVector(to peer: PeerIndex) {
     guard hasRetiredLogs else { return send(.vector(orderedLog.ackedVector), to: peer) }
     let ends = orderedLog.active.map {
       Dot(origin: OriginIndex(UInt32($0)), sequence: orderedLog.logs[$0].acked.sequence)
@@ -74,10 +74,10 @@ extension Replica {
   mutating func receive(_ logs: ActiveLogs, from peer: PeerIndex) {
     let base = views.newestKnown.value.base
     var vector = VersionVector()
-    for place in orderedLog.active {
-      let origin = OriginIndex(UInt32(place))
+    for index in orderedLog.active {
+      let origin = OriginIndex(UInt32(index))
       // A retired log reaches its base in every view.
-      vector[origin] = logs[origin] ?? (place < base.count ? base[place].sequence : 0)
+      vector[origin] = logs[origin] ?? (index < base.count ? base[index].sequence : 0)
     }
     // A peer that has retired this node's own log does not say where it ends.
     if let me, logs[me] == nil { return gossip.receiveVector(vector, from: peer) }

@@ -44,7 +44,7 @@ extension Replica {
       stopWriting(ifClosedBy: decision.value)
     case .entering(let decision, _):
       for page in decision.value.archiveRecords(after: views.value) { persist(page.key, page.value) }
-      cut(decision.value)
+      truncate(decision.value)
     case .entered(let view, let me): enter(view, me: me)
     case .sealed(let origin, _): wasSealed(origin, isRenewed: views.recordsAsMember() != nil)
     case .leaseTaken(let ballot): membership.tookLease(round: ballot.round)
@@ -93,35 +93,35 @@ extension Replica {
   mutating func grow(_ newer: Register) {
     guard newer.count > orderedLog.logs.count else { return }
     register = newer
-    for place in orderedLog.logs.count..<newer.count {
-      let start = HashChain.start(cluster: configuration.cluster, origin: newer.origins[place].origin, sha)
-      orderedLog.add(OriginLog(origin: OriginIndex(UInt32(place)), chainStart: start))
+    for index in orderedLog.logs.count..<newer.count {
+      let start = HashChain.start(cluster: configuration.cluster, origin: newer.origins[index].origin, sha)
+      orderedLog.add(OriginLog(origin: OriginIndex(UInt32(index)), chainStart: start))
     }
     gossip.grow(origins: newer.count)
     peers.refresh(newer)
   }
 
   /// Where an origin's log ends, as a view says.
-  mutating func noteCut(_ origin: OriginIndex, _ value: ViewValue) {
+  mutating func noteTruncation(_ origin: OriginIndex, _ value: ViewValue) {
     guard origin.int < value.base.count else { return }
     orderedLog[origin].trust(through: value.base[origin.int].sequence)
     orderedLog[origin].isSealed = value.isSealed(origin)
-    end(origin, at: value.cut(of: origin))
+    end(origin, at: value.truncationPoint(of: origin))
   }
 
   /// A log that is closed here may have grown in a view since, and the base of a later one has to be fetched.
   private mutating func reopenLogs(for value: ViewValue) {
     // The last view that was cut to may not be entered yet, so its members are not asked.
-    for place in orderedLog.active where orderedLog.logs[place].end != nil && !orderedLog.logs[place].isSealed {
-      end(OriginIndex(UInt32(place)), at: value.cut(of: OriginIndex(UInt32(place))))
+    for index in orderedLog.active where orderedLog.logs[index].end != nil && !orderedLog.logs[index].isSealed {
+      end(OriginIndex(UInt32(index)), at: value.truncationPoint(of: OriginIndex(UInt32(index))))
     }
   }
 
   /// - Parameter cut: nil if the log may grow.
-  private mutating func end(_ origin: OriginIndex, at cut: UInt64?) {
-    guard orderedLog[origin].end != cut else { return }
-    orderedLog[origin].end = cut
-    gossip.endLog(origin, at: cut ?? .max)
+  private mutating func end(_ origin: OriginIndex, at truncation: UInt64?) {
+    guard orderedLog[origin].end != truncation else { return }
+    orderedLog[origin].end = truncation
+    gossip.endLog(origin, at: truncation ?? .max)
   }
 
   // MARK: Base
@@ -173,7 +173,7 @@ extension Replica {
     else { return true }
     // A majority stands behind a decided value, one member behind a proposed one.
     if views.newestKnown.value.hash == value.hash {
-      becomeUnsound(.contradicted) { $0.tell(report.number, mine: mine.hash, theirs: report.hash) }
+      becomeUnsound(.contradicted) { $0.record(report.number, mine: mine.hash, theirs: report.hash) }
       return true
     }
     guard audit.isNews(checkpoint: report.number) else { return false }
@@ -183,7 +183,7 @@ extension Replica {
   }
 
   /// After the log has been read, checks that it still contains the base of the current view.
-  mutating func checkPresentBase() {
+  mutating func checkCurrentBase() {
     membership.holdsBase = true
     let base = views.value.base
     for origin in activeOrigins(of: views.value) where orderedLog[origin].durable < base[origin.int].sequence {
@@ -206,7 +206,7 @@ extension Replica {
   /// Looks whether something that was asked for is here now.
   mutating func checkBases() {
     if !membership.holdsBase {
-      checkPresentBase()
+      checkCurrentBase()
       if membership.holdsBase { acknowledgeAll() }
     }
     guard !membership.bases.isEmpty else { return }
@@ -228,7 +228,7 @@ extension Replica {
   // MARK: Entering
 
   /// A view is about to be entered: in the same commit, what lies past the base of a non-writer is cut off.
-  private mutating func cut(_ value: ViewValue) {
+  private mutating func truncate(_ value: ViewValue) {
     // Settle this turn's batches first: they may be part of what is cut.
     var actions = spareActions.take()
     accept(incoming.drainDeliveries(), &actions)
@@ -236,15 +236,16 @@ extension Replica {
     // Likewise what this node took as the writer that it no longer is; nobody needs it from here on.
     if membership.former != nil || standby.isClosing { storeSealed() }
     for origin in activeOrigins(of: value) {
-      let place = origin.int
-      if view.isWriter(origin), value.cut(of: origin) != nil {
+      let index = origin.int
+      if view.isWriter(origin), value.truncationPoint(of: origin) != nil {
         arrivals.recordEnd(of: origin, view: value.number, openIn: view.number)
       }
-      noteCut(origin, value)
-      guard value.cut(of: origin) != nil, orderedLog.logs[place].held.sequence > value.base[place].sequence else {
+      noteTruncation(origin, value)
+      guard value.truncationPoint(of: origin) != nil, orderedLog.logs[index].held.sequence > value.base[index].sequence
+      else {
         continue
       }
-      void(origin, after: value.base[place])
+      void(origin, after: value.base[index])
     }
     membership.former = nil
     // It has signed nothing past its base, and a crash cannot change that while its log is closed.
@@ -254,26 +255,26 @@ extension Replica {
   }
 
   mutating func void(_ origin: OriginIndex, after head: Head) {
-    let place = origin.int
-    if isOwn(origin), equivocations[origin] != nil, orderedLog.logs[place].final > head.sequence {
+    let index = origin.int
+    if isOwn(origin), equivocations[origin] != nil, orderedLog.logs[index].final > head.sequence {
       return halt(
         "two logs were signed with this node's key as origin \(origin), and the other members continue the one that is "
           + "not final here. Keep this directory as evidence; to rejoin, start the node in a new directory that has "
           + "only its key")
     }
-    guard orderedLog.logs[place].final <= head.sequence else {
+    guard orderedLog.logs[index].final <= head.sequence else {
       return halt(
-        "origin \(origin) was sealed at \(head.sequence), and \(orderedLog.logs[place].final) of its entries are "
+        "origin \(origin) was sealed at \(head.sequence), and \(orderedLog.logs[index].final) of its entries are "
           + "final here. If a majority's directories were set back to older copies, stop all nodes, and restore from "
           + "this node's directory: `rialto restore DIR --data NEW`. Otherwise this is a bug: keep the directories of "
           + "all nodes and report it")
     }
-    if let key = orderedLog.logs[place].key(after: head.sequence) { rollBack(through: key) }
-    let end = head.sequence == 0 ? orderedLog.logs[place].chainStart : head.hash
-    let before = orderedLog.logs[place].held.sequence
-    let batches = orderedLog.logs[place].voidEntries(after: Head(sequence: head.sequence, hash: end))
+    if let key = orderedLog.logs[index].key(after: head.sequence) { rollBack(through: key) }
+    let end = head.sequence == 0 ? orderedLog.logs[index].chainStart : head.hash
+    let before = orderedLog.logs[index].held.sequence
+    let batches = orderedLog.logs[index].voidEntries(after: Head(sequence: head.sequence, hash: end))
     effects.append(.void(origin, after: head.sequence))
-    commits.cut(origin, after: head.sequence)
+    commits.truncate(origin, after: head.sequence)
     if origin == me, seam(.spent, true) { spendOrigin(origin) }
     commits.isDue = true
     commits.close()
@@ -320,7 +321,7 @@ extension Replica {
       clock.dropUnbelieved()
       audit.publisher.restart(audit.newestAttested)
       becomeMember(me)
-      for peer in gossip.connectedPeers { tellAddresses(addresses.book.records(of: me), to: peer) }
+      for peer in gossip.connectedPeers { sendAddresses(addresses.book.records(of: me), to: peer) }
     }
     if let me, entered.isWriter(me), !last.isWriter(me) || me != before { startWriting() }
     checkAcks()

@@ -44,7 +44,7 @@ extension Replica {
   // MARK: Versions
 
   /// Tells a peer this node's version, until it answers.
-  mutating func tellVersion(to peer: PeerIndex) {
+  mutating func announceVersion(to peer: PeerIndex) {
     let micros = now.monotonicMicroseconds
     if peers.isVersionDue(peer, nowMicroseconds: micros, pause: Self.versionMicroseconds) {
       send(.version(configuration.rulesMax), to: peer)
@@ -130,7 +130,7 @@ extension Replica {
     if let since = orderedLog.engine.version7Since, since <= stamp { return .version7 }
     if let since = orderedLog.engine.version6Since, since <= stamp { return .version6 }
     if let since = orderedLog.engine.budgetsSince, since <= stamp { return .budgets }
-    if let since = orderedLog.engine.sharesSince, since <= stamp { return .shares }
+    if let since = orderedLog.engine.quotasSince, since <= stamp { return .shares }
     return .assumed
   }
 

@@ -59,7 +59,7 @@ extension Replica {
     }
     // One view change may have truncated this log and another reopened it, both in this event-loop iteration. The
     // truncation is not on disk yet, and would remove this batch too. So ignore the batch; it is requested again later.
-    guard !commits.cuts.contains(origin), takesForked(header) else { return }
+    guard !commits.truncations.contains(origin), takesForked(header) else { return }
     let source = BatchSource(peer: peer, origin: peers.origin(of: peer))
     if header.firstSequence > held + 1 {
       orderedLog[origin].bufferOrphan(sealed, first: header.firstSequence, last: header.lastSequence, from: source)

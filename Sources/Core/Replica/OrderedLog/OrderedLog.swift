@@ -443,7 +443,7 @@ struct OrderedLog: ~Copyable {
       let entry = batch.entries[first]
       if case .command(.order) = entry.payload {
         orders = 1
-      } else if entry.isOfAdmin(after: engine.sharesSince) {
+      } else if entry.isOfAdmin(after: engine.quotasSince) {
         finalAdminEntries += 1
       }
       next += 1

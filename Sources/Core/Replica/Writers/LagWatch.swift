@@ -89,7 +89,7 @@ struct LagWatch: Sendable {
     lookedMicroseconds = now
     if gap <= Self.lookMicrosecondsMax {
       round?.elapsedMicroseconds += gap
-      for place in overdue.indices { overdue[place].microseconds += gap }
+      for index in overdue.indices { overdue[index].microseconds += gap }
     }
     noteStall(max(gap, now - (commit?.since ?? now)))
     if commit?.number != committing { commit = committing.map { ($0, now) } }

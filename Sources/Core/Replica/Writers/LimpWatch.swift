@@ -82,7 +82,7 @@ struct LimpWatch: Sendable {
     let gap = now - exchange(&lookedMicroseconds, with: now)
     guard gap <= Self.lookMicrosecondsMax else {
       // A busy machine may have stalled the others, too.
-      for place in records.indices { records[place].strikes.removeFirst((records[place].strikes.count + 1) / 2) }
+      for index in records.indices { records[index].strikes.removeFirst((records[index].strikes.count + 1) / 2) }
       return interrupt()
     }
     guard var wait = wait.take() else { return }
@@ -90,10 +90,10 @@ struct LimpWatch: Sendable {
     if let majority = wait.majorityMicroseconds,
       waited >= max(dropAfterMicroseconds, 2 * majority) + wait.allowanceMicroseconds
     {
-      for place in records.indices
-      where wait.awaited.contains(records[place].writer) && promise(records[place].writer) >= stamp {
-        if records[place].strikes.count == Self.strikesMax { records[place].strikes.removeFirst() }
-        records[place].strikes.append((now, waited))
+      for index in records.indices
+      where wait.awaited.contains(records[index].writer) && promise(records[index].writer) >= stamp {
+        if records[index].strikes.count == Self.strikesMax { records[index].strikes.removeFirst() }
+        records[index].strikes.append((now, waited))
       }
     }
     wait.awaited.removeAll { promise($0) >= stamp }
@@ -113,13 +113,13 @@ struct LimpWatch: Sendable {
   ///   this node may be as distant as that writer, and next to it.
   mutating func noteAcks(nowMicroseconds now: UInt64, acked: (OriginIndex) -> UInt64) {
     guard let (sequence, since) = probe else { return }
-    for place in records.indices { records[place].strikes.removeAll { now >= $0.at + Self.memoryMicroseconds } }
+    for index in records.indices { records[index].strikes.removeAll { now >= $0.at + Self.memoryMicroseconds } }
     let (trip, needed) = (now - since, Self.strikesMin + Self.usualFactor * usualStrikes { acked($0) >= sequence })
     var isAnswered = true
-    for place in records.indices {
-      let slow = records[place].strikes.count { $0.waited >= trip + max(trip, dropAfterMicroseconds) }
+    for index in records.indices {
+      let slow = records[index].strikes.count { $0.waited >= trip + max(trip, dropAfterMicroseconds) }
       guard slow >= needed else { continue }
-      if acked(records[place].writer) >= sequence { records[place].isLimping = true } else { isAnswered = false }
+      if acked(records[index].writer) >= sequence { records[index].isLimping = true } else { isAnswered = false }
     }
     if isAnswered || trip >= Self.probeMicrosecondsMax { probe = nil }
   }
@@ -132,6 +132,6 @@ struct LimpWatch: Sendable {
 
   /// A verdict holds for one proposal. If that cannot drop the writer, it may have recovered before another can.
   mutating func forgetVerdicts() {
-    for place in records.indices where records[place].isLimping { records[place].isLimping = false }
+    for index in records.indices where records[index].isLimping { records[index].isLimping = false }
   }
 }

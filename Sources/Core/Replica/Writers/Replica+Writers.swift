@@ -38,7 +38,7 @@ extension Replica {
   /// Notes who has answered the batch that is being timed, and times the next one.
   mutating func timeMembers() {
     guard let me, view.rules >= .writers else { return }
-    writers.lag.advance(nowMicroseconds: now.monotonicMicroseconds, committing: commits.oldestUnderWay)
+    writers.lag.advance(nowMicroseconds: now.monotonicMicroseconds, committing: commits.oldestInFlight)
     if !gossip.hasFewMembers { timePromises(me) }
     guard isWriter else { return writers.lag.end() }
     guard !views.isWedged else { return writers.lag.interrupt() }
@@ -84,9 +84,9 @@ extension Replica {
   private mutating func isRoundOver() -> Bool {
     guard let round = writers.lag.round, let patience else { return false }
     var isOver = !round.awaited.contains { view.isWriter($0) && !hasPromised(round.stamp, $0) }
-    for place in writers.candidates.indices where round.awaited.contains(writers.candidates[place].member) {
+    for index in writers.candidates.indices where round.awaited.contains(writers.candidates[index].member) {
       if round.elapsedMicroseconds >= patience / 2 {
-        writers.candidates[place].sinceMicroseconds = now.monotonicMicroseconds
+        writers.candidates[index].sinceMicroseconds = now.monotonicMicroseconds
       } else {
         isOver = false
       }
@@ -188,8 +188,8 @@ extension Replica {
 
   /// A writer's place among those that are not left out; nil if it is not among them.
   private func rank(of writer: OriginIndex, without isLeftOut: (OriginIndex) -> Bool) -> Int? {
-    guard let place = view.writers.firstIndex(of: writer), !isLeftOut(writer) else { return nil }
-    return view.writers[..<place].count { !isLeftOut($0) }
+    guard let index = view.writers.firstIndex(of: writer), !isLeftOut(writer) else { return nil }
+    return view.writers[..<index].count { !isLeftOut($0) }
   }
 
   private func add(_ more: MembershipRequest, to request: inout MembershipRequest) {
@@ -213,8 +213,8 @@ extension Replica {
   private mutating func laggards(_ me: OriginIndex, _ micros: UInt64) -> [(writer: OriginIndex, reason: DropReason)] {
     let frontier = gossip.frontier
     writers.starting.removeAll { frontier.promise(of: $0.writer) > .zero }
-    for place in writers.starting.indices where writers.starting[place].untilMicroseconds == nil {
-      writers.starting[place].untilMicroseconds = micros + WriterWatch.startMicroseconds
+    for index in writers.starting.indices where writers.starting[index].untilMicroseconds == nil {
+      writers.starting[index].untilMicroseconds = micros + WriterWatch.startMicroseconds
     }
     let rank = rank(of: me) { writer in writers.closed.contains { $0.writer == writer } } ?? 0
     let isFirst = writers.closed.contains { micros >= $0.atMicroseconds + UInt64(rank) * Self.dropStaggerMicroseconds }

@@ -56,8 +56,8 @@ struct WriterWatch: Sendable {
 
   mutating func linkUp(_ member: OriginIndex, nowMicroseconds now: UInt64) {
     closed.removeAll { $0.writer == member }
-    guard let place = starting.firstIndex(where: { $0.writer == member }) else { return }
-    starting[place].untilMicroseconds = now + Self.firstBeatMicroseconds
+    guard let index = starting.firstIndex(where: { $0.writer == member }) else { return }
+    starting[index].untilMicroseconds = now + Self.firstBeatMicroseconds
   }
 
   mutating func hear(_ offer: OfferToWrite, of member: OriginIndex, nowMicroseconds now: UInt64) {

@@ -149,9 +149,9 @@ extension [Recording.Point] {
       let time = opening(of: candle)
       guard let new = decide(time, previous, 4 * candle + 4 < count ? opening(of: candle + 1) : .max) else { continue }
       if kept != candle || new != time {
-        for place in 0..<4 {
-          self[4 * kept + place] = self[4 * candle + place]
-          self[4 * kept + place].nanoseconds = new * 1_000_000
+        for index in 0..<4 {
+          self[4 * kept + index] = self[4 * candle + index]
+          self[4 * kept + index].nanoseconds = new * 1_000_000
         }
       }
       (kept, previous) = (kept + 1, new)

@@ -6,7 +6,7 @@ package struct RecordedTime {
   enum DateOrder { case dayFirst, monthFirst, unknown }
 
   /// The place of the year in a date such as `13-01-02`.
-  enum YearPlace { case first, last }
+  enum YearPosition { case first, last }
 
   /// What only a whole column of times can show about their spelling.
   struct Format {
@@ -16,7 +16,7 @@ package struct RecordedTime {
     var isCompact = false
     var order = DateOrder.unknown
     /// Nil if the rows do not show it. The year then counts as last, except in a date with hyphens.
-    var shortYear: YearPlace?
+    var shortYear: YearPosition?
     /// How many digits a separate time of day without colons has, with its leading zeros; 0 if it has colons.
     var clockDigits = 0
   }
@@ -124,15 +124,15 @@ package struct RecordedTime {
       rest = after
     }
     var (parts, named, mark) = (SIMD3<Int64>(), nil as Int?, nil as UInt8?)
-    for place in 0..<3 {
-      if place == 1 { mark = rest.first }
-      if place > 0 { rest.skip("-/., ") }
+    for index in 0..<3 {
+      if index == 1 { mark = rest.first }
+      if index > 0 { rest.skip("-/., ") }
       if let number = rest.takeNumber() {
-        parts[place] = number.value
+        parts[index] = number.value
       } else {
         let word = rest.takeWord().prefix(3)
-        guard place < 2, named == nil, let month = Self.monthNames.firstIndex(of: word) else { return false }
-        (parts[place], named) = (Int64(month + 1), place)
+        guard index < 2, named == nil, let month = Self.monthNames.firstIndex(of: word) else { return false }
+        (parts[index], named) = (Int64(month + 1), index)
       }
     }
     func fullYear(_ year: Int64) -> Int64 { year >= 100 ? year : year + (year < 70 ? 2_000 : 1_900) }

@@ -19,8 +19,8 @@ struct RecordedTimes {
     let text = UnsafeBufferPointer(rebasing: rows.bytes[rows.trimmed(field)])
     let clock = columns.clock.map { UnsafeBufferPointer(rebasing: rows.bytes[rows.trimmed(fields[$0])]) }
     guard let time = RecordedTime(text, clock: clock, format: format) else {
-      if let place = columns.clock, RecordedTime(text, format: format) != nil {
-        throw rows.error(columns.names[place], fields[place], .invalid(expected: "a time of day such as 14:00:05"))
+      if let index = columns.clock, RecordedTime(text, format: format) != nil {
+        throw rows.error(columns.names[index], fields[index], .invalid(expected: "a time of day such as 14:00:05"))
       }
       throw error(.invalid(expected: RecordedTime.forms))
     }

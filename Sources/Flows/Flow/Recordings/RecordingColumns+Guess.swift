@@ -66,30 +66,30 @@ private struct LayoutTrial {
   }
 
   /// Whether the values of a column suit the role that a layout gives it.
-  private func fits(_ layout: Layout, at place: Int) -> Bool {
-    func holds(_ words: [String]) -> Bool { sample.isMost(sample.keys(place).count(where: words.contains), of: place) }
-    switch layout.roles[place] {
+  private func fits(_ layout: Layout, at index: Int) -> Bool {
+    func holds(_ words: [String]) -> Bool { sample.isMost(sample.keys(index).count(where: words.contains), of: index) }
+    switch layout.roles[index] {
     case .time:
-      return likelyTimes.contains(place) || (likelyTimes.isEmpty || isMarked(layout)) && sample.holdsTimes(place)
-    case .clock: return sample.holdsClocks(place) && sample.holdsDates(place - 1)
-    case .open, .high, .close, .bid, .number: return sample.holdsNumbers(place)
+      return likelyTimes.contains(index) || (likelyTimes.isEmpty || isMarked(layout)) && sample.holdsTimes(index)
+    case .clock: return sample.holdsClocks(index) && sample.holdsDates(index - 1)
+    case .open, .high, .close, .bid, .number: return sample.holdsNumbers(index)
     case .low:
       // A quote's size is no low.
       let rows = sample.numbers([.open, .low].compactMap(layout.roles.firstIndex))
-      return sample.holdsNumbers(place) && !(rows.count >= 3 && isNearlyAlways(rows) { $0[0] > 10 * $0[1] })
-    case .volume: return sample.holdsNumbers(place) && !isPrice(place, in: layout)
-    case .price: return sample.holdsNumbers(place) && (isMarked(layout) || sample.isSteady(place))
-    case .id: return sample.isMost(sample.texts(place).count { $0.allSatisfy(\.isDigit) }, of: place)
-    case .symbol: return !sample.holdsNumbers(place) && !sample.holdsTimes(place) && !sample.holdsClocks(place)
+      return sample.holdsNumbers(index) && !(rows.count >= 3 && isNearlyAlways(rows) { $0[0] > 10 * $0[1] })
+    case .volume: return sample.holdsNumbers(index) && !isPrice(index, in: layout)
+    case .price: return sample.holdsNumbers(index) && (isMarked(layout) || sample.isSteady(index))
+    case .id: return sample.isMost(sample.texts(index).count { $0.allSatisfy(\.isDigit) }, of: index)
+    case .symbol: return !sample.holdsNumbers(index) && !sample.holdsTimes(index) && !sample.holdsClocks(index)
     case .side: return holds(RecordingLayouts.sideWords)
     case .flag: return holds(RecordingLayouts.flagWords)
     case .ask:
       // Just above the bid.
-      return isNearlyAlways(sample.numbers([place - 1, place])) { $0[0] <= $0[1] && $0[1] <= $0[0] + $0[0] / 50 }
+      return isNearlyAlways(sample.numbers([index - 1, index])) { $0[0] <= $0[1] && $0[1] <= $0[0] + $0[0] / 50 }
     case .average:
       // Within the candle. Kraken writes 0 for a candle without trades.
       let rows = sample.numbers([.low, .high, .average].compactMap(layout.roles.firstIndex)).filter { $0[2] > 0 }
-      return isNearlyAlways(rows) { $0[0] <= $0[2] && $0[2] <= $0[1] } || movesWithClose(place, in: layout)
+      return isNearlyAlways(rows) { $0[0] <= $0[2] && $0[2] <= $0[1] } || movesWithClose(index, in: layout)
     case .index, .interval, .kind, .any: return true
     }
   }
@@ -98,8 +98,8 @@ private struct LayoutTrial {
   private func isMarked(_ layout: Layout) -> Bool { layout.roles.contains(.flag) }
 
   /// A close that is adjusted for dividends lies below the candle, but rises and falls with it.
-  private func movesWithClose(_ place: Int, in layout: Layout) -> Bool {
-    let rows = sample.numbers([.close].compactMap(layout.roles.firstIndex) + [place])
+  private func movesWithClose(_ index: Int, in layout: Layout) -> Bool {
+    let rows = sample.numbers([.close].compactMap(layout.roles.firstIndex) + [index])
     let moves = zip(rows, rows.dropFirst()).map(+).filter { $0[0] != $0[2] }
     return moves.count >= 10 && isNearlyAlways(moves) { $0[1] <= $0[0] && ($0[0] < $0[2]) == ($0[1] < $0[3]) }
       && isNearlyAlways(moves) { $0[1] != $0[3] }

@@ -28,7 +28,7 @@ struct RecordingColumns {
 
   /// Names the column taken for each role.
   var summary: String {
-    func name(_ place: Int) -> String { names[place] == "\(place + 1)" ? "column \(place + 1)" : "'\(names[place])'" }
+    func name(_ index: Int) -> String { names[index] == "\(index + 1)" ? "column \(index + 1)" : "'\(names[index])'" }
     var parts = ["time: " + name(time) + (clock.map { " and " + name($0) } ?? "")]
     parts += zip(isOfTrades ? [.price] : ColumnRole.candlePrices, prices).map { "\($0): \(name($1))" }
     parts.append("volume: " + (volume.map(name) ?? "none (1 for each row)"))

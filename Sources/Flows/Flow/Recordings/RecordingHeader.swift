@@ -77,9 +77,9 @@ struct RecordingHeader {
       let reason = pair.absence(among: [symbols.names[named[0]], symbols.names[other]])
       throw FlowFileError(line: symbols.number, column: nil, .other(reason))
     }
-    for place in named {
-      header.names[place] += " " + symbols.names[place]
-      if !pair.keys.contains(symbols.keys[place]) { header.keys[place] = "" }
+    for index in named {
+      header.names[index] += " " + symbols.names[index]
+      if !pair.keys.contains(symbols.keys[index]) { header.keys[index] = "" }
     }
     return header
   }
@@ -117,9 +117,9 @@ extension RecordingColumns {
     if choices[3].isEmpty { choices[3] = Array(trades.prefix(1)) }
     if choices.allSatisfy({ !$0.isEmpty }) {
       usePrices(choices)
-    } else if let place = (trades + bids).first(where: sample.isUsed) ?? (trades + bids).first {
-      prices = [place]
-      if bids.contains(place) { warnings.append(Self.quotesWarning) }
+    } else if let index = (trades + bids).first(where: sample.isUsed) ?? (trades + bids).first {
+      prices = [index]
+      if bids.contains(index) { warnings.append(Self.quotesWarning) }
     } else if choices.firstIndex(where: { !$0.isEmpty }) == 3 {
       usePrices([choices[3]])
       warnings.append("the file has only closing prices; each one plays as a trade")
@@ -152,10 +152,10 @@ extension RecordingColumns {
   private mutating func findTime(_ header: RecordingHeader, _ sample: RecordingSample) -> Bool {
     let (named, indices) = (header.columns(for: .time).filter { !prices.contains($0) }, header.columns(for: .index))
     // A column with another name counts only if its values leave no doubt.
-    let others = header.keys.indices.prefix(32).filter { place in
-      let isIndex = header.names[place].isEmpty || indices.contains(place)
-      return !named.contains(place) && !prices.contains(place) && (isIndex || !sample.holdsNumbers(place))
-        && sample.holdsLikelyTimes(place)
+    let others = header.keys.indices.prefix(32).filter { index in
+      let isIndex = header.names[index].isEmpty || indices.contains(index)
+      return !named.contains(index) && !prices.contains(index) && (isIndex || !sample.holdsNumbers(index))
+        && sample.holdsLikelyTimes(index)
     }
     let readable = named.filter(sample.holdsLikelyTimes) + others
     if let clock = header.columns(for: .clock).first(where: sample.holdsClocks),

@@ -117,12 +117,12 @@ struct RecordingJSON {
     let index = names == nil ? [] : lists.filter { $0.name == "index" }.flatMap(\.values)
     hasHeader = names != nil
     if let names { writeLine((index.isEmpty ? [] : ["index"]) + names) }
-    for (place, row) in rows.enumerated() {
-      guard case .array(let cells) = row.value.content else { throw Self.error(line: place + 1, Self.mixedRows) }
+    for (position, row) in rows.enumerated() {
+      guard case .array(let cells) = row.value.content else { throw Self.error(line: position + 1, Self.mixedRows) }
       guard cells.allSatisfy(\.isPlain) else {
-        throw Self.error(line: place + 1, "a row must be a flat list such as [time, open, high, low, close, volume]")
+        throw Self.error(line: position + 1, "a row must be a flat list such as [time, open, high, low, close, volume]")
       }
-      let label = index.isEmpty ? [] : [place < index.count ? index[place].text : ""]
+      let label = index.isEmpty ? [] : [position < index.count ? index[position].text : ""]
       writeLine(label + cells.map(\.text))
     }
   }
@@ -130,11 +130,11 @@ struct RecordingJSON {
   /// The keys of the first row are the header.
   private mutating func writeObjects() throws(FlowFileError) {
     var names: [String] = []
-    for (place, row) in rows.enumerated() {
-      guard case .object(let members) = row.value.content else { throw Self.error(line: place + 1, Self.mixedRows) }
+    for (index, row) in rows.enumerated() {
+      guard case .object(let members) = row.value.content else { throw Self.error(line: index + 1, Self.mixedRows) }
       let plain = members.filter(\.value.isPlain).map { (name: $0.name, text: $0.value.text) }
       let cells = (row.time.map { [(name: "index", text: $0)] } ?? []) + plain
-      if place == 0 {
+      if index == 0 {
         for cell in cells.prefix(Self.keysMax) where !names.contains(cell.name) { names.append(cell.name) }
         guard !names.isEmpty else {
           throw Self.error(line: 1, "the row has no plain values; save the candles or trades as a flat list, or as CSV")
@@ -160,8 +160,8 @@ struct RecordingJSON {
 
   private mutating func writeLine(_ cells: [String]) {
     let quote = UInt8(ascii: "\"")
-    for (place, cell) in cells.enumerated() {
-      if place > 0 { csv.append(FlowRows.comma) }
+    for (index, cell) in cells.enumerated() {
+      if index > 0 { csv.append(FlowRows.comma) }
       csv.append(quote)
       // A line break would shift the numbers of the rows. No value that is read has one, or a quote.
       for byte in cell.utf8 { csv.append(byte < 0x20 || byte == quote ? UInt8(ascii: " ") : byte) }

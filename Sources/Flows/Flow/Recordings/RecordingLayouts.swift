@@ -147,8 +147,8 @@ enum RecordingLayouts {
     names(of: role).map { group in
       let patterns = group.split(separator: " ")
       let (excluded, included) = (patterns.filter { $0.first == "-" }, patterns.filter { $0.first != "-" })
-      return keys.indices.filter { place in
-        included.contains { matches(keys[place], $0) } && !excluded.contains { matches(keys[place], $0.dropFirst()) }
+      return keys.indices.filter { index in
+        included.contains { matches(keys[index], $0) } && !excluded.contains { matches(keys[index], $0.dropFirst()) }
       }
     }
   }

@@ -62,7 +62,7 @@ struct RecordingRows {
       let before = rows
       do throws(FlowFileError) {
         guard let row = try rows.next(UnsafeBufferPointer(slots), into: fields) else { break }
-        for place in row.count..<fields.count { fields[place] = 0..<0 }
+        for index in row.count..<fields.count { fields[index] = 0..<0 }
       } catch {
         guard error.problem == .openQuote, !isLast else { throw error }
         rows = before
@@ -139,17 +139,17 @@ struct RecordingRows {
   @inline(__always) private mutating func volume(
     _ fields: FlowParser.Fields, in rows: FlowRows, _ columns: RecordingColumns
   ) throws(FlowFileError) -> UInt128 {
-    guard let place = columns.volume, !rows.lacksValue(fields[place]) else {
+    guard let index = columns.volume, !rows.lacksValue(fields[index]) else {
       if columns.volume != nil { withoutVolume.add(rows.line) }
       hasVolume = true
       return 100_000_000
     }
-    var field = fields[place]
+    var field = fields[index]
     // Bitfinex marks a sale with a negative amount.
     if columns.isOfTrades, rows.bytes[field.lowerBound] == UInt8(ascii: "-") { field = field.dropFirst() }
     let (digits, zeros) = rows.bareNumber(field)
     let volume = try numbers.rounded(
-      digits, in: rows, column: columns.names[place], decimals: Recording.decimals + zeros, range: 0...Self.volumeMax,
+      digits, in: rows, column: columns.names[index], decimals: Recording.decimals + zeros, range: 0...Self.volumeMax,
       expected: "a volume from 0 to 10^18")
     if volume > 0 { hasVolume = true }
     return volume

@@ -28,21 +28,21 @@ struct RecordingSample {
 
   // MARK: Values
 
-  private func field(_ row: [FlowRows.Field], _ place: Int) -> FlowRows.Field? {
-    place < row.count && !rows.lacksValue(row[place]) ? row[place] : nil
+  private func field(_ row: [FlowRows.Field], _ index: Int) -> FlowRows.Field? {
+    index < row.count && !rows.lacksValue(row[index]) ? row[index] : nil
   }
 
   private func text(_ field: FlowRows.Field) -> Text { Text(rebasing: rows.bytes[field]) }
 
   /// The values of a column, without the missing ones.
-  func texts(_ place: Int) -> [Text] { cells.compactMap { field($0, place).map(text) } }
+  func texts(_ index: Int) -> [Text] { cells.compactMap { field($0, index).map(text) } }
 
-  func keys(_ place: Int) -> [String] { texts(place).map { RecordingLayouts.key($0) } }
+  func keys(_ index: Int) -> [String] { texts(index).map { RecordingLayouts.key($0) } }
 
   /// For each row, the magnitude of a column's number, in the units of a recording.
-  private func numbers(_ place: Int) -> [UInt128?] {
+  private func numbers(_ index: Int) -> [UInt128?] {
     cells.map { row in
-      guard let field = field(row, place) else { return nil }
+      guard let field = field(row, index) else { return nil }
       let (digits, zeros) = rows.bareNumber(field)
       let habit: FlowNumber.DecimalMark = rows.separator == FlowRows.semicolon ? .comma : .point
       let number = try? FlowNumber(text(digits), habit: text(digits).contains(habit.rawValue) ? habit : .point)
@@ -56,14 +56,14 @@ struct RecordingSample {
     return cells.indices.map { row in columns.compactMap { $0[row] } }.filter { $0.count == places.count }
   }
 
-  func holdsNumbers(_ place: Int) -> Bool { 2 * numbers(place).count { $0 != nil } >= texts(place).count }
+  func holdsNumbers(_ index: Int) -> Bool { 2 * numbers(index).count { $0 != nil } >= texts(index).count }
 
   /// Whether a column has a number other than 0. Vendors fill columns that do not apply with zeros, or with nothing.
-  func isUsed(_ place: Int) -> Bool { numbers(place).contains { $0 ?? 0 > 0 } }
+  func isUsed(_ index: Int) -> Bool { numbers(index).contains { $0 ?? 0 > 0 } }
 
   /// Prices move little from one trade to the next, unlike volumes.
-  func isSteady(_ place: Int) -> Bool {
-    let values = numbers([place]).map { $0[0] }
+  func isSteady(_ index: Int) -> Bool {
+    let values = numbers([index]).map { $0[0] }
     let jumps = zip(values, values.dropFirst()).count { 2 * max($0, $1) > 3 * min($0, $1) }
     return jumps < 3 || 4 * jumps < values.count
   }
@@ -84,9 +84,9 @@ struct RecordingSample {
   // MARK: Times
 
   /// The spelling that the times of a column share.
-  func timeFormat(_ place: Int, clock: Int? = nil, countsDays: Bool = false) -> RecordedTime.Format {
+  func timeFormat(_ index: Int, clock: Int? = nil, countsDays: Bool = false) -> RecordedTime.Format {
     var format = RecordedTime.Format(countsDays: countsDays, isCompact: true)
-    let texts = texts(place)
+    let texts = texts(index)
     format.isCompact =
       !texts.isEmpty && texts.allSatisfy { $0.count > 8 && $0.allSatisfy(\.isDigit) }
       && texts.allSatisfy { RecordedTime($0, format: format) != nil }
@@ -121,42 +121,42 @@ struct RecordingSample {
   }
 
   /// The readable times of a column, in nanoseconds and in the order of the rows.
-  func times(_ place: Int, clock: Int? = nil, countsDays: Bool = false) -> [Int64] {
-    let format = timeFormat(place, clock: clock, countsDays: countsDays)
+  func times(_ index: Int, clock: Int? = nil, countsDays: Bool = false) -> [Int64] {
+    let format = timeFormat(index, clock: clock, countsDays: countsDays)
     return cells.compactMap { row in
       let clock = clock.flatMap { field(row, $0) }.map(text)
-      return field(row, place).flatMap { RecordedTime(text($0), clock: clock, format: format)?.nanoseconds }
+      return field(row, index).flatMap { RecordedTime(text($0), clock: clock, format: format)?.nanoseconds }
     }
   }
 
-  func holdsTimes(_ place: Int) -> Bool { isMost(times(place).count, of: place) }
+  func holdsTimes(_ index: Int) -> Bool { isMost(times(index).count, of: index) }
 
   /// Whether a column holds times that cannot be mistaken for other numbers.
-  func holdsLikelyTimes(_ place: Int) -> Bool {
-    isMost(times(place).count { $0 >= Self.likelyNanosecondsMin }, of: place)
-      || holdsTimes(place) && !holdsNumbers(place)
+  func holdsLikelyTimes(_ index: Int) -> Bool {
+    isMost(times(index).count { $0 >= Self.likelyNanosecondsMin }, of: index)
+      || holdsTimes(index) && !holdsNumbers(index)
   }
 
   /// Whether a column holds dates without a time of day.
-  func holdsDates(_ place: Int) -> Bool {
-    let times = times(place, countsDays: true)
-    return isMost(times.count, of: place) && times.allSatisfy { $0 % RecordedTime.day == 0 }
+  func holdsDates(_ index: Int) -> Bool {
+    let times = times(index, countsDays: true)
+    return isMost(times.count, of: index) && times.allSatisfy { $0 % RecordedTime.day == 0 }
   }
 
-  func holdsClocks(_ place: Int) -> Bool {
-    let digits = clockDigits(place)
-    let count = texts(place).count { RecordedTime.isClock($0, digits: digits) }
+  func holdsClocks(_ index: Int) -> Bool {
+    let digits = clockDigits(index)
+    let count = texts(index).count { RecordedTime.isClock($0, digits: digits) }
     // Many other numbers look like a time of day without colons.
-    return isMost(count, of: place) && (digits == 0 || count == texts(place).count)
+    return isMost(count, of: index) && (digits == 0 || count == texts(index).count)
   }
 
   /// Programs drop the leading zeros of `093000`, so only the longest value shows what the digits mean.
-  private func clockDigits(_ place: Int) -> Int {
-    let longest = texts(place).filter { $0.allSatisfy(\.isDigit) }.map(\.count).max() ?? 0
+  private func clockDigits(_ index: Int) -> Int {
+    let longest = texts(index).filter { $0.allSatisfy(\.isDigit) }.map(\.count).max() ?? 0
     return [0, 2, 4, 6, 9].first { $0 >= longest } ?? 0
   }
 
-  func isMost(_ count: Int, of place: Int) -> Bool { count > 0 && 2 * count >= texts(place).count }
+  func isMost(_ count: Int, of index: Int) -> Bool { count > 0 && 2 * count >= texts(index).count }
 }
 
 extension FlowRows {

@@ -3,7 +3,7 @@ import RialtoClient
 /// The retry state for a node that currently accepts no operations: the reason, and the delay between retries.
 struct Backoff: Sendable {
   /// The user is notified after this long.
-  static let toldAfter = Duration.seconds(1)
+  static let reportedAfter = Duration.seconds(1)
 
   let since: ContinuousClock.Instant
   var reason: String

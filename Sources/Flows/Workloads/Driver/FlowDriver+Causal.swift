@@ -62,11 +62,11 @@ extension FlowDriver {
   }
 
   /// Waits for the next lane of a group that has room; nil if the flow must end.
-  func nextLane(of place: Int, _ state: inout CausalState) async -> FlowLane? {
-    let lanes = state.groups[place].lanes.map { self.lanes[$0] }
+  func nextLane(of index: Int, _ state: inout CausalState) async -> FlowLane? {
+    let lanes = state.groups[index].lanes.map { self.lanes[$0] }
     while !mustStop, !isStuck {
-      let lane = lanes[state.groups[place].turn]
-      state.groups[place].turn = (state.groups[place].turn + 1) % lanes.count
+      let lane = lanes[state.groups[index].turn]
+      state.groups[index].turn = (state.groups[index].turn + 1) % lanes.count
       if lane.capacity(of: 1) > 0 { return lane }
       if !lanes.contains(where: { $0.capacity(of: 1) > 0 }) {
         try? await Task.sleep(for: .milliseconds(Self.pollMilliseconds))

@@ -150,12 +150,12 @@ extension FlowDriver {
 
   /// - Returns: false if no connection of its account has room.
   private func give(_ pending: FlowPending, _ deal: inout Deal, _ groups: inout [Group]) -> Bool {
-    let place = group(of: pending.operation, in: groups)
-    let count = groups[place].lanes.count
+    let index = group(of: pending.operation, in: groups)
+    let count = groups[index].lanes.count
     for _ in 0..<count {
-      let turn = groups[place].turn
-      let lane = groups[place].lanes[turn]
-      groups[place].turn = turn + 1 == count ? 0 : turn + 1
+      let turn = groups[index].turn
+      let lane = groups[index].lanes[turn]
+      groups[index].turn = turn + 1 == count ? 0 : turn + 1
       guard deal.capacities[lane] > 0 else { continue }
       deal.capacities[lane] -= 1
       deal.batches[lane].append(pending)

@@ -19,7 +19,7 @@ package final class FlowDriver: Sendable {
     /// Operations per second to all nodes together; nil sends as fast as answers come.
     package var ratePerSecond: Int?
     /// Sends no faster than the nodes write their tables. For a flow that has no rate and is not causal.
-    package var isPacedByTables = false
+    package var isPacedByHistory = false
     /// Waits for each answer and passes its timestamp on, so that the cluster orders the operations as the flow does.
     package var isCausal = false
     /// When no node has taken anything for this long, the flow ends.
@@ -57,7 +57,7 @@ package final class FlowDriver: Sendable {
   let lanes: [FlowLane]
   let groups: [Group]
   private let queueLimit: Mutex<QueueLimit>
-  let pacer: TablesPacer?
+  let pacer: HistoryPacer?
   let signal = FlowSignal()
   let retries = Mutex<[FlowPending]>([])
   let ledgerResults = Mutex(LedgerResults())
@@ -71,12 +71,12 @@ package final class FlowDriver: Sendable {
   package init(nodes: [FlowNode], settings: Settings) {
     precondition(!nodes.isEmpty)
     self.settings = settings
-    pacer = settings.isPacedByTables ? TablesPacer() : nil
+    pacer = settings.isPacedByHistory ? HistoryPacer() : nil
     lanes = nodes.map { FlowLane($0) }
     var groups: [Group] = []
     for (index, node) in nodes.enumerated() {
-      if let place = groups.firstIndex(where: { $0.account == node.account }) {
-        groups[place].lanes.append(index)
+      if let position = groups.firstIndex(where: { $0.account == node.account }) {
+        groups[position].lanes.append(index)
       } else {
         groups.append(Group(account: node.account, lanes: [index]))
       }
@@ -94,8 +94,8 @@ package final class FlowDriver: Sendable {
   package func counts() -> [(name: String, counts: FlowCounts)] {
     var found: [(name: String, counts: FlowCounts)] = []
     for lane in lanes {
-      if let place = found.firstIndex(where: { $0.name == lane.name }) {
-        found[place].counts.merge(lane.counts)
+      if let index = found.firstIndex(where: { $0.name == lane.name }) {
+        found[index].counts.merge(lane.counts)
       } else {
         found.append((lane.name, lane.counts))
       }
@@ -138,7 +138,7 @@ package final class FlowDriver: Sendable {
   }
 
   /// The largest current lag of any node's history tables, in entries; nil if no node answers in time.
-  package func tablesBehind() async -> UInt64? {
+  package func historyBehind() async -> UInt64? {
     let asking = groups[0].lanes.map { lane in Task { try await lanes[lane].client.briefStatus().auditLag } }
     let timer = Task {
       try await Task.sleep(for: .milliseconds(Self.finalMillisecondsMax))
@@ -160,8 +160,8 @@ package final class FlowDriver: Sendable {
     report.hasVerdicts = isComplete
     report.total.rejections = FlowRejections()
     report.total.finality = LatencyHistogram()
-    for (place, node) in counts().enumerated() {
-      report.nodes[place].counts.rejections = node.counts.rejections
+    for (index, node) in counts().enumerated() {
+      report.nodes[index].counts.rejections = node.counts.rejections
       report.total.rejections.merge(node.counts.rejections)
       report.total.finality.merge(node.counts.finality)
     }
@@ -210,10 +210,10 @@ package final class FlowDriver: Sendable {
 
   func group(of operation: FlowOperation, in groups: [Group]) -> Int {
     let account = operation.account ?? settings.account
-    guard let place = groups.firstIndex(where: { $0.account == account }) else {
+    guard let index = groups.firstIndex(where: { $0.account == account }) else {
       preconditionFailure("no connection acts for account \(account)")
     }
-    return place
+    return index
   }
 
   // MARK: Nodes
@@ -261,17 +261,17 @@ package final class FlowDriver: Sendable {
 
   /// Reports nodes that fail for longer than a moment, sizes the queues, and wakes the flow to act on both.
   private func watch() async {
-    var told: [String: String] = [:]
+    var reported: [String: String] = [:]
     var asked = Self.clock.now
     while (try? await Task.sleep(for: .milliseconds(Self.watchMilliseconds))) != nil {
       let now = Self.clock.now
       for lane in lanes {
         if let backoff = lane.backoff {
-          guard backoff.since + Backoff.toldAfter <= now, told[lane.name] == nil else { continue }
-          told[lane.name] = backoff.reason
+          guard backoff.since + Backoff.reportedAfter <= now, reported[lane.name] == nil else { continue }
+          reported[lane.name] = backoff.reason
           settings.onNotice?("\(lane.name) takes no orders: \(backoff.reason)")
-        } else if told[lane.name] != nil, lanes.allSatisfy({ $0.name != lane.name || $0.backoff == nil }) {
-          told[lane.name] = nil
+        } else if reported[lane.name] != nil, lanes.allSatisfy({ $0.name != lane.name || $0.backoff == nil }) {
+          reported[lane.name] = nil
           settings.onNotice?("\(lane.name) takes orders again")
         }
       }

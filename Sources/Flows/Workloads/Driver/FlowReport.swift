@@ -63,8 +63,8 @@ package struct FlowCounts: Sendable {
   }
 
   private mutating func acknowledge(_ dot: Dot) {
-    if let place = acknowledged.firstIndex(where: { $0.origin == dot.origin }) {
-      acknowledged[place] = max(acknowledged[place], dot)
+    if let index = acknowledged.firstIndex(where: { $0.origin == dot.origin }) {
+      acknowledged[index] = max(acknowledged[index], dot)
     } else {
       acknowledged.append(dot)
     }
@@ -109,15 +109,15 @@ package struct FlowReport: Sendable {
   /// Nodes with a gateway; nil if that is not known.
   package var gateways: Int?
   /// The largest lag of any node's history tables when the order flow ended, in entries; nil if no node reported it.
-  package var tablesBehind: UInt64?
+  package var historyBehind: UInt64?
   /// The worst lag over the whole order flow; nil unless it was paced to keep order history up to date.
-  var worstLag: TablesPace.Lag?
+  var worstLag: HistoryPace.Lag?
 
   package var workload: Workload {
     var workload = Workload(
       isRandom ? "random order flow" : "file", accounts: accounts, hasClientOrderIDs: true, gateways: gateways,
-      tables: worstLag.map { Workload.Tables($0) }
-        ?? tablesBehind.map { Workload.Tables(behind: $0, operationsPerSecond: acceptedPerSecond) })
+      historyLag: worstLag.map { Workload.HistoryLag($0) }
+        ?? historyBehind.map { Workload.HistoryLag(behind: $0, operationsPerSecond: acceptedPerSecond) })
     workload.count(cancels: total.cancels, amends: total.amends, of: total.accepted)
     return workload
   }

@@ -84,14 +84,14 @@ package struct FlowSource: @unchecked Sendable, IteratorProtocol {
       return
     }
     var placed: [AccountID: Set<UInt64>] = [:]
-    for place in first..<min(operations.count, first + min(left, operations.count)) {
-      let operation = operations[place]
+    for index in first..<min(operations.count, first + min(left, operations.count)) {
+      let operation = operations[index]
       if operation.kind.isOrder {
         placed[operation.account ?? account, default: []].insert(operation.id)
       } else if operation.kind.isList {
         placed[operation.account ?? account, default: []].formUnion(operation.orders.map(\.id) + [operation.id])
       } else if operation.kind == .cancel, placed[operation.account ?? account]?.contains(operation.id) != true {
-        strangers.insert(place)
+        strangers.insert(index)
       }
     }
   }

@@ -11,7 +11,7 @@ package struct ReasonCounts<Reason: OpenEnum>: Equatable {
 
   package subscript(_ reason: Reason) -> Int { counts[Int(reason.rawValue)] }
   mutating func add(_ reason: Reason) { counts[Int(reason.rawValue)] += 1 }
-  mutating func merge(_ other: Self) { for place in counts.indices { counts[place] += other.counts[place] } }
+  mutating func merge(_ other: Self) { for index in counts.indices { counts[index] += other.counts[index] } }
   package var total: Int { counts.reduce(0, +) }
 
   /// The reasons that there were, the most frequent first.

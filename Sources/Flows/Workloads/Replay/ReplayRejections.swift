@@ -22,8 +22,8 @@ package struct ReplayRejections: Sendable {
   }
 
   mutating func add(_ reason: RejectCause, _ operation: FlowOperation, in market: Market = Market()) {
-    let place = 2 * Int(reason.rawValue) + (operation.kind.isTransfer ? 1 : 0)
-    if first[place] == nil { first[place] = (operation, market) }
+    let index = 2 * Int(reason.rawValue) + (operation.kind.isTransfer ? 1 : 0)
+    if first[index] == nil { first[index] = (operation, market) }
   }
 
   /// A sentence for each reason, with the line of the file.

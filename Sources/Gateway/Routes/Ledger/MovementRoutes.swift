@@ -78,7 +78,7 @@ actor MovementRoutes: LoopActor {
   private func find(_ search: ExternalTransferSearch) async throws(APIError) -> TransferSelection.Page {
     let answer = try await sessions.ask(search.account) { try await $0.askAboutMovements(.externalTransfers(search)) }
     guard case .externalTransfers(let records, let total) = answer else {
-      throw .unavailable("The node's answer does not match the question.")
+      throw .unavailable("The node's answer does not match the query.")
     }
     return (records, total)
   }

@@ -8,7 +8,7 @@ actor StatementDownloads: LoopActor {
 
   private let sessions: AccountSessions
   private let freshness: Freshness
-  private var places = SharedLimit<AccountID>(0, share: share, reserve: downloadsMax)
+  private var places = SharedLimit<AccountID>(0, quota: share, reserve: downloadsMax)
   private var tasks: [UInt64: Task<Void, Never>] = [:]
   private var lastNumber: UInt64 = 0
 
@@ -20,7 +20,7 @@ actor StatementDownloads: LoopActor {
   func start(_ call: Call, _ responder: Responder, refuse: @escaping @Sendable (APIError) -> Void) {
     let request: StatementRequest
     do { request = try StatementRequest(call) } catch { return refuse(error) }
-    guard places.take(for: request.signer) else {
+    guard places.acquire(for: request.signer) else {
       return refuse(.tooManyStatements)
     }
     lastNumber += 1
@@ -69,7 +69,7 @@ actor StatementDownloads: LoopActor {
   }
 
   /// Takes the account's session for each query, since a statement may outlast an idle session.
-  private func ask(_ query: MoneyQuestion, as account: AccountID) async throws(ClientError) -> MoneyAnswer {
+  private func ask(_ query: MoneyQuery, as account: AccountID) async throws(ClientError) -> MoneyAnswer {
     guard !Task.isCancelled else { throw .cancelled }
     let client: RialtoClient
     do { client = try await sessions.client(of: account) } catch { throw .connectionLost(reason: error.message) }

@@ -150,16 +150,16 @@ actor CancelRoutes: LoopActor {
     let name = APINames.name(of: entry.entry)
     let lists = Dictionary(completion.lists.map { ($0.dot, $0) }) { _, last in last }
     var members: [Dot: [Int]] = [:]
-    for place in ended where !lists.isEmpty && lists[entry.events[place].order.detail.list] != nil {
-      members[entry.events[place].order.detail.list, default: []].append(place)
+    for index in ended where !lists.isEmpty && lists[entry.events[index].order.detail.list] != nil {
+      members[entry.events[index].order.detail.list, default: []].append(index)
     }
     var json = JSON.beginArray(reserving: ended.count * OrderQueryRoutes.orderBytes)
-    for (count, place) in zip(1..., ended) {
+    for (count, index) in zip(1..., ended) {
       // The orders have ended, so this does not wait in the slicer, which may refuse it.
       if count.isMultiple(of: OrderQueryRoutes.ordersPerStep) { try? await Task.sleep(for: Duration(TimeSlicer.pause)) }
-      let list = entry.events[place].order.detail.list
-      let places = members[list] ?? [place]
-      guard places[0] == place else { continue }
+      let list = entry.events[index].order.detail.list
+      let places = members[list] ?? [index]
+      guard places[0] == index else { continue }
       json.element(
         Cancellation(orders: places.map { entry.events[$0].order }, list: lists[list], name: name).json(market))
     }

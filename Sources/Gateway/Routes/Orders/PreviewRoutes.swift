@@ -14,7 +14,7 @@ actor PreviewRoutes: LoopActor {
   func testOrder(_ call: Call) async throws(APIError) -> JSON {
     var market = try await marketData.market(call)
     let order = try admission.orderRequest(call, market).order
-    let verdict = try await verdict(on: PreviewQuestion(order))
+    let verdict = try await verdict(on: PreviewQuery(order))
     if verdict.rejectCause == .insufficientFunds {
       call.parameters.warn("The account's free balance does not cover this order now.")
     } else if verdict.rejectCause == .repeated {
@@ -31,7 +31,7 @@ actor PreviewRoutes: LoopActor {
 
   /// Checks the new order of a `cancelReplace` whose old order is not open.
   func checkAlone(_ order: Order, _ parameters: Parameters) async throws(APIError) {
-    let verdict = try await verdict(on: PreviewQuestion(order))
+    let verdict = try await verdict(on: PreviewQuery(order))
     parameters.warn(ofTakenID: verdict.rejectCause, by: verdict.other)
     // This may be a resend, whose answer must say that the old order is gone.
     if !verdict.dependsOnOtherOrders, let refusal = verdict.refusal { throw refusal }
@@ -39,7 +39,7 @@ actor PreviewRoutes: LoopActor {
 
   /// Refuses a replacement that is bound to fail, while the old order is still open.
   func checkBeforeCancel(_ request: ReplaceRequest, replacing old: AccountOrder) async throws(APIError) {
-    let (query, account) = (PreviewQuestion(request.new.order, replacing: old.dot), old.detail.account)
+    let (query, account) = (PreviewQuery(request.new.order, replacing: old.dot), old.detail.account)
     // A node without a majority would log the cancel of a stop, which then takes effect later.
     if old.mayEndStop { try await freshness.requireMajority(for: account) }
     var verdict = try await verdict(on: query)
@@ -54,7 +54,7 @@ actor PreviewRoutes: LoopActor {
     if let refusal = verdict.refusal { throw refusal }
   }
 
-  private func verdict(on query: PreviewQuestion) async throws(APIError) -> OrderVerdict {
+  private func verdict(on query: PreviewQuery) async throws(APIError) -> OrderVerdict {
     try await sessions.ask(query.order.account) { try await $0.preview(query) }
   }
 }

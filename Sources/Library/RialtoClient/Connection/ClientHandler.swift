@@ -21,8 +21,10 @@ final class ClientHandler: ChannelInboundHandler {
   private var phase: Phase
   private var lastLane: UInt64 = 0
   private var isFlushScheduled = false
-  /// `ClientLanes.toldPosition`, which stays available after the connection ends.
-  var toldPosition: FeedPosition? { if case .ready(let lanes) = phase { lanes.toldPosition } else { lastPosition } }
+  /// `ClientLanes.reportedPosition`, which stays available after the connection ends.
+  var reportedPosition: FeedPosition? {
+    if case .ready(let lanes) = phase { lanes.reportedPosition } else { lastPosition }
+  }
   private var lastPosition: FeedPosition?
   private var splitter = FrameSplitter()
   private var buffers = ReusedBuffer()
@@ -116,7 +118,7 @@ final class ClientHandler: ChannelInboundHandler {
     switch last {
     case .handshake: established.fail(error)
     case .ready(let lanes):
-      lastPosition = lanes.toldPosition
+      lastPosition = lanes.reportedPosition
       lanes.endAll(error)
     case .ended: break
     }

@@ -28,7 +28,7 @@ final class ClientLanes {
   private var writing: UInt64 = 0
   private var output = ByteWriter()
   /// The node has sent every lane's account all updates up to this position.
-  private(set) var toldPosition: FeedPosition?
+  private(set) var reportedPosition: FeedPosition?
 
   init(first: Lane) { (lanes, reading) = ([0: first], first) }
 
@@ -42,7 +42,7 @@ final class ClientLanes {
   /// - Throws: what ends the connection.
   func receive(_ message: Response, nowMilliseconds now: UInt64) throws(ClientError) {
     if case .lane(let id) = message { return reading = lanes[id] }
-    if case .position(0, let position) = message { return toldPosition = position }
+    if case .position(0, let position) = message { return reportedPosition = position }
     guard let lane = reading else { return }
     do throws(ClientError) {
       try lane.session.receive(message, nowMilliseconds: now)

@@ -9,7 +9,7 @@ final class ClientSession {
   ///
   /// Only the session calls `answer`, so the closure needs no weak reference to the session. A weak reference would
   /// slow down every change of the session's reference count.
-  private struct Question {
+  private struct PendingQuery {
     let deadlineMilliseconds: UInt64
     let answer: (Result<QueryAnswer, ClientError>) -> Void
   }
@@ -35,17 +35,17 @@ final class ClientSession {
   /// A subscription: one request number under which the node sends a stream of answers.
   private struct Feed {
     let id: UInt64
-    let tell: (Result<FeedMessage, ClientError>) -> Void
+    let notify: (Result<FeedMessage, ClientError>) -> Void
   }
 
   private enum Waiting {
     case batch(SubmitBatch)
-    case question(Query, Question)
+    case query(Query, PendingQuery)
 
     var deadlineMilliseconds: UInt64 {
       switch self {
       case .batch(let batch): batch.deadlineMilliseconds
-      case .question(_, let question): question.deadlineMilliseconds
+      case .query(_, let pending): pending.deadlineMilliseconds
       }
     }
 
@@ -55,8 +55,8 @@ final class ClientSession {
       case .batch(let batch):
         batch.fail(error)
         return batch.count - batch.sent
-      case .question(_, let question):
-        question.answer(.failure(error))
+      case .query(_, let pending):
+        pending.answer(.failure(error))
         return 1
       }
     }
@@ -78,8 +78,8 @@ final class ClientSession {
   private var submits = SubmitTable()
   /// Room for an order or two: there may be thousands of lanes.
   private var spareBytes = Spare<UInt8>(capacityMax: 512)
-  private var questions: [UInt64: Question] = [:]
-  private var pings: [UInt64: Question] = [:]
+  private var queries: [UInt64: PendingQuery] = [:]
+  private var pings: [UInt64: PendingQuery] = [:]
   private var nextNonce: UInt64 = 1
   private var subscriptions: [UInt64: Subscription] = [:]
   private var subscriptionByNumber: [UInt64: Subscription] = [:]
@@ -100,7 +100,7 @@ final class ClientSession {
     lastAskedMilliseconds = nowMilliseconds
   }
 
-  var inFlight: Int { submits.inFlight + questions.count }
+  var inFlight: Int { submits.inFlight + queries.count }
   /// Whether there are frames to send, or calls that wait for room in flight.
   var hasOutput: Bool { output.count > 0 || !waiting.isEmpty }
   /// Whether nothing can time out.
@@ -137,7 +137,7 @@ extension ClientSession {
         var patience: UInt64 = 0
         if case .atLeast(_, let wait)? = query.level { patience = wait }
         waiting.append(
-          .question(query, Question(deadlineMilliseconds: deadline + patience) { reply.resolve($0) }))
+          .query(query, PendingQuery(deadlineMilliseconds: deadline + patience) { reply.resolve($0) }))
       case .subscribe(let id, let symbol, let content, let mailbox, let reply):
         released += 1
         let subscription = Subscription(id: id, symbol: symbol, content: content, mailbox: mailbox)
@@ -147,11 +147,11 @@ extension ClientSession {
         if let subscription = subscriptions[id], subscription.number == nil { begin(subscription, deadline) { _ in } }
       case .unsubscribe(let id):
         if let subscription = subscriptions.removeValue(forKey: id) { rest(subscription) }
-      case .follow(let id, let request, let tell, let reply):
+      case .follow(let id, let request, let notify, let reply):
         released += 1
         let number = takeNumber()
-        feeds[number] = Feed(id: id, tell: tell)
-        questions[number] = Question(deadlineMilliseconds: deadline) { [unowned self] result in
+        feeds[number] = Feed(id: id, notify: notify)
+        queries[number] = PendingQuery(deadlineMilliseconds: deadline) { [unowned self] result in
           if case .failure = result, self.feeds.removeValue(forKey: number) != nil {
             // The node may begin after all: nobody would listen.
             self.write(.unsubscribe(subscription: number))
@@ -166,7 +166,7 @@ extension ClientSession {
         }
       case .ping(let reply):
         released += 1
-        pings[nextNonce] = Question(deadlineMilliseconds: deadline) { reply.resolve($0.map { _ in }) }
+        pings[nextNonce] = PendingQuery(deadlineMilliseconds: deadline) { reply.resolve($0.map { _ in }) }
         ask()
       case .ownUpdates(let isOn):
         setUpdates(isOn)
@@ -175,7 +175,7 @@ extension ClientSession {
         wantsRejections = true
         setUpdates(false)
         let number = takeNumber()
-        questions[number] = Question(deadlineMilliseconds: deadline) { reply.resolve($0.map { _ in }) }
+        queries[number] = PendingQuery(deadlineMilliseconds: deadline) { reply.resolve($0.map { _ in }) }
         write(.subscribe(SubscribeRequest(request: number, symbol: nil, content: .ownRejections)))
       }
     }
@@ -206,12 +206,12 @@ extension ClientSession {
     }
     while inFlight < Limits.clientRequestsInFlightMax, let next = waiting.first {
       switch next {
-      case .question(let query, let question):
+      case .query(let query, let pending):
         close()
         waiting.removeFirst()
         released += 1
         let number = takeNumber()
-        questions[number] = question
+        queries[number] = pending
         write(.query(request: number, query))
       case .batch(let batch):
         let room = Limits.clientRequestsInFlightMax - inFlight
@@ -229,7 +229,7 @@ extension ClientSession {
         while offset + added < batch.count, case let group = batch.commands.group(at: offset + added),
           added + group.count <= room, open.canTake(group.count)
         {
-          for place in group { open.add(batch.commands[place]) }
+          for index in group { open.add(batch.commands[index]) }
           added += group.count
         }
         submits.add(firstRequest: nextRequest, count: added, batch: batch, offset: offset)
@@ -261,8 +261,8 @@ extension ClientSession {
       }
     case .refused(let run):
       try checkAnswered(run.firstRequest, run.count)
-      if run.count == 1, let question = questions.removeValue(forKey: run.firstRequest) {
-        question.answer(.failure(.requestRefused(run.refusal)))
+      if run.count == 1, let pending = queries.removeValue(forKey: run.firstRequest) {
+        pending.answer(.failure(.requestRefused(run.refusal)))
         return
       }
       let isFresh = submits.answer(firstRequest: run.firstRequest, count: run.count) { _ in .refused(run.refusal) }
@@ -270,10 +270,10 @@ extension ClientSession {
     case .updates(let updates): receive(updates)
     case .answer(let number, let answer):
       try checkAnswered(number, 1)
-      if let question = questions.removeValue(forKey: number) {
-        question.answer(.success(answer))
+      if let pending = queries.removeValue(forKey: number) {
+        pending.answer(.success(answer))
       } else if case .record(let bytes) = answer {
-        feeds[number]?.tell(.success(.update(bytes)))
+        feeds[number]?.notify(.success(.update(bytes)))
       }
     case .marketSnapshot(let snapshot):
       guard let subscription = subscriptionByNumber[snapshot.subscription] else { return }
@@ -287,7 +287,7 @@ extension ClientSession {
       if !subscription.mailbox.put(.change(change)) { rest(subscription) }
     case .pong(let nonce): pings.removeValue(forKey: nonce)?.answer(.success(.done))
     case .goodbye(let text): throw .goodbye(text)
-    case .position(let number, let position): feeds[number]?.tell(.success(.position(position)))
+    case .position(let number, let position): feeds[number]?.notify(.success(.position(position)))
     case .lane, .unknown: break
     }
   }
@@ -313,17 +313,17 @@ extension ClientSession {
 
 extension ClientSession {
   private func begin(
-    _ subscription: Subscription, _ deadline: UInt64, _ tell: @escaping (Result<Void, ClientError>) -> Void
+    _ subscription: Subscription, _ deadline: UInt64, _ notify: @escaping (Result<Void, ClientError>) -> Void
   ) {
     let number = takeNumber()
     subscription.number = number
     subscription.nextSequence = [:]
     subscriptionByNumber[number] = subscription
-    questions[number] = Question(deadlineMilliseconds: deadline) { [unowned self] result in
+    queries[number] = PendingQuery(deadlineMilliseconds: deadline) { [unowned self] result in
       switch result {
-      case .success: tell(.success(()))
+      case .success: notify(.success(()))
       case .failure(let error):
-        tell(.failure(error))
+        notify(.failure(error))
         // It may rest, or go by a newer number, by now.
         if subscription.number == number { self.fail(subscription, error) }
       }
@@ -368,7 +368,7 @@ extension ClientSession {
       released += next.fail(late)
       waiting.removeFirst()
     }
-    expire(\.questions, now, late)
+    expire(\.queries, now, late)
     expire(\.pings, now, late)
     executions.expire(nowMilliseconds: now)
     adjustUpdates()
@@ -390,7 +390,7 @@ extension ClientSession {
 
   /// Fails what should have been answered by `now`, in the order in which it was asked.
   private func expire(
-    _ asked: ReferenceWritableKeyPath<ClientSession, [UInt64: Question]>, _ now: UInt64, _ error: ClientError
+    _ asked: ReferenceWritableKeyPath<ClientSession, [UInt64: PendingQuery]>, _ now: UInt64, _ error: ClientError
   ) {
     for number in self[keyPath: asked].filter({ $0.value.deadlineMilliseconds <= now }).keys.sorted() {
       self[keyPath: asked].removeValue(forKey: number)?.answer(.failure(error))
@@ -402,10 +402,10 @@ extension ClientSession {
     submits.failAll(error)
     executions.failAll(error)
     while let next = waiting.popFirst() { released += next.fail(error) }
-    expire(\.questions, .max, error)
+    expire(\.queries, .max, error)
     expire(\.pings, .max, error)
     for id in subscriptions.keys.sorted() { subscriptions.removeValue(forKey: id)?.mailbox.finish(error) }
-    for number in feeds.keys.sorted() { feeds.removeValue(forKey: number)?.tell(.failure(error)) }
+    for number in feeds.keys.sorted() { feeds.removeValue(forKey: number)?.notify(.failure(error)) }
     subscriptionByNumber = [:]
   }
 }

@@ -25,13 +25,13 @@ final class MarketMailbox: Sendable {
   }
   private let state = Mutex(State())
   /// Takes the events at once instead of a reader, and then why no more will come. It answers as `put` does.
-  private let tell: (@Sendable (Result<MarketEvent, ClientError>) -> Bool)?
+  private let notify: (@Sendable (Result<MarketEvent, ClientError>) -> Bool)?
 
-  init(tell: (@Sendable (Result<MarketEvent, ClientError>) -> Bool)? = nil) { self.tell = tell }
+  init(notify: (@Sendable (Result<MarketEvent, ClientError>) -> Bool)? = nil) { self.notify = notify }
 
   /// - Returns: false if the reader is too far behind; then nothing more is to be put in until it has asked again.
   func put(_ event: MarketEvent) -> Bool {
-    if let tell { return tell(.success(event)) }
+    if let notify { return notify(.success(event)) }
     return state.withLock { state in
       if state.end != nil { return true }
       if let waiting = state.waiting.take() {
@@ -47,7 +47,7 @@ final class MarketMailbox: Sendable {
   }
 
   func finish(_ error: ClientError) {
-    _ = tell?(.failure(error))
+    _ = notify?(.failure(error))
     state.withLock { state in
       if state.end == nil { state.end = error }
       state.waiting.take()?.resolve(.failure(error))

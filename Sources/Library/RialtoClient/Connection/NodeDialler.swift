@@ -27,7 +27,7 @@ final class NodeLink: Sendable {
 
   // MARK: On the event loop
 
-  var toldPosition: FeedPosition? { handler.value.toldPosition }
+  var reportedPosition: FeedPosition? { handler.value.reportedPosition }
 
   /// Ends the lane, and fails the calls that wait for it. Lane 0 ends the connection.
   func end(_ error: ClientError) { handler.value.end(lane: lane, error) }

@@ -47,7 +47,7 @@ final class SubmitBatch {
     }
     unanswered -= 1
     switch sink {
-    case .callback(let tell): tell(position, outcome)
+    case .callback(let notify): notify(position, outcome)
     case .reply(let reply):
       outcomes[position] = outcome
       if unanswered == 0 { reply.resolve(.success(outcomes.compactMap { $0 })) }
@@ -60,9 +60,9 @@ final class SubmitBatch {
     guard unanswered > 0 else { return }
     unanswered = 0
     switch sink {
-    case .callback(let tell):
+    case .callback(let notify):
       for position in exchange(&firstUnanswered, with: count)..<count where !answeredEarly.contains(position) {
-        tell(position, .unknown(error))
+        notify(position, .unknown(error))
       }
     case .reply(let reply): reply.resolve(.failure(error))
     }

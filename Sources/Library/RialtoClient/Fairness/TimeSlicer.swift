@@ -14,7 +14,7 @@ package final class TimeSlicer: @unchecked Sendable {
 
   private let loop: any EventLoop
   private let slice: TimeAmount
-  private var places = SharedLimit<AccountID>(Limits.clientRequestsInFlightMax, share: 256)
+  private var places = SharedLimit<AccountID>(Limits.clientRequestsInFlightMax, quota: 256)
   private var waiting: [AccountID: Deque<Step>] = [:]
   private var turns: Deque<AccountID> = []
   /// The time that reads took without waiting, less the time between them.
@@ -30,7 +30,7 @@ package final class TimeSlicer: @unchecked Sendable {
   package func run(for account: AccountID, _ step: @escaping Step) -> Bool {
     guard !isStopped else { return false }
     if !isScheduled, finishesAtOnce(step) { return true }
-    guard places.take(for: account) else { return false }
+    guard places.acquire(for: account) else { return false }
     if waiting[account] == nil { turns.append(account) }
     waiting[account, default: []].append(step)
     if !isScheduled { schedule() }

@@ -13,13 +13,13 @@ extension Query {
     case .backup(let slice): [248] + Self.varint(slice)
     case .keys(let bytes): [249] + bytes
     case .candidate: [250]
-    case .money(let question): [251] + question.bytes
+    case .money(let query): [251] + query.bytes
     case .briefStatus: [252]
-    case .present(let question): [253] + question.bytes
+    case .readModel(let query): [253] + query.bytes
     case .members(let bytes): [254] + bytes
     // The bytes of these public types begin with their mark.
     case .damage(let fault): fault.bytes
-    case .history(let question): question.bytes
+    case .history(let query): query.bytes
     case .comparison(let bytes), .unreadable(let bytes, _): bytes
     default: nil
     }
@@ -47,11 +47,11 @@ extension Query {
       case (248, _): self = .backup(slice: try number(at: 1, max: .max))
       case (249, _): self = .keys(fields)
       case (250, nil): self = .candidate
-      case (251, _): self = .money(try MoneyQuestion(bytes: fields))
+      case (251, _): self = .money(try MoneyQuery(bytes: fields))
       case (252, nil): self = .briefStatus
-      case (253, _): self = .present(try PresentQuestion(bytes: fields))
+      case (253, _): self = .readModel(try ReadModelQuery(bytes: fields))
       case (254, _): self = .members(fields)
-      case (255, _): self = .history(try HistoryQuestion(bytes: bytes))
+      case (255, _): self = .history(try HistoryQuery(bytes: bytes))
       default: self = .comparison(bytes)
       }
     } catch {

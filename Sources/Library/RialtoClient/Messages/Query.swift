@@ -54,9 +54,9 @@ public enum ReadLevel: Hashable, Sendable, ByteCodable {
 /// | 16 | whether the node is current | whether a majority must confirm it | 12: `FreshnessAnswer` |
 /// | 17 | the progress of the log and the history tables | | 12: `NodeProgress` |
 /// | 18 | admin entries, newest first | [number to end before] · count (1 … `AdminPage.countMax`) | 12: `AdminPage` |
-/// | 19 | order lists of the account | `ListQuestion` | 12: `ListPage` |
+/// | 19 | order lists of the account | `ListQuery` | 12: `ListPage` |
 /// | 20 | flip a bit of a demo node's state | `StateFlip` · seed | as for a fault |
-/// | 21 | what the book would do with an order | `PreviewQuestion` | 12: `OrderVerdict` |
+/// | 21 | what the book would do with an order | `PreviewQuery` | 12: `OrderVerdict` |
 ///
 /// The node refuses a query with `unknownSymbol` or `notFound` where that applies. `notFound` also covers another
 /// account's order, an order that is not final yet if the read level is final, and a part of a log that is no longer
@@ -77,15 +77,15 @@ package indirect enum Query: Equatable, Sendable, ByteMessage {
   case freshness(asksMajority: Bool)
   case progress
   case adminEntries(before: UInt64?, count: Int)
-  case lists(ListQuestion)
-  case preview(PreviewQuestion)
+  case lists(ListQuery)
+  case preview(PreviewQuery)
   /// Answered by `damaged`.
   case flip(StateFlip, seed: UInt64)
   /// The status without the hash of the trades. Answered by `status`.
   case briefStatus
-  case history(HistoryQuestion)
-  case money(MoneyQuestion)
-  case present(PresentQuestion)
+  case history(HistoryQuery)
+  case money(MoneyQuery)
+  case readModel(ReadModelQuery)
   /// The node leaves its cluster, and then exits. Answered by `done`.
   case leave
   /// Answered by `damaged`.
@@ -98,8 +98,8 @@ package indirect enum Query: Equatable, Sendable, ByteMessage {
   case backup(slice: UInt64)
   /// Asks a node that has no cluster yet for its signed `Candidate`.
   case candidate
-  // The library does not have the payload types of these five cases: `Question`, `OlderHistoryQuestion`,
-  // `ExportQuestion`, `KeyRequest` and `MemberRequest`. Only an admin may send them, and the node decodes them only
+  // The library does not have the payload types of these five cases: `ComparisonQuery`, `OlderHistoryQuery`,
+  // `ExportQuery`, `KeyRequest` and `MemberRequest`. Only an admin may send them, and the node decodes them only
   // after checking that.
   case comparison([UInt8])
   case olderHistory([UInt8])
@@ -119,7 +119,7 @@ package indirect enum Query: Equatable, Sendable, ByteMessage {
     case .book(_, _, let level), .order(_, let level), .openOrders(_, let level), .trades(_, _, let level),
       .finality(let level):
       level
-    case .money(let question): question.level
+    case .money(let query): query.level
     default: nil
     }
   }
@@ -141,10 +141,10 @@ package indirect enum Query: Equatable, Sendable, ByteMessage {
     case .freshness(let asksMajority): writer.writeKind(16, asksMajority)
     case .progress: writer.write(17)
     case .adminEntries(let before, let count): writer.writeKind(18, before, count)
-    case .lists(let question): writer.writeKind(19, question)
+    case .lists(let query): writer.writeKind(19, query)
     case .flip(let kind, let seed): writer.writeKind(20, kind, seed)
-    case .preview(let question): writer.writeKind(21, question)
-    case .briefStatus, .history, .money, .present, .leave, .damage, .slowSyncs, .paidOut, .backup, .candidate,
+    case .preview(let query): writer.writeKind(21, query)
+    case .briefStatus, .history, .money, .readModel, .leave, .damage, .slowSyncs, .paidOut, .backup, .candidate,
       .comparison, .olderHistory, .export, .keys, .members, .unreadable:
       writer.writeKind(12, enveloped ?? [])
     }
@@ -168,7 +168,7 @@ package indirect enum Query: Equatable, Sendable, ByteMessage {
     case 8: self = .peers
     case 10: self = .finality(try reader.readField())
     case 11: self = .fault(try reader.readField())
-    case 12: self = Query(enveloped: try reader.readPrefixed("question", max: ClientLimits.questionBytesMax))
+    case 12: self = Query(enveloped: try reader.readPrefixed("query", max: ClientLimits.questionBytesMax))
     case 13:
       let origin = try reader.readPlace()
       let from = try reader.readVarint("first sequence", in: 1...UInt64.max >> 1)

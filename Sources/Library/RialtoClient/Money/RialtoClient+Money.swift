@@ -174,9 +174,9 @@ extension RialtoClient {
   public func transfers(
     of account: AccountID? = nil, before: UInt64? = nil, count: Int = 100
   ) async throws(ClientError) -> TransferPage {
-    let question = MoneyQuestion.transfers(
+    let query = MoneyQuery.transfers(
       account ?? self.account, before: before, count: min(max(count, 1), TransferPage.countMax))
-    return try await ask(question) { if case .transfers(let page) = $0 { page } else { nil } }
+    return try await ask(query) { if case .transfers(let page) = $0 { page } else { nil } }
   }
 
   // MARK: Following
@@ -206,7 +206,7 @@ extension RialtoClient {
   /// As `catalogUpdates`, on the event loop; `tell` must not block.
   /// - Returns: the id for `unfollow`.
   package func followCatalog(
-    _ tell: @escaping @Sendable (Result<Catalog, ClientError>) -> Void
+    _ notify: @escaping @Sendable (Result<Catalog, ClientError>) -> Void
   ) async throws(ClientError) -> UInt64 {
     let known = Mutex(Catalog())
     return try await follow(.catalog) { result in
@@ -219,22 +219,22 @@ extension RialtoClient {
             listings: listings.sorted(on: \.dot), assets: (known.assets + update.assets).sorted())
           return known
         }
-        if !update.isTruncated { tell(.success(catalog)) }
+        if !update.isTruncated { notify(.success(catalog)) }
       } catch {
-        tell(.failure(error))
+        notify(.failure(error))
       }
     }
   }
 
   func ask<Value>(
-    _ question: MoneyQuestion, _ pick: (MoneyAnswer) -> Value?
+    _ query: MoneyQuery, _ pick: (MoneyAnswer) -> Value?
   ) async throws(ClientError) -> Value {
-    guard let value = pick(try await answer(to: question)) else { throw .mismatchedAnswer }
+    guard let value = pick(try await answer(to: query)) else { throw .mismatchedAnswer }
     return value
   }
 
-  @inline(never) private func answer(to question: MoneyQuestion) async throws(ClientError) -> MoneyAnswer {
-    try await MoneyAnswer(received: record(.money(question)))
+  @inline(never) private func answer(to query: MoneyQuery) async throws(ClientError) -> MoneyAnswer {
+    try await MoneyAnswer(received: record(.money(query)))
   }
 
   private func isLast<Row>(_ page: [Row], of all: [Row], limit: Int) throws(ClientError) -> Bool {

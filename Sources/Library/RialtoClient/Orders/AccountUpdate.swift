@@ -97,7 +97,7 @@ public struct AccountEntry: Hashable, Sendable, ByteRecord {
 
   /// Encodes the value without a `FieldCoder`, for speed, as `OrderDetail` does.
   public func write(to writer: inout ByteWriter) {
-    write(to: &writer, eventCount: events.count) { for place in events.indices { events[place].write(to: &$0) } }
+    write(to: &writer, eventCount: events.count) { for index in events.indices { events[index].write(to: &$0) } }
   }
 
   /// Writes it with other events than its own.

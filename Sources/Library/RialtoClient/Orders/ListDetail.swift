@@ -64,7 +64,7 @@ public struct ListDetail: Hashable, Sendable, ByteRecord {
 /// | 3 | open lists, ascending by id | id to start after, none at first |
 /// | 4 | lists, open or done | `HistoryWindow` |
 /// | 5 | the same by time, from a timestamp | `HistoryWindow` · timestamp |
-package enum ListQuestion: Equatable, Sendable, ByteCodable {
+package enum ListQuery: Equatable, Sendable, ByteCodable {
   case one(OrderReference)
   case open(after: Dot)
   case all(HistoryWindow)
@@ -81,7 +81,7 @@ package enum ListQuestion: Equatable, Sendable, ByteCodable {
   }
 
   package init(from reader: inout ByteReader) throws(CodecError) {
-    switch try reader.readByte("list question") {
+    switch try reader.readByte("list query") {
     case 1: self = .one(.dot(try reader.readSomeEntry("list id")))
     case 2: self = .one(.client(try reader.readSomeClientOrderID()))
     case 3: self = .open(after: try reader.readEntry("list id"))
@@ -90,12 +90,12 @@ package enum ListQuestion: Equatable, Sendable, ByteCodable {
       var window = try HistoryWindow(from: &reader)
       window.start = try Stamp(from: &reader)
       self = .all(window)
-    case let kind: throw .unknown(field: "list question", value: UInt64(kind))
+    case let kind: throw .unknown(field: "list query", value: UInt64(kind))
     }
   }
 }
 
-/// The answer to a `ListQuestion`: `list of ListDetail · truncated u8`.
+/// The answer to a `ListQuery`: `list of ListDetail · truncated u8`.
 package struct ListPage: Equatable, Sendable, ByteRecord, ByteMessage {
   /// This many of the longest lists fit in a frame.
   package static let countMax = HistoryWindow.countMax

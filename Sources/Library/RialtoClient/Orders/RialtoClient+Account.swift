@@ -2,8 +2,8 @@ import Synchronization
 
 /// Final data: events and history of this account, and the tape of all trades.
 ///
-/// An answer is whole. Otherwise the node refuses, and its text says what it lacks: `busy` while its tables are behind,
-/// `notFound` if the answer reaches back before the snapshot that it joined from.
+/// An answer is whole. Otherwise the node refuses, and its text says what it lacks: `busy` while its history tables are
+/// behind, `notFound` if the answer reaches back before the snapshot that it joined from.
 extension RialtoClient {
   /// Subscribes to all final events of this account's orders, whichever node received the orders.
   ///
@@ -101,13 +101,13 @@ extension RialtoClient {
   }
 
   private func ask<Value>(
-    _ question: HistoryQuestion, _ pick: (HistoryAnswer) -> Value?
+    _ query: HistoryQuery, _ pick: (HistoryAnswer) -> Value?
   ) async throws(ClientError) -> Value {
-    guard let value = pick(try await answer(to: question)) else { throw .mismatchedAnswer }
+    guard let value = pick(try await answer(to: query)) else { throw .mismatchedAnswer }
     return value
   }
 
-  @inline(never) private func answer(to question: HistoryQuestion) async throws(ClientError) -> HistoryAnswer {
-    try await HistoryAnswer(received: record(.history(question)))
+  @inline(never) private func answer(to query: HistoryQuery) async throws(ClientError) -> HistoryAnswer {
+    try await HistoryAnswer(received: record(.history(query)))
   }
 }

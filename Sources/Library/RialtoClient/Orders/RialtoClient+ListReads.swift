@@ -30,7 +30,7 @@ extension RialtoClient {
     try await lists(.all(window)).lists
   }
 
-  package func lists(_ question: ListQuestion) async throws(ClientError) -> ListPage {
-    try await ListPage(received: record(.lists(question)))
+  package func lists(_ query: ListQuery) async throws(ClientError) -> ListPage {
+    try await ListPage(received: record(.lists(query)))
   }
 }

@@ -53,7 +53,7 @@ final class AwaitedCommand: RoutedCall, @unchecked Sendable {
   }
 
   private func finishAttempt(_ attempt: Outcome) {
-    guard let error = router.endAttempt(ticket, with: attempt, soFar: &outcome) else { return tell(attempt) }
+    guard let error = router.endAttempt(ticket, with: attempt, soFar: &outcome) else { return notify(attempt) }
     if router.mayRetry(self, after: error) { router.requeue(self, after: error) } else { giveUp(nil) }
   }
 
@@ -69,7 +69,7 @@ final class AwaitedCommand: RoutedCall, @unchecked Sendable {
     router.requeue(self, after: error)
   }
 
-  private func tell(_ outcome: Outcome) { onOutcome(outcome, waiter) }
+  private func notify(_ outcome: Outcome) { onOutcome(outcome, waiter) }
 
-  func giveUp(_ end: ClientError?) { tell(outcome ?? .refused(router.unsentRefusal(end))) }
+  func giveUp(_ end: ClientError?) { notify(outcome ?? .refused(router.unsentRefusal(end))) }
 }

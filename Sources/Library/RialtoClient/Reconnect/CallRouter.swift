@@ -26,7 +26,7 @@ final class CallRouter: @unchecked Sendable {
   /// Commands get later timestamps than those that earlier nodes accepted, so that a failover keeps their order.
   private(set) var stampFloor = Stamp.zero
   /// The newest timestamp that a node has reported as final.
-  var toldStamp = Stamp.zero
+  var reportedStamp = Stamp.zero
   /// By id, the market subscriptions that every connection must have.
   var markets: [UInt64: RoutedMarket] = [:]
   /// Belongs to the `MovingConnection`.
@@ -90,10 +90,10 @@ final class CallRouter: @unchecked Sendable {
           reply.resolve(.failure(.requestRefused(RequestRefusal(.unsupported, text))))
         }
       case .ping(let reply): read(reply) { .ping($0) }
-      case .follow(let id, let request, let tell, let reply):
+      case .follow(let id, let request, let notify, let reply):
         read(reply) { attempt in
           // A feed that fails before it has begun is asked for again, and its reader learns nothing of that.
-          .follow(id: id, request, { if attempt.hasSucceeded { tell($0) } }, attempt)
+          .follow(id: id, request, { if attempt.hasSucceeded { notify($0) } }, attempt)
         }
       case .subscribe(let id, let symbol, let content, let mailbox, let reply):
         let market = RoutedMarket(id: id, symbol: symbol, content: content, mailbox: mailbox, reply, self)

@@ -39,13 +39,13 @@ actor FreshnessLease {
 
   private func ask(_ node: RialtoClient) async -> String? {
     let asked = NIODeadline.now()
-    let question = Task { try await node.freshness(askingMajority: false) }
+    let query = Task { try await node.freshness(askingMajority: false) }
     let timer = Task {
       try await Task.sleep(for: .milliseconds(Self.silenceMilliseconds))
-      question.cancel()
+      query.cancel()
     }
     defer { timer.cancel() }
-    switch (try? await question.value) ?? .stale("this node does not answer") {
+    switch (try? await query.value) ?? .stale("this node does not answer") {
     case .stale(let cause): return "\(node.welcome.nodeName): \(cause)"
     case .current(let milliseconds):
       await connection.onLoop { if $0.node === node { $0.currentUntil = asked + .milliseconds(Int64(milliseconds)) } }

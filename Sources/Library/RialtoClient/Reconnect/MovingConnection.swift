@@ -133,7 +133,7 @@ final class MovingConnection: @unchecked Sendable {
     }
     noticeLoss()
     ticketMin = 0
-    return routers.values.reduce(.zero) { max($0, $1.accepted.stamp, $1.toldStamp) }
+    return routers.values.reduce(.zero) { max($0, $1.accepted.stamp, $1.reportedStamp) }
   }
 
   func move(to next: RialtoClient) {

@@ -48,15 +48,15 @@ final class NodeCondition: Sendable {
   static func of(_ client: RialtoClient, timeoutMilliseconds: Int64) async -> NodeCondition {
     // The status may wait behind this client's own requests. A ping does not.
     let ping = Task { try await client.ping() }
-    let question = Task { NodeCondition(try await client.briefStatus()) }
+    let query = Task { NodeCondition(try await client.briefStatus()) }
     let timer = Task {
       try await Task.sleep(for: .milliseconds(timeoutMilliseconds))
       ping.cancel()
-      question.cancel()
+      query.cancel()
     }
     defer { timer.cancel() }
     do {
-      return try await question.value
+      return try await query.value
     } catch ClientError.requestRefused(let refusal) where refusal.blamesNode {
       return NodeCondition(fitness: .answers, reason: refusal.text)
     } catch {

@@ -83,7 +83,7 @@ extension Query {
   var isRead: Bool {
     switch self {
     case .book, .order, .openOrders, .trades, .status, .instruments, .peers, .finality, .log, .findings, .preview: true
-    case .briefStatus, .history, .money, .present, .comparison, .freshness, .progress, .adminEntries, .lists: true
+    case .briefStatus, .history, .money, .readModel, .comparison, .freshness, .progress, .adminEntries, .lists: true
     case .fault, .leave, .damage, .flip, .slowSyncs, .paidOut, .backup, .candidate, .olderHistory, .export, .keys,
       .members,
       .unreadable:

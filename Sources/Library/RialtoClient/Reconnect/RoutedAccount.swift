@@ -78,8 +78,8 @@ struct AccountFeed {
   mutating func distrust() { position = nil }
 
   /// - Parameter told: the last position that the node reported for all lanes of the connection.
-  mutating func interrupt(told: FeedPosition?) -> [AccountFeedEvent] {
-    if isLive, let told, told.entries > position?.entries ?? .max { position = told }
+  mutating func interrupt(reported: FeedPosition?) -> [AccountFeedEvent] {
+    if isLive, let reported, reported.entries > position?.entries ?? .max { position = reported }
     (opening, held, decodedUpdates, encoded) = (nil, [], 0, [])
     return exchange(&isLive, with: false) ? [.interrupted] : []
   }
@@ -91,15 +91,15 @@ final class RoutedAccount: RoutedCall, @unchecked Sendable {
   private(set) var deadline: NIODeadline
   var isCommand: Bool { false }
 
-  private let tell: (AccountFeedEvent) -> Void
+  private let notify: (AccountFeedEvent) -> Void
   private let router: CallRouter
   private var feed = AccountFeed()
   private var spareEvents = Spare<AccountFeedEvent>(capacityMax: 1)
   private var link: NodeLink?
   private var lastError: ClientError?
 
-  init(_ tell: @escaping (AccountFeedEvent) -> Void, _ router: CallRouter) {
-    (self.tell, self.router) = (tell, router)
+  init(_ notify: @escaping (AccountFeedEvent) -> Void, _ router: CallRouter) {
+    (self.notify, self.router) = (notify, router)
     (ticket, deadline) = (router.takeTickets(1), router.deadline)
   }
 
@@ -134,9 +134,9 @@ final class RoutedAccount: RoutedCall, @unchecked Sendable {
     defer { spareEvents.keep(&events) }
     feed.release(at: position, into: &events)
     for event in events {
-      if case .entries(let entries) = event, let last = entries.last { router.toldStamp = last.stamp }
-      if case .moreEntries = event { router.toldStamp = position.stamp }
-      tell(event)
+      if case .entries(let entries) = event, let last = entries.last { router.reportedStamp = last.stamp }
+      if case .moreEntries = event { router.reportedStamp = position.stamp }
+      notify(event)
     }
     if !wasLive { router.endCatchingUp(hasSucceeded: true) }
   }
@@ -145,8 +145,8 @@ final class RoutedAccount: RoutedCall, @unchecked Sendable {
     guard let link = link.take() else { return }
     if feed.isLive { deadline = router.deadline } else { router.endCatchingUp(hasSucceeded: false) }
     lastError = error
-    feed.interrupt(told: link.toldPosition).forEach(tell)
-    router.toldStamp = max(router.toldStamp, feed.position?.stamp ?? .zero)
+    feed.interrupt(reported: link.reportedPosition).forEach(notify)
+    router.reportedStamp = max(router.reportedStamp, feed.position?.stamp ?? .zero)
     if router.mayRetry(self, after: error) { router.requeue(self, after: error) } else { giveUp(error) }
   }
 
@@ -154,6 +154,6 @@ final class RoutedAccount: RoutedCall, @unchecked Sendable {
     let error = end ?? lastError ?? .timedOut(milliseconds: router.timeouts.requestMilliseconds)
     // No command may be sent whose result nobody would learn.
     router.end(error)
-    tell(.ended(error))
+    notify(.ended(error))
   }
 }

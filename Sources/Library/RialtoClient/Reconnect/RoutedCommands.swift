@@ -58,7 +58,7 @@ final class RoutedSubmission: RoutedCall, @unchecked Sendable {
     unfinished -= 1
     if unfinished == 0 { router.outbox.release(commands.count) }
     switch sink {
-    case .callback(let tell): tell(position, outcome)
+    case .callback(let notify): notify(position, outcome)
     case .reply(let reply):
       guard unfinished == 0 else { return }
       let all = outcomes.compactMap(\.self)

@@ -113,7 +113,7 @@ struct CatalogResumer: StreamResumer {
 
 /// Resumes an account's stream. A second `open` snapshot tells the reader that there was a gap.
 struct AccountResumer: StreamResumer {
-  private var told = Stamp.zero
+  private var reported = Stamp.zero
 
   static func isPart(_ update: AccountUpdate) -> Bool {
     switch update {
@@ -124,35 +124,35 @@ struct AccountResumer: StreamResumer {
 
   mutating func note(_ update: AccountUpdate) {
     switch update {
-    case .open(_, _, _, let through): told = max(told, through)
-    case .entries(let entries): told = max(told, entries.last?.stamp ?? .zero)
+    case .open(_, _, _, let through): reported = max(reported, through)
+    case .entries(let entries): reported = max(reported, entries.last?.stamp ?? .zero)
     }
   }
 
   func bridge(to first: [AccountUpdate], at client: RialtoClient) -> [AccountUpdate]? {
-    if case .open(_, _, _, let through)? = first.first, through < told { nil } else { first }
+    if case .open(_, _, _, let through)? = first.first, through < reported { nil } else { first }
   }
 }
 
 /// Resumes the trade tape, by fetching the missed trades from each instrument's history.
 struct TapeResumer: StreamResumer {
   /// The number of the last trade that the reader knows; nil before the first update.
-  private var told: UInt64?
+  private var reported: UInt64?
   /// The last trade that the reader got.
   private var last: StoredFill?
 
   static func isPart(_ update: TapeUpdate) -> Bool { false }
-  mutating func note(_ update: TapeUpdate) { (told, last) = (update.through, update.trades.last ?? last) }
+  mutating func note(_ update: TapeUpdate) { (reported, last) = (update.through, update.trades.last ?? last) }
 
   func bridge(to first: [TapeUpdate], at client: RialtoClient) async throws(ClientError) -> [TapeUpdate]? {
-    guard let told, let through = first.first?.through else { return first }
-    guard through >= told else { return nil }
+    guard let reported, let through = first.first?.through else { return first }
+    guard through >= reported else { return nil }
     try await checkLastTrade(at: client)
-    guard through > told else { return [] }
-    guard through - told <= ClientLimits.missedRowsMax else { throw .missedTooMany("trades") }
+    guard through > reported else { return [] }
+    guard through - reported <= ClientLimits.missedRowsMax else { throw .missedTooMany("trades") }
     var missed: [StoredFill] = []
-    for listing in try await client.listings() where missed.count < through - told {
-      var window = HistoryWindow(first: told + 1, count: HistoryWindow.countMax)
+    for listing in try await client.listings() where missed.count < through - reported {
+      var window = HistoryWindow(first: reported + 1, count: HistoryWindow.countMax)
       while window.first <= through {
         let page = try await client.tradeHistory(of: listing.dot, window)
         missed += page.filter { (window.first...through).contains($0.number) }
@@ -163,12 +163,13 @@ struct TapeResumer: StreamResumer {
       }
     }
     missed = missed.sorted(on: \.number)
-    guard missed.map(\.number).elementsEqual(told + 1...through) else {
-      throw .requestRefused(RequestRefusal(.notFound, "the node lacks some of the trades \(told + 1) to \(through)"))
+    guard missed.map(\.number).elementsEqual(reported + 1...through) else {
+      throw .requestRefused(
+        RequestRefusal(.notFound, "the node lacks some of the trades \(reported + 1) to \(through)"))
     }
     return stride(from: 0, to: missed.count, by: TapeUpdate.tradesMax).map { start in
       let trades = Array(missed[start...].prefix(TapeUpdate.tradesMax))
-      return TapeUpdate(through: told + UInt64(start + trades.count), trades: trades)
+      return TapeUpdate(through: reported + UInt64(start + trades.count), trades: trades)
     }
   }
 
@@ -191,7 +192,7 @@ struct TapeResumer: StreamResumer {
 /// Resumes a funds stream. It converts the new feed's balances into changes, and adds the missed transfers.
 struct FundsResumer: StreamResumer {
   /// Nil before the first update.
-  private var told: Stamp?
+  private var reported: Stamp?
   private var lastTransfer = Stamp.zero
   private var balances: [Asset: Balance] = [:]
 
@@ -199,25 +200,25 @@ struct FundsResumer: StreamResumer {
 
   mutating func note(_ update: FundsUpdate) {
     lastTransfer = update.transfers.last?.stamp ?? lastTransfer
-    told = max(update.stamp, lastTransfer)
+    reported = max(update.stamp, lastTransfer)
     for balance in update.balances { balances[balance.asset] = balance }
   }
 
   func bridge(to first: [FundsUpdate], at client: RialtoClient) async throws(ClientError) -> [FundsUpdate]? {
-    guard let told, let stamp = first.first?.stamp else { return first }
+    guard let reported, let stamp = first.first?.stamp else { return first }
     var now = balances.mapValues { Balance(account: $0.account, asset: $0.asset, free: .zero, locked: .zero) }
     for balance in first.flatMap(\.balances) { now[balance.asset] = balance }
     let changed = now.values.filter { balances[$0.asset] != $0 }.sorted(on: \.asset)
     // The nodes of an idle cluster may stay at different timestamps, with the same entries.
-    guard stamp >= told else { return changed.isEmpty && stamp >= lastTransfer ? [] : nil }
+    guard stamp >= reported else { return changed.isEmpty && stamp >= lastTransfer ? [] : nil }
     var missed: [TransferRecord] = []
     var before: UInt64?
     repeat {
       // Thousands of accounts may resume at once, and most have missed nothing.
       let page = try await client.transfers(before: before, count: before == nil ? 1 : TransferPage.countMax)
-      missed += page.records.filter { told < $0.stamp && $0.stamp <= stamp }
+      missed += page.records.filter { reported < $0.stamp && $0.stamp <= stamp }
       guard missed.count <= ClientLimits.missedRowsMax else { throw .missedTooMany("transfers") }
-      before = (page.records.last?.stamp ?? told) > told ? page.next : nil
+      before = (page.records.last?.stamp ?? reported) > reported ? page.next : nil
     } while before != nil
     missed.reverse()
     let (count, rows) = (max(changed.count, missed.count), FundsUpdate.rowsMax)

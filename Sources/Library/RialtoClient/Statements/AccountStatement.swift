@@ -5,7 +5,7 @@
 /// `opening` and `closing`.
 public struct AccountStatement: AsyncSequence, Sendable {
   /// Sends a query to a node. Successive queries may go to different nodes.
-  package typealias Source = @Sendable (MoneyQuestion) async throws(ClientError) -> MoneyAnswer
+  package typealias Source = @Sendable (MoneyQuery) async throws(ClientError) -> MoneyAnswer
 
   /// The check of the opening balances is abandoned beyond this many earlier movements.
   static let checkedMovementsMax = 2_000_000
@@ -42,7 +42,7 @@ public struct AccountStatement: AsyncSequence, Sendable {
       throw .requestRefused(RequestRefusal(.malformed, "the period starts in the future; give an earlier time, in UTC"))
     }
     func pages(from first: Stamp, before: Stamp) -> MovementPages {
-      let range = MovementRange(account: account, after: MovementPlace(first), before: before, point: ledger.point)
+      let range = MovementRange(account: account, after: MovementPosition(first), before: before, point: ledger.point)
       return MovementPages(rest: first < before ? range : nil, source: source)
     }
     let (start, end) = (Stamp(milliseconds: since), Stamp(milliseconds: last))
@@ -201,12 +201,12 @@ extension RialtoClient {
     of account: AccountID? = nil, sinceMilliseconds: UInt64 = 0, untilMilliseconds: UInt64? = nil
   ) async throws(ClientError) -> AccountStatement {
     try await AccountStatement(of: account ?? self.account, since: sinceMilliseconds, until: untilMilliseconds) {
-      (question) async throws(ClientError) in try await self.askAboutMovements(question)
+      (query) async throws(ClientError) in try await self.askAboutMovements(query)
     }
   }
 
   /// For the queries `totals`, `movements` and `externalTransfers`.
-  package func askAboutMovements(_ question: MoneyQuestion) async throws(ClientError) -> MoneyAnswer {
-    try await ask(question) { $0 }
+  package func askAboutMovements(_ query: MoneyQuery) async throws(ClientError) -> MoneyAnswer {
+    try await ask(query) { $0 }
   }
 }

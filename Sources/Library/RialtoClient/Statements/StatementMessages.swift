@@ -34,7 +34,7 @@ package struct LedgerTotals: Equatable, Sendable, ByteRecord {
 }
 
 /// The position of a transfer or a fill in a statement.
-package struct MovementPlace: Comparable, Sendable, ByteRecord {
+package struct MovementPosition: Comparable, Sendable, ByteRecord {
   /// The order of movements that have the same timestamp.
   ///
   /// Entries of several nodes can share a timestamp, and a fill does not record the entry that caused it. So within one
@@ -63,15 +63,15 @@ package struct MovementPlace: Comparable, Sendable, ByteRecord {
   }
 }
 
-/// A query for an account's next movements: after a `MovementPlace`, before a timestamp, and not beyond a
+/// A query for an account's next movements: after a `MovementPosition`, before a timestamp, and not beyond a
 /// `LedgerPoint`.
 package struct MovementRange: Equatable, Sendable, ByteRecord {
   package var account: AccountID
-  package var after: MovementPlace
+  package var after: MovementPosition
   package var before: Stamp
   package var point: LedgerPoint
 
-  init(account: AccountID, after: MovementPlace, before: Stamp, point: LedgerPoint) {
+  init(account: AccountID, after: MovementPosition, before: Stamp, point: LedgerPoint) {
     (self.account, self.after, self.before, self.point) = (account, after, before, point)
   }
 
@@ -86,7 +86,7 @@ package struct MovementPage: Equatable, Sendable, ByteRecord {
 
   package var movements: [AccountStatement.Movement] = []
   /// Where the range continues; nil at its end. A node bounds its work for a page, so even an empty one may have it.
-  package var next: MovementPlace?
+  package var next: MovementPosition?
 
   package init() {}
 

@@ -1,6 +1,6 @@
 import Primitives
 
-/// Where the logs of consecutive origins begin and end: the answer to `PresentQuestion.logs`.
+/// Where the logs of consecutive origins begin and end: the answer to `ReadModelQuery.logs`.
 package struct LogExtents: Equatable, Sendable, ByteRecord, ByteMessage {
   /// The highest contiguous sequence held of each.
   package var held: [UInt64]
@@ -37,7 +37,7 @@ extension RialtoClient {
     var status = try await status()
     while status.vectorHash != nil {
       let count = status.vector.count
-      let page = try LogExtents(received: await record(.present(.logs(from: OriginIndex(UInt32(count))))))
+      let page = try LogExtents(received: await record(.readModel(.logs(from: OriginIndex(UInt32(count))))))
       status.vector += page.held
       if !page.dropped.isEmpty { status.logBase += repeatElement(0, count: max(0, count - status.logBase.count)) }
       status.logBase += page.dropped

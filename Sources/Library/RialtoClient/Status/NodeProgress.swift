@@ -7,7 +7,7 @@ package struct NodeProgress: Equatable, Sendable, ByteRecord, ByteMessage {
   /// The number of final entries that are not in the history tables yet.
   package var behindEntries: UInt64
   package var restingOrders: UInt64
-  /// Another program keeps the node from writing its tables.
+  /// Another program keeps the node from writing its history tables.
   package var isLocked: Bool
 
   package var writtenEntries: UInt64 { finalEntries - min(finalEntries, behindEntries) }

@@ -137,8 +137,8 @@ extension NodeStatus {
     public var journalBytes: UInt64?
     /// Journal commits that are not in the database tables yet; nil from a node without a journal.
     public var journalLag: UInt64?
-    /// Names the other program whose lock keeps the node from writing its tables, and says what to do; nil if there is
-    /// none.
+    /// Names the other program whose lock keeps the node from writing its history tables, and says what to do; nil if
+    /// there is none.
     public var tablesLock: String?
     /// Bytes in SQLite's write-ahead log after the last commit; nil if the node does not report them.
     public var walBytes: UInt64?

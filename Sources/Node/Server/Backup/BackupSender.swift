@@ -50,7 +50,7 @@ final class BackupSender {
   private let reader = Reader()
   private let began = NIODeadline.now()
   private var stage = Stage.waiting(notBefore: .now())
-  private var tablesLimit: FinalPosition
+  private var historyLimit: FinalPosition
   private var calls: [UInt64: ClientCall] = [:]
   private var nextSlice: UInt64 = 0
   private var byteCount = 0
@@ -64,13 +64,13 @@ final class BackupSender {
     _ configuration: NodeConfiguration,
     loop: any EventLoop, flush: @escaping () -> Void
   ) {
-    (self.session, covered, coveredEntries, tablesLimit) = (session, final.key.stamp, final.entries, stored)
+    (self.session, covered, coveredEntries, historyLimit) = (session, final.key.stamp, final.entries, stored)
     (self.configuration, self.loop, self.flush) = (configuration, loop, flush)
     pool.start()
     configuration.logger.info("backup begins", metadata: ["client": "\(session.name)"])
   }
 
-  var isUnderWay: Bool { if case .ended = stage { false } else { true } }
+  var isInFlight: Bool { if case .ended = stage { false } else { true } }
 
   var isSent: Bool { if case .ended(nil) = stage { true } else { false } }
   var ageMilliseconds: UInt64 { UInt64((NIODeadline.now() - began).nanoseconds / 1_000_000) }
@@ -85,8 +85,8 @@ final class BackupSender {
   /// How far the history tables and the saved read model may advance.
   func limit(_ stored: FinalPosition) -> FinalPosition {
     guard awaitsCheckpoint else { return stored }
-    if stored.key.stamp.second <= covered.second { tablesLimit = stored }
-    return tablesLimit
+    if stored.key.stamp.second <= covered.second { historyLimit = stored }
+    return historyLimit
   }
 
   func receive(slice: UInt64, _ call: ClientCall) {
@@ -120,10 +120,10 @@ final class BackupSender {
     let deadline = began + .milliseconds(Self.filingMilliseconds)
     let needs = ReadNeeds(book: .whole, steps: [.init(.journalled, entries), .init(.filed)], patience: deadline - now)
     reads.admit(needs, for: session) { [self] in
-      if isUnderWay { open(for: $0, acceptsUncut: isLate) }
+      if isInFlight { open(for: $0, acceptsUncut: isLate) }
     } orElse: { [self] refusal in
       // Another program may still release its lock in time.
-      guard isUnderWay, .now() < deadline else { return end(refusal) }
+      guard isInFlight, .now() < deadline else { return end(refusal) }
       stage = .waiting(notBefore: .now() + .milliseconds(Self.retryMilliseconds))
     }
   }
@@ -135,7 +135,7 @@ final class BackupSender {
     _ body: @escaping @Sendable (Reader) throws -> Value, then: @escaping (Value) -> Void
   ) {
     pool.runIfActive(eventLoop: loop) { [reader] in try body(reader) }.assumeIsolated().whenComplete { [self] result in
-      guard isUnderWay else { return }
+      guard isInFlight else { return }
       switch result {
       case .success(let value): then(value)
       case .failure(let error): end(.storage, "cannot read the file: \(error)")
@@ -189,7 +189,7 @@ final class BackupSender {
   func end(_ code: RefusalCause, _ reason: String) { end(RequestRefusal(code, reason)) }
 
   private func end(_ refusal: RequestRefusal?) {
-    guard isUnderWay else { return }
+    guard isInFlight else { return }
     stage = .ended(refusal)
     if let refusal {
       configuration.logger.warning("backup abandoned: \(refusal.text)")

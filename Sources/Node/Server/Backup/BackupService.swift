@@ -13,7 +13,7 @@ final class BackupService: NodePart {
 
   let driver: ReplicaDriver
   private let disk: NodeDisk
-  private let tables: TableKeeper
+  private let history: HistoryKeeper
   private let reads: Gatekeeper
   private let keys: KeySharing
   /// The newest backup that a client has asked for.
@@ -21,12 +21,12 @@ final class BackupService: NodePart {
   /// The content of the node's `LastBackupFile`.
   private(set) var lastBackupMilliseconds: UInt64
 
-  init(_ driver: ReplicaDriver, _ disk: NodeDisk, _ tables: TableKeeper, _ reads: Gatekeeper, _ keys: KeySharing) {
-    (self.driver, self.disk, self.tables, self.reads, self.keys) = (driver, disk, tables, reads, keys)
+  init(_ driver: ReplicaDriver, _ disk: NodeDisk, _ history: HistoryKeeper, _ reads: Gatekeeper, _ keys: KeySharing) {
+    (self.driver, self.disk, self.history, self.reads, self.keys) = (driver, disk, history, reads, keys)
     lastBackupMilliseconds = LastBackupFile(in: driver.configuration.dataDirectory).load()
   }
 
-  var isSending: Bool { backup?.isUnderWay == true }
+  var isSending: Bool { backup?.isInFlight == true }
 
   func send(slice: UInt64, _ call: ClientCall) {
     if slice == 0 {
@@ -71,15 +71,15 @@ final class BackupService: NodePart {
 
   /// - Returns: how far the history tables and the saved read model may advance.
   func tend(at now: NIODeadline) -> FinalPosition {
-    guard let backup, backup.isUnderWay else { return driver.runtime.storedFinal }
-    tables.excuseReader(at: now)
-    backup.yieldsToOrders = !tables.isNodeIdle
+    guard let backup, backup.isInFlight else { return driver.runtime.storedFinal }
+    history.excuseReader(at: now)
+    backup.yieldsToOrders = !history.isNodeIdle
     if backup.awaitsCheckpoint { driver.runtime.storeCheckpoints() }
     backup.tend(reads, checkpoint: replica.checkpoints.newest?.number ?? 0, isReadOnly: phase.outage != nil, at: now)
     // The write-ahead log grows with every order until the backup ends, and must not fill the disk.
     var space = statvfs()
-    if disk.tables.walHeldBytes > Self.walBytesIgnored, statvfs(configuration.dataDirectory, &space) == 0,
-      disk.tables.walBytes > UInt64(space.f_bavail) * UInt64(space.f_frsize)
+    if disk.history.walHeldBytes > Self.walBytesIgnored, statvfs(configuration.dataDirectory, &space) == 0,
+      disk.history.walBytes > UInt64(space.f_bavail) * UInt64(space.f_frsize)
     {
       backup.end(.storage, "this node's disk has too little room for the orders that arrive during a backup")
     }

@@ -76,8 +76,8 @@ struct BatchPace {
 
   /// Until when the orders that wait are held at most; nil if they leave now.
   mutating func holdOrders(_ round: RoundState, at now: NIODeadline) -> NIODeadline? {
-    let isUnderWay = round.awaitsFinality && !(areWritersNear && round.hasOthersBatch && !round.awaitsWriters)
-    let end = max(gathersUntil, catchUpEnd, isUnderWay ? deadline : .distantPast)
+    let isInFlight = round.awaitsFinality && !(areWritersNear && round.hasOthersBatch && !round.awaitsWriters)
+    let end = max(gathersUntil, catchUpEnd, isInFlight ? deadline : .distantPast)
     if now < end || round.hasOthersBatch { hasWaited = true }
     return now < end ? end : nil
   }

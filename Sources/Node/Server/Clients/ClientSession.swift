@@ -37,8 +37,8 @@ final class ClientSession {
   /// The subscriptions that hold a place in the `TimeSlicer`, and whether the client still wants each.
   private var waitingSubscriptions: [UInt64: Bool] = [:]
   private var arrivals = Arrivals()
-  /// The copy of the node's present that the client fetches piece by piece.
-  private var present: [UInt8] = []
+  /// The copy of the node's read model that the client fetches piece by piece.
+  private var readModel: [UInt8] = []
   /// At most this much of the connection's queue is its own.
   private var unsentBytes = 0
   private let logger: Logger
@@ -59,7 +59,7 @@ final class ClientSession {
   /// The account whose quota in the node's queues this session uses. A key gains nothing by naming another account.
   var holder: AccountID { confinement ?? account }
 
-  func close() { (isClosed, present) = (true, []) }
+  func close() { (isClosed, readModel) = (true, []) }
   func setReports(_ isOn: Bool) { wantsReports = isOn }
   func subscribeToRejections() { wantsRejections = true }
 
@@ -106,12 +106,12 @@ final class ClientSession {
     arrivals.answer(requests, take)
   }
 
-  func hold(present bytes: [UInt8]) { present = bytes }
+  func hold(readModel bytes: [UInt8]) { readModel = bytes }
 
   /// Releases the copy with its last piece.
-  func presentPiece(at offset: UInt64) -> [UInt8] {
-    let piece = Array(present.dropFirst(Int(clamping: offset)).prefix(PresentQuestion.pieceBytes))
-    if piece.count < PresentQuestion.pieceBytes { present = [] }
+  func readModelPiece(at offset: UInt64) -> [UInt8] {
+    let piece = Array(readModel.dropFirst(Int(clamping: offset)).prefix(ReadModelQuery.pieceBytes))
+    if piece.count < ReadModelQuery.pieceBytes { readModel = [] }
     return piece
   }
 

@@ -15,7 +15,7 @@ final class ClientLink {
   /// The weight of the final updates that wait for room on it.
   var waitingEvents = 0
   /// The last position that was named for all lanes.
-  var toldPosition: FeedPosition?
+  var reportedPosition: FeedPosition?
   fileprivate(set) var lanes: [UInt64: ClientSession] = [:]
   /// Whose requests arrive; nil if that lane was refused or closed.
   fileprivate var reading: ClientSession?

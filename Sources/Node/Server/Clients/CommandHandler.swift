@@ -129,7 +129,7 @@ final class CommandHandler: NodePart {
 
   /// The submissions that a node which is not ready refuses now. It holds the others while it expects to write soon.
   private func takeRefused(now: NIODeadline) -> [Submission] {
-    let staysMember = configuration.wantsMembership && !life.leaving.isUnderWay && !life.leaving.isHandingOver
+    let staysMember = configuration.wantsMembership && !life.leaving.isInFlight && !life.leaving.isHandingOver
     guard staysMember, !phase.isStopping, readiness.bookState == .whole, replica.hearsMajority || orders.isHolding
     else { return orders.takeUnheld(now: now, mayHold: nil) }
     return orders.takeUnheld(now: now) { [sessions] in sessions[$0.session]?.features.contains(.reroutes) != true }

@@ -14,11 +14,11 @@ struct Arrivals {
   }
 
   /// Forgets these requests, and all before them.
-  /// - Parameter take: gets when they arrived, frame by frame, and how many each frame had of them.
-  mutating func answer(_ requests: Range<UInt64>, _ take: (NIODeadline, _ count: Int) -> Void) {
+  /// - Parameter record: gets when they arrived, frame by frame, and how many each frame had of them.
+  mutating func answer(_ requests: Range<UInt64>, _ record: (NIODeadline, _ count: Int) -> Void) {
     while let frame = frames.first, frame.requests.lowerBound < requests.upperBound {
       let common = frame.requests.clamped(to: requests)
-      if !common.isEmpty { take(frame.at, common.count) }
+      if !common.isEmpty { record(frame.at, common.count) }
       // The rest of this frame is answered later.
       if frame.requests.upperBound > requests.upperBound { break }
       frames.removeFirst()

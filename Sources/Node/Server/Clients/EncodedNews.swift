@@ -1,5 +1,5 @@
 import EventLog
-import Present
+import ReadModel
 import RialtoClient
 
 /// An `AccountEntry` whose events are already encoded. Encoded events need a fifth of the memory.
@@ -33,7 +33,7 @@ struct EncodedNews {
     var rejected: (order: Dot, start: Int)?
   }
 
-  let news: PresentState.News
+  let news: ReadModelState.News
   /// One for each of `news.changes`.
   private let summaries: [Summary]
   /// Grouped by change.
@@ -45,7 +45,7 @@ struct EncodedNews {
     /// After a longer run it frees that memory.
     private static let keptEventsMax = 1_024
 
-    @exclusivity(unchecked) fileprivate var present: PresentState?
+    @exclusivity(unchecked) fileprivate var readModel: ReadModelState?
     @exclusivity(unchecked) fileprivate var writer = ByteWriter()
     @exclusivity(unchecked) fileprivate var written: [(change: Int, event: EncodedEntry.Event)] = []
     @exclusivity(unchecked) fileprivate var summaries: [Summary] = []
@@ -56,20 +56,20 @@ struct EncodedNews {
       let bytes = isShort ? writer.bytes.withUnsafeBytes { Array($0) } : writer.bytes
       writer.bytes.removeAll(keepingCapacity: isShort)
       written.removeAll(keepingCapacity: isShort)
-      present = nil
+      readModel = nil
       return bytes
     }
 
-    fileprivate func encode(_ step: borrowing PresentState.Change.Step) {
-      guard let present else { preconditionFailure("a run has begun") }
+    fileprivate func encode(_ step: borrowing ReadModelState.Change.Step) {
+      guard let readModel else { preconditionFailure("a run has begun") }
       if summaries.isEmpty { summaries.reserveCapacity(8) }
       while summaries.count <= step.change { summaries.append(Summary()) }
       let instrument = step.order.state.order.instrument
-      if !summaries[step.change].isFunded { summaries[step.change].isFunded = present.isFunded(instrument) }
+      if !summaries[step.change].isFunded { summaries[step.change].isFunded = readModel.isFunded(instrument) }
       if step.order.state.rejectCause == .repeated, step.order.state.refersTo == step.order.state.name {
         return summaries[step.change].isSentAgain = true
       }
-      let symbol = present.symbol(of: instrument)
+      let symbol = readModel.symbol(of: instrument)
       guard let event = AccountEvent(step, symbol) else { return }
       let start = writer.count
       event.write(to: &writer)
@@ -79,15 +79,15 @@ struct EncodedNews {
     }
   }
 
-  /// As `PresentState.apply`.
-  init(taking run: AppliedRun, into present: PresentState, room: Int = 0, with encoder: Encoder = Encoder()) {
-    encoder.present = present
-    news = present.apply(run, room: room) { encoder.encode($0) }
+  /// As `ReadModelState.apply`.
+  init(taking run: AppliedRun, into readModel: ReadModelState, room: Int = 0, with encoder: Encoder = Encoder()) {
+    encoder.readModel = readModel
+    news = readModel.apply(run, room: room) { encoder.encode($0) }
     var summaries = exchange(&encoder.summaries, with: [])
     summaries += repeatElement(Summary(), count: news.changes.count - summaries.count)
     // A counting sort: the events of an entry may alternate between accounts.
-    for place in summaries.indices.dropFirst() {
-      summaries[place].eventsEnd = summaries[place - 1].eventsEnd + summaries[place - 1].eventCount
+    for index in summaries.indices.dropFirst() {
+      summaries[index].eventsEnd = summaries[index - 1].eventsEnd + summaries[index - 1].eventCount
     }
     var events = Array(repeating: 0..<0, count: encoder.written.count)
     for (change, event) in encoder.written {
@@ -98,8 +98,8 @@ struct EncodedNews {
   }
 
   /// - Returns: nil if nothing has happened for the account: its node has only resubmitted an order that was there.
-  func entry(ofChange place: Int) -> EncodedEntry? {
-    let (change, summary) = (news.changes[place], summaries[place])
+  func entry(ofChange index: Int) -> EncodedEntry? {
+    let (change, summary) = (news.changes[index], summaries[index])
     if summary.isSentAgain, summary.eventCount == 0 { return nil }
     let head = AccountEntry(
       entry: change.entry, stamp: change.stamp, rejection: change.rejection?.reason,
@@ -113,5 +113,5 @@ struct EncodedNews {
   }
 
   /// Whether the change concerns an order in a funded instrument.
-  func isFunded(change place: Int) -> Bool { summaries[place].isFunded }
+  func isFunded(change index: Int) -> Bool { summaries[index].isFunded }
 }

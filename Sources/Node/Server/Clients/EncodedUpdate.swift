@@ -19,18 +19,18 @@ struct EncodedUpdate {
   /// As `parts`. It leaves no entries.
   static func addParts(of entries: inout [EncodedEntry], to updates: inout [EncodedUpdate]) {
     var (start, weight) = (0, 0)
-    for place in entries.indices {
-      if weight > 0, weight + entries[place].weight > eventsMax {
-        updates.append(update(entries[start..<place], weight: weight))
-        (start, weight) = (place, 0)
+    for index in entries.indices {
+      if weight > 0, weight + entries[index].weight > eventsMax {
+        updates.append(update(entries[start..<index], weight: weight))
+        (start, weight) = (index, 0)
       }
-      while entries[place].events.count > eventsMax {
-        var piece = entries[place]
+      while entries[index].events.count > eventsMax {
+        var piece = entries[index]
         piece.head = AccountEntry(entry: piece.head.entry, stamp: piece.head.stamp, isTruncated: true)
-        (piece.events, entries[place].events) = (piece.events.prefix(eventsMax), piece.events.dropFirst(eventsMax))
+        (piece.events, entries[index].events) = (piece.events.prefix(eventsMax), piece.events.dropFirst(eventsMax))
         updates.append(update([piece], weight: eventsMax))
       }
-      weight += entries[place].weight
+      weight += entries[index].weight
     }
     if weight > 0 { updates.append(update(entries[start...], weight: weight)) }
     // There may be thousands of subscriptions.

@@ -1,5 +1,5 @@
 import NIOCore
-import Present
+import ReadModel
 import Replica
 import RialtoClient
 
@@ -11,7 +11,7 @@ final class FinalSubscriptions {
   /// resume: its own position would be older than any node's `RecentEntries`.
   private static let positionInterval = TimeAmount.milliseconds(100)
 
-  private let present: NodePresent
+  private let readModel: NodeReadModel
   private var recent = RecentEntries<EncodedEntry>()
   private var followers: [SessionID: Follower] = [:]
   /// The subscriptions to orders and funds, and those to the tape and the catalog.
@@ -26,7 +26,7 @@ final class FinalSubscriptions {
   private var spareUpdates = Spare<EncodedUpdate>()
   private var spareTurns = Spare<Follower>()
 
-  init(present: NodePresent) { self.present = present }
+  init(readModel: NodeReadModel) { self.readModel = readModel }
 
   /// Whether a subscriber to funds or to the catalog needs a read of the final book.
   var awaitsLedger: Bool { !stale.isEmpty }
@@ -36,7 +36,7 @@ final class FinalSubscriptions {
   var room: Int { recent.room }
 
   private var position: FeedPosition {
-    FeedPosition(entries: present.state.entries, stamp: present.state.position.stamp)
+    FeedPosition(entries: readModel.state.entries, stamp: readModel.state.position.stamp)
   }
 
   func count(of session: ClientSession) -> Int { followers[session.id]?.subscriptions.count ?? 0 }
@@ -49,8 +49,8 @@ final class FinalSubscriptions {
       break
     default: return nil
     }
-    let isLong = present.state.hasOrders(of: account, atLeast: OpeningDraft.ordersPerStep)
-    return isLong ? OpeningDraft(of: account, in: present.state) : nil
+    let isLong = readModel.state.hasOrders(of: account, atLeast: OpeningDraft.ordersPerStep)
+    return isLong ? OpeningDraft(of: account, in: readModel.state) : nil
   }
 
   /// Confirms the subscription, and sends the state that its changes start from.
@@ -65,19 +65,19 @@ final class FinalSubscriptions {
     followers[session.id] = follower
     follower.subscriptions.append(subscription)
     if subscription.isOfAccount {
-      present.follow(session.account)
+      readModel.follow(session.account)
       ofAccount[session.account, default: []].append(subscription)
     } else {
       ofMarket.append(subscription)
     }
     noteIfStale(subscription)
     call.answer(.subscribed)
-    if content == .tape { call.answer(.record(TapeUpdate(through: present.state.fills).bytes)) }
+    if content == .tape { call.answer(.record(TapeUpdate(through: readModel.state.fills).bytes)) }
     guard content == .accountOrders else { return }
     let missed = after.flatMap { recent.entries(of: session.account, after: $0, end: position.entries) }
     let opening =
-      if let draft, draft.present === present.state { draft } else {
-        OpeningDraft(of: session.account, in: present.state)
+      if let draft, draft.readModel === readModel.state { draft } else {
+        OpeningDraft(of: session.account, in: readModel.state)
       }
     let updates = missed.map { EncodedUpdate.parts(of: $0) } ?? opening.finish()
     follower.queue(updates, through: position, for: subscription)
@@ -99,7 +99,7 @@ final class FinalSubscriptions {
     if !ended.allSatisfy(\.isOfAccount) { ofMarket.removeAll(where: ends) }
     if ofAccount[session.account]?.isEmpty == true {
       ofAccount[session.account] = nil
-      present.unfollow(session.account)
+      readModel.unfollow(session.account)
     }
     if follower.subscriptions.isEmpty { followers.removeValue(forKey: session.id)?.discard() }
   }
@@ -116,12 +116,12 @@ final class FinalSubscriptions {
     }
   }
 
-  /// Another present has replaced `before`. A client whose open orders differ in it must subscribe again.
-  func resubscribe(after before: PresentState) {
+  /// Another read model has replaced `before`. A client whose open orders differ in it must subscribe again.
+  func resubscribe(after before: ReadModelState) {
     recent.forget()
     for (account, subscriptions) in ofAccount {
-      present.follow(account)
-      guard present.state.openOrders(of: account) != before.openOrders(of: account) else { continue }
+      readModel.follow(account)
+      guard readModel.state.openOrders(of: account) != before.openOrders(of: account) else { continue }
       for session in subscriptions.filter({ $0.content == .accountOrders }).map(\.call.session) {
         followers[session.id]?.withdrawPositions()
         session.drop("this node has learned more about the account's orders; reconnect")
@@ -135,8 +135,8 @@ final class FinalSubscriptions {
     // An account's first subscription gathers the entries for all of them.
     var concerned = spareAccounts.take()
     defer { spareAccounts.keep(&concerned) }
-    for (place, change) in news.changes.enumerated() {
-      guard let entry = encoded.entry(ofChange: place) else { continue }
+    for (index, change) in news.changes.enumerated() {
+      guard let entry = encoded.entry(ofChange: index) else { continue }
       recent.add(entry, of: change.account, number: change.number, stamp: change.stamp, events: entry.weight)
       guard let subscriptions = ofAccount[change.account], let first = subscriptions.first else { continue }
       if first.entries.isEmpty { concerned.append(subscriptions) }
@@ -171,8 +171,8 @@ final class FinalSubscriptions {
         noteIfStale(subscription)
       }
     }
-    for place in news.changes.indices where !ofAccount.isEmpty && encoded.isFunded(change: place) {
-      note(news.changes[place].account)
+    for index in news.changes.indices where !ofAccount.isEmpty && encoded.isFunded(change: index) {
+      note(news.changes[index].account)
     }
     if ofAccount[.fees] != nil, news.fills.contains(where: { $0.fees != .none }) { note(.fees) }
     for record in news.transfers {
@@ -233,7 +233,7 @@ final class FinalSubscriptions {
     guard now >= nextPosition, !ofAccount.isEmpty else { return }
     nextPosition = now + Self.positionInterval
     for session in sessions where session.link.lanes.count > 1 && session.link.waitingEvents == 0 {
-      if exchange(&session.link.toldPosition, with: position) != position {
+      if exchange(&session.link.reportedPosition, with: position) != position {
         session.send(.position(subscription: 0, position))
       }
     }

@@ -1,4 +1,4 @@
-import Present
+import ReadModel
 import RialtoClient
 
 /// Encodes the snapshot of open orders with which an account's subscription begins.
@@ -9,7 +9,7 @@ final class OpeningDraft {
   /// Fewer orders need no `advance`.
   static let ordersPerStep = 2_048
 
-  let present: PresentState
+  let readModel: ReadModelState
   private let account: AccountID
   /// How many entries were final at the first step.
   private var entries: UInt64 = 0
@@ -19,15 +19,15 @@ final class OpeningDraft {
   /// By an order's slot, its place in `ranges`.
   private var places = SlotIndex()
 
-  init(of account: AccountID, in present: PresentState) { (self.account, self.present) = (account, present) }
+  init(of account: AccountID, in readModel: ReadModelState) { (self.account, self.readModel) = (account, readModel) }
 
   /// - Returns: whether it has passed all orders.
   func advance(by count: Int = ordersPerStep) -> Bool {
-    let slots = rest ?? present.openSlots(of: account)[...]
+    let slots = rest ?? readModel.openSlots(of: account)[...]
     if rest == nil {
-      (entries, encoded) = (present.entries, ByteWriter(reserving: slots.count * EncodedUpdate.usualEventBytes))
+      (entries, encoded) = (readModel.entries, ByteWriter(reserving: slots.count * EncodedUpdate.usualEventBytes))
     }
-    for slot in slots.prefix(count) where !present.hasChanged(slot: slot, after: entries) {
+    for slot in slots.prefix(count) where !readModel.hasChanged(slot: slot, after: entries) {
       let start = encoded.count
       write(slot, to: &encoded)
       places.set(UInt64(slot), to: ranges.count)
@@ -39,18 +39,18 @@ final class OpeningDraft {
 
   /// The orders that are open now, in as many parts as it takes, one at least.
   func finish() -> [EncodedUpdate] {
-    let slots = present.openSlots(of: account)
+    let slots = readModel.openSlots(of: account)
     return stride(from: 0, to: max(slots.count, 1), by: AccountUpdate.eventsMax).map { start in
       let part = slots[start...].prefix(AccountUpdate.eventsMax)
       var writer = ByteWriter(reserving: part.count * EncodedUpdate.usualEventBytes)
       AccountUpdate.write(
-        open: part.count, isTruncated: part.endIndex < slots.count, trades: present.fills,
-        through: present.position.stamp,
+        open: part.count, isTruncated: part.endIndex < slots.count, trades: readModel.fills,
+        through: readModel.position.stamp,
         to: &writer
       ) { writer in
         for slot in part {
-          if let place = places.slot(of: UInt64(slot)), !present.hasChanged(slot: slot, after: entries) {
-            encoded.bytes.withUnsafeBytes { writer.write(UnsafeRawBufferPointer(rebasing: $0[ranges[place]])) }
+          if let index = places.slot(of: UInt64(slot)), !readModel.hasChanged(slot: slot, after: entries) {
+            encoded.bytes.withUnsafeBytes { writer.write(UnsafeRawBufferPointer(rebasing: $0[ranges[index]])) }
           } else {
             write(slot, to: &writer)
           }
@@ -61,8 +61,8 @@ final class OpeningDraft {
   }
 
   private func write(_ slot: Int, to writer: inout ByteWriter) {
-    let order = present.order(at: slot)
-    let list = order.state.list.isNone ? .none : present.listClientID(of: order.state.dot)
-    AccountOrder(order, present.symbol(of: order.state.order.instrument), listClientID: list).write(to: &writer)
+    let order = readModel.order(at: slot)
+    let list = order.state.list.isNone ? .none : readModel.listClientID(of: order.state.dot)
+    AccountOrder(order, readModel.symbol(of: order.state.order.instrument), listClientID: list).write(to: &writer)
   }
 }

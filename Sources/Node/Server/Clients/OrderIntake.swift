@@ -8,7 +8,7 @@ final class OrderIntake {
   static let holdMillisecondsMax: Int64 = 3_000
   static let heldCommandsMax = 16_384
   /// An account's quota of the held commands.
-  static let commandsShare = 256
+  static let commandsQuota = 256
   /// With this many commands, the fixed cost of their batch no longer matters.
   static let gatheredCommandsMax = 2_048
   /// With more waiting commands, an account's own connections are not read. The client library never sends more.
@@ -22,7 +22,7 @@ final class OrderIntake {
   private var queues = FairQueue()
   /// The submissions that arrived before this count are held until the node takes orders again.
   private var heldArrivals: UInt64 = 0
-  private var heldPlaces = SharedLimit<CommandHolder>(heldCommandsMax, share: commandsShare)
+  private var heldPlaces = SharedLimit<CommandHolder>(heldCommandsMax, quota: commandsQuota)
   private var tailReserve = TailReserve()
   private let account: (SessionID) -> AccountID?
   /// Set by the first submission that finds the node not ready. After this time, none is held until it has been ready.
@@ -166,8 +166,8 @@ final class OrderIntake {
   /// Leaves as many submissions waiting as a hold would.
   /// - Returns: the others, to refuse.
   func takeExcess() -> [Submission] {
-    var places = SharedLimit<CommandHolder>(Self.heldCommandsMax, share: Self.commandsShare)
-    return sift(at: .now()) { places.take($0.commands.count, for: holder(of: $0)) }
+    var places = SharedLimit<CommandHolder>(Self.heldCommandsMax, quota: Self.commandsQuota)
+    return sift(at: .now()) { places.acquire($0.commands.count, for: holder(of: $0)) }
   }
 
   /// Asks for each submission that is not held whether it stays, and returns the others.
@@ -182,7 +182,7 @@ final class OrderIntake {
     guard let mayHold, queues.commands > 0 else { return release() }
     let deadline = holdDeadline ?? now + .milliseconds(Self.holdMillisecondsMax)
     holdDeadline = deadline
-    let refused = sift(at: now) { mayHold($0) && heldPlaces.take($0.commands.count, for: holder(of: $0)) }
+    let refused = sift(at: now) { mayHold($0) && heldPlaces.acquire($0.commands.count, for: holder(of: $0)) }
     heldArrivals = queues.arrivals
     return now < deadline ? refused : release() + refused
   }

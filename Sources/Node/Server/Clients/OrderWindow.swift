@@ -32,7 +32,7 @@ struct OrderWindow {
   }
 
   private var flights: Deque<Flight> = []
-  private var underWay = 0
+  private var inFlight = 0
   /// Commands of this event-loop iteration, which have no timestamps yet.
   private var taken = 0
   private var size = 0
@@ -61,13 +61,13 @@ struct OrderWindow {
     writers = round.gossipingWriters
     if round.applied != progress.stamp || flights.isEmpty { progress = (round.applied, now) }
     while let flight = flights.first, flight.stamp <= round.applied {
-      underWay -= flights.removeFirst().commands
+      inFlight -= flights.removeFirst().commands
       resize(by: flight, took: max(now - flight.left, .microseconds(1)))
     }
     size = max(size, Self.commandsMin / (writers ?? 1))
     guard taken > 0, round.newest > round.applied, !isStalled(at: now) else { return }
-    underWay += taken
-    flights.append(Flight(stamp: round.newest, commands: taken, total: underWay, left: now))
+    inFlight += taken
+    flights.append(Flight(stamp: round.newest, commands: taken, total: inFlight, left: now))
   }
 
   private mutating func resize(by flight: Flight, took time: TimeAmount) {
@@ -86,7 +86,7 @@ struct OrderWindow {
   func room(for waiting: Int, at now: NIODeadline) -> Int {
     guard isLimiting(at: now) else { return waiting }
     let excess = waiting > Self.waitingMax ? waiting - Self.waitingMax / 2 : 0
-    return min(waiting, max(excess, max(size, waiting / Self.queueParts) - underWay))
+    return min(waiting, max(excess, max(size, waiting / Self.queueParts) - inFlight))
   }
 
   /// The latest time until which the waiting commands are held; nil if some can be submitted now.

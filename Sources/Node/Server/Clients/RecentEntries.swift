@@ -82,9 +82,9 @@ struct RecentEntries<Entry> {
   func entries(of account: AccountID, after number: UInt64, end: UInt64) -> [Entry]? {
     guard hasAll(after: number, end: end) else { return nil }
     var (found, next): ([Entry], Int?) = ([], newest[account])
-    while let place = next, place >= firstPlace, kept[place - firstPlace].number > number {
-      found.append(entries[place - firstPlace])
-      next = kept[place - firstPlace].previous
+    while let index = next, index >= firstPlace, kept[index - firstPlace].number > number {
+      found.append(entries[index - firstPlace])
+      next = kept[index - firstPlace].previous
     }
     return found.reversed()
   }

@@ -3,8 +3,8 @@ import Gossip
 import Journal
 import Logging
 import NIOCore
-import Present
 import Primitives
+import ReadModel
 import Replica
 import Runtime
 import Storage
@@ -26,9 +26,9 @@ final class NodeDisk {
   private static let closeMilliseconds = 10_000
 
   private(set) var journal: OpenJournal
-  private var thread: TableThread
+  private var thread: HistoryThread
   /// The thread's progress at the last `poll`.
-  private(set) var report: TableThread.Report
+  private(set) var report: HistoryThread.Report
   private var replayFailure: String?
   private var reader: StoreReader
   /// Whether `reader` has a read transaction open.
@@ -36,15 +36,15 @@ final class NodeDisk {
   private let configuration: NodeConfiguration
   private let loop: any EventLoop
   let syncer = JournalSyncer()
-  /// A present that waits until the journal has its entries.
-  private var heldSave: (entries: UInt64, chore: TableThread.Chore)?
+  /// A read model that waits until the journal has its entries.
+  private var heldSave: (entries: UInt64, chore: HistoryThread.Chore)?
   /// The highest mark that was asked for.
   private var mark = FileMark.plain
-  private var isCutting: () -> Bool = { false }
+  private var isTruncating: () -> Bool = { false }
   private var isReadOnly: () -> Bool = { false }
   private var onFailure: (String, any Error) -> Void = { _, _ in }
   /// Returns nil while the read model is still being copied.
-  private var present: () -> PresentImage? = { nil }
+  private var readModel: () -> ReadModelImage? = { nil }
   private var logger: Logger { configuration.logger }
 
   init(_ store: Store, _ configuration: NodeConfiguration, loop: any EventLoop) throws(StoreError) {
@@ -62,20 +62,22 @@ final class NodeDisk {
 
   private static func begin(
     _ store: Store, _ configuration: NodeConfiguration
-  ) throws(StoreError) -> (OpenJournal, StoreReader, TableThread) {
+  ) throws(StoreError) -> (OpenJournal, StoreReader, HistoryThread) {
     let journal = try store.log.beginJournal(reserves: configuration.reservesJournal)
-    return (journal, try Store.openReadOnly(directory: configuration.dataDirectory), TableThread(store))
+    return (journal, try Store.openReadOnly(directory: configuration.dataDirectory), HistoryThread(store))
   }
 
   /// - Parameters:
-  ///   - present: the node's read model, which is saved with each snapshot.
-  ///   - isCutting: whether the replica has truncated a log that is still complete in the journal.
+  ///   - readModel: the node's read model, which is saved with each snapshot.
+  ///   - isTruncating: whether the replica has truncated a log that is still complete in the journal.
   ///   - onFailure: called for every failed write, except those of the history thread.
   func connect(
-    present: @escaping () -> PresentImage?, isCutting: @escaping () -> Bool, isReadOnly: @escaping () -> Bool,
+    readModel: @escaping () -> ReadModelImage?, isTruncating: @escaping () -> Bool, isReadOnly: @escaping () -> Bool,
     onFailure: @escaping (String, any Error) -> Void
   ) {
-    (self.present, self.isCutting, self.isReadOnly, self.onFailure) = (present, isCutting, isReadOnly, onFailure)
+    (self.readModel, self.isTruncating, self.isReadOnly, self.onFailure) = (
+      readModel, isTruncating, isReadOnly, onFailure
+    )
   }
 
   /// Replaces a damaged file.
@@ -89,7 +91,7 @@ final class NodeDisk {
 
   /// Gives up on a commit that is stalled: nothing in it was acknowledged.
   /// - Parameter rest: final entries that the history tables may lack.
-  func close(writing rest: AuditBacklog? = nil) {
+  func close(writing rest: HistoryBacklog? = nil) {
     // The loop may be gone when it ends.
     syncer.onLateEnd = {}
     _ = finishCommit(waiting: Int(SyncThread.stalledMilliseconds))
@@ -98,7 +100,7 @@ final class NodeDisk {
   }
 
   /// On the sync thread, so that the directory stays locked until the last write to the journal has ended.
-  private func closeStores(waiting milliseconds: Int?, writing rest: AuditBacklog? = nil) {
+  private func closeStores(waiting milliseconds: Int?, writing rest: HistoryBacklog? = nil) {
     endReading()
     reader.close()
     heldSave = nil
@@ -133,32 +135,32 @@ final class NodeDisk {
       onFailure("cannot write the log", error)
       return .failed
     }
-    return syncer.isBusy ? .underWay : .durable
+    return syncer.isBusy ? .inFlight : .durable
   }
 
-  // MARK: The tables
+  // MARK: The history tables
 
   /// A lower bound of their progress.
-  var tables: StoreProgress { report.tables }
+  var history: StoreProgress { report.history }
   /// Whether they have every commit.
-  var isFiled: Bool { tables.filed == journal.number }
+  var isFiled: Bool { history.filed == journal.number }
   /// Whether they know every void entry.
-  var hasFiledCuts: Bool { !isCutting() && tables.filed >= journal.lastCut }
+  var hasFiledTruncations: Bool { !isTruncating() && history.filed >= journal.lastTruncation }
   var isJournalFull: Bool { journal.byteCount > Self.journalBytesMax || journal.batchCount > Self.unfiledBatchesMax }
   /// The first page damage that any reader or writer has met.
-  var pageDamage: StoreError? { reader.pageDamage ?? tables.pageDamage }
+  var pageDamage: StoreError? { reader.pageDamage ?? history.pageDamage }
 
   /// Fetches the thread's progress, unless a read transaction still shows an earlier state of the file.
   func poll() {
     guard !isReading else { return }
     report = thread.takeReport()
     replayFailure = report.replayFailure ?? replayFailure
-    journal.advance(to: report.tables) { syncer.thread.start($0) }
+    journal.advance(to: report.history) { syncer.thread.start($0) }
   }
 
   /// Gives the history thread work that can wait. Saving snapshots and the read model takes priority.
   /// - Returns: false if other work is waiting.
-  func offerUpkeep(_ chore: @escaping TableThread.Chore) -> Bool { heldSave == nil && thread.offer(chore) }
+  func offerUpkeep(_ chore: @escaping HistoryThread.Chore) -> Bool { heldSave == nil && thread.offer(chore) }
 
   /// Whether `tables` shows the result of all work that was offered.
   func hasReportedChores() -> Bool {
@@ -168,7 +170,7 @@ final class NodeDisk {
 
   func takeReplayFailure() -> String? { replayFailure.take() }
 
-  func wake(_ audit: TableThread.Audit, onProgress: (@Sendable () -> Void)?) {
+  func wake(_ audit: HistoryThread.Audit, onProgress: (@Sendable () -> Void)?) {
     thread.wake(audit, onProgress: onProgress)
     report.isAwake = true
   }
@@ -185,7 +187,7 @@ final class NodeDisk {
   func restoreChangedRows() {
     guard !isReadOnly(), (try? store.hasChangedRows()) == true else { return }
     let rows = ifUnlocked("cannot write the history tables") { (store) throws(StoreError) in
-      try store.tables.restoreChangedRows()
+      try store.history.restoreChangedRows()
     }
     guard let rows, rows > 0 else { return }
     logger.warning("another program had changed \(rows.counted("row")) of the history tables; all are restored")
@@ -201,7 +203,7 @@ final class NodeDisk {
     isReading = true
     loop.assumeIsolated().execute { [self] in endReading() }
     // A failure here recurs in the read that follows.
-    try? reader.beginReading(behind: tables)
+    try? reader.beginReading(behind: history)
     return reader
   }
 
@@ -262,17 +264,17 @@ final class NodeDisk {
       && ifUnlocked("cannot write the log") { (store) throws(StoreError) in try store.file.checkUnlocked() } != nil
   }
 
-  /// Drops the saved present, if that is possible at once.
-  func forgetPresent() {
+  /// Drops the saved read model, if that is possible at once.
+  func forgetReadModel() {
     heldSave = nil
     _ = ifUnlocked("cannot delete the saved read model") { (store) throws(StoreError) in
-      try store.tables.forgetPresent()
+      try store.history.forgetReadModel()
     }
   }
 
-  func forgetAudit() {
+  func forgetHistory() {
     heldSave = nil
-    try? withFile(filing: false) { _ in thread.forgetAudit() }
+    try? withFile(filing: false) { _ in thread.forgetHistory() }
   }
 
   private func attempt<Value>(_ body: (Store) throws -> Value) -> Value? {
@@ -311,13 +313,13 @@ extension NodeDisk: Disk {
     }
   }
 
-  var snapshots: [SnapshotInfo] { tables.snapshots }
+  var snapshots: [SnapshotInfo] { history.snapshots }
   func snapshot(_ info: SnapshotInfo) throws -> Snapshot { try store.snapshot(info) }
   func drop(_ info: SnapshotInfo) throws { try withFile { try $0.log.drop(info) } }
   var isCompacted: Bool { !store.logBase.isEmpty }
   func forgetLog() throws { try withFile { try $0.forgetLog() } }
-  var historyKey: OrderKey { tables.auditPosition }
-  var historyEntries: UInt64 { tables.counts.entries }
+  var historyKey: OrderKey { history.historyPosition }
+  var historyEntries: UInt64 { history.counts.entries }
 
   func recover(
     own: OriginIndex?, from bases: [LogBase], chainStart: (OriginIndex) -> Hash256,
@@ -338,9 +340,9 @@ extension NodeDisk: Disk {
     try withFile { try $0.reader.voidBatches(of: origin, from: first, through: last) }
   }
 
-  /// The tables know each origin's newest order. For other kinds of entries they know only the very last one.
+  /// The history tables know each origin's newest order. For other kinds of entries they know only the very last one.
   func lostEnds(besides holes: [LogHole]) -> [LogHole] {
-    let (store, heads) = (store, tables.heads)
+    let (store, heads) = (store, history.heads)
     var lost: [LogHole] = []
     for origin in heads.keys.sorted() where !holes.contains(where: { $0.origin == origin }) {
       // Tables that cannot be read say nothing; the entries are fetched all the same.
@@ -348,7 +350,7 @@ extension NodeDisk: Disk {
       else { continue }
       lost.append(LogHole(origin: origin, before: head, through: known, next: nil, end: nil))
     }
-    let newest = store.auditPosition.origin
+    let newest = store.historyPosition.origin
     if holes.isEmpty, lost.isEmpty, let head = heads[newest], (try? store.holdsNewestAudited()) == false {
       lost.append(LogHole(origin: newest, before: head, through: head.sequence + 1, next: nil, end: nil))
     }
@@ -431,28 +433,28 @@ extension NodeDisk: Disk {
   func finish(_ snapshot: Snapshot) -> Bool {
     poll()
     if snapshots.contains(snapshot.info) { return true }
-    guard heldSave == nil, !report.hasChore, let present = present() else { return false }
-    hold(present) { (store) throws(StoreError) in
+    guard heldSave == nil, !report.hasChore, let readModel = readModel() else { return false }
+    hold(readModel) { (store) throws(StoreError) in
       guard !store.reader.snapshots.contains(snapshot.info) else { return }
-      // A restart begins with both, and needs a present that is not older than the snapshot.
-      try store.tables.savePresent(present.bytes)
+      // A restart begins with both, and needs a read model that is not older than the snapshot.
+      try store.history.saveReadModel(readModel.bytes)
       try store.log.finish(snapshot)
     }
     return false
   }
 
-  /// - Returns: false if another present waits, or this one is still being copied; then the caller tries again.
-  func savePresent() -> Bool {
-    guard heldSave == nil, let present = present() else { return false }
-    hold(present) { (store) throws(StoreError) in try store.tables.savePresent(present.bytes) }
+  /// - Returns: false if another read model waits, or this one is still being copied; then the caller tries again.
+  func saveReadModel() -> Bool {
+    guard heldSave == nil, let readModel = readModel() else { return false }
+    hold(readModel) { (store) throws(StoreError) in try store.history.saveReadModel(readModel.bytes) }
     return true
   }
 
-  private func hold(_ present: PresentImage, _ chore: @escaping TableThread.Chore) {
-    heldSave = (present.entries, chore)
+  private func hold(_ readModel: ReadModelImage, _ chore: @escaping HistoryThread.Chore) {
+    heldSave = (readModel.entries, chore)
   }
 
-  /// Passes a present on to the thread once it is not ahead of the journal.
+  /// Passes a read model on to the thread once it is not ahead of the journal.
   func releaseSave(storedEntries: UInt64) {
     guard let (entries, chore) = heldSave, entries <= storedEntries, thread.offer(chore) else { return }
     heldSave = nil
@@ -470,11 +472,11 @@ extension NodeDisk: Disk {
     _ snapshot: Snapshot, _ contents: consuming SnapshotContents, ends: [(origin: OriginIndex, sequence: UInt64)],
     records: [(key: String, value: [UInt8])]
   ) -> Bool {
-    let (seed, checkpoints) = (contents.auditSeed, contents.checkpoints)
+    let (seed, checkpoints) = (contents.historySeed, contents.checkpoints)
     let mark = FileMark(contents.engine)
     return attempt { store -> Void in
       try store.log.raiseMark(to: mark)
-      thread.forgetAudit()
+      thread.forgetHistory()
       try store.install(
         snapshot, ends: ends, records: records, seed: seed, checkpoints: checkpoints,
         isBookWrong: store.reader.isUnderRepair)

@@ -28,12 +28,12 @@ struct OtherPrograms {
   var longReaderText: String? {
     guard hasLongReader else { return nil }
     return "a reader keeps a transaction open on \(Store.fileName), so its write-ahead log has grown to "
-      + "\((disk.tables.walBytes / 1_000_000).grouped) MB and grows with every order; end that query (`fuser -v "
+      + "\((disk.history.walBytes / 1_000_000).grouped) MB and grows with every order; end that query (`fuser -v "
       + "\(configuration.dataDirectory)/\(Store.fileName)` names the program)"
   }
 
   mutating func excuseReader(at now: NIODeadline) {
-    excused = (now + .milliseconds(Self.readerMilliseconds), disk.tables.walHeldBytes)
+    excused = (now + .milliseconds(Self.readerMilliseconds), disk.history.walHeldBytes)
   }
 
   mutating func watch(at now: NIODeadline) {
@@ -46,7 +46,7 @@ struct OtherPrograms {
     } else if exchange(&holdsLock, with: false) {
       logger.notice("the database file is writable again")
     }
-    let held = disk.tables.walHeldBytes
+    let held = disk.history.walHeldBytes
     if let until = excused?.until, now < until { excused = (until, held) }
     guard held >= configuration.walHeldBytesMax, held != excused?.bytes else {
       if hasLongReader { logger.notice("the write-ahead log has stopped growing") }

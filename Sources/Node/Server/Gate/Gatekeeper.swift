@@ -16,7 +16,7 @@ struct Admission {
   var file: StoreReader { disk.reader(for: self) }
 
   /// The same, after undoing other programs' changes to the history tables.
-  var tables: StoreReader {
+  var history: StoreReader {
     disk.restoreChangedRows()
     return file
   }
@@ -24,7 +24,7 @@ struct Admission {
   /// The stored log, whether it is filed or not.
   var log: WholeLog { WholeLog(file, disk.journal) }
 
-  var hasFiledCuts: Bool { disk.hasFiledCuts }
+  var hasFiledTruncations: Bool { disk.hasFiledTruncations }
 }
 
 /// Executes the decisions of a node's `ReadGate`, and owns the threads that read the node's SQLite file.

@@ -82,9 +82,9 @@ struct ReadGate<Read> {
   mutating func enter(_ ticket: Ticket, _ node: some ReadProgress, at now: NIODeadline) -> Verdict {
     guard node.bookState >= ticket.needs.book else { return .refused(.book(node.bookState)) }
     var ticket = ticket
-    for (place, step) in ticket.needs.steps.enumerated() {
+    for (index, step) in ticket.needs.steps.enumerated() {
       let (stage, position) = (step.stage, step.position ?? node.newest(step.stage))
-      ticket.needs.steps[place].position = position
+      ticket.needs.steps[index].position = position
       guard node.reached(stage) < position else { continue }
       let mayWait = now < ticket.deadline && !node.isStuck(stage)
       if mayWait, wait(ticket, at: stage, for: position) { return .waits(stage) }
@@ -102,9 +102,9 @@ struct ReadGate<Read> {
 
   private mutating func wait(_ ticket: Ticket, at stage: ReadStage, for position: UInt64) -> Bool {
     change(stage) { queue in
-      guard queue.places.take(for: ticket.account) else { return false }
-      let place = (queue.waiting.lastIndex { $0.position <= position } ?? -1) + 1
-      queue.waiting.insert((position, ticket), at: place)
+      guard queue.places.acquire(for: ticket.account) else { return false }
+      let index = (queue.waiting.lastIndex { $0.position <= position } ?? -1) + 1
+      queue.waiting.insert((position, ticket), at: index)
       queue.deadline = min(queue.deadline, ticket.deadline)
       return true
     }
@@ -160,7 +160,7 @@ struct ReadGate<Read> {
   // MARK: Workers
 
   private mutating func queue(_ ticket: Ticket, at worker: ReadWorker) -> Bool {
-    guard workers[worker, default: WorkerQueue(places: worker.places)].places.take(for: ticket.account) else {
+    guard workers[worker, default: WorkerQueue(places: worker.places)].places.acquire(for: ticket.account) else {
       return false
     }
     change(ticket.account, at: worker) { waiting, _ in waiting.append(ticket) }

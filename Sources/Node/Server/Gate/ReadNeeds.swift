@@ -32,8 +32,9 @@ extension ReadNeeds {
   }
 
   /// The history tables contain this many final entries and fills, and record every void entry.
-  static func tables(entries: UInt64, fills: UInt64) -> ReadNeeds {
-    ReadNeeds(book: .fetching, steps: [Step(.entriesInTables, entries), Step(.fillsInTables, fills), Step(.cutsFiled)])
+  static func history(entries: UInt64, fills: UInt64) -> ReadNeeds {
+    ReadNeeds(
+      book: .fetching, steps: [Step(.entriesInHistory, entries), Step(.fillsInHistory, fills), Step(.truncationsFiled)])
   }
 }
 
@@ -59,22 +60,22 @@ enum ReadStage: CaseIterable {
   /// Commits of the journal.
   case filed
   /// 1 while the file knows every void entry, else 0.
-  case cutsFiled
-  case entriesInTables
-  case fillsInTables
+  case truncationsFiled
+  case entriesInHistory
+  case fillsInHistory
   /// Scans of `FundsAuditor`.
   case audited
   /// Steps of `TradesHashReader`.
   case tradesHashed
 
-  static let onDisk: [ReadStage] = [.journalled, .filed, .cutsFiled, .entriesInTables, .fillsInTables]
+  static let onDisk: [ReadStage] = [.journalled, .filed, .truncationsFiled, .entriesInHistory, .fillsInHistory]
 
   /// The reads that may wait for it.
   var places: SharedLimit<AccountID?> {
     switch self {
-    case .confirmed, .final, .transfersStored, .audited: SharedLimit(4_096, share: 64)
-    case .journalled, .filed, .cutsFiled, .entriesInTables, .fillsInTables: SharedLimit(10_000, share: 64)
-    case .tradesHashed: SharedLimit(4_096, share: 4)
+    case .confirmed, .final, .transfersStored, .audited: SharedLimit(4_096, quota: 64)
+    case .journalled, .filed, .truncationsFiled, .entriesInHistory, .fillsInHistory: SharedLimit(10_000, quota: 64)
+    case .tradesHashed: SharedLimit(4_096, quota: 4)
     }
   }
 }
@@ -102,9 +103,9 @@ enum ReadWorker: CaseIterable {
   /// The limit on reads that are waiting or in progress.
   var places: SharedLimit<AccountID?> {
     switch self {
-    case .ledgerLook, .levelsLook, .bookHash: SharedLimit(4_096, share: 64)
-    case .orderRows: SharedLimit(Limits.clientRequestsInFlightMax, share: 256)
-    case .listRows, .bulkRows, .peer: SharedLimit(64, share: 4)
+    case .ledgerLook, .levelsLook, .bookHash: SharedLimit(4_096, quota: 64)
+    case .orderRows: SharedLimit(Limits.clientRequestsInFlightMax, quota: 256)
+    case .listRows, .bulkRows, .peer: SharedLimit(64, quota: 4)
     }
   }
 

@@ -10,7 +10,7 @@ final class ReadStages: NodePart, ReadProgress {
 
   let driver: ReplicaDriver
   private let disk: NodeDisk
-  private let tables: TableKeeper
+  private let history: HistoryKeeper
   private let readiness: Readiness
   private let reads: Gatekeeper
   private let auditor: FundsAuditor
@@ -19,10 +19,10 @@ final class ReadStages: NodePart, ReadProgress {
   var onDiskAwaited: () -> Void = {}
 
   init(
-    _ driver: ReplicaDriver, _ disk: NodeDisk, _ tables: TableKeeper, _ readiness: Readiness, _ reads: Gatekeeper,
+    _ driver: ReplicaDriver, _ disk: NodeDisk, _ history: HistoryKeeper, _ readiness: Readiness, _ reads: Gatekeeper,
     _ auditor: FundsAuditor, _ tradesHash: TradesHashReader
   ) {
-    (self.driver, self.disk, self.tables, self.readiness, self.reads) = (driver, disk, tables, readiness, reads)
+    (self.driver, self.disk, self.history, self.readiness, self.reads) = (driver, disk, history, readiness, reads)
     (self.auditor, self.tradesHash) = (auditor, tradesHash)
     reads.stages = self
   }
@@ -36,10 +36,10 @@ final class ReadStages: NodePart, ReadProgress {
     // `storedFinal` also waits for commits of tentative entries.
     case .journalled: replica.isFinalDurable ? replica.finalEntries : driver.runtime.storedFinal.entries
     case .transfersStored: replica.oldestUnstoredTransfer.map { $0.value - 1 } ?? .max
-    case .filed: disk.tables.filed
-    case .cutsFiled: disk.hasFiledCuts ? 1 : 0
-    case .entriesInTables: disk.tables.counts.entries
-    case .fillsInTables: disk.tables.counts.fills
+    case .filed: disk.history.filed
+    case .truncationsFiled: disk.hasFiledTruncations ? 1 : 0
+    case .entriesInHistory: disk.history.counts.entries
+    case .fillsInHistory: disk.history.counts.fills
     case .audited: auditor.ended
     case .tradesHashed: tradesHash.ended
     }
@@ -49,10 +49,10 @@ final class ReadStages: NodePart, ReadProgress {
     switch stage {
     case .confirmed: readiness.stampBeyondAllFinal.value
     case .final, .transfersStored: replica.viewStamp.value
-    case .journalled, .entriesInTables: replica.finalEntries
+    case .journalled, .entriesInHistory: replica.finalEntries
     case .filed: disk.journal.number
-    case .cutsFiled: 1
-    case .fillsInTables: replica.finalFills
+    case .truncationsFiled: 1
+    case .fillsInHistory: replica.finalFills
     case .audited: auditor.begun + 1
     case .tradesHashed: tradesHash.begun + 1
     }
@@ -64,10 +64,10 @@ final class ReadStages: NodePart, ReadProgress {
     case .final, .journalled, .audited, .tradesHashed: false
     case .transfersStored: phase.outage != nil
     // A lock that has already lasted will not be released in a moment.
-    case .filed, .cutsFiled: tables.others.holdsLock
+    case .filed, .truncationsFiled: history.others.holdsLock
     // The tables of a read-only node do not advance.
-    case .entriesInTables, .fillsInTables:
-      tables.others.holdsLock || phase.outage != nil || tables.lag(replica) > Self.awaitedEntriesMax
+    case .entriesInHistory, .fillsInHistory:
+      history.others.holdsLock || phase.outage != nil || history.lag(replica) > Self.awaitedEntriesMax
     }
   }
 
@@ -75,13 +75,13 @@ final class ReadStages: NodePart, ReadProgress {
     switch stage {
     // The next tick passes `awaitedStamp` on.
     case .confirmed, .final, .transfersStored: driver.scheduleTurn()
-    case .journalled, .filed, .cutsFiled, .entriesInTables, .fillsInTables:
-      tables.prioritize()
+    case .journalled, .filed, .truncationsFiled, .entriesInHistory, .fillsInHistory:
+      history.prioritize()
       if reads.gate.count(at: stage) == 1 { onDiskAwaited() }
     case .audited: auditor.begin()
     case .tradesHashed:
       disk.restoreChangedRows()
-      if !replica.isBusy { tables.hurryIfQuiet() }
+      if !replica.isBusy { history.hurryIfQuiet() }
       tradesHash.advance()
     }
   }
@@ -118,9 +118,9 @@ final class ReadStages: NodePart, ReadProgress {
     case .filed:
       let reason = disk.report.lock.map { "\($0.error)" } ?? advice
       return RequestRefusal(.storage, "the file of \(configuration.name) is behind its journal: \(reason)")
-    case .cutsFiled:
+    case .truncationsFiled:
       return RequestRefusal(.busy, "\(configuration.name) has not stored which entries are void; \(advice)")
-    case .entriesInTables, .fillsInTables, .tradesHashed: return tables.lagRefusal(replica)
+    case .entriesInHistory, .fillsInHistory, .tradesHashed: return history.lagRefusal(replica)
     case .audited: return RequestRefusal(.busy, "the audit has not ended; \(advice)")
     }
   }

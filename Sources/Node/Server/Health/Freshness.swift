@@ -54,9 +54,9 @@ struct Freshness {
     let time = steady(time, at: now)
     if newest > exchange(&final, with: newest) {
       confirm(now - max(0, Int64(time.milliseconds) - Int64(newest.milliseconds)))
-      if writes { takeSign(now) }
+      if writes { recordSign(now) }
     }
-    if let inStepAt { takeSign(inStepAt) }
+    if let inStepAt { recordSign(inStepAt) }
     if let currentAt, now - currentAt < Self.doubtMilliseconds {
       (probe, doubtedSince) = (nil, nil)
     } else {
@@ -66,7 +66,7 @@ struct Freshness {
     }
   }
 
-  private mutating func takeSign(_ moment: Int64) {
+  private mutating func recordSign(_ moment: Int64) {
     var run = moment...moment
     if let signs, moment - signs.upperBound < Self.ageMillisecondsMax {
       run = signs.lowerBound...max(moment, signs.upperBound)

@@ -157,7 +157,7 @@ final class HealthMonitor {
       return refusal("this node only follows the others; send orders to a member")
     }
     if leave.isHandingOver { return refusal("this node is stopping; send orders to another member") }
-    if leave.isUnderWay { return refusal("this node is leaving the cluster; send orders to another member") }
+    if leave.isInFlight { return refusal("this node is leaving the cluster; send orders to another member") }
     if case let away = replica.membersAwaitedForUpgrade, !away.isEmpty {
       let names = away.compactMap { replica.registered($0)?.name }.sorted().joined(separator: ", ")
       return refusal(

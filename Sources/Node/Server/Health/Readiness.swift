@@ -17,7 +17,7 @@ final class Readiness: NodePart {
 
   /// How much longer the final state counts as current; nil if it does not now.
   var currentMilliseconds: Int64? {
-    guard presentRefusal == nil else { return nil }
+    guard readModelRefusal == nil else { return nil }
     if decidesAlone { return Freshness.ageMillisecondsMax }
     return phase.outage == nil ? health.freshness.remaining(at: driver.now().monotonicMilliseconds) : nil
   }
@@ -36,10 +36,10 @@ final class Readiness: NodePart {
     isOutOfOrder || health.freshness.hasProbeFailed(at: driver.now().monotonicMilliseconds) ? doubt : nil
   }
 
-  var isOutOfOrder: Bool { phase.outage != nil || presentRefusal != nil }
+  var isOutOfOrder: Bool { phase.outage != nil || readModelRefusal != nil }
 
   var causeOfDoubt: String {
-    if let text = phase.outage?.text ?? presentRefusal?.text ?? lostDisks.lastingObstacle { return text }
+    if let text = phase.outage?.text ?? readModelRefusal?.text ?? lostDisks.lastingObstacle { return text }
     if !replica.hearsMajority { return "this node hears no majority of the members" }
     if disk.syncer.busyMilliseconds >= NodeStatus.syncMillisecondsMax { return "this node's disk is stalled" }
     return replica.isWriter
@@ -54,8 +54,8 @@ final class Readiness: NodePart {
     return Stamp(milliseconds: replica.stampBeyondAllFinal(now).milliseconds + shortfall)
   }
 
-  /// Why the node cannot answer from its present now; nil if it can.
-  var presentRefusal: RequestRefusal? { replica.healthState.serves ? fetchingRefusal : .rebuilding }
+  /// Why the node cannot answer from its read model now; nil if it can.
+  var readModelRefusal: RequestRefusal? { replica.healthState.serves ? fetchingRefusal : .rebuilding }
 
   /// The refusal of reads while a new node fetches the log; nil if it has it.
   var fetchingRefusal: RequestRefusal? {

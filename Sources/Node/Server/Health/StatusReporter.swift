@@ -11,7 +11,7 @@ final class StatusReporter: NodePart {
 
   let driver: ReplicaDriver
   private let disk: NodeDisk
-  private let tables: TableKeeper
+  private let history: HistoryKeeper
   private let health: HealthMonitor
   private let addresses: NodeAddresses
   private let sessions: ClientSessions
@@ -22,7 +22,7 @@ final class StatusReporter: NodePart {
   private let payouts: PayoutLock
   private let lostDisks: LostDisks
   private let readiness: Readiness
-  private let history: HistoryKeeper
+  private let retention: HistoryRetention
   private let backups: BackupService
   private let hashReads: BookHashReads
   private let commands: CommandHandler
@@ -30,15 +30,15 @@ final class StatusReporter: NodePart {
   private let started = NIODeadline.now()
 
   init(
-    _ driver: ReplicaDriver, _ disk: NodeDisk, _ tables: TableKeeper, _ health: HealthMonitor,
+    _ driver: ReplicaDriver, _ disk: NodeDisk, _ history: HistoryKeeper, _ health: HealthMonitor,
     _ addresses: NodeAddresses, _ sessions: ClientSessions, _ links: PeerLinks, _ access: AccessControl,
     _ orders: OrderIntake, _ reads: Gatekeeper, _ payouts: PayoutLock, _ lostDisks: LostDisks, _ readiness: Readiness,
-    _ history: HistoryKeeper, _ backups: BackupService, _ hashReads: BookHashReads, _ commands: CommandHandler,
+    _ retention: HistoryRetention, _ backups: BackupService, _ hashReads: BookHashReads, _ commands: CommandHandler,
     _ keys: KeySharing
   ) {
-    (self.driver, self.disk, self.tables, self.health, self.addresses) = (driver, disk, tables, health, addresses)
+    (self.driver, self.disk, self.history, self.health, self.addresses) = (driver, disk, history, health, addresses)
     (self.sessions, self.links, self.access, self.orders, self.reads) = (sessions, links, access, orders, reads)
-    (self.payouts, self.lostDisks, self.readiness, self.history) = (payouts, lostDisks, readiness, history)
+    (self.payouts, self.lostDisks, self.readiness, self.retention) = (payouts, lostDisks, readiness, retention)
     (self.backups, self.hashReads, self.commands, self.keys) = (backups, hashReads, commands, keys)
   }
 
@@ -49,7 +49,7 @@ final class StatusReporter: NodePart {
       if let trades {
         status.tradesHash = (trades.hash ?? .zero).description
         // A lag of 0 promises that the hash covers every final fill.
-        if status.auditLag == 0, trades.fills != disk.tables.counts.fills {
+        if status.auditLag == 0, trades.fills != disk.history.counts.fills {
           (status.auditLag, status.queues.audit) = (1, 1)
         }
       }
@@ -73,8 +73,8 @@ final class StatusReporter: NodePart {
   var progress: NodeProgress {
     let inner = replica.status
     return NodeProgress(
-      finalEntries: inner.entries - min(inner.entries, inner.tentative), behindEntries: tables.lag(replica),
-      restingOrders: UInt64(inner.restingOrders), isLocked: tables.others.holdsLock)
+      finalEntries: inner.entries - min(inner.entries, inner.tentative), behindEntries: history.lag(replica),
+      restingOrders: UInt64(inner.restingOrders), isLocked: history.others.holdsLock)
   }
 
   /// The status without the hash of the trades.
@@ -99,11 +99,11 @@ final class StatusReporter: NodePart {
       tradesHash: "", vector: logs.held, peers: peers(isOnSameHost: isOnSameHost),
       uptimeSeconds: UInt64((NIODeadline.now() - started).nanoseconds / 1_000_000_000),
       version: NodeConfiguration.version)
-    status.auditLag = tables.lag(replica)
+    status.auditLag = history.lag(replica)
     status.journalBytes = disk.journal.writtenBytes
-    status.journalLag = disk.journal.number - disk.tables.filed
-    status.tablesLock = tables.others.lockText
-    history.addHistory(to: &status, admission)
+    status.journalLag = disk.journal.number - disk.history.filed
+    status.tablesLock = history.others.lockText
+    retention.addHistory(to: &status, admission)
     status.lastBackupMilliseconds = backups.lastBackupMilliseconds
     status.missing = inner.missing
     status.snapshotNumber = inner.snapshotNumber
@@ -131,8 +131,8 @@ final class StatusReporter: NodePart {
       MissingNode(name: node.name, address: replica.address(of: origin, onSameHost: isOnSameHost) ?? "")
     }
     status.clockLeadMilliseconds = replica.clockLeadMilliseconds(now)
-    status.walBytes = disk.tables.walBytes
-    status.longReader = tables.others.longReaderText
+    status.walBytes = disk.history.walBytes
+    status.longReader = history.others.longReaderText
     status.isWedged = inner.isWedged
     status.staleness = readiness.staleness
     status.isFinalityStopped = health.isFinalityStopped

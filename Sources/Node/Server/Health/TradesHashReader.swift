@@ -36,7 +36,7 @@ final class TradesHashReader {
   func advance() {
     guard !exchange(&isReading, with: true) else { return }
     begun += 1
-    reads.read(at: .bulkRows, book: .wrong, for: nil) { [edition = disk.tables.tradesEdition] store in
+    reads.read(at: .bulkRows, book: .wrong, for: nil) { [edition = disk.history.tradesEdition] store in
       try store.withTables {
         let (hash, isAtEnd) = try store.tradesHash(edition: edition, fillsMax: Self.hashedFillsMax)
         return Reading(hash: hash, fills: isAtEnd ? store.counts().fills : nil)

@@ -80,7 +80,7 @@ final class TurnMeter: NIOEventLoopMetricsDelegate, @unchecked Sendable {
     if isServing { record(at: now) }
     // The first tick shares its turn with the start.
     isServing = lastTick != nil
-    for place in parts.indices { parts[place] = Times() }
+    for index in parts.indices { parts[index] = Times() }
     (work, workBegan, whole) = (.other, nil, Times())
   }
 

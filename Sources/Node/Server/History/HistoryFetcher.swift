@@ -27,9 +27,9 @@ final class HistoryFetcher {
     /// A step waits for the thread. Can transition to: `storing`.
     case toStore(@Sendable (Store) throws(StoreError) -> HistoryFetchStep)
     /// Can transition to: `toAsk`, `toStore`, `resting`.
-    case storing(TableJob<HistoryFetchStep>)
+    case storing(HistoryJob<HistoryFetchStep>)
     /// Can transition to: `asking`.
-    case toAsk(OlderHistoryQuestion)
+    case toAsk(OlderHistoryQuery)
     /// Can transition to: `toStore`, `toAsk`, `resting`.
     case asking
   }
@@ -62,7 +62,7 @@ final class HistoryFetcher {
       && (fetchingBefore != nil && isFetching || !pace.hasAskedInVain)
   }
 
-  /// The tables may have been replaced.
+  /// The history tables may have been replaced.
   func reset() {
     (state, attempts, fetchingBefore, hasWarned) = (.resting, [], nil, false)
     pace.reset()
@@ -78,8 +78,8 @@ final class HistoryFetcher {
     guard now >= pace.nextStep else { return }
     if case .resting = state { beginAttempt(at: now, peers) }
     switch state {
-    case .toStore(let body): if let job = TableJob(on: disk, body) { state = .storing(job) }
-    case .toAsk(let question): ask(question)
+    case .toStore(let body): if let job = HistoryJob(on: disk, body) { state = .storing(job) }
+    case .toAsk(let query): ask(query)
     case .resting, .storing, .asking: break
     }
   }
@@ -102,7 +102,7 @@ final class HistoryFetcher {
     if attempt.isOfRows, start.lacksRows(since: since) {
       store(nil)
     } else if !attempt.isOfRows, start.lacksTradesHash {
-      state = .toAsk(.tradesHash(after: nil, through: disk.tables.counts.fills))
+      state = .toAsk(.tradesHash(after: nil, through: disk.history.counts.fills))
     } else {
       endAttempt()
     }
@@ -126,7 +126,7 @@ final class HistoryFetcher {
   // MARK: Steps
 
   private func store(_ answer: Answer?) {
-    state = .toStore { [since] (store) throws(StoreError) in try store.tables.fetchHistory(answer, since: since) }
+    state = .toStore { [since] (store) throws(StoreError) in try store.history.fetchHistory(answer, since: since) }
   }
 
   private func follow(_ step: HistoryFetchStep) {
@@ -147,11 +147,11 @@ final class HistoryFetcher {
     }
   }
 
-  private func ask(_ question: OlderHistoryQuestion) {
+  private func ask(_ query: OlderHistoryQuery) {
     state = .asking
     queries.ask([attempts[0].peer], as: AccountID(0), milliseconds: Self.answerMilliseconds) { client -> Reply? in
-      let bytes = try await client.record(.olderHistory(question.bytes))
-      switch question {
+      let bytes = try await client.record(.olderHistory(query.bytes))
+      switch query {
       case .rows(let request): return .page(request, try HistoryPage(bytes: bytes))
       case .tradesHash(let before, _):
         let hash = try TradesHashState(bytes: bytes)
@@ -180,9 +180,9 @@ final class HistoryFetcher {
       store((request, page))
     case .tradesHash(let hash):
       guard hash.number >= lackedFills else {
-        return state = .toAsk(.tradesHash(after: hash, through: disk.tables.counts.fills))
+        return state = .toAsk(.tradesHash(after: hash, through: disk.history.counts.fills))
       }
-      state = .toStore { (store) throws(StoreError) in try store.tables.adopt(hash) ? .done : .tooEarly }
+      state = .toStore { (store) throws(StoreError) in try store.history.adopt(hash) ? .done : .tooEarly }
     }
   }
 }

@@ -3,8 +3,8 @@ import NIOCore
 import Primitives
 import Storage
 
-/// Prunes the history that is older than `--keep`. The `TableThread` deletes the rows, in passes that consist of small
-/// steps.
+/// Prunes the history that is older than `--keep`. The `HistoryThread` deletes the rows, in passes that consist of
+/// small steps.
 final class HistoryPruner {
   /// The rows of one table that a step drops: some 20 ms of work.
   private static let rowsAtOnce = 4_000
@@ -14,7 +14,7 @@ final class HistoryPruner {
 
   private let disk: NodeDisk
   private let keepMilliseconds: UInt64?
-  private var job: TableJob<Bool>?
+  private var job: HistoryJob<Bool>?
   private var nextStep = NIODeadline.now()
 
   init(_ disk: NodeDisk, _ configuration: NodeConfiguration) {
@@ -44,8 +44,8 @@ final class HistoryPruner {
     }
     guard now >= nextStep else { return }
     let unneeded = unneeded() ?? []
-    job = TableJob(on: disk) { (store) throws(StoreError) in
-      try store.tables.prune(
+    job = HistoryJob(on: disk) { (store) throws(StoreError) in
+      try store.history.prune(
         through: cutoff, unneeded: unneeded, keepsVoid: store.reader.isResubmitting, rowsMax: Self.rowsAtOnce)
     }
   }

@@ -24,7 +24,7 @@ final class NumberedRowFetcher<Row: NumberedRow> {
     /// Rows wait for the thread; without any, it only looks for gaps. Can transition to: `storing`.
     case toStore([Row], of: [Gap])
     /// Can transition to: `toAsk`, `toStore`, `whole`.
-    case storing(TableJob<Step>)
+    case storing(HistoryJob<Step>)
     /// Can transition to: `asking`.
     case toAsk([Gap])
     /// Can transition to: `toStore`, `toAsk`.
@@ -45,7 +45,7 @@ final class NumberedRowFetcher<Row: NumberedRow> {
   /// Whether rows may be missing that another member may yet send.
   var expectsRows: Bool { if case .whole = state { false } else { !pace.hasAskedInVain } }
 
-  /// The tables may have been replaced.
+  /// The history tables may have been replaced.
   func reset() {
     state = .toStore([], of: [])
     pace.reset()
@@ -71,7 +71,7 @@ final class NumberedRowFetcher<Row: NumberedRow> {
   }
 
   private func store(_ rows: [Row], of gaps: [Gap]) {
-    let job = TableJob<Step>(on: disk) { (store) throws(StoreError) in
+    let job = HistoryJob<Step>(on: disk) { (store) throws(StoreError) in
       if let newest = rows.first, let oldest = rows.last {
         guard try Row.adopt(rows, store) else { return .rejected }
         let left = gaps.flatMap { $0.contains(newest.number) ? $0.gaps(around: oldest.number...newest.number) : [$0] }
@@ -154,17 +154,17 @@ extension AdminEntry: NumberedRow {
     try await peer.adminEntries(before: last + 1, count: count).entries
   }
 
-  static func adopt(_ rows: [Self], _ store: Store) throws(StoreError) -> Bool { try store.tables.adopt(rows) }
+  static func adopt(_ rows: [Self], _ store: Store) throws(StoreError) -> Bool { try store.history.adopt(rows) }
 }
 
 extension NumberedTransfer: NumberedRow {
   static var table: ExportTable { .transfers }
 
-  static func gaps(_ store: Store) throws(StoreError) -> [ClosedRange<UInt64>] { try store.tables.findTransferGaps() }
+  static func gaps(_ store: Store) throws(StoreError) -> [ClosedRange<UInt64>] { try store.history.findTransferGaps() }
 
   static func page(downFrom last: UInt64, count: Int, _ peer: RialtoClient) async throws -> [Self] {
-    let question = OlderHistoryQuestion.transfers(downFrom: last, count: min(count, TransferPage.countMax))
-    guard case .transfers(let page) = try await MoneyAnswer(bytes: peer.record(.olderHistory(question.bytes))) else {
+    let query = OlderHistoryQuery.transfers(downFrom: last, count: min(count, TransferPage.countMax))
+    guard case .transfers(let page) = try await MoneyAnswer(bytes: peer.record(.olderHistory(query.bytes))) else {
       return []
     }
     let newest = (page.next ?? 0) &+ UInt64(page.records.count)
@@ -172,5 +172,5 @@ extension NumberedTransfer: NumberedRow {
     return page.records.enumerated().map { Self(number: newest - UInt64($0), record: $1) }
   }
 
-  static func adopt(_ rows: [Self], _ store: Store) throws(StoreError) -> Bool { try store.tables.adopt(rows) }
+  static func adopt(_ rows: [Self], _ store: Store) throws(StoreError) -> Bool { try store.history.adopt(rows) }
 }

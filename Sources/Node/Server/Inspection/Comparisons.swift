@@ -13,18 +13,21 @@ final class Comparisons: NodePart {
 
   let driver: ReplicaDriver
   private let disk: NodeDisk
-  private let tables: TableKeeper
-  private let present: NodePresent
+  private let history: HistoryKeeper
+  private let readModel: NodeReadModel
   private let finalFeed: FinalFeed
   private let reads: Gatekeeper
   private let hashReads: BookHashReads
   private let inspector: NodeInspector
 
   init(
-    _ driver: ReplicaDriver, _ disk: NodeDisk, _ tables: TableKeeper, _ present: NodePresent, _ finalFeed: FinalFeed,
+    _ driver: ReplicaDriver, _ disk: NodeDisk, _ history: HistoryKeeper, _ readModel: NodeReadModel,
+    _ finalFeed: FinalFeed,
     _ reads: Gatekeeper, _ hashReads: BookHashReads
   ) {
-    (self.driver, self.disk, self.tables, self.present, self.finalFeed) = (driver, disk, tables, present, finalFeed)
+    (self.driver, self.disk, self.history, self.readModel, self.finalFeed) = (
+      driver, disk, history, readModel, finalFeed
+    )
     (self.reads, self.hashReads) = (reads, hashReads)
     inspector = NodeInspector(name: driver.configuration.name)
   }
@@ -32,21 +35,21 @@ final class Comparisons: NodePart {
   /// Whether a capture of the book is waiting for its timestamp to become final.
   var isWaiting: Bool { inspector.isWaiting }
 
-  func answer(_ question: Question, _ call: ClientCall) {
+  func answer(_ query: ComparisonQuery, _ call: ClientCall) {
     // A comparison wants to see a wrong book too.
-    let needs = if case .book = question { hashReads.needs(of: .wrong) } else { ReadNeeds(book: .wrong) }
+    let needs = if case .book = query { hashReads.needs(of: .wrong) } else { ReadNeeds(book: .wrong) }
     reads.admit(needs, call) { [self] admission in
       driver.meter.begin(.comparison)
-      switch inspector.handle(question, call, &replica) {
+      switch inspector.handle(query, call, &replica) {
       case .answer(let answer): call.send(answer)
       case .wait: driver.scheduleTurn()
       case .index(let book): index(book, call)
       case .search(let capture):
         reads.readForClient(
-          .bulkRows, call, showsDamage: true, { _ in capture.answer(question) }, then: { call.send($0) })
+          .bulkRows, call, showsDamage: true, { _ in capture.answer(query) }, then: { call.send($0) })
       case .sendOverview: sendOverview(call, admission)
       case .lookUpVoid(let dot): sendVoidEntry(dot, call)
-      case .readFile: readFile(question, call)
+      case .readFile: readFile(query, call)
       }
     }
   }
@@ -82,15 +85,15 @@ final class Comparisons: NodePart {
 
   /// Waits briefly for the history tables, so that they have the newest checkpoint's fills unless they are far behind.
   private func sendOverview(_ call: ClientCall, _ admission: Admission) {
-    tables.prioritize()
+    history.prioritize()
     let isNear =
-      !tables.backlog.isBehind(disk.tables.auditPosition) && tables.lag(replica) <= Self.overviewEntriesAwaitedMax
-    let (whole, patience) = (overview(admission.tables), isNear ? Self.overviewPatience : .zero)
-    let needs = ReadNeeds(book: .wrong, steps: [.init(.entriesInTables)], patience: patience, toleratesLag: true)
+      !history.backlog.isBehind(disk.history.historyPosition) && history.lag(replica) <= Self.overviewEntriesAwaitedMax
+    let (whole, patience) = (overview(admission.history), isNear ? Self.overviewPatience : .zero)
+    let needs = ReadNeeds(book: .wrong, steps: [.init(.entriesInHistory)], patience: patience, toleratesLag: true)
     reads.admit(needs, call) { [self] _ in
       var overview = whole
-      overview.fills = min(whole.fills, disk.tables.counts.fills)
-      overview.tables = min(whole.tables, disk.tables.auditPosition)
+      overview.fills = min(whole.fills, disk.history.counts.fills)
+      overview.tables = min(whole.tables, disk.history.historyPosition)
       call.send(.overview(overview))
     }
   }
@@ -106,20 +109,20 @@ final class Comparisons: NodePart {
       attestedByMajority: replica.isAttestedByMajority(replica.newestAttestedNumber)
         ? replica.newestAttestedNumber : 0,
       logBegins: store.logBegins, fills: status.finalFills, snapshots: disk.snapshots.map(\.number),
-      tables: replica.finalKey,
+      history: replica.finalKey,
       health: replica.healthState.serves ? "" : "\(replica.healthState)")
   }
 
   /// - Parameter entries: how many final entries the history tables must hold, once a first attempt has found that out.
   private func sendVoidEntry(_ dot: Dot, _ call: ClientCall, entries: UInt64? = nil) {
-    guard dot.sequence > replica.presentEnd(of: dot.origin) ?? .max else { return call.send(.past(nil)) }
-    admit(after: [.init(.entriesInTables, entries ?? 0), .init(.cutsFiled)], call) { [self] admission in
+    guard dot.sequence > replica.currentEnd(of: dot.origin) ?? .max else { return call.send(.past(nil)) }
+    admit(after: [.init(.entriesInHistory, entries ?? 0), .init(.truncationsFiled)], call) { [self] admission in
       finalFeed.collectFinal()
       do {
         call.send(.past(try voidEntry(dot, call.session.account, admission)))
       } catch HistoryGap.behind(let wanted, _) {
         guard entries != nil else { return sendVoidEntry(dot, call, entries: wanted) }
-        call.send(.unavailable(tables.lagRefusal(replica).text))
+        call.send(.unavailable(history.lagRefusal(replica).text))
       } catch {
         call.refuse(RequestRefusal(reading: error))
       }
@@ -128,14 +131,14 @@ final class Comparisons: NodePart {
 
   /// - Parameter account: the order's owner, if its entry is not kept here.
   private func voidEntry(_ dot: Dot, _ account: AccountID, _ admission: Admission) throws -> VoidEntry? {
-    guard let end = replica.presentEnd(of: dot.origin), dot.sequence > end else { return nil }
+    guard let end = replica.currentEnd(of: dot.origin), dot.sequence > end else { return nil }
     var past = VoidEntry(end: end, view: replica.arrivals.end(of: dot.origin), batch: nil, again: nil)
     let store = admission.file
     let stored = StoreInspector(store, register: replica.viewValue.register, cluster: store.identity.cluster)
     past.batch = try stored.voidBatch(with: dot)
     var owner = account
     if case .command(.order(let order))? = try store.voidEntry(dot)?.payload { owner = order.account }
-    let now = try OrderLookup(account: owner, present: present, admission: admission).resolve(dot, replica).dot
+    let now = try OrderLookup(account: owner, readModel: readModel, admission: admission).resolve(dot, replica).dot
     if now != dot { past.again = now }
     // A closed log may reopen: only a copy, or the author's own record, shows that an entry past its end is void.
     let isKnown = past.again != nil || past.batch != nil && replica.isVoid(setAside: dot)
@@ -143,11 +146,11 @@ final class Comparisons: NodePart {
   }
 
   /// Entries may be final while only peers have them on disk. The file would seem to lack them.
-  private func needsJournal(_ question: Question) -> Bool {
+  private func needsJournal(_ query: ComparisonQuery) -> Bool {
     func isUnstored(_ origin: OriginIndex, _ sequence: UInt64) -> Bool {
       sequence > disk.end(of: origin) && sequence <= replica.heldSequence(of: origin)
     }
-    return switch question {
+    return switch query {
     case .heads: true
     case .places(let origin, _, _, let sequences): sequences.contains { isUnstored(origin, $0) }
     case .batch(let origin, let sequence), .rowStamps(let origin, let sequence): isUnstored(origin, sequence)
@@ -155,18 +158,18 @@ final class Comparisons: NodePart {
     }
   }
 
-  private func readFile(_ question: Question, _ call: ClientCall) {
-    let steps: [ReadNeeds.Step] = [.init(.journalled, needsJournal(question) ? nil : 0), .init(.filed)]
-    let wantsOnlyName = question.asksForAuthor { replica.end(ofSealed: $0) }
+  private func readFile(_ query: ComparisonQuery, _ call: ClientCall) {
+    let steps: [ReadNeeds.Step] = [.init(.journalled, needsJournal(query) ? nil : 0), .init(.filed)]
+    let wantsOnlyName = query.asksForAuthor { replica.end(ofSealed: $0) }
     let final = replica.finalThrough
     admit(after: steps, call) { [self] _ in
       reads.readForClient(.bulkRows, call, showsDamage: true) { [register = replica.viewValue.register] store in
         // Origins may have been added, and logs compacted, since the last read.
         try store.refresh()
         return try StoreInspector(store, register: register, cluster: store.identity.cluster).answer(
-          question, through: final)
+          query, through: final)
       } then: {
-        call.send($0 ?? .unavailable("not a question about a file"), checksBatches: !wantsOnlyName)
+        call.send($0 ?? .unavailable("not a query about a file"), checksBatches: !wantsOnlyName)
       }
     }
   }

@@ -38,8 +38,8 @@ final class NodeInspector {
 
   var isWaiting: Bool { !waiting.isEmpty }
 
-  func handle(_ question: Question, _ call: ClientCall, _ replica: inout Replica) -> Step {
-    switch question {
+  func handle(_ query: ComparisonQuery, _ call: ClientCall, _ replica: inout Replica) -> Step {
+    switch query {
     case .overview: return .sendOverview
     case .checkpoints(let after, let through):
       let kept = replica.checkpoints.kept.filter { $0.number > after && $0.number <= through }
@@ -107,12 +107,12 @@ final class NodeInspector {
       return .answer(.unavailable("\(name) is running: stop it or use a copy to compare snapshots and tables"))
     }
     let isSmall =
-      replica.status.restingOrders <= Question.ordersHashedMax
-      && replica.withBook { $0.ledgerSize } <= Question.ledgerCopiedMax
+      replica.status.restingOrders <= ComparisonQuery.ordersHashedMax
+      && replica.withBook { $0.ledgerSize } <= ComparisonQuery.ledgerCopiedMax
     let isRaw = hashing == .rawIfSmall ? isSmall : hashing != .kept
     lastBook += 1
     // A query for specific price levels needs only their orders.
-    let namesMax = !levels.isEmpty ? 0 : hashing == .rawWithNames ? .max : Question.namesCopiedMax
+    let namesMax = !levels.isEmpty ? 0 : hashing == .rawWithNames ? .max : ComparisonQuery.namesCopiedMax
     switch replica.capture(lastBook, at: stamp, isRaw: isRaw, levels: levels, namesMax: namesMax) {
     case .ready(let captured): return .index(captured)
     case .pending:

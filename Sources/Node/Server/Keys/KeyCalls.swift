@@ -28,7 +28,7 @@ final class KeyCalls {
 
   func checkRoomForChange() throws(RequestRefusal) {
     guard changes.count < Self.changesMax else {
-      throw RequestRefusal(.busy, "\(Self.changesMax) changes of keys are already under way")
+      throw RequestRefusal(.busy, "\(Self.changesMax) changes of keys are already in flight")
     }
   }
 

@@ -24,7 +24,7 @@ final class SharedKeyExchange {
     var isCompared = false
     var isIntact = false
     /// Whether the peer has been notified that this node's copy is intact.
-    var wasToldIntact = false
+    var wasReportedIntact = false
     var sent: UInt64 = 0
     /// The flag of the latest last page; nil before the first.
     var sentIsCurrent: Bool?
@@ -99,13 +99,13 @@ final class SharedKeyExchange {
         peer.send(.follow)
       }
       if peer.isFollowing { sendPages(to: peer) }
-      if file.isIntact, !peer.wasToldIntact, peer.sentIsCurrent != nil, peer.sent == access.policy.shared.serial {
-        peer.wasToldIntact = true
+      if file.isIntact, !peer.wasReportedIntact, peer.sentIsCurrent != nil, peer.sent == access.policy.shared.serial {
+        peer.wasReportedIntact = true
         peer.send(.intact)
       }
-      if let place = peer.receiptsOwed.lastIndex(where: { $0.own <= file.stored }) {
-        let through = peer.receiptsOwed[place].through
-        peer.receiptsOwed.removeFirst(place + 1)
+      if let index = peer.receiptsOwed.lastIndex(where: { $0.own <= file.stored }) {
+        let through = peer.receiptsOwed[index].through
+        peer.receiptsOwed.removeFirst(index + 1)
         peer.send(.stored(through: through))
       }
     }

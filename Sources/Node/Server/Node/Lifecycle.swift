@@ -90,7 +90,7 @@ extension NodeServer {
   func followLifecycle() {
     (life.onStop, life.onReload) = (shutDown, scheduleReload)
     disk.connect(
-      present: { [present] in present.image() }, isCutting: { [runtime] in runtime.isCutting },
+      readModel: { [readModel] in readModel.image() }, isTruncating: { [runtime] in runtime.isTruncating },
       isReadOnly: { [weak life] in life?.phase.outage != nil }, onFailure: { [weak self] in self?.cannotWrite($0, $1) })
   }
 
@@ -187,7 +187,7 @@ extension NodeServer {
   }
 
   /// The history thread has failed permanently, so a node in a temporary outage would wait forever.
-  func tableThreadFailed(_ error: StoreError) {
+  func historyThreadFailed(_ error: StoreError) {
     if phase.outage?.isTemporary == true { life.phase.setOutage(nil) }
     cannotWrite("cannot write the history tables", error)
   }
@@ -274,7 +274,7 @@ extension NodeServer {
   /// - Returns: false if they were already closed.
   private func closeFiles() -> Bool {
     // A clean stop writes the history that is in memory, so that readers of the directory find all of it.
-    let rest = phase == .stopping(nil) ? tables.backlog.prefix(through: runtime.storedFinal.key) : nil
+    let rest = phase == .stopping(nil) ? history.backlog.prefix(through: runtime.storedFinal.key) : nil
     guard life.phase.endStop() else { return false }
     backups.end(.shuttingDown, "this node is stopping")
     reads.close()

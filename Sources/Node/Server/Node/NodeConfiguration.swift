@@ -55,7 +55,7 @@ public struct NodeConfiguration: Sendable {
   /// Whether the node fetches the history that it lacks. Tests turn it off to see a node that lacks some.
   var fetchesHistory = true
   /// How many final entries may wait in memory for the history tables. Further entries are derived from the log later.
-  public var auditBacklogMax = ControlGroup.own.fit(400_000, unitBytes: 512, parts: 8)
+  public var historyBacklogMax = ControlGroup.own.fit(400_000, unitBytes: 512, parts: 8)
   /// How near the process is to its memory limit; nil without one.
   package var memoryUse: @Sendable () -> MemoryUse? = { nil }
   /// Takes the bytes that the node may need at any moment, which `memoryUse` then counts as used.

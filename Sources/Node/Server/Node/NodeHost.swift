@@ -25,18 +25,18 @@ final class NodeHost: NodePart, Host {
   private let reads: Gatekeeper
   private let members: MemberChanges
   private let finalFeed: FinalFeed
-  private let history: HistoryKeeper
+  private let retention: HistoryRetention
   private let commands: CommandHandler
   private let connector: Connector
 
   init(
     _ driver: ReplicaDriver, _ life: Lifecycle, _ disk: NodeDisk, _ health: HealthMonitor, _ addresses: NodeAddresses,
     _ outbox: Outbox, _ links: PeerLinks, _ reads: Gatekeeper, _ members: MemberChanges, _ finalFeed: FinalFeed,
-    _ history: HistoryKeeper, _ commands: CommandHandler, _ connector: Connector
+    _ retention: HistoryRetention, _ commands: CommandHandler, _ connector: Connector
   ) {
     (self.driver, self.life, self.disk, self.health, self.addresses) = (driver, life, disk, health, addresses)
     (self.outbox, self.links, self.reads, self.members, self.finalFeed) = (outbox, links, reads, members, finalFeed)
-    (self.history, self.commands, self.connector) = (history, commands, connector)
+    (self.retention, self.commands, self.connector) = (retention, commands, connector)
   }
 
   func now() -> LogicalTime { driver.now() }
@@ -99,7 +99,7 @@ final class NodeHost: NodePart, Host {
   func halt(_ reason: String) { life.stopForGood(reason, hasFailed: true) }
 
   func willReadLog() {
-    history.reset()
+    retention.reset()
     finalFeed.willReadLog()
   }
 

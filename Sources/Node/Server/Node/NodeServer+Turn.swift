@@ -19,7 +19,7 @@ extension NodeServer {
   func takeTurns() {
     driver.callbacks = .init(turn: turn, tick: tick, tickPauseMilliseconds: { [self] in tickPauseMilliseconds })
     disk.syncer.onLateEnd = { [weak driver, loop] in loop.execute { [weak driver] in driver?.turn() } }
-    stages.onDiskAwaited = { [weak self, loop] in loop.execute { [weak self] in self?.tendTablesBetweenTicks() } }
+    stages.onDiskAwaited = { [weak self, loop] in loop.execute { [weak self] in self?.tendHistoryBetweenTicks() } }
   }
 
   // MARK: Turns
@@ -59,7 +59,7 @@ extension NodeServer {
   }
 
   private func stepReplica(now: NIODeadline) {
-    tables.anticipate(replica)
+    history.anticipate(replica)
     let before = replica.round
     orders.note(view: replica.viewValue.number)
     orders.note(before, replica.takeActivity(), at: now)
@@ -106,8 +106,8 @@ extension NodeServer {
 
   /// Whether something besides the replica advances one step with each tick.
   private var hasWorkForTicks: Bool {
-    !market.subscriptions.isEmpty || followers.hasWaiting || orders.waitingCommands > 0 || tables.isCatchingUp
-      || backups.isSending || history.isBusy || comparisons.isWaiting
+    !market.subscriptions.isEmpty || followers.hasWaiting || orders.waitingCommands > 0 || history.isCatchingUp
+      || backups.isSending || retention.isBusy || comparisons.isWaiting
   }
 
   private func tick() {
@@ -117,9 +117,9 @@ extension NodeServer {
     // Before the turn, which may take long: the loop has just read all sockets.
     connector.closeSilent()
     keys.share()
-    present.tendImage()
+    readModel.tendImage()
     guard phase.outage == nil else {
-      tendTables()
+      tendHistory()
       return driver.turn()
     }
     // The store records page damage seen by any reader.
@@ -134,18 +134,18 @@ extension NodeServer {
     meter.begin(.snapshot)
     if phase.isActive { runtime.keepSnapshots() }
     meter.begin(.present)
-    if phase.isActive { finalFeed.tendPresent() }
+    if phase.isActive { finalFeed.tendReadModel() }
     meter.begin(.history)
-    if phase.isActive { history.tend() }
+    if phase.isActive { retention.tend() }
     meter.begin(.tables)
-    tendTables()
+    tendHistory()
     if phase.isActive, disk.isJournalFull {
       logger.error("the journal has reached its limit")
       becomeReadOnly(.journalFull)
     }
     meter.begin(.scrub)
     if phase.isActive, configuration.scrubMicroseconds > 0 {
-      let bytes = tables.isNodeIdle ? Self.scrubBytesIdle : Self.scrubBytesBusy
+      let bytes = history.isNodeIdle ? Self.scrubBytesIdle : Self.scrubBytesBusy
       runtime.scrubLog(bytesMax: bytes, passMicroseconds: configuration.scrubMicroseconds)
     }
     meter.begin(.market)
@@ -157,31 +157,31 @@ extension NodeServer {
   }
 
   /// Polls the history thread, serves the reads that wait for it, and wakes it when that is due.
-  private func tendTables() {
+  private func tendHistory() {
     guard phase.isServing else { return }
     let now = NIODeadline.now()
-    tables.noteLoad(accepted: orders.accepted, isBusy: replica.isBusy, at: now)
+    history.noteLoad(accepted: orders.accepted, isBusy: replica.isBusy, at: now)
     disk.raiseMark(to: FileMark(replica.viewValue.rules))
     disk.poll()
-    if let failure = disk.report.failure { tableThreadFailed(failure) }
-    tables.noteProgress(at: now)
-    orders.note(isHistoryBehind: tables.isFallingBehind(at: now))
+    if let failure = disk.report.failure { historyThreadFailed(failure) }
+    history.noteProgress(at: now)
+    orders.note(isHistoryBehind: history.isFallingBehind(at: now))
     guard phase.isServing else { return }
     reads.wake()
-    if reads.isDiskAwaited { tables.hurry() }
-    if tables.takeCheck(at: now) { disk.restoreChangedRows() }
+    if reads.isDiskAwaited { history.hurry() }
+    if history.takeCheck(at: now) { disk.restoreChangedRows() }
     let stored = backups.tend(at: now)
     disk.releaseSave(storedEntries: stored.entries)
     var onProgress: (@Sendable () -> Void)?
     if reads.isDiskAwaited {
-      onProgress = { [weak self, loop] in loop.execute { [weak self] in self?.tendTablesBetweenTicks() } }
+      onProgress = { [weak self, loop] in loop.execute { [weak self] in self?.tendHistoryBetweenTicks() } }
     }
-    tables.wakeIfDue(replica, stored: stored.key, isReadOnly: phase.outage != nil, at: now, onProgress: onProgress)
+    history.wakeIfDue(replica, stored: stored.key, isReadOnly: phase.outage != nil, at: now, onProgress: onProgress)
   }
 
-  private func tendTablesBetweenTicks() {
+  private func tendHistoryBetweenTicks() {
     // The scheduled turn may write what a read waits for.
     if driver.isTurnScheduled { driver.turn() }
-    tendTables()
+    tendHistory()
   }
 }

@@ -24,10 +24,10 @@ public final class NodeServer: NodePart, @unchecked Sendable {
 
   // The disk, and what follows from final entries
   let disk: NodeDisk
-  let tables: TableKeeper
-  let present = NodePresent()
-  let finalFeed: FinalFeed
   let history: HistoryKeeper
+  let readModel = NodeReadModel()
+  let finalFeed: FinalFeed
+  let retention: HistoryRetention
   let backups: BackupService
 
   // Connections and peers
@@ -75,11 +75,11 @@ public final class NodeServer: NodePart, @unchecked Sendable {
     links = PeerLinks(driver, outbox)
     access = AccessControl(driver, disk, sessions, connections, links, expelled: expelled)
     reads = Gatekeeper(driver, life, disk, health)
-    tables = TableKeeper(disk, configuration)
-    followers = FinalSubscriptions(present: present)
+    history = HistoryKeeper(disk, configuration)
+    followers = FinalSubscriptions(readModel: readModel)
     let dials = DialHistory(logger: logger)
     let peerQueries = PeerQueries(configuration, group: group)
-    let tableRepair = TableRepair(disk, tables, reads, peerQueries, logger: logger)
+    let historyRepair = HistoryRepair(disk, history, reads, peerQueries, logger: logger)
 
     payouts = PayoutLock(driver, links, incidents)
     lostDisks = LostDisks(driver, links, access)
@@ -87,32 +87,32 @@ public final class NodeServer: NodePart, @unchecked Sendable {
     let readiness = Readiness(driver, disk, health, lostDisks, life.leaving)
     outline = OutlineReporter(driver, links, health, readiness)
     members = MemberChanges(driver, life, disk, addresses, links, access)
-    finalFeed = FinalFeed(driver, disk, tables, present, links, market, followers, reads, peerQueries, tableRepair)
-    history = HistoryKeeper(driver, tables, links, disk, peerQueries)
+    finalFeed = FinalFeed(driver, disk, history, readModel, links, market, followers, reads, peerQueries, historyRepair)
+    retention = HistoryRetention(driver, history, links, disk, peerQueries)
 
     let quorum = QuorumReads(readiness, reads, finalFeed, followers)
     hashReads = BookHashReads(driver, reads)
     let auditor = FundsAuditor(driver, reads)
     let tradesHash = TradesHashReader(driver, life, disk, reads)
-    stages = ReadStages(driver, disk, tables, readiness, reads, auditor, tradesHash)
-    let orderReads = OrderReads(driver, disk, tables, present, links, peerQueries, finalFeed, reads, quorum)
+    stages = ReadStages(driver, disk, history, readiness, reads, auditor, tradesHash)
+    let orderReads = OrderReads(driver, disk, history, readModel, links, peerQueries, finalFeed, reads, quorum)
     let forgotten = ForgottenTransferReads(driver, finalFeed, orderReads, quorum)
     ledgerReads = LedgerReads(driver, payouts, followers, finalFeed, reads, quorum, hashReads, auditor, forgotten)
-    let statementReads = StatementReads(driver, payouts, finalFeed, history, quorum, orderReads, forgotten)
-    let exportReads = ExportReads(driver, tables, health, payouts, readiness, finalFeed, history, reads, forgotten)
-    comparisons = Comparisons(driver, disk, tables, present, finalFeed, reads, hashReads)
+    let statementReads = StatementReads(driver, payouts, finalFeed, retention, quorum, orderReads, forgotten)
+    let exportReads = ExportReads(driver, history, health, payouts, readiness, finalFeed, retention, reads, forgotten)
+    comparisons = Comparisons(driver, disk, history, readModel, finalFeed, reads, hashReads)
     let faults = FaultInjection(driver, disk, health, links)
 
     commands = CommandHandler(driver, life, disk, outbox, sessions, orders, access, payouts, lostDisks, readiness)
     keys = KeySharing(driver, links, access, commands)
-    backups = BackupService(driver, disk, tables, reads, keys)
+    backups = BackupService(driver, disk, history, reads, keys)
     let statusReporter = StatusReporter(
-      driver, disk, tables, health, addresses, sessions, links, access, orders, reads, payouts, lostDisks, readiness,
-      history, backups, hashReads, commands, keys)
-    let presentReads = PresentReads(driver, present, readiness, finalFeed, reads, statusReporter)
+      driver, disk, history, health, addresses, sessions, links, access, orders, reads, payouts, lostDisks, readiness,
+      retention, backups, hashReads, commands, keys)
+    let readModelReads = ReadModelReads(driver, readModel, readiness, finalFeed, reads, statusReporter)
     let queries = QueryRouter(
       driver, disk, reads, members, keys, backups, quorum, hashReads, tradesHash, ledgerReads, orderReads,
-      statementReads, exportReads, presentReads, comparisons, faults, statusReporter)
+      statementReads, exportReads, readModelReads, comparisons, faults, statusReporter)
     subscriptions = SubscriptionHandler(driver, sessions, market, followers, readiness, finalFeed)
     let requests = RequestRouter(
       driver, sessions, access, orders, followers, reads, hashReads, commands, queries, subscriptions)
@@ -125,7 +125,7 @@ public final class NodeServer: NodePart, @unchecked Sendable {
       driver, life, group, health, addresses, sessions, connections, links, dials, access, lostDisks, renewal,
       linkHandler, requests)
     host = NodeHost(
-      driver, life, disk, health, addresses, outbox, links, reads, members, finalFeed, history, commands, connector)
+      driver, life, disk, health, addresses, outbox, links, reads, members, finalFeed, retention, commands, connector)
     runtime.attach(host)
     followLifecycle()
     takeTurns()

@@ -147,7 +147,7 @@ final class MemberChanges: NodePart {
 
   private func waitToLeave(as member: OriginIndex?) {
     driver.after(.milliseconds(PendingLeave.timeoutMilliseconds)) { [self] in
-      guard life.leaving.isUnderWay else { return }
+      guard life.leaving.isInFlight else { return }
       // The members had already removed this node. It rejoins, sends what they lack, and then leaves.
       if replica.member != member { return waitToLeave(as: replica.member) }
       if leavesWithoutVoting { return left() }

@@ -11,14 +11,14 @@ final class PendingLeave {
   private var call: ClientCall?
   private(set) var isHandingOver = false
 
-  var isUnderWay: Bool { call != nil }
+  var isInFlight: Bool { call != nil }
 
   /// - Returns: false if it has already begun.
   func beginHandOver() -> Bool { !exchange(&isHandingOver, with: true) }
 
   /// - Returns: why the node stays; nil if the leave has begun.
   func begin(_ call: ClientCall, _ replica: borrowing Replica, outage: DiskOutage?) -> String? {
-    if isUnderWay { return "this node is already leaving" }
+    if isInFlight { return "this node is already leaving" }
     if isHandingOver { return "this node is stopping" }
     if let outage { return outage.text }
     if replica.isOnlyMember {

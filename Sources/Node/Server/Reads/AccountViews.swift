@@ -1,4 +1,4 @@
-import Present
+import ReadModel
 import RialtoClient
 
 // The node's own types as clients get them.
@@ -78,7 +78,7 @@ extension [AccountTrade] {
 
 extension AccountEvent {
   /// - Returns: nil for an event that says nothing new to the order's owner.
-  init?(_ step: borrowing PresentState.Change.Step, _ symbol: Symbol?) {
+  init?(_ step: borrowing ReadModelState.Change.Step, _ symbol: Symbol?) {
     var (kind, later, lots) = (Kind.amended, LaterKind?.none, Int64(0))
     var trade: AccountTrade?
     switch step.event {

@@ -11,25 +11,27 @@ final class ExportReads: NodePart {
   private static let attestationWaitMilliseconds: Int64 = 3_000
 
   let driver: ReplicaDriver
-  private let tables: TableKeeper
+  private let history: HistoryKeeper
   private let health: HealthMonitor
   private let payouts: PayoutLock
   private let readiness: Readiness
   private let finalFeed: FinalFeed
-  private let history: HistoryKeeper
+  private let retention: HistoryRetention
   private let reads: Gatekeeper
   private let forgotten: ForgottenTransferReads
 
   init(
-    _ driver: ReplicaDriver, _ tables: TableKeeper, _ health: HealthMonitor, _ payouts: PayoutLock,
-    _ readiness: Readiness, _ finalFeed: FinalFeed, _ history: HistoryKeeper, _ reads: Gatekeeper,
+    _ driver: ReplicaDriver, _ history: HistoryKeeper, _ health: HealthMonitor, _ payouts: PayoutLock,
+    _ readiness: Readiness, _ finalFeed: FinalFeed, _ retention: HistoryRetention, _ reads: Gatekeeper,
     _ forgotten: ForgottenTransferReads
   ) {
-    (self.driver, self.tables, self.health, self.payouts, self.readiness) = (driver, tables, health, payouts, readiness)
-    (self.finalFeed, self.history, self.reads, self.forgotten) = (finalFeed, history, reads, forgotten)
+    (self.driver, self.history, self.health, self.payouts, self.readiness) = (
+      driver, history, health, payouts, readiness
+    )
+    (self.finalFeed, self.retention, self.reads, self.forgotten) = (finalFeed, retention, reads, forgotten)
   }
 
-  func answer(_ question: ExportQuestion, _ read: ClientRead) {
+  func answer(_ query: ExportQuery, _ read: ClientRead) {
     let call = read.call
     finalFeed.collectFinal()
     let reader = ExportReader(
@@ -39,8 +41,8 @@ final class ExportReads: NodePart {
     let stall = readiness.doubt ?? (health.reachesMajority(replica) ? "" : readiness.causeOfDoubt)
     reads.readForClient(.bulkRows, call) { store in
       try store.withTables { () -> (ExportAnswer, [NumberedTransfer]) in
-        let (found, after) = (try reader.answer(question, from: store), question.after.number)
-        guard question.table == .transfers, case .page(let page) = found, page.last.number > after else {
+        let (found, after) = (try reader.answer(query, from: store), query.after.number)
+        guard query.table == .transfers, case .page(let page) = found, page.last.number > after else {
           return (found, [])
         }
         return (found, try store.transfers(from: after + 1, count: Int(page.last.number - after)))
@@ -48,19 +50,19 @@ final class ExportReads: NodePart {
     } then: { [self] result in
       let (found, transfers) = result
       // The command would advise skipping those rows.
-      if case .begins = found, history.expectsOlderRows(of: question.table) {
+      if case .begins = found, retention.expectsOlderRows(of: query.table) {
         return call.refuse(.notReady, "this node is still fetching older history; retry later, or ask another node")
       }
       var answer = found
       if case .page(var page) = found {
         page.stall = stall.clipped(utf8Max: Limits.reasonBytesMax)
-        if !page.hasMore, page.completeThrough < min(page.finalStamp, exportableThrough) { tables.prioritize() }
+        if !page.hasMore, page.completeThrough < min(page.finalStamp, exportableThrough) { history.prioritize() }
         if page.omission.isEmpty, let since = payouts.withheldSince {
           page.omission = ExportLineage.warning(ofSetBack: since)
         }
         answer = .page(page)
       }
-      if found == .behind { tables.prioritize() }
+      if found == .behind { history.prioritize() }
       forgotten.confirm(transfers, read) { [answer] refusal in
         if let refusal { call.refuse(refusal) } else { call.answer(.record(answer.bytes)) }
       }
@@ -79,8 +81,8 @@ final class ExportReads: NodePart {
   func sendAdminEntries(before: UInt64?, count: Int, _ call: ClientCall, _ admission: Admission) throws {
     finalFeed.collectFinal()
     let last = min(replica.finalAdminEntries, max(before ?? .max, 1) - 1)
-    guard try admission.tables.adminCount() < last else { return sendAdminEntries(downFrom: last, count, call) }
-    reads.admit(ReadNeeds(book: .fetching, steps: [.init(.entriesInTables)], toleratesLag: true), call) {
+    guard try admission.history.adminCount() < last else { return sendAdminEntries(downFrom: last, count, call) }
+    reads.admit(ReadNeeds(book: .fetching, steps: [.init(.entriesInHistory)], toleratesLag: true), call) {
       [self] _ in
       sendAdminEntries(downFrom: last, count, call)
     }
@@ -100,10 +102,10 @@ final class ExportReads: NodePart {
     }
   }
 
-  func answer(_ question: OlderHistoryQuestion, _ call: ClientCall) {
+  func answer(_ query: OlderHistoryQuery, _ call: ClientCall) {
     reads.readForClient(.bulkRows, call) { store -> [UInt8]? in
       try store.withTables {
-        switch question {
+        switch query {
         case .rows(let request): try store.historyPage(request)?.bytes
         case .tradesHash(let after, let last): try store.tradesHash(continuing: after, through: last)?.bytes
         case .transfers(let last, let count):

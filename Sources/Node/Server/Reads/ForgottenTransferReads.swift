@@ -89,7 +89,7 @@ final class ForgottenTransferReads: NodePart {
     let history = HistoryRead(read) {
       .record(MoneyAnswer.transfers(try await search.ask($0, booksPaidOut: booksPaidOut)).bytes)
     }
-    orderReads.readTables(.listRows, history) {
+    orderReads.readHistory(.listRows, history) {
       try search.run(in: $0, finalEntries: entries)
     } then: { [self] finding in
       guard read.call.session.name != ClientSession.peerName else {

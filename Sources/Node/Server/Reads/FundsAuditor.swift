@@ -58,7 +58,7 @@ final class FundsAuditor: NodePart {
       (stage, begun) = (.scanning(scan, replica.finalThrough), begun + 1)
     case .scanning(let scan, let stamp):
       switch replica.continueAudit(scan, unitsMax: Self.stepUnits) {
-      case .underWay: break
+      case .inFlight: break
       case .lost: end(with: nil)
       case .complete(let assets): end(with: (assets, stamp))
       }

@@ -1,4 +1,4 @@
-import Present
+import ReadModel
 import RialtoClient
 import Storage
 
@@ -74,9 +74,9 @@ struct HistoryReader {
   ) throws -> [Row] {
     let held = store.counts().fills
     var rows = try numbers(window).map(stored) ?? []
-    let endsInTables =
-      window.until < store.auditPosition.stamp.milliseconds || !window.isFromEnd && rows.count == window.count
-    if !endsInTables {
+    let endsInHistory =
+      window.until < store.historyPosition.stamp.milliseconds || !window.isFromEnd && rows.count == window.count
+    if !endsInHistory {
       guard held >= recent.forgotten.number else { throw HistoryGap.behind(fills: recent.forgotten.number) }
       rows += recent.rows.filter { number($0) > held }
       rows = Array(window.isFromEnd ? rows.suffix(window.count) : rows.prefix(window.count))

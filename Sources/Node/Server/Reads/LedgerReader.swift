@@ -1,6 +1,6 @@
 import RialtoClient
 
-/// Answers `MoneyQuestion`s from one book.
+/// Answers `MoneyQuery`s from one book.
 struct LedgerReader {
   /// The timestamp that answers carry.
   let stamp: Stamp
@@ -13,9 +13,9 @@ struct LedgerReader {
 
   /// - Parameter account: the only account whose transfers may be found by their id; nil for all.
   func answer(
-    _ question: MoneyQuestion, for account: AccountID?, from book: borrowing MatchingEngine
+    _ query: MoneyQuery, for account: AccountID?, from book: borrowing MatchingEngine
   ) -> Result<MoneyAnswer, RequestRefusal> {
-    switch question {
+    switch query {
     case .listings(let after, _):
       return .success(.listings(Self.page(book.listings) { after.isNone || after < $0.dot }))
     case .funds(let account, let after, _):
@@ -43,12 +43,12 @@ struct LedgerReader {
 
   /// The search that must complete an answer of the book; nil if no forgotten transfer can belong to the answer.
   func search(
-    completing question: MoneyQuestion, for account: AccountID?, _ found: Result<MoneyAnswer, RequestRefusal>,
+    completing query: MoneyQuery, for account: AccountID?, _ found: Result<MoneyAnswer, RequestRefusal>,
     _ book: borrowing MatchingEngine
   ) -> ForgottenTransferSearch? {
     let forgotten = UInt64(clamping: book.rememberedTransfers.lowerBound)
     guard forgotten > 0 else { return nil }
-    switch (question, found) {
+    switch (query, found) {
     case (.transfer(let id, let owner, let named), _):
       // The ids of payments belong to their payer. Those of deposits and withdrawals are shared by all accounts.
       let maker = owner == nil ? account ?? named : nil
@@ -66,10 +66,10 @@ struct LedgerReader {
 
   /// Completes an answer of the book with the result of its search.
   func answer(
-    _ question: MoneyQuestion, for account: AccountID?, _ found: Result<MoneyAnswer, RequestRefusal>,
+    _ query: MoneyQuery, for account: AccountID?, _ found: Result<MoneyAnswer, RequestRefusal>,
     _ forgotten: Result<TransferPage, RequestRefusal>
   ) -> Result<MoneyAnswer, RequestRefusal> {
-    if case .transfer(_, let owner, let named) = question {
+    if case .transfer(_, let owner, let named) = query {
       // While payouts are locked, the other members confirm no withdrawal either.
       if case .failure = forgotten, owner == nil, withheldSince != nil { return .failure(.withheld) }
       return forgotten.flatMap { judge($0.records.first, owner: owner, for: account ?? named) }

@@ -23,7 +23,7 @@ final class LedgerReads: NodePart {
   private let forgotten: ForgottenTransferReads
   private var restEnd = NIODeadline.distantPast
   /// The queries that were admitted to the current shared read of the final book.
-  private var questions: [(question: MoneyQuestion, call: ClientCall)] = []
+  private var queries: [(query: MoneyQuery, call: ClientCall)] = []
 
   init(
     _ driver: ReplicaDriver, _ payouts: PayoutLock, _ followers: FinalSubscriptions, _ finalFeed: FinalFeed,
@@ -36,16 +36,16 @@ final class LedgerReads: NodePart {
   }
 
   /// Adds a query to the current shared read of the final book.
-  func addToLook(_ question: MoneyQuestion, _ call: ClientCall) { questions.append((question, call)) }
+  func addToLook(_ query: MoneyQuery, _ call: ClientCall) { queries.append((query, call)) }
 
   /// Answers the queries and updates the subscribers, all from one read of the final book.
-  private func lookAtLedger(_ questions: [(question: MoneyQuestion, call: ClientCall)]) {
+  private func lookAtLedger(_ queries: [(query: MoneyQuery, call: ClientCall)]) {
     finalFeed.collectFinal()
     guard replica.healthState.serves else {
-      for (_, call) in questions { call.refuse(.rebuilding) }
+      for (_, call) in queries { call.refuse(.rebuilding) }
       return
     }
-    guard !questions.isEmpty || followers.awaitsLedger else { return }
+    guard !queries.isEmpty || followers.awaitsLedger else { return }
     driver.meter.begin(.reads)
     let stamp = replica.finalThrough
     let (reader, unstored) = (ledgerReader(at: stamp), replica.oldestUnstoredTransfer)
@@ -53,9 +53,9 @@ final class LedgerReads: NodePart {
     let answers = replica.withFinalBook { [followers] book in
       followers.look(at: book, stamp: stamp, unstoredFrom: unstored)
       var answers: [Result<MoneyAnswer, RequestRefusal>] = []
-      for (question, call) in questions {
-        var answer = reader.answer(question, for: call.session.confinement, from: book)
-        if case .usage(let account) = question, case .success(.usage(var usage)) = answer {
+      for (query, call) in queries {
+        var answer = reader.answer(query, for: call.session.confinement, from: book)
+        if case .usage(let account) = query, case .success(.usage(var usage)) = answer {
           usage.openOrders = book.openOrderCount(of: account)
           answer = .success(.usage(usage))
         }
@@ -64,7 +64,7 @@ final class LedgerReads: NodePart {
       return answers
     }
     followers.sendWaiting()
-    for (asked, answer) in zip(questions, answers) { asked.call.send(answer) }
+    for (asked, answer) in zip(queries, answers) { asked.call.send(answer) }
   }
 
   private func ledgerReader(at stamp: Stamp, for session: ClientSession? = nil) -> LedgerReader {
@@ -76,26 +76,26 @@ final class LedgerReads: NodePart {
   }
 
   /// Answers a query on its own, outside the shared read of the final book.
-  func answer(_ question: MoneyQuestion, _ read: ClientRead, isFinal: Bool) {
+  func answer(_ query: MoneyQuery, _ read: ClientRead, isFinal: Bool) {
     let call = read.call
     // Counting open orders requires a read of the final book.
-    if case .usage = question { return lookAtLedger([(question, call)]) }
+    if case .usage = query { return lookAtLedger([(query, call)]) }
     let reader = ledgerReader(at: isFinal ? replica.finalThrough : replica.clockStamp, for: call.session)
-    let found = replica.withBook { reader.answer(question, for: call.session.confinement, from: $0) }
+    let found = replica.withBook { reader.answer(query, for: call.session.confinement, from: $0) }
     guard
-      let search = replica.withBook({ reader.search(completing: question, for: call.session.confinement, found, $0) })
+      let search = replica.withBook({ reader.search(completing: query, for: call.session.confinement, found, $0) })
     else {
-      return send(found, to: question, read, isFinal: isFinal)
+      return send(found, to: query, read, isFinal: isFinal)
     }
     forgotten.run(search, read) { [self] older in
       // Payouts may have been locked meanwhile.
       let reader = ledgerReader(at: replica.finalThrough, for: call.session)
-      send(reader.answer(question, for: call.session.confinement, found, older), to: question, read, isFinal: isFinal)
+      send(reader.answer(query, for: call.session.confinement, found, older), to: query, read, isFinal: isFinal)
     }
   }
 
   private func send(
-    _ found: Result<MoneyAnswer, RequestRefusal>, to question: MoneyQuestion, _ read: ClientRead, isFinal: Bool
+    _ found: Result<MoneyAnswer, RequestRefusal>, to query: MoneyQuery, _ read: ClientRead, isFinal: Bool
   ) {
     let call = read.call
     if let unstored = replica.oldestUnstoredTransfer, let stamp = try? found.get().newestTransfer, stamp >= unstored {
@@ -103,7 +103,7 @@ final class LedgerReads: NodePart {
       let wasWithheld = payouts.withheldSince
       return reads.admit(ReadNeeds(book: .fetching, steps: [.init(.transfersStored, stamp.value)]), call) {
         [self] _ in
-        if payouts.withheldSince == wasWithheld { call.send(found) } else { answer(question, read, isFinal: isFinal) }
+        if payouts.withheldSince == wasWithheld { call.send(found) } else { answer(query, read, isFinal: isFinal) }
       }
     }
     if case .success(.transfer(nil)) = found { quorum.deny(read) { call.send(found) } } else { call.send(found) }
@@ -128,7 +128,7 @@ final class LedgerReads: NodePart {
     guard start >= restEnd else { return }
     reads.serve(.levelsLook)
     reads.serve(.ledgerLook)
-    lookAtLedger(exchange(&questions, with: []))
+    lookAtLedger(exchange(&queries, with: []))
     let end = NIODeadline.now()
     restEnd = end + (end - start) * Self.restFactor
   }

@@ -8,12 +8,12 @@ struct MovementReader {
 
   /// The next rows of one list.
   private struct Part {
-    var rows: [(place: MovementPlace, movements: [Movement])] = []
+    var rows: [(place: MovementPosition, movements: [Movement])] = []
     /// The list may have more rows after this place; nil if it has none.
-    var reached: MovementPlace?
+    var reached: MovementPosition?
   }
 
-  private static let lists: [(list: TransferList, rank: MovementPlace.Rank)] = [
+  private static let lists: [(list: TransferList, rank: MovementPosition.Rank)] = [
     (.deposits, .deposit), (.paymentsIn, .paymentIn), (.paymentsOut, .paymentOut), (.withdrawals, .withdrawal),
   ]
 
@@ -28,8 +28,8 @@ struct MovementReader {
     let transfersBegin = try store.transfersBeginning()
     // An account cannot trade before its first money has come.
     let funded = range.account == .fees || transfersBegin != nil ? Stamp.zero : try firstCredit() ?? Stamp(.max)
-    let start = max(range.after, MovementPlace(funded))
-    guard store.counts().entries >= range.point.entries || store.auditPosition.stamp >= range.before else {
+    let start = max(range.after, MovementPosition(funded))
+    guard store.counts().entries >= range.point.entries || store.historyPosition.stamp >= range.before else {
       throw HistoryGap.behind(entries: range.point.entries)
     }
     guard start.stamp < range.before else { return .movements(MovementPage()) }
@@ -62,14 +62,14 @@ struct MovementReader {
     }.min()
   }
 
-  private func transfers(_ list: TransferList, _ rank: MovementPlace.Rank) throws -> Part {
+  private func transfers(_ list: TransferList, _ rank: MovementPosition.Rank) throws -> Part {
     let after = range.after
     let dot = rank == after.rank ? after.row : rank.rawValue < after.rank.rawValue ? UInt64.max : 0
     var part = Part()
     for record in try store.transfers(list, of: range.account, after: (after.stamp, dot), count: rowsMax) {
       guard record.stamp < range.before, OrderKey(stamp: record.stamp, origin: record.entry.origin) <= range.point.key
       else { break }
-      let place = MovementPlace(record.stamp, rank, row: UInt64(clamping: RowKey(record).dot))
+      let place = MovementPosition(record.stamp, rank, row: UInt64(clamping: RowKey(record).dot))
       part.rows.append((place, [movement(of: record)]))
     }
     if part.rows.count == rowsMax { part.reached = part.rows.last?.place }
@@ -89,7 +89,7 @@ struct MovementReader {
   // MARK: Fills
 
   /// - Precondition: `start` is before the end of the range.
-  private func fills(after start: MovementPlace) throws -> Part {
+  private func fills(after start: MovementPosition) throws -> Part {
     let passed: UInt64 =
       switch start.rank {
       case .deposit, .paymentIn: try store.firstFill(notBefore: start.stamp) - 1
@@ -99,15 +99,15 @@ struct MovementReader {
     let last = min(range.point.fills, try store.firstFill(notBefore: range.before) - 1)
     guard passed < last else { return Part() }
     let found = try store.fundedFills(of: range.account, passed + 1...last, count: rowsMax)
-    var part = Part(reached: found.reached.map { MovementPlace($0.stamp, .fill, row: $0.number) })
+    var part = Part(reached: found.reached.map { MovementPosition($0.stamp, .fill, row: $0.number) })
     var instruments: [Dot: Instrument] = [:]
     for owned in found.fills {
       let (fill, dot) = (owned.fill, owned.fill.instrument)
       if instruments[dot] == nil { instruments[dot] = try store.listing(dot)?.instrument }
       guard let instrument = instruments[dot], let movements = movements(of: owned, in: instrument) else {
-        throw StoreError.damagedAudit(table: "fills", column: "instrument")
+        throw StoreError.damagedHistory(table: "fills", column: "instrument")
       }
-      part.rows.append((MovementPlace(fill.stamp, .fill, row: fill.number), movements))
+      part.rows.append((MovementPosition(fill.stamp, .fill, row: fill.number), movements))
     }
     return part
   }

@@ -1,12 +1,12 @@
 import Formats
-import Present
+import ReadModel
 import Replica
 import RialtoClient
 
 /// Queries about final orders and trades.
 extension OrderLookup {
-  func answer(_ question: HistoryQuestion, _ replica: borrowing Replica) throws -> ReadPlan {
-    switch question {
+  func answer(_ query: HistoryQuery, _ replica: borrowing Replica) throws -> ReadPlan {
+    switch query {
     case .checkpoints(let last): return .answer(checkpoints(through: last, replica).answer)
     case .holdings: return .answer(try holdings().answer)
     case .order(let reference): return try finalOrder(reference, replica)
@@ -33,18 +33,18 @@ extension OrderLookup {
   }
 
   private func holdings() throws -> HistoryAnswer {
-    if let beginning = present.state.beginning, beginning.number > 0 {
+    if let beginning = readModel.state.beginning, beginning.number > 0 {
       throw RequestRefusal(
         .notFound,
         "balances are unknown at this node: it lacks the trades before \(beginning.stamp.utcText), and no member has "
           + "sent their sums. This takes seconds after a join, and is permanent if no member has them")
     }
-    let holdings = present.state.holdings(of: account).map {
+    let holdings = readModel.state.holdings(of: account).map {
       AccountHolding(
         instrument: $0.instrument, boughtLots: $0.boughtLots, boughtValue: $0.boughtValue, soldLots: $0.soldLots,
         soldValue: $0.soldValue)
     }
-    return .holdings(holdings, through: present.state.fills)
+    return .holdings(holdings, through: readModel.state.fills)
   }
 
   // MARK: Orders
@@ -79,11 +79,11 @@ extension OrderLookup {
   private func orders(in instrument: Dot, _ window: HistoryWindow, _ replica: borrowing Replica) throws -> ReadPlan {
     let (account, symbol, stamp) = (account, symbol(of: instrument, replica), replica.viewStamp)
     let recent = RecentRows(
-      rows: present.state.orders(of: account, changedAfter: admission.tables.counts().entries) {
+      rows: readModel.state.orders(of: account, changedAfter: admission.history.counts().entries) {
         $0.order.instrument == instrument
       },
-      entriesForgotten: present.state.entriesForgotten(of: account))
-    return .readTables(earliest: earliest) { reader in
+      entriesForgotten: readModel.state.entriesForgotten(of: account))
+    return .readHistory(earliest: earliest) { reader in
       let orders = try reader.orders(of: account, in: instrument, window, recent).map { order in
         var order = order
         order.state.expire(asOf: stamp)
@@ -97,14 +97,14 @@ extension OrderLookup {
 
   private func accountTrades(in instrument: Dot, _ window: HistoryWindow) throws -> ReadPlan {
     let account = account
-    let recent = RecentPart(present.state.recentFills(of: instrument, for: account), window) {
+    let recent = RecentPart(readModel.state.recentFills(of: instrument, for: account), window) {
       $0.fill.instrument == instrument && ($0.maker.account == account || $0.taker.account == account) ? $0 : nil
     }
     @Sendable func answer(_ trades: [OwnedFill]) -> QueryAnswer {
       HistoryAnswer.accountTrades([AccountTrade](trades, of: account, window)).answer
     }
     if recent.isWhole { return .answer(answer(recent.rows)) }
-    return .readTables(earliest: earliest) { answer(try $0.trades(of: account, in: instrument, window, recent)) }
+    return .readHistory(earliest: earliest) { answer(try $0.trades(of: account, in: instrument, window, recent)) }
   }
 
   private func trades(of found: FinalOrder, in instrument: Dot, _ window: HistoryWindow) throws -> [AccountTrade] {
@@ -139,11 +139,12 @@ extension OrderLookup {
     of instrument: Dot, _ window: HistoryWindow, as answer: @escaping @Sendable ([StoredFill]) -> QueryAnswer
   ) throws -> ReadPlan {
     let recent = RecentPart(
-      instrument.isNone ? present.state.recentFills(count: window.count) : present.state.recentFills(of: instrument),
+      instrument.isNone
+        ? readModel.state.recentFills(count: window.count) : readModel.state.recentFills(of: instrument),
       window, row: \.fill)
     if recent.isWhole { return .answer(answer(recent.rows)) }
-    let earliest = instrument.isNone ? .zero : present.state.earliestTrade(of: instrument)
-    return .readTables(earliest: earliest) { answer(try $0.trades(of: instrument, window, recent)) }
+    let earliest = instrument.isNone ? .zero : readModel.state.earliestTrade(of: instrument)
+    return .readHistory(earliest: earliest) { answer(try $0.trades(of: instrument, window, recent)) }
   }
 }
 

@@ -3,24 +3,24 @@ import RialtoClient
 
 /// Queries about final order lists. Every open list is in memory.
 extension OrderLookup {
-  func answer(_ question: ListQuestion, _ replica: borrowing Replica) throws -> ReadPlan {
-    switch question {
+  func answer(_ query: ListQuery, _ replica: borrowing Replica) throws -> ReadPlan {
+    switch query {
     case .one(let reference):
       let found = try list(reference, replica).map { [$0] } ?? []
-      let answer = ListPage(found, present.state.symbol(of:)).answer
+      let answer = ListPage(found, readModel.state.symbol(of:)).answer
       if found.isEmpty { return .deny(answer) }
       return found.first?.stamp == .zero ? .askPeers(fallback: answer) : .answer(answer)
     case .open(let after):
-      let lists = present.state.openLists(of: account, after: after, count: ListPage.countMax + 1)
-      var page = ListPage(Array(lists.prefix(ListPage.countMax)), present.state.symbol(of:))
+      let lists = readModel.state.openLists(of: account, after: after, count: ListPage.countMax + 1)
+      var page = ListPage(Array(lists.prefix(ListPage.countMax)), readModel.state.symbol(of:))
       page.isTruncated = page.lists.count < lists.count
       return .answer(page.answer)
     case .all(let window):
       let recent = RecentRows(
-        rows: present.state.lists(of: account, changedAfter: admission.tables.counts().entries),
-        entriesForgotten: present.state.entriesForgotten(of: account))
+        rows: readModel.state.lists(of: account, changedAfter: admission.history.counts().entries),
+        entriesForgotten: readModel.state.entriesForgotten(of: account))
       let symbols = Dictionary(uniqueKeysWithValues: replica.listings.map { ($0.dot, $0.instrument.symbol) })
-      return .readTables(earliest: earliest) { [account] reader in
+      return .readHistory(earliest: earliest) { [account] reader in
         ListPage(try reader.lists(of: account, window, recent)) { symbols[$0] }.answer
       }
     }
@@ -29,7 +29,7 @@ extension OrderLookup {
   /// Nil unless a final entry has placed the order in a list.
   func list(of order: OrderState) throws -> ListState? {
     if order.takenList.isNone { return nil }
-    return try present.state.list(order.list) ?? admission.tables.list(order.list)
+    return try readModel.state.list(order.list) ?? admission.history.list(order.list)
   }
 
   /// The client id of an order's list, whether that is final or not.
@@ -46,12 +46,12 @@ extension OrderLookup {
     switch reference {
     case .dot(let dot):
       // The entry of a repeat is another name for the first list.
-      let rejection = try admission.tables.rejection(dot)
+      let rejection = try admission.history.rejection(dot)
       let first = replica.withBook { $0.order(account: account, named: dot) }
       dots = [dot] + [first, rejection?.reason == .repeated ? rejection?.target : nil].compactMap(\.self)
     case .client(let id):
-      let newer = present.state.lists(of: account, changedAfter: admission.tables.counts().entries)
-      let named = try newer.filter { $0.clientID == id } + [admission.tables.list(account: account, clientID: id)]
+      let newer = readModel.state.lists(of: account, changedAfter: admission.history.counts().entries)
+      let named = try newer.filter { $0.clientID == id } + [admission.history.list(account: account, clientID: id)]
       dots = named.compactMap(\.self).sorted { $0.stamp > $1.stamp }.map(\.dot)
       if let remembered = replica.withBook({ $0.order(account: account, clientOrderID: id) }) {
         dots.insert(remembered, at: 0)
@@ -66,13 +66,13 @@ extension OrderLookup {
   }
 
   private func finalList(_ dot: Dot) throws -> ListState? {
-    if let list = present.state.list(dot) { return list }
-    guard let row = try admission.tables.list(dot) else { return nil }
+    if let list = readModel.state.list(dot) { return list }
+    guard let row = try admission.history.list(dot) else { return nil }
     // Its rows are being dropped or fetched.
     if row.isDone, row.changedStamp <= (try admission.file.historyBeginning()?.stamp ?? .zero) { return nil }
     // Memory has every open list, so this one has ended since its rows were written.
-    guard row.isDone || admission.file.counts().entries >= present.state.entries else {
-      throw HistoryGap.behind(entries: present.state.entriesForgotten(of: row.account))
+    guard row.isDone || admission.file.counts().entries >= readModel.state.entries else {
+      throw HistoryGap.behind(entries: readModel.state.entriesForgotten(of: row.account))
     }
     return row
   }

@@ -1,4 +1,4 @@
-import Present
+import ReadModel
 import Replica
 import RialtoClient
 import Storage
@@ -22,12 +22,12 @@ enum ReadPlan {
   /// The answer may lack events from before this node's history. It is sent if no peer has a better one.
   case askPeers(fallback: QueryAnswer)
   /// Read a list from the history tables, on another thread. No requested row is older than `earliest`.
-  case readTables(earliest: Stamp, @Sendable (HistoryReader) throws -> QueryAnswer)
+  case readHistory(earliest: Stamp, @Sendable (HistoryReader) throws -> QueryAnswer)
 }
 
 /// Thrown when a lookup needs rows that may be slow to find. The search runs on another thread, and then the lookup is
 /// retried.
-struct TableSearch: Error {
+struct HistorySearch: Error {
   let run: @Sendable (StoreReader, inout SearchedRows) throws -> Void
 }
 
@@ -44,7 +44,7 @@ struct SearchedRows: Sendable {
 
     init(of order: Dot, in store: StoreReader) throws {
       (all, owned) = try (store.fills(of: order), store.ownedFills(of: order))
-      (held, stamp) = (store.counts().fills, store.auditPosition.stamp)
+      (held, stamp) = (store.counts().fills, store.historyPosition.stamp)
     }
   }
 
@@ -58,20 +58,20 @@ struct SearchedRows: Sendable {
 /// Looks up the orders and trades of one account. Every open order is in memory; older orders are in the history
 /// tables.
 ///
-/// On the event loop it reads only single rows by their keys. For other rows its methods throw `TableSearch`. They also
-/// throw `HistoryGap`, `RequestRefusal` and `StoreError`.
+/// On the event loop it reads only single rows by their keys. For other rows its methods throw `HistorySearch`. They
+/// also throw `HistoryGap`, `RequestRefusal` and `StoreError`.
 struct OrderLookup {
   let account: AccountID
-  let present: NodePresent
+  let readModel: NodeReadModel
   let admission: Admission
   var searched = SearchedRows()
 
   func symbol(of instrument: Dot, _ replica: borrowing Replica) -> Symbol? {
-    present.state.symbol(of: instrument) ?? replica.withBook { $0.listing(instrument) }?.instrument.symbol
+    readModel.state.symbol(of: instrument) ?? replica.withBook { $0.listing(instrument) }?.instrument.symbol
   }
 
   /// The account has no older order.
-  var earliest: Stamp { present.state.earliestOrder(of: account) }
+  var earliest: Stamp { readModel.state.earliestOrder(of: account) }
 
   func missingText(isFinal: Bool) -> String { "no such order of account \(account)\(isFinal ? " is final" : "")" }
 
@@ -84,7 +84,7 @@ struct OrderLookup {
         "\(named) is void or was never issued: the log of origin \(named.origin) was sealed after entry \(end)")
     }
     guard let found = try find(reference, isFinal: isFinal, replica) else {
-      if case .dot(let named) = reference, let end = replica.presentEnd(of: named.origin), named.sequence > end,
+      if case .dot(let named) = reference, let end = replica.currentEnd(of: named.origin), named.sequence > end,
         replica.end(ofSealed: named.origin) == nil
       {
         throw RequestRefusal(
@@ -111,7 +111,7 @@ struct OrderLookup {
     let (stamp, count) = (replica.viewStamp, ClientLimits.ordersPerPageMax + 1)
     let orders: [(state: OrderState, isFinal: Bool)] =
       isFinal
-      ? present.state.openOrders(of: account, after: after, count: count, asOf: stamp).map { ($0, true) }
+      ? readModel.state.openOrders(of: account, after: after, count: count, asOf: stamp).map { ($0, true) }
       : replica.openOrders(of: account, after: after, count: count).map { state(of: $0, replica) }
     let page = orders.prefix(ClientLimits.ordersPerPageMax)
     let isOfBook = !isFinal || !replica.hasTentative
@@ -119,7 +119,7 @@ struct OrderLookup {
       var detail = OrderDetail(state, as: state.dot, symbol(of: state.order.instrument, replica), isFinal: isFinal)
       guard !state.order.protection.isNone else { return detail }
       let resting = isOfBook ? replica.withBook { $0.order(state.dot) } : nil
-      detail.listClientID = resting?.listClientID ?? present.state.listClientID(of: state.dot)
+      detail.listClientID = resting?.listClientID ?? readModel.state.listClientID(of: state.dot)
       detail.extremeTicks = resting?.extremeTicks ?? 0
       return detail
     }
@@ -135,15 +135,15 @@ struct OrderLookup {
   /// The book knows that a stop tracks, but not since when.
   private func addTentativeTracking(to details: inout [OrderDetail], _ replica: borrowing Replica) {
     var places: [Dot: Int] = [:]
-    for (place, detail) in details.enumerated() where !detail.isFinal && detail.protection.isTrailing {
-      places[detail.dot] = place
+    for (index, detail) in details.enumerated() where !detail.isFinal && detail.protection.isTrailing {
+      places[detail.dot] = index
     }
     guard !places.isEmpty else { return }
-    let begun = replica.tentativeEvents(after: present.state.position) {
+    let begun = replica.tentativeEvents(after: readModel.state.position) {
       if case .tracking = $0 { true } else { false }
     }
     for case (.tracking(let dot), let cause) in begun {
-      if let place = places[dot] { details[place].trackingStamp = cause.stamp }
+      if let index = places[dot] { details[index].trackingStamp = cause.stamp }
     }
   }
 
@@ -152,7 +152,7 @@ struct OrderLookup {
     // Any non-zero timestamp marks a trailing stop that has been triggered.
     var state = OrderState(resting, at: Stamp(1))
     state.trackingStamp = .zero
-    guard let final = present.state.order(resting.dot)?.state else {
+    guard let final = readModel.state.order(resting.dot)?.state else {
       state.stamp = replica.entry(resting.dot)?.stamp ?? .zero
       return (state, false)
     }
@@ -188,21 +188,21 @@ struct OrderLookup {
 
   /// Whether an entry is tentative or has not arrived. Otherwise it is final or void.
   func isStillToCome(_ dot: Dot, _ replica: borrowing Replica) -> Bool {
-    !replica.isFinal(dot) && replica.presentEnd(of: dot.origin).map { dot.sequence <= $0 } ?? true
+    !replica.isFinal(dot) && replica.currentEnd(of: dot.origin).map { dot.sequence <= $0 } ?? true
   }
 
   /// Throws a `HistoryGap` unless memory and tables together have every order of the account.
   func requireWholeHistory() throws {
-    try requireTables()
+    try requireHistory()
     guard try admission.file.historyBeginning(asking: earliest) == nil else { throw HistoryGap.beforeBeginning }
   }
 
   /// Like `requireWholeHistory`, but only for the orders since the start of the history tables.
-  private func requireTables() throws {
+  private func requireHistory() throws {
     // A search by client order id has already checked the history tables against what was in memory at that time.
-    let forgotten = searched.names.values.contains(.none) ? 0 : present.state.entriesForgotten(of: account)
+    let forgotten = searched.names.values.contains(.none) ? 0 : readModel.state.entriesForgotten(of: account)
     // Only the database has void entries.
-    guard admission.file.counts().entries >= forgotten, admission.hasFiledCuts else {
+    guard admission.file.counts().entries >= forgotten, admission.hasFiledTruncations else {
       throw HistoryGap.behind(entries: forgotten)
     }
   }
@@ -221,7 +221,7 @@ struct OrderLookup {
       return try voidOrder(dot, replica)
     }
     guard !isFinal else { return found }
-    for (event, cause) in replica.tentativeEvents(of: dot, after: present.state.position) {
+    for (event, cause) in replica.tentativeEvents(of: dot, after: readModel.state.position) {
       found.isFinal = false
       found.order.state.apply(event, by: cause)
       if case .amended = event, case .command(.amend(let amend))? = replica.entry(cause.entry)?.payload, amend.renames {
@@ -233,13 +233,13 @@ struct OrderLookup {
   }
 
   private func finalOrder(_ dot: Dot) throws -> FinalOrder? {
-    if let order = present.state.order(dot) { return order }
-    guard let row = try admission.tables.order(dot) else { return nil }
+    if let order = readModel.state.order(dot) { return order }
+    guard let row = try admission.history.order(dot) else { return nil }
     // Such a row is being dropped or fetched, and a newer order of its name may be missing.
     if row.status.isTerminal, row.changedStamp <= (try admission.file.historyBeginning()?.stamp ?? .zero) { return nil }
     // Memory has every open order, so this one has ended since the row was written.
-    guard row.status.isTerminal || admission.file.counts().entries >= present.state.entries else {
-      throw HistoryGap.behind(entries: present.state.entriesForgotten(of: row.order.account))
+    guard row.status.isTerminal || admission.file.counts().entries >= readModel.state.entries else {
+      throw HistoryGap.behind(entries: readModel.state.entriesForgotten(of: row.order.account))
     }
     guard row.filledLots > 0 else { return FinalOrder(row) }
     return FinalOrder(row, summing: try storedFills(of: dot, through: row.changedStamp).all)
@@ -247,11 +247,11 @@ struct OrderLookup {
 
   /// - Parameter stamp: search again if the history tables have reached this timestamp since the last search.
   func storedFills(of dot: Dot, through stamp: Stamp = .zero) throws -> SearchedRows.Fills {
-    if let fills = searched.fills[dot], fills.stamp >= min(stamp, admission.file.auditPosition.stamp) { return fills }
+    if let fills = searched.fills[dot], fills.stamp >= min(stamp, admission.file.historyPosition.stamp) { return fills }
     guard searched.fillSearchesLeft > 0 else {
       throw RequestRefusal(.busy, "order \(dot) trades faster than its fills can be read; retry, or list open orders")
     }
-    throw TableSearch { store, searched in
+    throw HistorySearch { store, searched in
       searched.fills[dot] = try SearchedRows.Fills(of: dot, in: store)
       searched.fillSearchesLeft -= 1
     }
@@ -287,7 +287,7 @@ struct OrderLookup {
   func fills(of order: FinalOrder) throws -> (fills: [OwnedFill], gap: HistoryGap?) {
     guard order.fillCount > 0 else { return ([], nil) }
     let (dot, terms) = (order.state.dot, order.state.order)
-    let recent = present.state.recentFills(of: terms.instrument, for: terms.account)
+    let recent = readModel.state.recentFills(of: terms.instrument, for: terms.account)
     let newest = recent.fills.filter { $0.fill.maker == dot || $0.fill.taker == dot }
     if newest.count >= order.fillCount { return (newest.suffix(Int(order.fillCount)), nil) }
     // More fills may have been evicted from memory while the history tables were searched.
@@ -314,8 +314,8 @@ struct OrderLookup {
 
   private func finalOrder(named id: ClientOrderID) throws -> Dot? {
     if let dot = searched.names[id] { return dot.isNone ? nil : dot }
-    let (newer, forgotten) = (newerOrders { $0.clientOrderID == id }, present.state.entriesForgotten(of: account))
-    throw TableSearch { [account] store, searched in
+    let (newer, forgotten) = (newerOrders { $0.clientOrderID == id }, readModel.state.entriesForgotten(of: account))
+    throw HistorySearch { [account] store, searched in
       let found = Self.namesake(try store.order(account: account, clientOrderID: id), newer)
       if found == nil, store.counts().entries < forgotten,
         try store.voidOrder(account: account, clientOrderID: id) == nil
@@ -329,7 +329,7 @@ struct OrderLookup {
   /// The order that an id now refers to. That is another order if the entry was void and resubmitted, or is a
   /// duplicate.
   func resolve(_ dot: Dot, _ replica: borrowing Replica) throws -> (dot: Dot, isRepetition: Bool) {
-    let known = try present.state.order(dot)?.state ?? admission.tables.order(dot)
+    let known = try readModel.state.order(dot)?.state ?? admission.history.order(dot)
     let remembered = replica.withBook { $0.order(account: account, named: dot) }
     if known != nil || replica.entry(dot) != nil {
       let first = known?.rejectCause == .repeated ? known?.refersTo : remembered
@@ -341,15 +341,16 @@ struct OrderLookup {
       let again = Self.namesake(
         try admission.file.order(account: account, firstDot: dot), newerOrders({ $0.firstDot == dot }))
     else {
-      // The tables may lack a void entry, or its copy.
-      if dot.sequence > replica.presentEnd(of: dot.origin) ?? .max { try requireTables() }
+      // The history tables may lack a void entry, or its copy.
+      if dot.sequence > replica.currentEnd(of: dot.origin) ?? .max { try requireHistory() }
       return (dot, false)
     }
     return (again.rejectCause == .repeated ? again.refersTo : again.dot, false)
   }
 
   private func newerOrders(_ hasName: (Order) -> Bool) -> [OrderState] {
-    present.state.orders(of: account, changedAfter: admission.file.counts().entries) { hasName($0.order) }.map(\.state)
+    readModel.state.orders(of: account, changedAfter: admission.file.counts().entries) { hasName($0.order) }.map(
+      \.state)
   }
 
   /// Picks the order that an id refers to, from the best match in the history tables and the orders that are newer.

@@ -20,12 +20,12 @@ struct HistoryRead {
 }
 
 /// Serves queries for orders, lists and trades. If memory and the history tables cannot answer a read completely, the
-/// read waits for the tables, is forwarded to another member, or is refused. It never gets a partial answer.
+/// read waits for the history tables, is forwarded to another member, or is refused. It never gets a partial answer.
 final class OrderReads: NodePart {
   let driver: ReplicaDriver
   private let disk: NodeDisk
-  private let tables: TableKeeper
-  private let present: NodePresent
+  private let history: HistoryKeeper
+  private let readModel: NodeReadModel
   private let links: PeerLinks
   private let peerQueries: PeerQueries
   private let finalFeed: FinalFeed
@@ -33,15 +33,15 @@ final class OrderReads: NodePart {
   private let quorum: QuorumReads
 
   init(
-    _ driver: ReplicaDriver, _ disk: NodeDisk, _ tables: TableKeeper, _ present: NodePresent, _ links: PeerLinks,
+    _ driver: ReplicaDriver, _ disk: NodeDisk, _ history: HistoryKeeper, _ readModel: NodeReadModel, _ links: PeerLinks,
     _ peerQueries: PeerQueries, _ finalFeed: FinalFeed, _ reads: Gatekeeper, _ quorum: QuorumReads
   ) {
-    (self.driver, self.disk, self.tables, self.present, self.links) = (driver, disk, tables, present, links)
+    (self.driver, self.disk, self.history, self.readModel, self.links) = (driver, disk, history, readModel, links)
     (self.peerQueries, self.finalFeed, self.reads, self.quorum) = (peerQueries, finalFeed, reads, quorum)
   }
 
   func sendOrder(_ reference: OrderReference, isFinal: Bool, _ asked: ClientRead, _ admission: Admission) {
-    let lookup = OrderLookup(account: asked.call.session.account, present: present, admission: admission)
+    let lookup = OrderLookup(account: asked.call.session.account, readModel: readModel, admission: admission)
     let read = HistoryRead(asked, missing: lookup.missingText(isFinal: isFinal)) {
       .order(try await $0.order(reference, level: isFinal ? .final : .tentative))
     }
@@ -50,7 +50,7 @@ final class OrderReads: NodePart {
 
   func sendOpenOrders(after: Dot, isFinal: Bool, _ call: ClientCall, _ admission: Admission) {
     finalFeed.collectFinal()
-    let lookup = OrderLookup(account: call.session.account, present: present, admission: admission)
+    let lookup = OrderLookup(account: call.session.account, readModel: readModel, admission: admission)
     call.answer(lookup.openOrders(after: after, isFinal: isFinal, &replica))
   }
 
@@ -60,15 +60,15 @@ final class OrderReads: NodePart {
     serve(read, admission) { [self] in try $0.newestTrades(symbol, count, isFinal: isFinal, replica) }
   }
 
-  func answer(_ question: HistoryQuestion, _ asked: ClientRead, _ admission: Admission) {
-    let read = HistoryRead(asked) { try await question.forward(to: $0) }
-    serve(read, admission) { [self] in try $0.answer(question, replica) }
+  func answer(_ query: HistoryQuery, _ asked: ClientRead, _ admission: Admission) {
+    let read = HistoryRead(asked) { try await query.forward(to: $0) }
+    serve(read, admission) { [self] in try $0.answer(query, replica) }
   }
 
-  func answer(_ question: ListQuestion, _ asked: ClientRead, _ admission: Admission) {
-    var read = HistoryRead(asked) { try await question.forward(to: $0) }
-    if case .one = question { read.missing = "no such list of account \(read.call.session.account) is final" }
-    serve(read, admission) { [self] in try $0.answer(question, replica) }
+  func answer(_ query: ListQuery, _ asked: ClientRead, _ admission: Admission) {
+    var read = HistoryRead(asked) { try await query.forward(to: $0) }
+    if case .one = query { read.missing = "no such list of account \(read.call.session.account) is final" }
+    serve(read, admission) { [self] in try $0.answer(query, replica) }
   }
 
   /// - Parameter mayWait: false once the read has waited for the history tables.
@@ -78,13 +78,13 @@ final class OrderReads: NodePart {
   ) {
     finalFeed.collectFinal()
     let lookup = OrderLookup(
-      account: read.call.session.account, present: present, admission: admission, searched: searched)
+      account: read.call.session.account, readModel: readModel, admission: admission, searched: searched)
     do {
       switch try plan(lookup) {
       case .answer(let answer): read.call.answer(answer)
       case .deny(let answer): quorum.deny(read.asked) { read.call.answer(answer) }
-      case .readTables(let earliest, let body):
-        readTables(.listRows, read) {
+      case .readHistory(let earliest, let body):
+        readHistory(.listRows, read) {
           try body(HistoryReader(store: $0, beginning: try $0.historyBeginning(asking: earliest)))
         } then: {
           read.call.answer($0)
@@ -95,8 +95,8 @@ final class OrderReads: NodePart {
           read.call.refuse(.notFound, "this node lacks that history, too")
         }
       }
-    } catch let search as TableSearch {
-      readTables(.orderRows, read, mayWait: mayWait) { store in
+    } catch let search as HistorySearch {
+      readHistory(.orderRows, read, mayWait: mayWait) { store in
         var rows = searched
         try search.run(store, &rows)
         return rows
@@ -116,7 +116,7 @@ final class OrderReads: NodePart {
     }
   }
 
-  func readTables<Value: Sendable>(
+  func readHistory<Value: Sendable>(
     _ worker: ReadWorker, _ read: HistoryRead, mayWait: Bool = true,
     _ body: @escaping @Sendable (StoreReader) throws -> Value, then: @escaping (Value) -> Void
   ) {
@@ -131,7 +131,7 @@ final class OrderReads: NodePart {
       case .success(let value): then(value)
       case .failure(let gap):
         bridge(
-          gap, read, retry: mayWait ? { [self] _ in readTables(worker, read, mayWait: false, body, then: then) } : nil)
+          gap, read, retry: mayWait ? { [self] _ in readHistory(worker, read, mayWait: false, body, then: then) } : nil)
       }
     }
   }
@@ -139,9 +139,9 @@ final class OrderReads: NodePart {
   private func bridge(_ gap: HistoryGap, _ read: HistoryRead, retry: ((Admission) -> Void)?) {
     switch gap {
     case .behind(let entries, let fills):
-      tables.prioritize()
-      guard let retry else { return read.call.refuse(tables.lagRefusal(replica)) }
-      reads.admit(.tables(entries: entries, fills: fills), read.call, retry)
+      history.prioritize()
+      guard let retry else { return read.call.refuse(history.lagRefusal(replica)) }
+      reads.admit(.history(entries: entries, fills: fills), read.call, retry)
     case .beforeBeginning:
       let since = (disk.historyStart?.mark.stamp ?? .zero).utcText
       let cause = configuration.keepMilliseconds == nil ? "joined from a snapshot or ran with" : "runs with"

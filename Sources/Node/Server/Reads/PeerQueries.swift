@@ -1,5 +1,5 @@
 import NIOPosix
-import Present
+import ReadModel
 import RialtoClient
 
 /// Queries other members for the history that this node does not have.
@@ -7,7 +7,7 @@ final class PeerQueries {
   private static let connectMilliseconds: Int64 = 1_000
   private static let answerMilliseconds: Int64 = 2_000
   /// A member may need seconds to encode millions of open orders.
-  private static let presentMilliseconds: Int64 = 60_000
+  private static let readModelMilliseconds: Int64 = 60_000
 
   typealias Peer = (name: String, address: Address, key: PublicKey)
 
@@ -66,18 +66,18 @@ final class PeerQueries {
     future.assumeIsolated().whenSuccess(then)
   }
 
-  /// - Parameter then: gets nil if no member has a complete present.
-  func fetchPresent(from peers: [Peer], then: @escaping (PresentState?) -> Void) {
+  /// - Parameter then: gets nil if no member has a complete read model.
+  func fetchReadModel(from peers: [Peer], then: @escaping (ReadModelState?) -> Void) {
     // A read model that was fetched from a peer. It is safe to send, because the task that decodes it keeps no
     // reference.
-    struct Fetched: @unchecked Sendable { let state: PresentState }
-    ask(peers, as: AccountID(0), milliseconds: Self.presentMilliseconds) { client -> Fetched? in
+    struct Fetched: @unchecked Sendable { let state: ReadModelState }
+    ask(peers, as: AccountID(0), milliseconds: Self.readModelMilliseconds) { client -> Fetched? in
       var bytes: [UInt8] = []
       while true {
-        let piece = try await client.record(.present(.piece(offset: UInt64(bytes.count))))
+        let piece = try await client.record(.readModel(.piece(offset: UInt64(bytes.count))))
         bytes += piece
         guard bytes.count <= Limits.snapshotBytesMax else { return nil }
-        if piece.count < PresentQuestion.pieceBytes { return Fetched(state: try PresentState(bytes: bytes)) }
+        if piece.count < ReadModelQuery.pieceBytes { return Fetched(state: try ReadModelState(bytes: bytes)) }
       }
     } then: {
       then($0.value?.state)
@@ -85,7 +85,7 @@ final class PeerQueries {
   }
 }
 
-extension HistoryQuestion {
+extension HistoryQuery {
   /// Sends the same query to a peer.
   func forward(to client: RialtoClient) async throws -> QueryAnswer {
     let answer = try await client.record(.history(self))
@@ -97,7 +97,7 @@ extension HistoryQuestion {
   }
 }
 
-extension ListQuestion {
+extension ListQuery {
   /// Sends the same query to a peer.
   func forward(to client: RialtoClient) async throws -> QueryAnswer {
     let page = try await client.lists(self)

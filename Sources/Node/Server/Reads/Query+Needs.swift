@@ -15,14 +15,14 @@ extension Query {
     case .book, .order, .openOrders, .trades, .finality, .money:
       guard case .atLeast(let stamp, let wait)? = level else { return ReadNeeds(book: .whole) }
       return ReadNeeds(book: .fetching, steps: [.init(.final, stamp.value)], patience: .milliseconds(Int64(wait)))
-    case .instruments, .adminEntries, .history, .lists, .export, .present(.candles), .present(.piece),
+    case .instruments, .adminEntries, .history, .lists, .export, .readModel(.candles), .readModel(.piece),
       .backup(slice: 0), .preview:
       return ReadNeeds(book: .whole)
     case .olderHistory: return ReadNeeds(book: .fetching)
     case .status:
       return ReadNeeds(book: .wrong, steps: [.init(.tradesHashed)], patience: Self.statusPatience, toleratesLag: true)
     // These describe the node as it is, and say how far it has come.
-    case .briefStatus, .peers, .findings, .progress, .freshness, .log, .present(.logs), .comparison, .backup:
+    case .briefStatus, .peers, .findings, .progress, .freshness, .log, .readModel(.logs), .comparison, .backup:
       return ReadNeeds(book: .wrong)
     // These read no history.
     case .fault, .damage, .flip, .slowSyncs, .leave, .paidOut, .candidate, .keys, .members, .unreadable:
@@ -53,7 +53,7 @@ extension Query {
       .money(.listings), .money(.funds), .money(.conditions), .money(.transfers), .money(.audit), .money(.usage),
       .money(.totals), .money(.movements), .money(.retention), .book, .openOrders, .trades, .finality, .instruments,
       .adminEntries, .export,
-      .present, .backup, .olderHistory, .status, .briefStatus, .peers, .findings, .progress, .freshness, .log,
+      .readModel, .backup, .olderHistory, .status, .briefStatus, .peers, .findings, .progress, .freshness, .log,
       .preview, .comparison, .fault, .damage, .flip, .slowSyncs, .leave, .paidOut, .candidate, .keys, .members,
       .unreadable:
       nil

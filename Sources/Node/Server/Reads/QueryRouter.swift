@@ -28,7 +28,7 @@ final class QueryRouter: NodePart {
   private let orderReads: OrderReads
   private let statementReads: StatementReads
   private let exportReads: ExportReads
-  private let presentReads: PresentReads
+  private let readModelReads: ReadModelReads
   private let comparisons: Comparisons
   private let faults: FaultInjection
   private let statusReporter: StatusReporter
@@ -37,12 +37,13 @@ final class QueryRouter: NodePart {
     _ driver: ReplicaDriver, _ disk: NodeDisk, _ reads: Gatekeeper, _ members: MemberChanges, _ keys: KeySharing,
     _ backups: BackupService, _ quorum: QuorumReads, _ hashReads: BookHashReads, _ tradesHash: TradesHashReader,
     _ ledgerReads: LedgerReads, _ orderReads: OrderReads, _ statementReads: StatementReads, _ exportReads: ExportReads,
-    _ presentReads: PresentReads, _ comparisons: Comparisons, _ faults: FaultInjection, _ statusReporter: StatusReporter
+    _ readModelReads: ReadModelReads, _ comparisons: Comparisons, _ faults: FaultInjection,
+    _ statusReporter: StatusReporter
   ) {
     (self.driver, self.disk, self.reads, self.members, self.keys) = (driver, disk, reads, members, keys)
     (self.backups, self.quorum, self.hashReads, self.tradesHash) = (backups, quorum, hashReads, tradesHash)
     (self.ledgerReads, self.orderReads, self.statementReads) = (ledgerReads, orderReads, statementReads)
-    (self.exportReads, self.presentReads, self.comparisons) = (exportReads, presentReads, comparisons)
+    (self.exportReads, self.readModelReads, self.comparisons) = (exportReads, readModelReads, comparisons)
     (self.faults, self.statusReporter) = (faults, statusReporter)
   }
 
@@ -63,7 +64,7 @@ final class QueryRouter: NodePart {
     reads.admit(ReadNeeds(book: .fetching, worker: look), read.call) { [self] admission in
       switch read.query {
       case .money(.audit(let after)): ledgerReads.audit(after: after, read.call)
-      case .money(let question): ledgerReads.addToLook(question, read.call)
+      case .money(let query): ledgerReads.addToLook(query, read.call)
       default: dispatch(read, isFinal: true, admission)
       }
     }
@@ -95,14 +96,14 @@ final class QueryRouter: NodePart {
         call.answer(.log(batches, held: disk.end(of: origin)))
       case .fault(let fault): call.answer(try faults.inject(fault))
       case .briefStatus: statusReporter.send(call, trades: nil)
-      case .history(let question): orderReads.answer(question, read, admission)
-      case .lists(let question): orderReads.answer(question, read, admission)
-      case .preview(let question):
-        call.answer(.record(replica.preview(question.order, replacing: question.replaced, driver.now()).bytes))
+      case .history(let query): orderReads.answer(query, read, admission)
+      case .lists(let query): orderReads.answer(query, read, admission)
+      case .preview(let query):
+        call.answer(.record(replica.preview(query.order, replacing: query.replaced, driver.now()).bytes))
       case .money(.movements(let range)): statementReads.answer(range, read)
       case .money(.externalTransfers(let search)): statementReads.answer(search, read)
-      case .money(let question): ledgerReads.answer(question, read, isFinal: isFinal)
-      case .present(let question): presentReads.answer(question, call, admission)
+      case .money(let query): ledgerReads.answer(query, read, isFinal: isFinal)
+      case .readModel(let query): readModelReads.answer(query, call, admission)
       case .leave: members.leave(call)
       case .damage(let fault): call.answer(try faults.inject(fault))
       case .flip(let kind, let seed): call.answer(try faults.flip(kind, seed: seed))
@@ -112,9 +113,9 @@ final class QueryRouter: NodePart {
         call.answer(.record([]))
       case .backup(let slice): backups.send(slice: slice, call)
       case .candidate: call.refuse(.unsupported, "this node has a cluster already")
-      case .comparison(let bytes): comparisons.answer(try Question(bytes: bytes), call)
-      case .olderHistory(let bytes): exportReads.answer(try OlderHistoryQuestion(bytes: bytes), call)
-      case .export(let bytes): exportReads.answer(try ExportQuestion(bytes: bytes), read)
+      case .comparison(let bytes): comparisons.answer(try ComparisonQuery(bytes: bytes), call)
+      case .olderHistory(let bytes): exportReads.answer(try OlderHistoryQuery(bytes: bytes), call)
+      case .export(let bytes): exportReads.answer(try ExportQuery(bytes: bytes), read)
       case .keys(let bytes): try keys.answer(KeyRequest(bytes: bytes), call)
       case .members(let bytes): call.answer(.record(try members.perform(MemberRequest(bytes: bytes))))
       case .unreadable(_, let error): throw error

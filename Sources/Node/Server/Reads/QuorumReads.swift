@@ -53,7 +53,9 @@ final class QuorumReads {
   }
 
   private func answerCurrent(_ call: ClientCall) {
-    if let refusal = readiness.presentRefusal { return call.answer(.record(FreshnessAnswer.stale(refusal.text).bytes)) }
+    if let refusal = readiness.readModelRefusal {
+      return call.answer(.record(FreshnessAnswer.stale(refusal.text).bytes))
+    }
     // A gateway answers from its copy of an account, so that copy must get the final entries first.
     finalFeed.collectFinal()
     followers.sendWaiting()

@@ -53,7 +53,7 @@ extension Answer {
   }
 }
 
-extension Question {
+extension ComparisonQuery {
   /// Whether it asks for the last batch of a sealed log. `rialto log` reads only the author's name from it.
   func asksForAuthor(sealedEnd: (OriginIndex) -> UInt64?) -> Bool {
     if case .batch(let origin, let sequence) = self { sealedEnd(origin) == sequence } else { false }

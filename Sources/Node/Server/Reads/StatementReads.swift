@@ -13,28 +13,28 @@ final class StatementReads: NodePart {
   let driver: ReplicaDriver
   private let payouts: PayoutLock
   private let finalFeed: FinalFeed
-  private let history: HistoryKeeper
+  private let retention: HistoryRetention
   private let quorum: QuorumReads
   private let orderReads: OrderReads
   private let forgotten: ForgottenTransferReads
 
   init(
-    _ driver: ReplicaDriver, _ payouts: PayoutLock, _ finalFeed: FinalFeed, _ history: HistoryKeeper,
+    _ driver: ReplicaDriver, _ payouts: PayoutLock, _ finalFeed: FinalFeed, _ retention: HistoryRetention,
     _ quorum: QuorumReads, _ orderReads: OrderReads, _ forgotten: ForgottenTransferReads
   ) {
-    (self.driver, self.payouts, self.finalFeed, self.history) = (driver, payouts, finalFeed, history)
+    (self.driver, self.payouts, self.finalFeed, self.retention) = (driver, payouts, finalFeed, retention)
     (self.quorum, self.orderReads, self.forgotten) = (quorum, orderReads, forgotten)
   }
 
   func answer(_ range: MovementRange, _ read: ClientRead) {
     let call = read.call
     finalFeed.collectFinal()
-    orderReads.readTables(.bulkRows, HistoryRead(.movements(range), read)) {
+    orderReads.readHistory(.bulkRows, HistoryRead(.movements(range), read)) {
       try MovementReader(store: $0, range: range).answer()
     } then: { [self] answer in
       guard case .historyBegins(let stamp, _) = answer else { return call.answer(.record(answer.bytes)) }
       let margin = min(Self.adviceMillisecondsMax, (configuration.keepMilliseconds ?? 0) / 2)
-      let lasting = max(stamp, history.cutoff(atMilliseconds: configuration.wallClock() + margin))
+      let lasting = max(stamp, retention.cutoff(atMilliseconds: configuration.wallClock() + margin))
       guard call.session.name == ClientSession.peerName else { return forward(range, call, own: (stamp, lasting)) }
       call.answer(.record(MoneyAnswer.historyBegins(stamp, lasting: lasting).bytes))
     }
@@ -77,8 +77,8 @@ final class StatementReads: NodePart {
       return book.transfer(number: number)?.stamp ?? Stamp(.max)
     }
     let history = HistoryRead(.externalTransfers(search), read)
-    orderReads.readTables(.listRows, history) { store -> Result<ExternalPage, RequestRefusal> in
-      guard store.auditPosition.stamp > newest || store.counts().entries >= entries else {
+    orderReads.readHistory(.listRows, history) { store -> Result<ExternalPage, RequestRefusal> in
+      guard store.historyPosition.stamp > newest || store.counts().entries >= entries else {
         throw HistoryGap.behind(entries: entries)
       }
       if let gap = try store.transferGaps().first, let begins = try store.transfersBeginning(),
@@ -90,13 +90,13 @@ final class StatementReads: NodePart {
         search.isDeposit ? .deposits : .withdrawals, of: search.account, from: Stamp(milliseconds: search.since),
         through: Stamp(search.until << 16 | 0xffff), asset: search.asset, id: search.id, offset: search.offset,
         count: search.count)
-      return .success(ExternalPage(records: found.records, total: found.total, through: store.auditPosition.stamp))
+      return .success(ExternalPage(records: found.records, total: found.total, through: store.historyPosition.stamp))
     } then: { [self] result in
       switch result {
       case .success(let page):
         let verdict = replica.withBook { page.compare(with: $0, search) }
         guard verdict != .contradicts else { return call.refuse(.contradictsBook) }
-        send(page, isOwn: true, needsVote: verdict == .cannotTell, search, read)
+        send(page, isOwn: true, needsVote: verdict == .undecided, search, read)
       case .failure(let lack):
         guard call.session.name != ClientSession.peerName else { return call.refuse(lack) }
         orderReads.askPeers(for: call, history.forward) { [self] outcome in
@@ -141,7 +141,7 @@ private struct ExternalPage: Sendable {
   /// The timestamp of the newest entry in those tables.
   let through: Stamp
 
-  enum Verdict { case agrees, contradicts, cannotTell }
+  enum Verdict { case agrees, contradicts, undecided }
 
   /// How many of an account's newest transfers are compared on the event loop.
   private static let comparedMax = 4_096
@@ -155,7 +155,7 @@ private struct ExternalPage: Sendable {
     let (known, isWhole) = candidates(in: book, search)
     let wanted = known.filter { search.matches($0) && $0.stamp < through }
     guard total >= wanted.count else { return .contradicts }
-    return isWhole && forgotten.map { $0.milliseconds < search.since } ?? true ? .agrees : .cannotTell
+    return isWhole && forgotten.map { $0.milliseconds < search.since } ?? true ? .agrees : .undecided
   }
 
   /// The remembered transfers among which the search's results lie, unless there are too many.
@@ -185,7 +185,7 @@ extension RequestRefusal {
 }
 
 extension HistoryRead {
-  fileprivate init(_ question: MoneyQuestion, _ read: ClientRead) {
-    self.init(read) { .record(try await $0.record(.money(question))) }
+  fileprivate init(_ query: MoneyQuery, _ read: ClientRead) {
+    self.init(read) { .record(try await $0.record(.money(query))) }
   }
 }

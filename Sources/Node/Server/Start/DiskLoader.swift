@@ -61,7 +61,7 @@ struct DiskLoader {
     }
     // An old observer in view 0 looks like a joiner, but has final entries that the restore has dropped.
     let floor = records.view.value.number == 0 ? configuration.genesis.restores.first?.floor : nil
-    guard configuration.genesis.owns(records), disk.tables.auditPosition.stamp <= floor ?? Stamp(.max) else {
+    guard configuration.genesis.owns(records), disk.history.historyPosition.stamp <= floor ?? Stamp(.max) else {
       throw StartError(
         "\(directory) and the member list are of different clusters: one was restored from the other. To join the "
           + "cluster of the member list, start with an empty directory")

@@ -59,7 +59,7 @@ extension NodeServer {
       server.abandonStart(after: error)
       throw error
     }
-    server.health.start(isNew: disk.tables.heads.isEmpty && server.replica.member == nil)
+    server.health.start(isNew: disk.history.heads.isEmpty && server.replica.member == nil)
     addresses.warnIfOnlyLoopback()
     server.access.endTransitionIfDone()
     if server.access.policy.isInTransition {

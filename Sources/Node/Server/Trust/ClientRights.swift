@@ -44,10 +44,10 @@ extension Query {
     // A cancel or an amend begins by looking up its order.
     case .order: key.scopes.allows(.orders) ? .orders : .read
     case .openOrders: .read
-    case .preview(let question): question.order.account == acting ? .orders : .admin
+    case .preview(let query): query.order.account == acting ? .orders : .admin
     // A query past the last entry reveals only the log's length, from which a client learns whether its order is void.
     case .log(_, let from, _): from == Self.endOfLog ? [] : .admin
-    case .briefStatus, .present(.candles), .present(.logs), .history(.trades), .history(.checkpoints): []
+    case .briefStatus, .readModel(.candles), .readModel(.logs), .history(.trades), .history(.checkpoints): []
     case .money(.listings), .unreadable: []
     case .money(.funds(let account, _, _)), .money(.transfers(let account, _, _)):
       account == acting ? .read : .admin
@@ -62,7 +62,7 @@ extension Query {
       owner ?? acting != acting || named ?? acting != acting ? .admin : key.scopes == .trade ? .trade : .read
     case .history(.order), .history(.orders), .history(.accountTrades), .history(.holdings), .lists: .read
     case .money(.conditions(nil, _, _)): []
-    case .backup, .export, .keys, .money(.audit), .money(.retention), .paidOut, .olderHistory, .present(.piece),
+    case .backup, .export, .keys, .money(.audit), .money(.retention), .paidOut, .olderHistory, .readModel(.piece),
       .candidate:
       .admin
     case .leave, .fault, .damage, .flip, .slowSyncs, .comparison, .members, .adminEntries: .admin

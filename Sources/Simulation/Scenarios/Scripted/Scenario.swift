@@ -221,7 +221,7 @@ struct Scenario: Equatable, Sendable {
     case rules(Rules)
     case void(OrderName)
     case answer(OrderName, Answer)
-    case told(OrderName, OrderExpectation)
+    case reported(OrderName, OrderExpectation)
   }
 
   struct OrderExpectation: Equatable, Sendable {

@@ -29,7 +29,7 @@ extension ScenarioRun {
         return found == trades ? nil : "\(node.name) has \(Self.list(found, "trades"))"
       }
     case .order(let nodes, let name, let order):
-      guard let dot = accepted(name).map({ recorder.present($0.dot) }) else { return "\(name) was not accepted" }
+      guard let dot = accepted(name).map({ recorder.current($0.dot) }) else { return "\(name) was not accepted" }
       return first(of: nodes) { node, process in contradiction(to: order, dot, node, process) }
     case .balance(let nodes, let expected):
       return first(of: nodes) { node, process in
@@ -39,7 +39,7 @@ extension ScenarioRun {
         return isSo ? nil : "\(node.name) has \(free) \(expected.asset) free and \(locked) locked"
       }
     case .lacks(let nodes, let name):
-      guard let dot = accepted(name).map({ recorder.present($0.dot) }) else { return "\(name) was not accepted" }
+      guard let dot = accepted(name).map({ recorder.current($0.dot) }) else { return "\(name) was not accepted" }
       return first(of: nodes) { node, process in
         process.replica.status.vector[dot.origin] < dot.sequence ? nil : "\(node.name) holds \(recorder.name(dot))"
       }
@@ -55,13 +55,14 @@ extension ScenarioRun {
     case .void(let name):
       guard let dot = accepted(name)?.dot else { return "\(name) was not accepted" }
       return simulation.views.isVoid(dot) ? nil : "\(recorder.name(dot)) is not void"
-    case .told(let name, let expected):
+    case .reported(let name, let expected):
       guard let dot = accepted(name)?.dot else { return "\(name) was not accepted" }
-      guard let told = recorder.toldByDot[dot] else { return "it was never reported" }
+      guard let reported = recorder.reportedByDot[dot] else { return "it was never reported" }
       let isSo =
-        told.state.rawValue == expected.status.rawValue && (expected.openLots ?? told.openLots) == told.openLots
-        && (expected.reason == nil || expected.reason?.rawValue == told.reason)
-      return isSo ? nil : "the last report is \(told.state), open \(told.openLots), reason \(told.reason)"
+        reported.state.rawValue == expected.status.rawValue
+        && (expected.openLots ?? reported.openLots) == reported.openLots
+        && (expected.reason == nil || expected.reason?.rawValue == reported.reason)
+      return isSo ? nil : "the last report is \(reported.state), open \(reported.openLots), reason \(reported.reason)"
     case .answer(let name, let answer):
       guard let submission = submission(name), let asked = recorder.askedBySubmission[submission] else {
         return "\(name) was not sent"

@@ -342,7 +342,7 @@ extension Scenario.Expectation {
       case "accepted": self = .answer(name, .accepted)
       case "unanswered": self = .answer(name, .unanswered)
       case "void": self = .void(name)
-      case "told": self = .told(name, try Scenario.OrderExpectation(&words))
+      case "told": self = .reported(name, try Scenario.OrderExpectation(&words))
       case "refused":
         try words.expect(":")
         self = .answer(name, .refused(try words.rest("a reason")))

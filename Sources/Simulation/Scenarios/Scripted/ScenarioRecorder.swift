@@ -49,11 +49,11 @@ final class ScenarioRecorder {
   private(set) var accepted: [(dot: Dot, stamp: Stamp, submission: Int)] = []
   private var labelByDot: [Dot: String] = [:]
   /// The newest id of each resubmitted order, keyed by its original id.
-  private var presentByDot: [Dot: Dot] = [:]
+  private var currentByDot: [Dot: Dot] = [:]
   /// Its first copy that became final: a later one is a repeat.
   private var finalByDot: [Dot: Dot] = [:]
   /// The newest report of each order, keyed by the order id that its client knows.
-  private(set) var toldByDot: [Dot: OrderReport] = [:]
+  private(set) var reportedByDot: [Dot: OrderReport] = [:]
   /// When the script's time 0 was; nothing is written before.
   private var start: UInt64?
   weak var world: Simulation?
@@ -95,10 +95,10 @@ final class ScenarioRecorder {
     let now = clock()
     // Each node's own lines stay in their order.
     if let first = who.first,
-      let place = lines.lastIndex(where: { $0.text == text || $0.who.contains(first) }), lines[place].text == text,
-      !lines[place].who.contains(first), now <= lines[place].at + Self.sharedMicroseconds
+      let index = lines.lastIndex(where: { $0.text == text || $0.who.contains(first) }), lines[index].text == text,
+      !lines[index].who.contains(first), now <= lines[index].at + Self.sharedMicroseconds
     {
-      lines[place].who.append(contentsOf: who)
+      lines[index].who.append(contentsOf: who)
       return
     }
     lines.append(Line(at: now, who: who, text: text))
@@ -135,13 +135,13 @@ final class ScenarioRecorder {
     case .command(let command):
       guard let first = command.copiedDot else { return }
       labelByDot[dot] = labelByDot[first]
-      presentByDot[first] = max(dot, presentByDot[first] ?? dot)
+      currentByDot[first] = max(dot, currentByDot[first] ?? dot)
     case nil: break
     }
   }
 
   /// The id that an order has now.
-  func present(_ dot: Dot) -> Dot { finalByDot[dot] ?? presentByDot[dot] ?? dot }
+  func current(_ dot: Dot) -> Dot { finalByDot[dot] ?? currentByDot[dot] ?? dot }
 
   func names(_ dots: some Sequence<Dot>) -> String { dots.map { name($0) }.joined(separator: ", ") }
 
@@ -203,7 +203,7 @@ extension ScenarioRecorder: Checker {
 
   func reported(_ reports: [OrderReport], _ node: SimulatedNode, _ world: Simulation) -> String? {
     for report in reports {
-      toldByDot[report.entry] = report
+      reportedByDot[report.entry] = report
       // The success of a definition needs no line.
       if report.state == .done, case .instrument? = node.process?.replica.entry(report.entry)?.command { continue }
       var text = "\(report.isCorrection ? "corrects" : "tells") \(name(report.entry)): "

@@ -188,8 +188,8 @@ package struct ScenarioRun {
     }
     guard fault.lasts else { return }
     let end = fault.duration.map { simulation.now + $0 } ?? Self.forever
-    let place = lasting.firstIndex { $0.end > end } ?? lasting.count
-    lasting.insert((end, step.text, fault), at: place)
+    let index = lasting.firstIndex { $0.end > end } ?? lasting.count
+    lasting.insert((end, step.text, fault), at: index)
   }
 
   /// Converts a scripted fault into the simulator's form. The scenario, not the simulator, ends a lasting fault.

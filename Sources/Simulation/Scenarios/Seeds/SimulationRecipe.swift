@@ -111,12 +111,12 @@ package enum IndexList {
   /// - Parameter indices: ascending.
   static func text(_ indices: [Int]) -> String {
     var parts: [String] = []
-    var place = 0
-    while place < indices.count {
-      var end = place
+    var index = 0
+    while index < indices.count {
+      var end = index
       while end + 1 < indices.count, indices[end + 1] == indices[end] + 1 { end += 1 }
-      parts.append(end == place ? "\(indices[place])" : "\(indices[place])-\(indices[end])")
-      place = end + 1
+      parts.append(end == index ? "\(indices[index])" : "\(indices[index])-\(indices[end])")
+      index = end + 1
     }
     return parts.joined(separator: ",")
   }

@@ -44,7 +44,7 @@ extension Simulation {
 
   // MARK: Timeline
 
-  private struct ToldStep {
+  private struct ReportedStep {
     var at: UInt64
     /// Orders steps of equal time; faults come first.
     var place: Int
@@ -53,10 +53,10 @@ extension Simulation {
 
   /// The last steps of all nodes in order of time, a line each, the times aligned and the node in a column.
   package func timeline(steps: Int = reportedStepsMax) -> [String] {
-    var told = lastSteps(steps)
-    guard let first = told.first else { return [] }
-    told = sorted(told + faultSteps(in: first.at...max(now, first.at)))
-    var lines = aligned(told)
+    var reported = lastSteps(steps)
+    guard let first = reported.first else { return [] }
+    reported = sorted(reported + faultSteps(in: first.at...max(now, first.at)))
+    var lines = aligned(reported)
     if let violation {
       let node = violation.node.map { "n\($0 + 1)" } ?? "--"
       lines.append("\(VirtualTime(violation.atMicroseconds))  \(node)  VIOLATION of \(violation.checker)")
@@ -64,13 +64,13 @@ extension Simulation {
     return lines
   }
 
-  private func lastSteps(_ count: Int) -> [ToldStep] {
+  private func lastSteps(_ count: Int) -> [ReportedStep] {
     // Each node keeps at least as many steps as are shown of all together, so none of the last is missing.
     sorted(nodes.flatMap { steps(of: $0).suffix(count) }).suffix(count)
   }
 
-  private func steps(of node: SimulatedNode) -> [ToldStep] {
-    node.timeline.ordered.map { ToldStep(at: $0.at, place: node.index, text: "\(node.name)  \($0.what.text)") }
+  private func steps(of node: SimulatedNode) -> [ReportedStep] {
+    node.timeline.ordered.map { ReportedStep(at: $0.at, place: node.index, text: "\(node.name)  \($0.what.text)") }
   }
 
   /// The steps of one node that the timeline of all does not show any more.
@@ -82,15 +82,15 @@ extension Simulation {
   /// Events that the timeline of all does not show any more: of a cluster that stands still, the last that moved it.
   func earlierEvents(_ count: Int = reportedStepsMax) -> [String] {
     let first = lastSteps(Self.reportedStepsMax).first?.at ?? 0
-    let told = nodes.flatMap { node in
+    let reported = nodes.flatMap { node in
       node.timeline.events.filter { $0.at < first }.map {
-        ToldStep(at: $0.at, place: node.index, text: "\(node.name)  \($0.what.text)")
+        ReportedStep(at: $0.at, place: node.index, text: "\(node.name)  \($0.what.text)")
       }
     }
-    return aligned(sorted(told).suffix(count))
+    return aligned(sorted(reported).suffix(count))
   }
 
-  private func aligned(_ steps: some Collection<ToldStep>) -> [String] {
+  private func aligned(_ steps: some Collection<ReportedStep>) -> [String] {
     let times = steps.map { VirtualTime($0.at).description }
     let width = times.map(\.count).max() ?? 0
     return zip(times, steps).map { time, step in
@@ -98,28 +98,28 @@ extension Simulation {
     }
   }
 
-  private func sorted(_ steps: [ToldStep]) -> [ToldStep] {
+  private func sorted(_ steps: [ReportedStep]) -> [ReportedStep] {
     steps.enumerated().sorted {
       ($0.element.at, $0.element.place, $0.offset) < ($1.element.at, $1.element.place, $1.offset)
     }.map(\.element)
   }
 
   /// Faults that begin or end in a span of time.
-  private func faultSteps(in span: ClosedRange<UInt64>) -> [ToldStep] {
-    var told: [ToldStep] = []
+  private func faultSteps(in span: ClosedRange<UInt64>) -> [ReportedStep] {
+    var reported: [ReportedStep] = []
     for (index, fault) in profile.faults.enumerated() where !profile.without.contains(index) {
       if span.contains(fault.at), fault.at < lastMicrosecond {
-        told.append(ToldStep(at: fault.at, place: -1, text: "--  fault \(index) begins: \(fault.what)"))
+        reported.append(ReportedStep(at: fault.at, place: -1, text: "--  fault \(index) begins: \(fault.what)"))
       }
       let end = fault.at + fault.microseconds
       if fault.lasts, span.contains(end), end < lastMicrosecond {
-        told.append(ToldStep(at: end, place: -1, text: "--  fault \(index) ends: \(fault.what)"))
+        reported.append(ReportedStep(at: end, place: -1, text: "--  fault \(index) ends: \(fault.what)"))
       }
     }
     if span.contains(lastMicrosecond), now > lastMicrosecond {
-      told.append(ToldStep(at: lastMicrosecond, place: -1, text: "--  everything is healed, clients stop"))
+      reported.append(ReportedStep(at: lastMicrosecond, place: -1, text: "--  everything is healed, clients stop"))
     }
-    return told
+    return reported
   }
 
   // MARK: Faults and nodes at the failure

@@ -96,7 +96,7 @@ package enum Checkers {
       HeartbeatChecker(nodes: nodes),
       ViewsChecker(nodes: nodes), WritersChecker(), MembersChecker(nodes: nodes), VersionsChecker(nodes: nodes),
       ResubmissionChecker(nodes: nodes), OutcomesChecker(), ExtentChecker(), LimitsChecker(), StructureChecker(),
-      FinalityChecker(nodes: nodes), MajorityChecker(nodes: nodes), DamageChecker(), SharesChecker(),
+      FinalityChecker(nodes: nodes), MajorityChecker(nodes: nodes), DamageChecker(), QuotasChecker(),
       TallyChecker(nodes: nodes), OneLegChecker(), HeldOrdersChecker(), WholeListsChecker(), TriggersChecker(),
       StopsChecker(), RealTimeChecker(),
     ]

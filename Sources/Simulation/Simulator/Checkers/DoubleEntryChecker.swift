@@ -6,7 +6,7 @@ import Primitives
 ///
 /// The same holds for the new order of a replacement, for an order list's client id, and for the new id that an amend
 /// assigns. A void order also takes effect at most once, however often it is resubmitted. An account that has exceeded
-/// its quota of remembered ids is exempt (`ShareUsage`).
+/// its quota of remembered ids is exempt (`QuotaUsage`).
 struct DoubleEntryChecker: Checker {
   let name = "double entry"
 
@@ -47,7 +47,7 @@ struct DoubleEntryChecker: Checker {
     let isOver = order.timeInForce == .goodTillDate && order.expiry <= item.entry.stamp
     if !order.firstDot.isNone, let first = effectiveDots.updateValue(dot, forKey: order.firstDot) {
       let made = order.firstStamp(at: item.entry.stamp)
-      if isOver, world.hostility?.usage.hasFilledShare(order.account, since: made) == true { return nil }
+      if isOver, world.hostility?.usage.hasFilledQuota(order.account, since: made) == true { return nil }
       return "\(order.firstDot) was void, and took effect as \(first) and again as \(dot)"
     }
     if order.clientOrderID.isNone || !order.firstDot.isNone && isOver { return nil }

@@ -28,9 +28,9 @@ struct FillsChecker: Checker {
   /// Counts the fills that were published out of turn and are next now.
   private mutating func catchUp(_ home: Int) {
     while published[home] < derived[home].count,
-      let place = early[home].firstIndex(of: derived[home][published[home]])
+      let index = early[home].firstIndex(of: derived[home][published[home]])
     {
-      early[home].remove(at: place)
+      early[home].remove(at: index)
       published[home] += 1
     }
   }

@@ -71,11 +71,11 @@ struct FinalLists {
   }
 
   private mutating func change(_ dot: Dot, _ body: (inout Member) -> Void) {
-    guard let index = indexByDot[dot], let place = lists[index].members.firstIndex(where: { $0.dot == dot }) else {
+    guard let index = indexByDot[dot], let position = lists[index].members.firstIndex(where: { $0.dot == dot }) else {
       return
     }
     let wasOpen = lists[index].isOpen
-    body(&lists[index].members[place])
+    body(&lists[index].members[position])
     if wasOpen, !lists[index].isOpen { openCount -= 1 }
   }
 }

@@ -61,7 +61,7 @@ struct FundsChecker: Checker {
     else { return nil }
     // The account's own later commands may push out the record of the firing. That frees only later orders.
     let isLater = order.firstStamp(at: item.entry.stamp) > fired
-    if isLater, world.hostility?.usage.hasFilledShare(order.account, since: fired) == true { return nil }
+    if isLater, world.hostility?.usage.hasFilledQuota(order.account, since: fired) == true { return nil }
     let hasEffect = item.events.contains {
       switch $0 {
       case .rested(let dot, _): dot == item.dot

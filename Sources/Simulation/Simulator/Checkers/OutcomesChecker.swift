@@ -39,7 +39,7 @@ struct OutcomesChecker: Checker {
   }
 
   /// With the newest timestamp in the node's book at that time.
-  private var told: [(report: OrderReport, node: Int, stamp: Stamp)] = []
+  private var clientReports: [(report: OrderReport, node: Int, stamp: Stamp)] = []
   /// With the final entry that had its id when it was accepted. Looked up only, like all below.
   private var sentByDot: [Dot: (entry: Acknowledged, first: Acknowledged?)] = [:]
   private var endByDot: [Dot: Outcome] = [:]
@@ -64,7 +64,9 @@ struct OutcomesChecker: Checker {
   mutating func reported(_ reports: [OrderReport], _ node: SimulatedNode, _ world: Simulation) -> String? {
     guard !damagedMachines.contains(node.index) else { return nil }
     let stamp = node.process?.replica.withBook { $0.newestKey.stamp } ?? .zero
-    for report in reports where report.isFinal && report.state.isTerminal { told.append((report, node.index, stamp)) }
+    for report in reports where report.isFinal && report.state.isTerminal {
+      clientReports.append((report, node.index, stamp))
+    }
     return nil
   }
 
@@ -106,7 +108,7 @@ struct OutcomesChecker: Checker {
   }
 
   mutating func end(_ world: Simulation) -> String? {
-    for (report, node, stamp) in told where !world.isForked(report.entry.origin) {
+    for (report, node, stamp) in clientReports where !world.isForked(report.entry.origin) {
       let other = report.state == .rejected ? report.other : .none
       let outcome = Outcome(state: report.state, reason: report.reason, other: other)
       guard let truth = contradiction(to: outcome, of: report.entry, at: stamp, world) else { continue }

@@ -17,7 +17,7 @@ struct OwnLogChecker: Checker {
       let (stored, own) = (node.disk.end(of: member.origin), author.disk.end(of: member.origin))
       guard stored > own else { continue }
       // A node that is behind may still hold what a view has voided, and the author has cut off.
-      let held = min(stored, world.views.newest.cut(of: member.origin) ?? .max)
+      let held = min(stored, world.views.newest.truncationPoint(of: member.origin) ?? .max)
       if held > own, author.ahead != member.origin {
         return "\(node.name) has \(held) entries of \(member.origin) on disk, \(author.name) itself has \(own)"
       }

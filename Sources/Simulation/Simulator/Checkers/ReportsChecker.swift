@@ -15,7 +15,7 @@ import Replica
 struct ReportsChecker: Checker {
   let name = "reports"
 
-  private struct Told {
+  private struct Reported {
     var fills: [OrderFill] = []
     var last: OrderReport?
     /// How many of the fills were reported as final.
@@ -25,7 +25,7 @@ struct ReportsChecker: Checker {
   private var tracker = LotTracker()
   /// For each node's present process: the entries that it follows, and its reports. The dictionary is looked up only.
   private var followed: [[Dot]]
-  private var told: [[Dot: Told]]
+  private var clientReports: [[Dot: Reported]]
   /// Orders that were tracked through a damaged book. Their reports may be arbitrarily wrong.
   private var ignored: [Set<Dot>]
   /// Maps a void order to its first resubmission that became final. Used only for lookups.
@@ -36,14 +36,14 @@ struct ReportsChecker: Checker {
 
   init(nodes: Int) {
     followed = Array(repeating: [], count: nodes)
-    told = Array(repeating: [:], count: nodes)
+    clientReports = Array(repeating: [:], count: nodes)
     ignored = Array(repeating: [], count: nodes)
   }
 
   mutating func started(_ node: SimulatedNode, _ world: Simulation) {
     // Clients of the old process have lost their connections.
     followed[node.index].removeAll()
-    told[node.index].removeAll()
+    clientReports[node.index].removeAll()
     ignored[node.index].removeAll()
   }
 
@@ -52,7 +52,7 @@ struct ReportsChecker: Checker {
     guard fault.kind.isDamage, fault.kind != .falseAttestation else { return }
     ignored[fault.node].formUnion(followed[fault.node])
     followed[fault.node].removeAll()
-    told[fault.node].removeAll()
+    clientReports[fault.node].removeAll()
   }
 
   mutating func followed(_ entries: [Acknowledged], _ node: SimulatedNode, _ world: Simulation) {
@@ -74,7 +74,7 @@ struct ReportsChecker: Checker {
 
   mutating func reported(_ reports: [OrderReport], _ node: SimulatedNode, _ world: Simulation) -> String? {
     for report in reports where !ignored[node.index].contains(report.entry) {
-      var entry = told[node.index][report.entry] ?? Told()
+      var entry = clientReports[node.index][report.entry] ?? Reported()
       guard report.fillsStanding <= entry.fills.count else {
         return "\(report) lets \(report.fillsStanding) fills stand, but only \(entry.fills.count) were reported"
       }
@@ -90,7 +90,7 @@ struct ReportsChecker: Checker {
       if filled != report.filledLots { return "\(report) does not match its fills, which add up to \(filled)" }
       if report.isFinal { entry.finalFills = entry.fills.count }
       entry.last = report
-      told[node.index][report.entry] = entry
+      clientReports[node.index][report.entry] = entry
     }
     return nil
   }
@@ -112,7 +112,7 @@ struct ReportsChecker: Checker {
     for node in world.nodes {
       for dot in followed[node.index] {
         let isVoid = world.views.isVoid(dot)
-        let last = told[node.index][dot]?.last
+        let last = clientReports[node.index][dot]?.last
         if isVoid, again[dot] == nil {
           // It could not be sent again, or its node cannot any more.
           // `OutcomesChecker` judges the reason.

@@ -23,8 +23,8 @@ struct ShadowChecker: Checker {
       return nil
     }
     var tentative: [AppliedRun.Item] = []
-    for (place, held) in process.replica.status.vector.sequences.enumerated() {
-      var dot = Dot(origin: OriginIndex(UInt32(place)), sequence: held)
+    for (index, held) in process.replica.status.vector.sequences.enumerated() {
+      var dot = Dot(origin: OriginIndex(UInt32(index)), sequence: held)
       while dot.sequence > 0, !process.replica.isFinal(dot), let entry = process.replica.entry(dot) {
         tentative.append(AppliedRun.Item(dot: dot, entry: entry, eventsEnd: 0))
         dot.sequence -= 1

@@ -35,14 +35,14 @@ struct TallyChecker: Checker {
 
   private mutating func note(_ claims: MemberClaims, _ world: Simulation) {
     guard let speaker = claims.speaker,
-      let place = world.views.values[claims.view]?.members.firstIndex(where: { $0.origin == speaker })
+      let index = world.views.values[claims.view]?.members.firstIndex(where: { $0.origin == speaker })
     else { return }
     for (promise, sequence) in claims.beats {
       sentByView[claims.view, default: Sent()].beats.insert(
         WriterBeat(writer: speaker, promise: promise, sequence: sequence))
     }
     for ack in claims.acks {
-      sentByView[claims.view, default: Sent()].acks[ack, default: []].formUnion(MemberSet(position: place))
+      sentByView[claims.view, default: Sent()].acks[ack, default: []].formUnion(MemberSet(position: index))
     }
   }
 

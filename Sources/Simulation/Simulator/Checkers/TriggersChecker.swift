@@ -14,7 +14,7 @@ struct TriggersChecker: Checker {
     let order: Order
     /// Nil until it tracks; then 0 until the first trade.
     var extremeTicks: Int64?
-    var wasToldTracking = false
+    var wasReportedTracking = false
     /// The price of the trade that must trigger it.
     var dueAtTicks: Int64?
 
@@ -50,7 +50,9 @@ struct TriggersChecker: Checker {
       if let ticks = stop.dueAtTicks, !world.isQueued(stop.dot) {
         return "\(item.dot): a trade at \(ticks) does not trigger \(stop.dot)"
       }
-      if stop.extremeTicks != nil, !stop.wasToldTracking { return "\(item.dot): \(stop.dot) does not begin to track" }
+      if stop.extremeTicks != nil, !stop.wasReportedTracking {
+        return "\(item.dot): \(stop.dot) does not begin to track"
+      }
     }
     return nil
   }
@@ -63,9 +65,9 @@ struct TriggersChecker: Checker {
       if !stops.contains(where: { $0.dot == dot }), let stop = begin(dot) { stops.append(stop) }
     case .tracking(let dot):
       guard let index = stops.firstIndex(where: { $0.dot == dot }), stops[index].extremeTicks != nil,
-        !stops[index].wasToldTracking
+        !stops[index].wasReportedTracking
       else { return "\(dot) begins to track, but no trade says so" }
-      stops[index].wasToldTracking = true
+      stops[index].wasReportedTracking = true
     case .triggered(let dot):
       let stop = stops.first { $0.dot == dot } ?? begin(dot)
       end(dot)

@@ -47,12 +47,12 @@ struct ViewsChecker: Checker {
       return "\(node.name) went from view \(entered[node.index]) back to \(value.number)"
     }
     entered[node.index] = value.number
-    for (place, sequence) in finals.enumerated() where place < value.base.count {
-      let origin = OriginIndex(UInt32(place))
+    for (index, sequence) in finals.enumerated() where index < value.base.count {
+      let origin = OriginIndex(UInt32(index))
       // A node that is behind may enter a view whose closed logs have reopened since.
       guard value.isSealed(origin) || value.number == world.views.newest.number else { continue }
-      if let cut = value.cut(of: origin), cut < sequence {
-        return "view \(value.number) ends the log of \(place) at \(cut), \(sequence) entries of it are final"
+      if let truncation = value.truncationPoint(of: origin), truncation < sequence {
+        return "view \(value.number) ends the log of \(index) at \(truncation), \(sequence) entries of it are final"
       }
     }
     if value.rules > process.rulesMax { return "\(node.name) has entered view \(value.number), whose rules it lacks" }
@@ -79,9 +79,9 @@ struct ViewsChecker: Checker {
   }
 
   mutating func finalised(_ item: FinalEntry, _ node: SimulatedNode, _ world: Simulation) -> String? {
-    let place = item.dot.origin.int
-    while finals.count <= place { finals.append(0) }
-    finals[place] = max(finals[place], item.dot.sequence)
+    let index = item.dot.origin.int
+    while finals.count <= index { finals.append(0) }
+    finals[index] = max(finals[index], item.dot.sequence)
     // A sole member makes more final in the very step in which it enters its view.
     if (node.process?.replica.viewValue.number ?? 0) <= newest { final = max(final, item.entry.stamp) }
     if world.views.isVoid(item.dot) { return "\(item.dot) is final at \(node.name), and void" }

@@ -31,13 +31,14 @@ struct WritersChecker: Checker {
       return "view \(value.number) has \(writers.counted("writer")) of \(value.members.count) members"
     }
     for origin in before.members.map(\.origin) {
-      guard let cut = before.cut(of: origin) else { continue }
-      if value.base[origin.int].sequence != cut {
-        return "view \(value.number) moves the end of the closed log \(origin) from \(cut)"
+      guard let truncation = before.truncationPoint(of: origin) else { continue }
+      if value.base[origin.int].sequence != truncation {
+        return "view \(value.number) moves the end of the closed log \(origin) from \(truncation)"
       }
-      guard value.isWriter(origin), let holder = world.nodes.first(where: { $0.disk.hasHad(origin, past: cut) })
+      guard value.isWriter(origin), let holder = world.nodes.first(where: { $0.disk.hasHad(origin, past: truncation) })
       else { continue }
-      return "view \(value.number) reopens log \(origin) at \(cut), but \(holder.name) has had later entries of it"
+      return
+        "view \(value.number) reopens log \(origin) at \(truncation), but \(holder.name) has had later entries of it"
     }
     for origin in value.opened(since: before) { openings[origin] = (value.base[origin.int].sequence, value.floor) }
     guard isCalm(world), let dropped = value.dropped(since: before).first else { return nil }

@@ -23,7 +23,7 @@ package enum HostileCount: String, CaseIterable, Sendable {
 /// The state of a run with a hostile customer.
 struct Hostility {
   var customer: HostileCustomer
-  var usage = ShareUsage()
+  var usage = QuotaUsage()
   /// Looked up only, like the next.
   var counts: [HostileCount: Int] = [.runs: 1]
   private var icebergs: Set<Dot> = []

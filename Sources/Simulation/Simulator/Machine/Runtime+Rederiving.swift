@@ -7,11 +7,12 @@ import Runtime
 extension Runtime {
   /// Takes the final entries for a host without tables. After a repair, those since its snapshot come first.
   ///
-  /// They are derived from the stored log, as a server derives its tables. The run's rewind says where they begin.
+  /// They are derived from the stored log, as a server derives its history tables. The run's rewind says where they
+  /// begin.
   func takeRederivedRun() -> AppliedRun {
     let run = replica.takeFinalRun()
     guard let rewind = run.rewind else { return run }
-    replica.noteTablesDerived()
+    replica.noteHistoryDerived()
     let snapshot = base(of: disk.snapshots.filter { $0.number == rewind.snapshot })
     let first = snapshot?.info.entries ?? 0
     var recorder = Recorder(count: Int(rewind.entries - first))

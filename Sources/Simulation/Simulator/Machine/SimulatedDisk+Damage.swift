@@ -36,9 +36,9 @@ extension SimulatedDisk {
   /// - Returns: the damaged range of each log.
   func damageRows(_ choice: UInt64) -> [DamagedRows] {
     var generator = SeededGenerator(seed: choice)
-    guard let (origin, place) = row({ generator.below($0) }) else { return [] }
-    let count = min([1, 2, 3, 8, 40, Int.max][generator.pick(0...5)], logs[origin].count - place)
-    let (first, last) = (logs[origin][place].firstStamp, logs[origin][place + count - 1].firstStamp)
+    guard let (origin, index) = row({ generator.below($0) }) else { return [] }
+    let count = min([1, 2, 3, 8, 40, Int.max][generator.pick(0...5)], logs[origin].count - index)
+    let (first, last) = (logs[origin][index].firstStamp, logs[origin][index + count - 1].firstStamp)
     let isPage = generator.chance(1, of: 3)
     let share = [0, 50, 100][generator.pick(0...2)] as UInt64
     return (isPage ? Array(logs.indices) : [origin]).compactMap { origin in
@@ -47,24 +47,24 @@ extension SimulatedDisk {
       let damaged = DamagedRows(
         origin: OriginIndex(UInt32(origin)), first: logs[origin][begin].firstSequence,
         last: logs[origin][end].lastSequence)
-      for place in places.reversed() {
+      for index in places.reversed() {
         // The last row stays: it says how much there is.
-        if place + 1 < logs[origin].count, generator.chance(share, of: 100) {
-          logs[origin].remove(at: place)
+        if index + 1 < logs[origin].count, generator.chance(share, of: 100) {
+          logs[origin].remove(at: index)
         } else {
-          alter(place, of: origin, &generator)
+          alter(index, of: origin, &generator)
         }
       }
       return damaged
     }
   }
 
-  private func alter(_ place: Int, of origin: Int, _ generator: inout SeededGenerator) {
+  private func alter(_ index: Int, of origin: Int, _ generator: inout SeededGenerator) {
     if generator.chance(1, of: 4) {
-      logs[origin][place].hash?.word1 ^= 1 << generator.below(64)
+      logs[origin][index].hash?.word1 ^= 1 << generator.below(64)
     } else {
-      let byte = Int(generator.below(UInt64(logs[origin][place].bytes.count)))
-      logs[origin][place].bytes[byte] ^= 1 << UInt8(generator.below(8))
+      let byte = Int(generator.below(UInt64(logs[origin][index].bytes.count)))
+      logs[origin][index].bytes[byte] ^= 1 << UInt8(generator.below(8))
     }
   }
 

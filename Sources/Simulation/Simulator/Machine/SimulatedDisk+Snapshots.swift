@@ -45,12 +45,12 @@ extension SimulatedDisk {
   ) -> Bool {
     precondition(pending == nil, "a snapshot is installed between commits")
     seal(ends)
-    for (place, base) in snapshot.bases.enumerated() {
-      let origin = OriginIndex(UInt32(place))
+    for (index, base) in snapshot.bases.enumerated() {
+      let origin = OriginIndex(UInt32(index))
       guard base.head.sequence > bases[origin]?.head.sequence ?? 0,
         rows(of: origin).first(where: { $0.lastSequence == base.head.sequence })?.hash != base.head.hash
       else { continue }
-      if place < logs.count { logs[place].removeAll() }
+      if index < logs.count { logs[index].removeAll() }
       bases[origin] = base
     }
     storedSnapshots = [snapshot]
@@ -65,21 +65,21 @@ extension SimulatedDisk {
     guard storedSnapshots.count >= Limits.snapshotGenerations, let oldest = storedSnapshots.first,
       history.entries >= oldest.info.entries
     else { return }
-    for (place, base) in oldest.bases.enumerated() where place < min(logs.count, unneeded.count) {
-      let held = logs[place].last?.lastSequence ?? 0
-      let limit = min(base.head.sequence, held - min(held, entries), unneeded[place])
-      guard let base = lastBase(of: place, through: limit) else { continue }
-      begin(OriginIndex(UInt32(place)), at: base)
+    for (index, base) in oldest.bases.enumerated() where index < min(logs.count, unneeded.count) {
+      let held = logs[index].last?.lastSequence ?? 0
+      let limit = min(base.head.sequence, held - min(held, entries), unneeded[index])
+      guard let base = lastBase(of: index, through: limit) else { continue }
+      begin(OriginIndex(UInt32(index)), at: base)
     }
   }
 
   package func beginLog(after hole: LogHole) -> Bool? {
-    let place = hole.origin.int
+    let index = hole.origin.int
     if bases[hole.origin]?.head.sequence ?? 0 >= hole.through { return true }
     let first = storedSnapshots.firstIndex {
-      place < $0.bases.count && $0.bases[place].head.sequence >= hole.through && $0.info.entries <= history.entries
+      index < $0.bases.count && $0.bases[index].head.sequence >= hole.through && $0.info.entries <= history.entries
     }
-    guard let first, let base = lastBase(of: place, through: storedSnapshots[first].bases[place].head.sequence),
+    guard let first, let base = lastBase(of: index, through: storedSnapshots[first].bases[index].head.sequence),
       base.head.sequence >= hole.through
     else { return false }
     storedSnapshots.removeSubrange(..<first)
@@ -89,8 +89,8 @@ extension SimulatedDisk {
   }
 
   /// The end of the last row at or below a sequence.
-  private func lastBase(of place: Int, through sequence: UInt64) -> LogBase? {
-    guard let last = logs[place].last(where: { $0.lastSequence <= sequence }), let hash = last.hash else { return nil }
+  private func lastBase(of index: Int, through sequence: UInt64) -> LogBase? {
+    guard let last = logs[index].last(where: { $0.lastSequence <= sequence }), let hash = last.hash else { return nil }
     return LogBase(head: Head(sequence: last.lastSequence, hash: hash), stamp: last.lastStamp)
   }
 

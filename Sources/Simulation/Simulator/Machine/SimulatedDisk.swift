@@ -228,17 +228,19 @@ package final class SimulatedDisk: Disk {
       logs.indices.filter { !logs[$0].isEmpty }.map { OriginIndex(UInt32($0)) }
     }
 
-    package func places(of origin: OriginIndex, after sequence: UInt64, max: Int) throws(Never) -> [LogPlace] {
+    package func places(of origin: OriginIndex, after sequence: UInt64, max: Int) throws(Never) -> [BatchLocation] {
       let rows = logs[origin.int]
       let low = rows.leadingCount { $0.firstSequence <= sequence }
       return (low..<min(rows.count, low + max)).map {
-        LogPlace(
+        BatchLocation(
           row: Int64($0) << 16 | Int64(origin.value), firstSequence: rows[$0].firstSequence,
           firstStamp: rows[$0].firstStamp)
       }
     }
 
-    package func row(_ place: LogPlace) throws(Never) -> LogRow? { logs[Int(place.row & 0xFFFF)][Int(place.row >> 16)] }
+    package func row(_ place: BatchLocation) throws(Never) -> LogRow? {
+      logs[Int(place.row & 0xFFFF)][Int(place.row >> 16)]
+    }
 
     package func extent(of origin: OriginIndex, from sequence: UInt64) throws(Never) -> (batches: Int, entries: UInt64)
     {

@@ -16,9 +16,9 @@ struct SimulatedJournal {
   private var writer = JournalWriter(id: 1, segmentBytes: segmentBytes, pageBytes: pageBytes)
   /// Its own: what happens here changes nothing else of a run.
   private var generator: SeededGenerator
-  private var underWay: (place: JournalPlace, bytes: [UInt8], commit: JournalCommit)?
+  private var inFlight: (place: JournalPosition, bytes: [UInt8], commit: JournalCommit)?
   /// Durable commits that the database may lose in a power failure.
-  private var needed: [(place: JournalPlace, commit: JournalCommit)] = []
+  private var needed: [(place: JournalPosition, commit: JournalCommit)] = []
 
   init(seed: UInt64) { generator = SeededGenerator(seed: seed) }
 
@@ -26,12 +26,12 @@ struct SimulatedJournal {
     let commit = JournalCommit(
       batches: write.batches, ends: write.ends, records: write.records, checkpoints: write.checkpoints)
     let (place, bytes) = writer.frame(commit)
-    underWay = (place, bytes, commit)
+    inFlight = (place, bytes, commit)
   }
 
   /// Makes the write in progress durable. Occasionally the database syncs some of the commits that it lacks.
   mutating func sync() {
-    guard let (place, bytes, commit) = underWay.take() else { return }
+    guard let (place, bytes, commit) = inFlight.take() else { return }
     put(bytes[...], place.segment, at: place.offset)
     needed.append((place, commit))
     guard generator.chance(1, of: 16) else { return }
@@ -45,7 +45,7 @@ struct SimulatedJournal {
   ///   none.
   /// - Returns: whether that commit survived; and a description of the fault, if the journal has broken its guarantee.
   mutating func crash(isWritten: Bool) -> (isThere: Bool, fault: String?) {
-    let last = underWay.take()
+    let last = inFlight.take()
     if let last { if isWritten { put(last.bytes[...], last.place.segment, at: last.place.offset) } else { tear(last) } }
     // The tables may have more than they have synced.
     let durable = writer.number - (last == nil ? 0 : 1)
@@ -66,12 +66,12 @@ struct SimulatedJournal {
     return (isThere, fault)
   }
 
-  private func read(_ place: JournalPlace) -> JournalCommit? {
+  private func read(_ place: JournalPosition) -> JournalCommit? {
     let bytes = Array(segments[place.segment][place.offset..<place.offset + place.byteCount])
     return JournalFrame.commit(in: bytes[...], at: place, id: writer.id, SHA256())
   }
 
-  private mutating func tear(_ write: (place: JournalPlace, bytes: [UInt8], commit: JournalCommit)) {
+  private mutating func tear(_ write: (place: JournalPosition, bytes: [UInt8], commit: JournalCommit)) {
     let starts = Array(stride(from: 0, to: write.place.byteCount, by: Self.sectorBytes))
     let share = [0, 50, 100][generator.pick(0...2)] as UInt64
     let spoiled = starts[generator.pick(0...starts.count - 1)]

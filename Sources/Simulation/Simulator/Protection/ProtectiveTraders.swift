@@ -65,7 +65,7 @@ struct ProtectiveTraders {
     }
   }
 
-  mutating func wasTold(_ entry: Acknowledged) {
+  mutating func wasReported(_ entry: Acknowledged) {
     switch entry.command {
     case .order(let order) where !order.protection.isNone: remember(.dot(entry.dot), of: order.account)
     case .list(let list): remember(.dot(entry.dot), of: list.account)

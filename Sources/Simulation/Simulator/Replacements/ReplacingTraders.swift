@@ -35,7 +35,7 @@ struct ReplacingTraders {
 
   // MARK: What the nodes say
 
-  mutating func wasTold(_ entry: Acknowledged) {
+  mutating func wasReported(_ entry: Acknowledged) {
     guard case .order(let order) = entry.command else { return }
     let target = Target(dot: entry.dot, stamp: entry.stamp, order: order)
     if order.isStop {

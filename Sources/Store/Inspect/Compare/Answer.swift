@@ -3,10 +3,10 @@ import EventLog
 import OrderBook
 import Primitives
 
-/// A replica's response to a comparison query (`Question`).
+/// A replica's response to a comparison query (`ComparisonQuery`).
 ///
 /// ```
-/// answer  kind u8 as the question's, or 0; its fields
+/// answer  kind u8 as the query's, or 0; its fields
 /// ```
 /// Kind 0 is followed by a text that says why the replica cannot answer. `Records.swift` lists the fields in their
 /// order.
@@ -92,19 +92,19 @@ extension Answer: ByteMessage {
       switch kind {
       case 0: try .unavailable(reader.readText("text", max: Self.textBytesMax))
       case 1: try reader.readFields(Answer.overview)
-      case 2: try .checkpoints(reader.readList("checkpoints", max: Question.partsMax))
+      case 2: try .checkpoints(reader.readList("checkpoints", max: ComparisonQuery.partsMax))
       case 3: try reader.readFields(Answer.checkpoint)
       case 4: try .heads(reader.readList("heads", max: Self.headsMax))
-      case 5: try .places(reader.readList("places", max: Question.partsMax))
+      case 5: try .places(reader.readList("places", max: ComparisonQuery.partsMax))
       case 6: try reader.readFields(Answer.batch)
-      case 7: try .fillHashes(reader.readList("hashes", max: Question.partsMax))
+      case 7: try .fillHashes(reader.readList("hashes", max: ComparisonQuery.partsMax))
       case 8: try .fills(Self.readFills(&reader))
       case 9: try reader.readFields(Answer.book)
-      case 10: try .levels(reader.readList("levels", max: Question.partsMax))
+      case 10: try .levels(reader.readList("levels", max: ComparisonQuery.partsMax))
       case 11: try .orders(reader.readList("orders", max: Self.ordersMax), isMore: reader.readField())
       case 12: try .instruments(reader.readList("instruments", max: Limits.instrumentsMax))
-      case 13: try .queues(reader.readList("queues", max: Question.partsMax))
-      case 14: try .checkpointHashes(reader.readList("hashes", max: Question.partsMax))
+      case 13: try .queues(reader.readList("queues", max: ComparisonQuery.partsMax))
+      case 14: try .checkpointHashes(reader.readList("hashes", max: ComparisonQuery.partsMax))
       case 15: try reader.readFields(Answer.trace)
       case 16: try reader.readFields(Answer.fate)
       case 17: try reader.readFields(Answer.fork)
@@ -122,7 +122,7 @@ extension Answer: ByteMessage {
   }
 
   private static func readFills(_ reader: inout ByteReader) throws(CodecError) -> [StoredFill] {
-    try (reader.readList("fills", max: Question.fillsMax) as [ComparedFill]).map(\.fill)
+    try (reader.readList("fills", max: ComparisonQuery.fillsMax) as [ComparedFill]).map(\.fill)
   }
 }
 
@@ -186,9 +186,9 @@ package struct CheckpointName: Hashable, Sendable {
     self.hash = hash
   }
 
-  /// At most `Question.partsMax` of those that are kept, evenly spread, the last one too.
+  /// At most `ComparisonQuery.partsMax` of those that are kept, evenly spread, the last one too.
   package static func spread<Kept>(_ kept: [Kept]) -> [Kept] {
-    let parts = Question.partsMax
+    let parts = ComparisonQuery.partsMax
     guard kept.count > parts else { return kept }
     return (1...parts).map { kept[$0 * kept.count / parts - 1] }
   }

@@ -1,8 +1,8 @@
 import Captures
 
 extension BookCapture {
-  package func answer(_ question: Question) -> Answer {
-    switch question {
+  package func answer(_ query: ComparisonQuery) -> Answer {
+    switch query {
     case .queues(_, let instrument): return .queues(outlines(of: instrument))
     case .levels(_, let queue, let prices): return .levels(ranges(in: queue, between: prices))
     case .orders(_, let level, let skipping):
@@ -15,7 +15,7 @@ extension BookCapture {
     case .ledger: return .ledger(ledger.summary)
     case .digests(_, let branch): return .digests(ledger.digests(below: branch))
     case .items(_, let branch): return .items(ledger.items(in: branch, max: Answer.itemsMax))
-    default: return .unavailable("not a question about a book")
+    default: return .unavailable("not a query about a book")
     }
   }
 }

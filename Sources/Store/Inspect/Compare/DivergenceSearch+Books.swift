@@ -79,11 +79,11 @@ extension DivergenceSearch {
     let haveBoth = left.isStored && right.isStored
     let common = haveBoth ? one.snapshots.filter { other.snapshots.contains($0) } : []
     var plans: [Plan] = haveBoth ? common.map { .both(.snapshot($0)) } : [.both(.now)]
-    let areTablesCommon = haveBoth && one.tables == other.tables
-    if areTablesCommon { plans.append(.both(.tables)) }
+    let isHistoryCommon = haveBoth && one.tables == other.tables
+    if isHistoryCommon { plans.append(.both(.tables)) }
     for (side, source, overview) in [(Divergence.Culprit.left, left, one), (.right, right, other)]
     where source.isStored {
-      if !areTablesCommon { plans.append(.own(side, .tables, derived: .derivedTables)) }
+      if !isHistoryCommon { plans.append(.own(side, .tables, derived: .derivedTables)) }
       for number in overview.snapshots where !common.contains(number) {
         plans.append(.own(side, .snapshot(number), derived: .derivedSnapshot(number)))
       }

@@ -48,7 +48,7 @@ extension DivergenceSearch {
       guard max(divergence.left.fills, divergence.right.fills) > skipped else { return false }
       high = max(skipped, min(divergence.left.fills, divergence.right.fills)) + 1
     }
-    let (mine, theirs) = try await ask(.fills(from: high, count: Question.partsMax))
+    let (mine, theirs) = try await ask(.fills(from: high, count: ComparisonQuery.partsMax))
     guard case .fills(let one) = mine, case .fills(let other) = theirs else {
       divergence.remarks.append("fills cannot be compared: \(Self.reasons(mine, theirs))")
       return false

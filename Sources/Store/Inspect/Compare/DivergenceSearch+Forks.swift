@@ -75,11 +75,11 @@ extension DivergenceSearch {
           if case .unavailable(let reason) = answer { divergence.remarks.append("\(source.label): \(reason)") }
           break
         }
-        let place = known.firstIndex { $0.origin == fork.origin }
+        let index = known.firstIndex { $0.origin == fork.origin }
         // If a log forks twice, the earlier fork counts.
-        if let place, known[place].sequence > fork.sequence { known[place] = fork }
-        if let place, known[place].sequence == fork.sequence { known[place].end = known[place].end ?? fork.end }
-        if place == nil { known.append(fork) }
+        if let index, known[index].sequence > fork.sequence { known[index] = fork }
+        if let index, known[index].sequence == fork.sequence { known[index].end = known[index].end ?? fork.end }
+        if index == nil { known.append(fork) }
         guard fork.origin.int + 1 < Limits.originsMax else { break }
         next = OriginIndex(fork.origin.value + 1)
       }

@@ -6,9 +6,9 @@ extension DivergenceSearch {
   private static let levelsMax = 64
 
   /// Asks about the books of a pair.
-  mutating func ask(_ pair: Pair, _ question: (_ book: UInt64) -> Question) async throws -> (Answer, Answer) {
-    let first = try await ask(pair.sources.left, question(pair.left.id))
-    return (first, try await ask(pair.sources.right, question(pair.right.id)))
+  mutating func ask(_ pair: Pair, _ query: (_ book: UInt64) -> ComparisonQuery) async throws -> (Answer, Answer) {
+    let first = try await ask(pair.sources.left, query(pair.left.id))
+    return (first, try await ask(pair.sources.right, query(pair.right.id)))
   }
 
   // MARK: Levels
@@ -54,7 +54,7 @@ extension DivergenceSearch {
     guard found.count < Self.levelsMax, bounds.lowest <= bounds.highest else { return }
     let low = UInt64(clamping: bounds.lowest) - 1
     let prices =
-      [low] + Self.spread(after: low, through: UInt64(clamping: bounds.highest), parts: Question.partsMax - 1)
+      [low] + Self.spread(after: low, through: UInt64(clamping: bounds.highest), parts: ComparisonQuery.partsMax - 1)
     let (first, second) = try await ask(pair) { .levels(book: $0, queue, at: prices) }
     guard case .levels(let mine) = first, case .levels(let theirs) = second, mine.count == theirs.count else {
       divergence.remarks.append("levels cannot be compared: \(Self.reasons(first, second))")
@@ -77,7 +77,7 @@ extension DivergenceSearch {
   /// - Returns: false if the two books are alike by now.
   mutating func compareOrders(_ found: [LevelName], _ pair: Pair) async throws -> Bool {
     var pair = pair
-    let named = Array(found.prefix(Question.namedLevelsMax))
+    let named = Array(found.prefix(ComparisonQuery.namedLevelsMax))
     divergence.book?.level = named[0]
     // A node that runs keeps only the orders that were named.
     if isMoving(pair.point) {
@@ -151,8 +151,8 @@ extension DivergenceSearch {
     let mine = Set(one.map(\.resting.dot))
     var found = one.map { Divergence.Pair($0, theirs[$0.resting.dot]) }.filter { $0.left != $0.right }
     for order in other where !mine.contains(order.resting.dot) { found.append(Divergence.Pair(nil, order)) }
-    if found.isEmpty, let place = zip(one, other).enumerated().first(where: { $1.0 != $1.1 })?.offset {
-      found.append(Divergence.Pair(one[place], other[place]))
+    if found.isEmpty, let index = zip(one, other).enumerated().first(where: { $1.0 != $1.1 })?.offset {
+      found.append(Divergence.Pair(one[index], other[index]))
     }
     return found
   }

@@ -30,7 +30,7 @@ extension DivergenceSearch {
       guard let found = try await firstDifference(in: differing, one, other),
         var difference = try await lasting(found)
       else { continue }
-      let begins = try await presentLogBeginning()
+      let begins = try await currentLogBeginning()
       let isLacking = difference.batches.left == nil || difference.batches.right == nil
       guard !isLacking || begins <= after || difference.key.stamp > begins else {
         after = begins
@@ -48,7 +48,7 @@ extension DivergenceSearch {
   }
 
   /// A running node with snapshots may have dropped old batches since its overview.
-  private mutating func presentLogBeginning() async throws -> Stamp {
+  private mutating func currentLogBeginning() async throws -> Stamp {
     var begins = Stamp.zero
     for (source, first) in [(left, divergence.left), (right, divergence.right)] {
       guard first.isRunning, !first.snapshots.isEmpty else { continue }

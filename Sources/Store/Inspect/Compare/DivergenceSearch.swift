@@ -137,16 +137,16 @@ package struct DivergenceSearch: Sendable {
         divergence.remarks.append("checkpoints cannot be compared: \(Self.reasons(second))")
         break
       }
-      let place = names.indices.first { hashes[$0] != nil && hashes[$0] != names[$0].hash }
-      if let equal = names.indices.last(where: { $0 < place ?? names.count && hashes[$0] == names[$0].hash }) {
+      let index = names.indices.first { hashes[$0] != nil && hashes[$0] != names[$0].hash }
+      if let equal = names.indices.last(where: { $0 < index ?? names.count && hashes[$0] == names[$0].hash }) {
         divergence.agreed = names[equal]
         low = names[equal].number
       }
-      guard let place else { break }
-      differing = names[place].number
-      high = names[place].number
+      guard let index else { break }
+      differing = names[index].number
+      high = names[index].number
       // All that is kept in between has been looked at.
-      if names.count < Question.partsMax || high - low >= width { break }
+      if names.count < ComparisonQuery.partsMax || high - low >= width { break }
     }
     if let agreed = divergence.agreed {
       range.after = Checkpoint.lastStamp(agreed.number)
@@ -188,35 +188,35 @@ package struct DivergenceSearch: Sendable {
 
   // MARK: Asking
 
-  mutating func ask(_ question: Question) async throws -> (Answer, Answer) {
-    try await Self.ask(left, right, question, &divergence.cost)
+  mutating func ask(_ query: ComparisonQuery) async throws -> (Answer, Answer) {
+    try await Self.ask(left, right, query, &divergence.cost)
   }
 
-  mutating func ask(_ source: any ReplicaSource, _ question: Question) async throws -> Answer {
-    let answer = try await source.ask(question)
+  mutating func ask(_ source: any ReplicaSource, _ query: ComparisonQuery) async throws -> Answer {
+    let answer = try await source.ask(query)
     divergence.cost.exchanges += 1
-    divergence.cost.bytes += question.bytes.count + answer.bytes.count
+    divergence.cost.bytes += query.bytes.count + answer.bytes.count
     return answer
   }
 
   private static func ask(
-    _ left: any ReplicaSource, _ right: any ReplicaSource, _ question: Question, _ cost: inout SearchCost
+    _ left: any ReplicaSource, _ right: any ReplicaSource, _ query: ComparisonQuery, _ cost: inout SearchCost
   ) async throws -> (Answer, Answer) {
-    async let first = left.ask(question)
-    async let second = right.ask(question)
+    async let first = left.ask(query)
+    async let second = right.ask(query)
     let answers = (try await first, try await second)
     cost.exchanges += 2
-    cost.bytes += 2 * question.bytes.count + answers.0.bytes.count + answers.1.bytes.count
+    cost.bytes += 2 * query.bytes.count + answers.0.bytes.count + answers.1.bytes.count
     return answers
   }
 
   static func reasons(_ answers: Answer...) -> String {
     let texts = answers.compactMap { if case .unavailable(let text) = $0 { text } else { nil } }
-    return texts.isEmpty ? "the answer does not match the question" : texts.joined(separator: "; ")
+    return texts.isEmpty ? "the answer does not match the query" : texts.joined(separator: "; ")
   }
 
-  /// At most `Question.partsMax` numbers in (after, through], evenly spread, the last one `through`.
-  static func spread(after: UInt64, through: UInt64, parts: Int = Question.partsMax) -> [UInt64] {
+  /// At most `ComparisonQuery.partsMax` numbers in (after, through], evenly spread, the last one `through`.
+  static func spread(after: UInt64, through: UInt64, parts: Int = ComparisonQuery.partsMax) -> [UInt64] {
     let width = through - after
     guard width > UInt64(parts) else { return width == 0 ? [] : Array(after + 1...through) }
     return (1...parts).map { after + UInt64(UInt128(width) * UInt128($0) / UInt128(parts)) }

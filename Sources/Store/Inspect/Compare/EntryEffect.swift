@@ -34,7 +34,7 @@ package struct EntryEffect: Hashable, Sendable, ByteRecord {
 
     package init(coding field: inout FieldCoder<Self>) throws(CodecError) {
       (rebates, lastTradeTicks) = try (field(\.rebates), field(\.lastTradeTicks))
-      changes = try field.list(\.changes, "changes", max: Question.partsMax)
+      changes = try field.list(\.changes, "changes", max: ComparisonQuery.partsMax)
     }
   }
 

@@ -40,7 +40,7 @@ extension Overview: ByteRecord {
       view: field(\.view), members: field.count(\.members), finalStamp: field(\.finalStamp),
       finalEntries: field(\.finalEntries), finalVector: field(\.finalVector), checkpoint: field(\.checkpoint),
       attestedByMajority: field(\.attestedByMajority), logBegins: field(\.logBegins), fills: field(\.fills),
-      snapshots: field.list(\.snapshots, "snapshots", max: Question.partsMax), tables: field(\.tables),
+      snapshots: field.list(\.snapshots, "snapshots", max: ComparisonQuery.partsMax), tables: field(\.tables),
       health: field.text(\.health))
   }
 }

@@ -5,7 +5,7 @@ package protocol ReplicaSource: Sendable {
   /// Its bytes are not what a node keeps in memory: hashes that are stored beside them prove nothing.
   var isStored: Bool { get }
   /// - Throws: what kept it from answering; a refusal with a reason is `Answer.unavailable`.
-  func ask(_ question: Question) async throws -> Answer
+  func ask(_ query: ComparisonQuery) async throws -> Answer
 }
 
 /// The number of queries that a `DivergenceSearch` has sent, and the bytes that it has exchanged.

@@ -120,13 +120,13 @@ package struct VerificationReport: Sendable {
     count(damage.kind, more)
   }
 
-  /// Sorts one log's damages, from `place` on, by sequence. Signatures are checked after later rows have been read, and
+  /// Sorts one log's damages, from `index` on, by sequence. Signatures are checked after later rows have been read, and
   /// a bad one may be the cause of the other damage.
-  mutating func sortBatches(from place: Int) {
-    let found = damages[place...].enumerated().map { offset, damage in
+  mutating func sortBatches(from index: Int) {
+    let found = damages[index...].enumerated().map { offset, damage in
       (key: (damage.first ?? damage.last ?? 0, damage.first == nil ? 1 : 0, offset), damage: damage)
     }
-    damages.replaceSubrange(place..., with: found.sorted { $0.key < $1.key }.map(\.damage))
+    damages.replaceSubrange(index..., with: found.sorted { $0.key < $1.key }.map(\.damage))
   }
 
   /// Counts damages that are not worth a line.

@@ -44,8 +44,8 @@ struct DerivedHistory {
     for origin in file.store.origins() {
       held[origin] = try file.store.run(of: origin, after: .zero, through: end, isDerived: false)?.lastSequence ?? 0
     }
-    for (place, base) in file.bases.enumerated() {
-      let origin = OriginIndex(UInt32(place))
+    for (index, base) in file.bases.enumerated() {
+      let origin = OriginIndex(UInt32(index))
       held[origin] = max(held[origin], base.head.sequence)
     }
     for batch in later { held[batch.origin] = batch.lastSequence }

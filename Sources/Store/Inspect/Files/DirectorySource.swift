@@ -44,20 +44,20 @@ package actor DirectorySource: ReplicaSource {
       throw Inconclusive("\(error)")
     }
     let closed = checkpoints.last.map { $0.number > 0 ? Checkpoint.lastStamp($0.number) : .zero } ?? .zero
-    finalStamp = max(closed, file.store.auditPosition.stamp)
+    finalStamp = max(closed, file.store.historyPosition.stamp)
     history = DerivedHistory(file, through: finalStamp)
   }
 
-  package func ask(_ question: Question) async throws -> Answer {
+  package func ask(_ query: ComparisonQuery) async throws -> Answer {
     do {
-      return try await answer(question)
+      return try await answer(query)
     } catch let reason as SearchError {
       return .unavailable(reason.description)
     }
   }
 
-  private func answer(_ question: Question) async throws -> Answer {
-    switch question {
+  private func answer(_ query: ComparisonQuery) async throws -> Answer {
+    switch query {
     case .overview: return .overview(try overview())
     case .checkpoints(let after, let through):
       let kept = checkpoints.filter { $0.number > after && $0.number <= through }
@@ -69,12 +69,12 @@ package actor DirectorySource: ReplicaSource {
     case .book(let point, _, _): return try await capture(point)
     case .queues(let book, _), .levels(let book, _, _), .orders(let book, _, _), .level(let book, _),
       .ledger(let book), .digests(let book, _), .items(let book, _):
-      return captures[book]?.answer(question) ?? .unavailable("no such book is held")
+      return captures[book]?.answer(query) ?? .unavailable("no such book is held")
     case .trace, .past: return .unavailable("only a running node knows how an entry arrived")
     case .derivedFills(let number, let count): return try derivedFills(from: number, count: count)
     case .fork(let origin): return .fork(try fork(from: origin))
     case .heads, .places, .batch, .fillHashes, .fills, .instruments, .fate, .damaged, .rowStamps, .effect:
-      return try inspector.answer(question, through: finalStamp) ?? .unavailable("not a question about a file")
+      return try inspector.answer(query, through: finalStamp) ?? .unavailable("not a query about a file")
     }
   }
 
@@ -92,7 +92,7 @@ package actor DirectorySource: ReplicaSource {
       finalEntries: counts.entries, finalVector: VersionVector(final).hash(SHA256()),
       checkpoint: checkpoints.last?.checkpoint, attestedByMajority: 0, logBegins: file.store.logBegins,
       fills: try file.store.newestFill(), snapshots: file.store.snapshots.map(\.number),
-      tables: file.store.auditPosition, health: "")
+      tables: file.store.historyPosition, health: "")
   }
 
   private func fork(from origin: OriginIndex) throws -> ForkedLog? {
@@ -102,7 +102,7 @@ package actor DirectorySource: ReplicaSource {
       let author = file.origins[proof.origin.int]
       return ForkedLog(
         proof, author: author.origin, name: author.name, publicKey: author.publicKey,
-        end: file.decision?.value.cut(of: proof.origin))
+        end: file.decision?.value.truncationPoint(of: proof.origin))
     }
   }
 
@@ -114,9 +114,9 @@ package actor DirectorySource: ReplicaSource {
     switch point {
     case .tables:
       do throws(StoreError) {
-        capture = try inspector.tablesCapture(id: newestCapture)
+        capture = try inspector.historyCapture(id: newestCapture)
       } catch {
-        guard case .damagedAudit = error else { throw error }
+        guard case .damagedHistory = error else { throw error }
         throw SearchError("\(label): \(error)")
       }
     case .derivedTables: capture = try derivedTables()
@@ -165,7 +165,7 @@ package actor DirectorySource: ReplicaSource {
   /// The open orders and the ledger that result from replaying the log up to the position of the history tables. Fields
   /// that a book does not have come from those tables.
   private func derivedTables() throws -> BookCapture? {
-    let position = file.store.auditPosition
+    let position = file.store.historyPosition
     var rows: [Dot: ComparedOrder] = [:]
     for order in try inspector.tabledOrders() { rows[order.resting.dot] = order }
     let tabled = try file.store.recentTransfers()
@@ -214,8 +214,8 @@ package actor DirectorySource: ReplicaSource {
   /// Fills as they follow from the log.
   private func derivedFills(from number: UInt64, count: Int) throws -> Answer {
     var wanted = DerivedHistory.FillCollector()
-    (wanted.fillsFrom, wanted.fillsMax) = (number, max(1, min(count, Question.fillsMax)))
-    let fills = try history.replay(through: file.store.auditPosition, wanted) { _, fills in fills }
+    (wanted.fillsFrom, wanted.fillsMax) = (number, max(1, min(count, ComparisonQuery.fillsMax)))
+    let fills = try history.replay(through: file.store.historyPosition, wanted) { _, fills in fills }
     return fills.map { .derivedFills($0) }
       ?? .unavailable("\(label) does not keep the log from which fill \(number) follows")
   }

@@ -22,7 +22,7 @@ package enum FileSalvage {
     // Only the process that wrote the newest commit knows whether it was complete.
     let isJournalDamaged = if case .damagedJournal = error { true } else { false }
     var salvage = try Salvager.salvage(directory: directory, identity: identity) { store, salvage in
-      if salvage.needsSnapshot { try resumeTables(of: store) }
+      if salvage.needsSnapshot { try resumeHistoryThread(of: store) }
       let arePromisesLost = isJournalDamaged || salvage.isJournalDamaged || salvage.areRecordsDamaged
       guard salvage.isLogDamaged || arePromisesLost else { return }
       var value = genesis.map { Decision(genesis: $0).value }
@@ -56,19 +56,19 @@ package enum FileSalvage {
     value.origins.indices.contains { place in
       let origin = OriginIndex(UInt32(place))
       let held = store.reader.heads[origin]?.sequence ?? 0
-      if let end = value.cut(of: origin) { return held < end }
+      if let end = value.truncationPoint(of: origin) { return held < end }
       return held == 0 || salvage.shortenedLogs.contains(origin)
     }
   }
 
   /// The compacted log alone cannot rebuild the history tables, so they resume from the oldest snapshot that covers the
   /// dropped entries. Without such a snapshot they are emptied, and everything is fetched.
-  private static func resumeTables(of store: Store) throws {
+  private static func resumeHistoryThread(of store: Store) throws {
     for info in store.reader.snapshots {
       let snapshot = try store.reader.snapshot(info)
       guard store.reader.isCovered(by: snapshot), let state = try? store.reader.contents(of: snapshot) else { continue }
-      return try store.tables.resumeAudit(from: state.auditSeed)
+      return try store.history.resumeHistory(from: state.historySeed)
     }
-    try store.tables.eraseAudit()
+    try store.history.eraseHistory()
   }
 }

@@ -179,10 +179,11 @@ struct LogCheck {
     cursor.stamp = batch.lastStamp
     compareDecided(cursor, into: &report)
     // The closed log of a member may have grown in a view that this node has yet to enter.
-    if let value = file.decision?.value, value.isSealed(cursor.origin), let cut = value.cut(of: cursor.origin),
-      batch.lastSequence > cut
+    if let value = file.decision?.value, value.isSealed(cursor.origin),
+      let truncation = value.truncationPoint(of: cursor.origin),
+      batch.lastSequence > truncation
     {
-      note(.beyondEnd, "the log of this origin was sealed at \(cut)")
+      note(.beyondEnd, "the log of this origin was sealed at \(truncation)")
     }
     // The author signed the sequences in the bytes, whatever the columns say.
     var signed = LogRow(batch)
@@ -232,12 +233,12 @@ struct LogCheck {
           expected: head.hash.description,
           text: "log of \(file.name(cursor.origin)): at \(head.sequence) it differs from the log that \(what)"))
     }
-    let place = cursor.origin.int
-    for (info, bases) in snapshots where place < bases.count {
-      compare(bases[place].head, .snapshotBase, number: info.number, "snapshot \(info.number) covers")
+    let index = cursor.origin.int
+    for (info, bases) in snapshots where index < bases.count {
+      compare(bases[index].head, .snapshotBase, number: info.number, "snapshot \(info.number) covers")
     }
-    guard let value = file.decision?.value, place < value.base.count else { return }
-    compare(value.base[place], .decidedBase, number: nil, "view \(value.number) is based on")
+    guard let value = file.decision?.value, index < value.base.count else { return }
+    compare(value.base[index], .decidedBase, number: nil, "view \(value.number) is based on")
   }
 
   // MARK: Signatures

@@ -105,7 +105,7 @@ package final class NodeFile {
 
   /// Everything at or before it is final, as far as the file says.
   package func finalStamp() throws -> Stamp {
-    let position = store.auditPosition.stamp
+    let position = store.historyPosition.stamp
     let audited = position > .zero ? Stamp(position.value - 1) : .zero
     guard let newest = try store.checkpoints().last, newest.number > 0 else { return audited }
     return max(audited, Checkpoint.lastStamp(newest.number))

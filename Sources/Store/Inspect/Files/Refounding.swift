@@ -100,8 +100,8 @@ private struct LogEnds {
 
   init(_ file: NodeFile, final: Stamp, through limit: Stamp) throws {
     let bases = try file.store.snapshots.last.map { try file.store.snapshot($0).bases } ?? file.bases
-    for (place, base) in bases.enumerated() where base.head.sequence > 0 {
-      heads[OriginIndex(UInt32(place))] = base.head
+    for (index, base) in bases.enumerated() where base.head.sequence > 0 {
+      heads[OriginIndex(UInt32(index))] = base.head
       newestStamp = max(newestStamp, base.stamp)
     }
     let damages = try file.readLog(from: bases) { batch in

@@ -141,7 +141,7 @@ package struct Repair {
       }
       if report.count(.derivedRow) + report.count(.derivedCounts) > 0 {
         if isLogSound, let derived = now.store.derived {
-          let rows = try store.tables.replaceTables(with: derived)
+          let rows = try store.history.replaceHistory(with: derived)
           done.append("derived tables: rewritten, \(rows.counted("row"))")
         } else {
           done.append("derived tables: not repaired: repair the log first")

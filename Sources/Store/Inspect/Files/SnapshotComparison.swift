@@ -40,14 +40,14 @@ package enum SnapshotComparison {
   private static func firstDifference(
     _ found: [RestingOrder], _ expected: [RestingOrder]
   ) -> (dot: Dot, found: RestingOrder?, expected: RestingOrder?)? {
-    var place = 0
+    var index = 0
     for order in expected {
-      guard place < found.count, found[place].dot <= order.dot else { return (order.dot, nil, order) }
-      if found[place].dot < order.dot { return (found[place].dot, found[place], nil) }
-      if found[place] != order { return (order.dot, found[place], order) }
-      place += 1
+      guard index < found.count, found[index].dot <= order.dot else { return (order.dot, nil, order) }
+      if found[index].dot < order.dot { return (found[index].dot, found[index], nil) }
+      if found[index] != order { return (order.dot, found[index], order) }
+      index += 1
     }
-    return place < found.count ? (found[place].dot, found[place], nil) : nil
+    return index < found.count ? (found[index].dot, found[index], nil) : nil
   }
 
   private static func describe(_ order: RestingOrder) -> String {

@@ -21,8 +21,8 @@ package struct StoreInspector {
   /// - Parameter through: entries with later timestamps are ignored, because they may not be final.
   /// - Returns: nil for a query that cannot be answered from a file alone.
   /// - Throws: `StoreError` if the file cannot be read.
-  package func answer(_ question: Question, through final: Stamp) throws(StoreError) -> Answer? {
-    switch question {
+  package func answer(_ query: ComparisonQuery, through final: Stamp) throws(StoreError) -> Answer? {
+    switch query {
     case .heads(let after, let through, let isDeep):
       let end = min(through, final)
       var heads: [LogPosition] = []
@@ -101,9 +101,9 @@ package struct StoreInspector {
       for row in rows {
         let decoded = try? row.bytes.withReader { (reader) throws(CodecError) in try reader.readBatch() }
         guard let (header, entries) = decoded, let last = entries.last, last.stamp > fill.stamp else { continue }
-        for (place, entry) in entries.enumerated() {
+        for (index, entry) in entries.enumerated() {
           guard case .fill(let published) = entry.payload, published == wanted else { continue }
-          return (Dot(origin: home, sequence: header.firstSequence + UInt64(place)), entry.stamp)
+          return (Dot(origin: home, sequence: header.firstSequence + UInt64(index)), entry.stamp)
         }
       }
       guard let last = rows.last else { return nil }
@@ -155,11 +155,11 @@ package struct StoreInspector {
   }
 
   /// The open orders and the ledger as stored in the history tables.
-  package func tablesCapture(id: UInt64) throws(StoreError) -> BookCapture {
+  package func historyCapture(id: UInt64) throws(StoreError) -> BookCapture {
     let transfers = try store.recentTransfers()
     var ledger = try LedgerImage(listings: store.listings(), balances: store.balances(), transfers: transfers.records)
     (ledger.accounts, ledger.firstTransfer) = (try store.accountTerms(), transfers.start)
-    return BookCapture(orders: try tabledOrders(), ledger: ledger, id: id, position: store.auditPosition)
+    return BookCapture(orders: try tabledOrders(), ledger: ledger, id: id, position: store.historyPosition)
   }
 
   func tabledOrders() throws(StoreError) -> [ComparedOrder] {

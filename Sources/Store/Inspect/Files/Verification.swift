@@ -110,8 +110,8 @@ package struct Verification {
   // MARK: Replay
 
   private mutating func replay(soundThrough: Stamp?) throws {
-    guard let derived = try file.store.scratchTables() else { return }
-    let position = file.store.auditPosition
+    guard let derived = try file.store.scratchHistory() else { return }
+    let position = file.store.historyPosition
     var final = try file.finalStamp()
     if let soundThrough, soundThrough < final {
       final = soundThrough
@@ -133,7 +133,7 @@ package struct Verification {
     var state: SnapshotContents?
     if let start {
       let read = try file.store.contents(of: start)
-      try derived.begin(from: read.auditSeed)
+      try derived.begin(from: read.historySeed)
       observer.begin(read)
       state = consume read
       report.notes.append(
@@ -209,7 +209,7 @@ package struct Verification {
 
   /// Checks conservation. If the history tables end where the replay does, it also compares the book's balances with
   /// theirs, which separate code has computed from transfers, fills and open orders.
-  private mutating func checkLedger(_ replay: inout HistoryReplay, _ derived: ScratchTables) throws {
+  private mutating func checkLedger(_ replay: inout HistoryReplay, _ derived: ScratchHistory) throws {
     report.assets = replay.withBook { $0.auditFunds() }
     for damage in LedgerCheck.damages(in: report.assets) { report.add(damage) }
     guard replay.entries == derived.counts.entries,
@@ -237,7 +237,7 @@ package struct Verification {
   // MARK: Tables
 
   private mutating func compareTables(
-    _ derived: ScratchTables, isWhole: Bool, through: Stamp, _ position: OrderKey
+    _ derived: ScratchHistory, isWhole: Bool, through: Stamp, _ position: OrderKey
   ) throws {
     progress(VerificationProgress(phase: .tables, done: 0, total: 1))
     let (differences, count, rows) = try file.store.compareTables(through: through, max: options.damagesMax)

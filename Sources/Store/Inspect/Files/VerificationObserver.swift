@@ -9,7 +9,7 @@ struct VerificationObserver: HistoryObserver {
   private static let runItemsMax = 20_000
 
   private let file: NodeFile
-  private let derived: ScratchTables
+  private let derived: ScratchHistory
   /// Up to where the derived tables of the file go.
   private let position: OrderKey
   var report: VerificationReport
@@ -37,7 +37,7 @@ struct VerificationObserver: HistoryObserver {
   private var fillDifferences: [String] = []
   private var attestationDifferences = 0
 
-  init(file: NodeFile, derived: ScratchTables, position: OrderKey, report: VerificationReport) {
+  init(file: NodeFile, derived: ScratchHistory, position: OrderKey, report: VerificationReport) {
     self.file = file
     self.derived = derived
     self.position = position
@@ -186,8 +186,8 @@ struct VerificationObserver: HistoryObserver {
     let majority = file.decision?.value.view.majority ?? .max
     var counted: [(number: UInt64, hash: Hash256, origins: [OriginIndex])] = []
     for one in attested {
-      if let place = counted.firstIndex(where: { $0.number == one.number && $0.hash == one.hash }) {
-        if !counted[place].origins.contains(one.origin) { counted[place].origins.append(one.origin) }
+      if let index = counted.firstIndex(where: { $0.number == one.number && $0.hash == one.hash }) {
+        if !counted[index].origins.contains(one.origin) { counted[index].origins.append(one.origin) }
       } else if counted.count < 256 {
         counted.append((one.number, one.hash, [one.origin]))
       }

@@ -72,8 +72,8 @@ package final class TableLoader {
   /// Builds the indexes, syncs the file and gives it its final name.
   /// - Parameter progress: called before each index, with the number of indexes built and their total.
   package func finish(isSecure: Bool, progress: (Int, Int) -> Void) throws(StoreError) {
-    for (place, index) in indexes.enumerated() {
-      progress(place, indexes.count)
+    for (position, index) in indexes.enumerated() {
+      progress(position, indexes.count)
       try database.execute(index.sql)
     }
     try database.run("COMMIT")
@@ -82,7 +82,7 @@ package final class TableLoader {
     guard rename(database.path, path) == 0 else { throw .system(path) }
     let store = try Store.open(directory: directory, identity: identity)
     defer { store.close(checkpointingWAL: true) }
-    try store.tables.completeIndex()
+    try store.history.completeIndex()
     try store.file.mark(isSecure: isSecure)
   }
 }

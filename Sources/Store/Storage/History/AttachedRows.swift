@@ -25,7 +25,7 @@ struct AttachedRows {
   }
 }
 
-extension TableWriter {
+extension HistoryWriter {
   /// Stores the rows of a closed order, or completes the rows of an order that came from a snapshot.
   ///
   /// The member that sent them may be ahead of these tables or behind them. So an existing order keeps its `held`, and

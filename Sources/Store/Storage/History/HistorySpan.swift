@@ -5,7 +5,7 @@
 /// that fills the gap merges them with the rest of the history.
 /// - Source: `docs/internals/history.md`.
 package struct HistorySpan: Hashable, Sendable {
-  /// The tables have every fill and ended order after `first`, through `last`.
+  /// The history tables have every fill and ended order after `first`, through `last`.
   package var first: HistoryMark
   package var last: HistoryMark
   /// How many orders had ended through `last`, since the first entry.

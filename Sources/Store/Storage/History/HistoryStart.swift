@@ -1,10 +1,10 @@
 import Primitives
 
 /// The point at which a node's history tables begin, stored as the single row of `history_start`. Earlier rows are
-/// missing if the tables were started from a snapshot, or if old rows were pruned.
+/// missing if the history tables were started from a snapshot, or if old rows were pruned.
 ///
-/// The tables have every fill and rejection after `mark`, and every order that was open after `mark`. While older rows
-/// are being pruned or fetched, the tables may also have some of those rows, with gaps.
+/// The history tables have every fill and rejection after `mark`, and every order that was open after `mark`. While
+/// older rows are being pruned or fetched, the history tables may also have some of those rows, with gaps.
 /// - Source: `docs/internals/history.md`.
 package struct HistoryStart: Equatable, Sendable {
   package var mark = HistoryMark.start
@@ -87,7 +87,7 @@ extension StoreReader {
   }
 }
 
-extension TableWriter {
+extension HistoryWriter {
   /// Gives a compacted file its row, so that nobody has to infer it again.
   func settleHistoryStart() throws(StoreError) {
     guard !reader.logBases.isEmpty, try reader.storedStart() == nil else { return }
@@ -107,7 +107,7 @@ extension TableWriter {
   }
 }
 
-extension AuditSeed {
+extension HistorySeed {
   /// Where tables begin that have nothing but this seed.
   var historyStart: HistoryStart {
     guard counts.orders > 0 else { return HistoryStart() }

@@ -17,15 +17,15 @@ final class IndexWriter {
 
   // MARK: New rows. Call these in the transaction that writes them.
 
-  func add(_ tally: AuditTally, afterFill last: UInt64) throws(StoreError) {
+  func add(_ tally: HistoryTally, afterFill last: UInt64) throws(StoreError) {
     guard tally.placed > 0 || !tally.fills.isEmpty || !tally.formerlyPending.isEmpty else { return }
     try post { new in
       new.reserve(orders: Int(tally.placed), fills: tally.fills.count)
-      for place in tally.orders.indices where tally.orders[place].isNew { new.add(tally.orders[place].state) }
-      for place in tally.formerlyPending { new.add(tally.orders[place].state) }
-      for (place, (fill, stamp)) in tally.fills.enumerated() {
+      for index in tally.orders.indices where tally.orders[index].isNew { new.add(tally.orders[index].state) }
+      for index in tally.formerlyPending { new.add(tally.orders[index].state) }
+      for (index, (fill, stamp)) in tally.fills.enumerated() {
         new.add(
-          fill: last + UInt64(place) + 1, in: fill.instrument, at: stamp, maker: tally.account(of: fill.maker),
+          fill: last + UInt64(index) + 1, in: fill.instrument, at: stamp, maker: tally.account(of: fill.maker),
           taker: tally.account(of: fill.taker))
       }
     }
@@ -49,7 +49,7 @@ final class IndexWriter {
         """, [number, last]
       ) { row in
         new.add(
-          fill: row.bits(0), in: AuditDot.decode(row.int(1)) ?? .none, at: row.stamp(2),
+          fill: row.bits(0), in: PackedDot.decode(row.int(1)) ?? .none, at: row.stamp(2),
           maker: row.isNull(3) ? nil : AccountID(row.bits(3)), taker: row.isNull(4) ? nil : AccountID(row.bits(4)))
       }
     }
@@ -68,7 +68,7 @@ final class IndexWriter {
         FROM orders WHERE dot > ? AND dot <= ?
         """, [dot, last]
       ) { row in
-        func dot(_ column: CInt) -> Dot { AuditDot.decode(row.int(column)) ?? .none }
+        func dot(_ column: CInt) -> Dot { PackedDot.decode(row.int(column)) ?? .none }
         var state = OrderState(blank: dot(0), openLots: 0, filledLots: 0)
         (state.stamp, state.order.account, state.order.instrument) = (row.stamp(1), AccountID(row.bits(2)), dot(3))
         state.order.firstDot = (try? row.firstDot(4)) ?? .none
@@ -166,7 +166,7 @@ final class IndexWriter {
   }
 }
 
-extension TableWriter {
+extension HistoryWriter {
   /// Does one step of the build in a transaction of its own, if one is left.
   /// - Throws: `locked` if another program is writing; `io` stops all writing.
   package func extendIndex() throws(StoreError) {

@@ -22,7 +22,7 @@ extension StoreSchema {
       id INTEGER PRIMARY KEY CHECK (id = 1),
       fills INTEGER NOT NULL            -- account_fills has the fills through this number
     );
-    \(presentSQL)
+    \(readModelSQL)
     -- Triggers run for other programs and earlier versions only. After them the index is made again.
     CREATE TRIGGER IF NOT EXISTS fills_replaced AFTER DELETE ON fills BEGIN
       DELETE FROM account_fills_state; DELETE FROM present_pieces;

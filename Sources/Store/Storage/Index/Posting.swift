@@ -32,11 +32,11 @@ struct Posting: Equatable {
   func row(in list: PostingList) -> Int64 {
     if list == .fills { return number.stored }
     let own = number ^ renaming
-    return Int64(own & 0xffff) &* AuditDot.originFactor &+ Int64(own >> 16)
+    return Int64(own & 0xffff) &* PackedDot.originFactor &+ Int64(own >> 16)
   }
 
   static func number(of dot: Dot) -> UInt64 {
-    AuditDot.canEncode(dot) ? dot.sequence << 16 | UInt64(dot.origin.value) : 0
+    PackedDot.canEncode(dot) ? dot.sequence << 16 | UInt64(dot.origin.value) : 0
   }
 
   @inline(__always) func combined(with other: Posting, by pick: (UInt64, UInt64) -> UInt64) -> Posting {
@@ -134,7 +134,7 @@ extension [Posting] {
       var starts = [Int](repeating: 0, count: 1 << Self.digitBits)
       for item in order { starts[digit(item)] &+= 1 }
       var sum = 0
-      for place in starts.indices { sum += exchange(&starts[place], with: sum) }
+      for index in starts.indices { sum += exchange(&starts[index], with: sum) }
       for item in order {
         spare[starts[digit(item)]] = item
         starts[digit(item)] &+= 1

@@ -25,7 +25,7 @@ struct PostingBlock {
   // MARK: In a directory
 
   init(in directory: UnsafeRawBufferPointer, at start: Int) {
-    func word(_ place: Int) -> UInt64 { directory.word(at: start + 8 * place) }
+    func word(_ index: Int) -> UInt64 { directory.word(at: start + 8 * index) }
     (id, count) = (word(0).stored, Int(UInt16(truncatingIfNeeded: word(1))))
     low = Posting(key: word(2), stamp: word(3), number: word(4), renaming: word(5))
     high = Posting(key: word(6), stamp: word(7), number: word(8), renaming: word(9))
@@ -77,8 +77,8 @@ struct PostingBlock {
     guard bytes.count == packedBytes else { return false }
     let (layout, masks) = (layout, widths.combined(with: low) { width, _ in ~(UInt64.max << (8 * width)) })
     let (firstKey, keySpan) = (keys.lowerBound, keys.upperBound - keys.lowerBound)
-    for place in 0..<count {
-      let start = place &* layout.length
+    for index in 0..<count {
+      let start = index &* layout.length
       let key = low.key &+ bytes.word(at: start) & masks.key
       guard key &- firstKey <= keySpan else { continue }
       let words = Posting(
@@ -109,8 +109,8 @@ enum IndexChecksum {
 
   private static func sum(_ bytes: UnsafeRawBufferPointer) -> UInt64 {
     var sum: UInt64 = 1
-    for place in 0..<bytes.count / 8 {
-      sum = ((sum << 29 | sum >> 35) ^ bytes.word(at: 8 &* place)) &* 0x9E37_79B9_7F4A_7C15
+    for index in 0..<bytes.count / 8 {
+      sum = ((sum << 29 | sum >> 35) ^ bytes.word(at: 8 &* index)) &* 0x9E37_79B9_7F4A_7C15
     }
     return sum
   }

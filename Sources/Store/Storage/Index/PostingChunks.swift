@@ -56,8 +56,8 @@ struct PostingChunks {
     try database.rows("SELECT id, postings, directory FROM index_chunks WHERE list = ? \(rest)", [list] + values) {
       guard let directory = IndexChecksum.removed(from: $0.raw(2)) else { throw StoreError.damagedIndex }
       var row = Row(id: $0.int(0), postings: Int(UInt32(clamping: $0.int(1))))
-      for place in 0..<directory.count / PostingBlock.byteCount {
-        let block = PostingBlock(in: directory, at: place * PostingBlock.byteCount)
+      for index in 0..<directory.count / PostingBlock.byteCount {
+        let block = PostingBlock(in: directory, at: index * PostingBlock.byteCount)
         if isWanted(block) { row.blocks.append(block) }
       }
       return row
@@ -157,5 +157,5 @@ struct PostingChunks {
 
 extension StoreError {
   /// No caller of a store sees it: a reader scans the rows instead, and a writer builds the index again.
-  static let damagedIndex = StoreError.damagedAudit(table: "index_blocks", column: "postings")
+  static let damagedIndex = StoreError.damagedHistory(table: "index_blocks", column: "postings")
 }

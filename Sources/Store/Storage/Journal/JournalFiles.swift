@@ -102,7 +102,7 @@ package final class JournalFiles: @unchecked Sendable {
   /// Reads commits that were written whole.
   /// - Throws: `damagedJournal` if one is not what was written.
   func read(
-    _ places: ArraySlice<JournalPlace>, id: UInt64, _ sha: SHA256 = SHA256()
+    _ places: ArraySlice<JournalPosition>, id: UInt64, _ sha: SHA256 = SHA256()
   ) throws(StoreError) -> [JournalCommit] {
     var commits: [JournalCommit] = []
     var rest = places
@@ -125,13 +125,13 @@ package final class JournalFiles: @unchecked Sendable {
   /// Finds the commits after one, as `JournalScan` does.
   /// - Returns: with them, `damagedJournal` or `missingJournal` if there may have been more.
   /// - Complexity: O(bytes of all segments).
-  func scan(id: UInt64, after filed: UInt64) throws(StoreError) -> (places: [JournalPlace], fault: StoreError?) {
+  func scan(id: UInt64, after filed: UInt64) throws(StoreError) -> (places: [JournalPosition], fault: StoreError?) {
     var scan = JournalScan(id: id, after: filed)
     let segments = try segments()
     for segment in segments { try read(segment, nil).withUnsafeBytes { scan.read(segment: segment, $0) } }
     let (places, lost) = scan.finish()
     if let lost { return (places, .damagedJournal(path: path, commit: lost)) }
-    return (places, scan.reachesTables && segments.first == 0 ? nil : .missingJournal(path: path))
+    return (places, scan.reachesHistory && segments.first == 0 ? nil : .missingJournal(path: path))
   }
 
   /// Reads as much of a range as the file has; a range of nil reads the whole file.

@@ -9,19 +9,19 @@ package final class OpenJournal {
   /// The newest part of one origin's log.
   fileprivate struct Tail {
     /// Rising.
-    var batches: [(place: LogPlace, head: Head, commit: JournalPlace)] = []
+    var batches: [(place: BatchLocation, head: Head, commit: JournalPosition)] = []
     /// The points at which commits have sealed the log. Database rows beyond these points are not part of the log.
-    var cuts: [(commit: UInt64, sequence: UInt64)] = []
+    var truncations: [(commit: UInt64, sequence: UInt64)] = []
 
-    var isEmpty: Bool { batches.isEmpty && cuts.isEmpty }
+    var isEmpty: Bool { batches.isEmpty && truncations.isEmpty }
 
     /// The tables have the log up to here, and no further.
-    var tablesEnd: UInt64 {
-      min(cuts.map(\.sequence).min() ?? .max, batches.first.map { $0.place.firstSequence - 1 } ?? .max)
+    var historyEnd: UInt64 {
+      min(truncations.map(\.sequence).min() ?? .max, batches.first.map { $0.place.firstSequence - 1 } ?? .max)
     }
 
     /// The batches that begin after a sequence.
-    func batches(after sequence: UInt64) -> ArraySlice<(place: LogPlace, head: Head, commit: JournalPlace)> {
+    func batches(after sequence: UInt64) -> ArraySlice<(place: BatchLocation, head: Head, commit: JournalPosition)> {
       batches[batches.indices.firstInOrder { batches[$0].place.firstSequence > sequence }...]
     }
   }
@@ -31,18 +31,18 @@ package final class OpenJournal {
   private let sha = SHA256()
   fileprivate var tails: [OriginIndex: Tail] = [:]
   /// The last known progress of the database.
-  private(set) var tables: StoreProgress
+  private(set) var history: StoreProgress
   /// The commit that was read last: its batches are asked for one after the other.
   private var cached: (number: UInt64, commit: JournalCommit)?
   /// Counts frames without the zeros that fill their last pages.
   package private(set) var writtenBytes: UInt64 = 0
   /// The newest commit that has ended a log; 0 if none has.
-  package private(set) var lastCut: UInt64 = 0
+  package private(set) var lastTruncation: UInt64 = 0
   /// Set while a write is in progress. After a failed write the state of the disk is unknown, so it stays set.
   private var isStopped = false
 
-  init(id: UInt64, files: JournalFiles, tables: StoreProgress) {
-    self.tables = tables
+  init(id: UInt64, files: JournalFiles, history: StoreProgress) {
+    self.history = history
     writer = JournalWriter(id: id, segmentBytes: JournalFiles.segmentBytes, pageBytes: JournalFiles.pageBytes)
     self.files = files
   }
@@ -60,17 +60,17 @@ package final class OpenJournal {
   /// Last sequence of an origin's log.
   package func end(of origin: OriginIndex) -> UInt64 {
     tails[origin]?.batches.last?.head.sequence
-      ?? min(tables.heads[origin]?.sequence ?? 0, tails[origin]?.tablesEnd ?? .max)
+      ?? min(history.heads[origin]?.sequence ?? 0, tails[origin]?.historyEnd ?? .max)
   }
 
   /// Nil if there is no log, or if it was truncated and the database does not reflect that yet.
   fileprivate func head(of origin: OriginIndex) -> Head? {
-    tails[origin]?.batches.last?.head ?? (tails[origin]?.cuts.isEmpty == false ? nil : tables.heads[origin])
+    tails[origin]?.batches.last?.head ?? (tails[origin]?.truncations.isEmpty == false ? nil : history.heads[origin])
   }
 
   /// Makes a commit durable, with one write and one sync. That sync is what an acknowledgement stands for.
   /// - Throws: `gap` before anything is written; `full` and `io` stop all writing.
-  package func append(_ commit: JournalCommit) throws(StoreError) -> JournalPlace {
+  package func append(_ commit: JournalCommit) throws(StoreError) -> JournalPosition {
     let write = try begin(commit)
     try write.run()
     return finish(write)
@@ -86,20 +86,20 @@ package final class OpenJournal {
   }
 
   /// The write is durable, and its batches are part of the log from here on.
-  package func finish(_ write: JournalWrite) -> JournalPlace {
+  package func finish(_ write: JournalWrite) -> JournalPosition {
     let (commit, place) = (write.commit, write.place)
     isStopped = false
     number = place.number
     writtenBytes += UInt64(place.byteCount)
     for row in commit.rows {
       // No row number in the database is negative, so a negative one marks a batch in the journal.
-      let mark = LogPlace(row: ~row.origin, firstSequence: row.firstSequence, firstStamp: row.firstStamp)
+      let mark = BatchLocation(row: ~row.origin, firstSequence: row.firstSequence, firstStamp: row.firstStamp)
       tails[row.originIndex, default: Tail()].batches.append((mark, row.head, place))
     }
     for (origin, sequence) in commit.ends {
       tails[origin, default: Tail()].batches.removeAll { $0.place.firstSequence > sequence }
-      tails[origin, default: Tail()].cuts.append((place.number, sequence))
-      lastCut = place.number
+      tails[origin, default: Tail()].truncations.append((place.number, sequence))
+      lastTruncation = place.number
     }
     return place
   }
@@ -107,20 +107,20 @@ package final class OpenJournal {
   /// Records the progress of the database. Every later read of the database sees at least this much.
   /// - Parameter run: runs the removal of free segments, before any later write.
   package func advance(to progress: StoreProgress, run: (@escaping @Sendable () -> Void) -> Void = { $0() }) {
-    if progress.filed > tables.filed {
+    if progress.filed > history.filed {
       for origin in Array(tails.keys) {
         let filed = tails[origin]?.batches.prefix { $0.commit.number <= progress.filed }.count ?? 0
         tails[origin]?.batches.removeFirst(filed)
-        tails[origin]?.cuts.removeAll { $0.commit <= progress.filed }
+        tails[origin]?.truncations.removeAll { $0.commit <= progress.filed }
         // Else every sealed origin would keep the memory of its longest tail.
         if tails[origin]?.isEmpty == true { tails[origin] = nil }
       }
     }
-    if progress.synced > tables.synced {
+    if progress.synced > history.synced {
       let free = writer.release(through: progress.synced)
       run { [files] in files.drop(free) }
     }
-    tables = progress
+    history = progress
   }
 
   /// The batch that begins at a sequence number; nil if the database has it.
@@ -138,7 +138,7 @@ package final class OpenJournal {
 /// One commit that is ready to be written to the journal and synced.
 package struct JournalWrite: Sendable {
   fileprivate let commit: JournalCommit
-  fileprivate let place: JournalPlace
+  fileprivate let place: JournalPosition
   fileprivate let bytes: [UInt8]
   fileprivate let files: JournalFiles
 
@@ -163,22 +163,22 @@ package struct WholeLog: LogSource {
   private func tail(_ origin: OriginIndex) -> OpenJournal.Tail { journal.tails[origin] ?? OpenJournal.Tail() }
 
   package func origins() -> [OriginIndex] {
-    var origins = Array(journal.tables.heads.keys)
-    for origin in journal.tails.keys where journal.tables.heads[origin] == nil { origins.append(origin) }
+    var origins = Array(journal.history.heads.keys)
+    for origin in journal.tails.keys where journal.history.heads[origin] == nil { origins.append(origin) }
     origins.sort()
     return origins
   }
 
-  package func places(of origin: OriginIndex, after sequence: UInt64, max: Int) throws(StoreError) -> [LogPlace] {
+  package func places(of origin: OriginIndex, after sequence: UInt64, max: Int) throws(StoreError) -> [BatchLocation] {
     let tail = tail(origin)
-    let end = tail.tablesEnd
+    let end = tail.historyEnd
     var places = try store.places(of: origin, after: sequence, max: max)
     places.removeAll { $0.firstSequence > end }
     places += tail.batches(after: sequence).prefix(max - places.count).lazy.map(\.place)
     return places
   }
 
-  package func row(_ place: LogPlace) throws(StoreError) -> LogRow? {
+  package func row(_ place: BatchLocation) throws(StoreError) -> LogRow? {
     guard place.row < 0 else { return try store.row(place) }
     // It may have been filed since its place was given.
     let origin = OriginIndex(UInt32(clamping: ~place.row))
@@ -201,11 +201,11 @@ package struct WholeLog: LogSource {
   ) throws(StoreError) -> [SealedBatch] {
     let tail = tail(origin)
     var batches: [SealedBatch] = []
-    if sequence <= tail.tablesEnd {
+    if sequence <= tail.historyEnd {
       batches = try store.soundBatches(
-        of: origin, from: sequence, through: min(last, tail.tablesEnd), bytesMax: bytesMax)
+        of: origin, from: sequence, through: min(last, tail.historyEnd), bytesMax: bytesMax)
       let end = batches.last.flatMap { try? BatchHeader(canonicalBytes: $0.bytes).lastSequence }
-      guard end == tail.tablesEnd else { return batches }
+      guard end == tail.historyEnd else { return batches }
     }
     var bytes = batches.reduce(0) { $0 + $1.bytes.count }
     // The batch before the first that begins later holds the sequence.

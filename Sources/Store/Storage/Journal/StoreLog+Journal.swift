@@ -33,7 +33,7 @@ extension StoreLog {
     try file.write { try put(JournalMark.key, mark.bytes) }
     database.limitBursts()
     journal = JournalFiler(mark: mark, files: files)
-    return OpenJournal(id: mark.id, files: files, tables: StoreProgress(file, reader, journal, index))
+    return OpenJournal(id: mark.id, files: files, history: StoreProgress(file, reader, journal, index))
   }
 
   /// The tables have every commit: the file is all there is, and the journal is void.
@@ -56,7 +56,7 @@ extension StoreLog {
   ///
   /// The transaction is synced only if it leaves a segment behind: until then the journal has what a power cut takes.
   /// - Throws: `locked` if another program is writing; `damagedJournal`; `io` stops all writing.
-  package func file(_ places: [JournalPlace]) throws(StoreError) {
+  package func file(_ places: [JournalPosition]) throws(StoreError) {
     while var filing = journal {
       let part = places.drop { $0.number <= filing.mark.filed }.prefix(bytes: Self.filedBytesMax)
       guard let last = part.last else { return }
@@ -143,7 +143,7 @@ extension StoreLog {
   }
 }
 
-extension ArraySlice<JournalPlace> {
+extension ArraySlice<JournalPosition> {
   /// The first commits, up to and including the one with which they reach this many bytes.
   package func prefix(bytes most: Int) -> Self {
     var bytes = 0

@@ -33,8 +33,8 @@ extension StoreLog {
   /// - Precondition: in a transaction, as for the following. `beginAgain` follows it.
   func skip(to snapshot: Snapshot, ends: [(origin: OriginIndex, sequence: UInt64)]) throws(StoreError) {
     for end in ends { try setAside(end.origin, from: end.sequence + 1, .sealed) }
-    for (place, base) in snapshot.bases.enumerated() where base.head.sequence > 0 {
-      try rebase(OriginIndex(UInt32(place)), base)
+    for (index, base) in snapshot.bases.enumerated() where base.head.sequence > 0 {
+      try rebase(OriginIndex(UInt32(index)), base)
     }
     for info in reader.snapshots { try drop(info.number) }
     try insert(snapshot, snapshot.pieceIndices)
@@ -76,22 +76,22 @@ extension StoreLog {
     guard reader.snapshots.count >= Limits.snapshotGenerations, let oldest = reader.snapshots.first,
       reader.audit.counts.entries >= oldest.entries
     else { return 0 }
-    var cuts: [(origin: OriginIndex, base: LogBase, batches: Int)] = []
+    var truncations: [(origin: OriginIndex, base: LogBase, batches: Int)] = []
     var left = batchesMax
-    for (place, base) in try reader.bases(of: oldest).enumerated() where left > 0 {
-      let origin = OriginIndex(UInt32(place))
+    for (index, base) in try reader.bases(of: oldest).enumerated() where left > 0 {
+      let origin = OriginIndex(UInt32(index))
       let held = reader.heads[origin]?.sequence ?? 0
-      let most = unneeded.map { place < $0.count ? $0[place] : 0 } ?? .max
+      let most = unneeded.map { index < $0.count ? $0[index] : 0 } ?? .max
       let limit = min(base.head.sequence, held - min(held, entries), most)
       guard limit > reader.logBases[origin]?.head.sequence ?? 0,
-        let cut = try lastBatches(of: origin, through: limit, stamp, batchesMax: left)
+        let truncation = try lastBatches(of: origin, through: limit, stamp, batchesMax: left)
       else { continue }
-      cuts.append((origin, cut.base, cut.batches))
-      left -= cut.batches
+      truncations.append((origin, truncation.base, truncation.batches))
+      left -= truncation.batches
     }
-    guard !cuts.isEmpty else { return 0 }
-    try file.write { for cut in cuts { try beginLog(of: cut.origin, after: cut.base) } }
-    for cut in cuts { reader.note(base: cut.base, of: cut.origin) }
+    guard !truncations.isEmpty else { return 0 }
+    try file.write { for truncation in truncations { try beginLog(of: truncation.origin, after: truncation.base) } }
+    for truncation in truncations { reader.note(base: truncation.base, of: truncation.origin) }
     return batchesMax - left
   }
 
@@ -100,12 +100,12 @@ extension StoreLog {
   /// - Returns: false if there is no such snapshot, or the history tables have not reached it.
   /// - Throws: `io` stops all writing.
   public func beginLog(after hole: LogHole) throws(StoreError) -> Bool {
-    let place = hole.origin.int
+    let position = hole.origin.int
     if let base = reader.logBases[hole.origin], base.head.sequence >= hole.through { return true }
     for (index, info) in reader.snapshots.enumerated() where info.entries <= reader.audit.counts.entries {
       let bases = try reader.bases(of: info)
-      guard place < bases.count, bases[place].head.sequence >= hole.through else { continue }
-      let base = bases[place]
+      guard position < bases.count, bases[position].head.sequence >= hole.through else { continue }
+      let base = bases[position]
       try file.write {
         try setAside(hole.origin, from: hole.before.sequence + 1, through: hole.through, .damaged)
         try beginLog(of: hole.origin, after: base)
@@ -123,8 +123,8 @@ extension StoreLog {
   package func beginLogs(at info: SnapshotInfo) throws(StoreError) {
     let covered = try reader.bases(of: info)
     try file.write {
-      for (place, base) in covered.enumerated() where base.head.sequence > 0 {
-        try beginLog(of: OriginIndex(UInt32(place)), after: base)
+      for (index, base) in covered.enumerated() where base.head.sequence > 0 {
+        try beginLog(of: OriginIndex(UInt32(index)), after: base)
       }
     }
     try reader.loadBases()
@@ -155,10 +155,10 @@ extension StoreLog {
     try database.run(
       StoreSchema.snapshots.insertOrReplace,
       [info.number, info.checkpointHash, info.entries, info.byteCount, info.hash])
-    for (place, base) in snapshot.bases.enumerated() where base.head.sequence > 0 {
+    for (index, base) in snapshot.bases.enumerated() where base.head.sequence > 0 {
       try database.run(
         StoreSchema.snapshotBases.insertOrReplace,
-        [info.number, place, base.head.sequence, base.head.hash, base.stamp])
+        [info.number, index, base.head.sequence, base.head.hash, base.stamp])
     }
   }
 
@@ -198,9 +198,9 @@ extension StoreLog {
     guard dropped > 0 else { return false }
     try database.run(
       """
-      DELETE FROM void_orders WHERE dot % \(AuditDot.originFactor) < coalesce(
-        (SELECT min(first_sequence) FROM void_log WHERE origin = dot / \(AuditDot.originFactor)
-          AND reason = \(VoidReason.sealed.rawValue)), \(AuditDot.originFactor))
+      DELETE FROM void_orders WHERE dot % \(PackedDot.originFactor) < coalesce(
+        (SELECT min(first_sequence) FROM void_log WHERE origin = dot / \(PackedDot.originFactor)
+          AND reason = \(VoidReason.sealed.rawValue)), \(PackedDot.originFactor))
       """)
     return dropped == count
   }

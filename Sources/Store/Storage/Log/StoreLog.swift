@@ -109,9 +109,9 @@ public final class StoreLog {
   /// - Complexity: O(bytes of the tail).
   func nameVoidOrders(of origin: OriginIndex, from first: UInt64) throws(StoreError) {
     for batch in LogRow.voidBatches(try reader.sealedRows(of: origin, from: first), after: nil, reader.sha) {
-      for (place, entry) in batch.entries.enumerated() {
+      for (index, entry) in batch.entries.enumerated() {
         guard case .command(.order(let order)) = entry.payload, !order.clientOrderID.isNone else { continue }
-        let dot = Dot(origin: batch.origin, sequence: batch.firstSequence + UInt64(place))
+        let dot = Dot(origin: batch.origin, sequence: batch.firstSequence + UInt64(index))
         try database.run(StoreSchema.voidOrders.insertOrReplace, [order.account, order.clientOrderID, dot])
       }
     }

@@ -26,13 +26,14 @@ extension StoreSchema {
     let isNew = try isEmpty(database)
     let notesChanges = try hasTable(RowChanges.table, database)
     let countsPrevented = try countsPrevented(database)
-    let keepsPresent = try hasTable("present_pieces", database)
+    let keepsReadModel = try hasTable("present_pieces", database)
     let keepsMoney = try hasTable("balances", database)
     let hasIndexes = try ![hasExportIndexes(database), hasTransferLists(database), hasTransferNumbers(database)]
       .contains(false)
     let marksHistory = try hasTable(spansTable, database)
     let missing = try missingLaterTables(database)
-    if notesChanges && countsPrevented && keepsPresent && keepsMoney && hasIndexes && marksHistory && missing.isEmpty {
+    if notesChanges && countsPrevented && keepsReadModel && keepsMoney && hasIndexes && marksHistory && missing.isEmpty
+    {
       return
     }
     try database.transaction {
@@ -41,7 +42,7 @@ extension StoreSchema {
       } else if !countsPrevented {
         try database.execute(addingPreventedSQL)
       }
-      try database.execute(isNew ? olderAccountsSQL : presentSQL)
+      try database.execute(isNew ? olderAccountsSQL : readModelSQL)
       if !keepsMoney {
         if !isNew { try database.execute(freeingSymbolsSQL) }
         try database.execute(moneySQL)
@@ -66,7 +67,7 @@ extension StoreSchema {
   ]
 
   private static func makeTables(_ database: SQLiteConnection, identity: StoreIdentity) throws(StoreError) {
-    for sql in [logSQL, voidSQL, snapshotSQL, checkpointsSQL, auditSQL] {
+    for sql in [logSQL, voidSQL, snapshotSQL, checkpointsSQL, orderHistorySQL] {
       try database.execute(sql)
     }
     try database.run(

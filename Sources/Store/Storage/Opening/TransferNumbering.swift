@@ -28,7 +28,7 @@ extension StoreSchema {
   }
 }
 
-extension TableWriter {
+extension HistoryWriter {
   /// - Complexity: O(transfers) if any lacks its number.
   func numberTransfers() throws(StoreError) {
     guard try !reader.numbersTransfers() else { return }

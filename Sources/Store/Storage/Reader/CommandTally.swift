@@ -19,7 +19,7 @@ package struct CommandTally {
     orders = store.counts().orders
     transfers = try store.total(of: .transfers)
     for origin in store.origins() {
-      places.append((origin, max(try store.lastBatch(of: origin, through: store.auditPosition.stamp).first, 1) - 1))
+      places.append((origin, max(try store.lastBatch(of: origin, through: store.historyPosition.stamp).first, 1) - 1))
     }
   }
 
@@ -31,7 +31,7 @@ package struct CommandTally {
     for row in rows {
       // Damage is a matter for verification.
       guard let sealed = row.sealed, let batch = try? Batch.decode(sealed, previous: .zero, store.sha) else { continue }
-      for entry in batch.entries where OrderKey(stamp: entry.stamp, origin: origin) > store.auditPosition {
+      for entry in batch.entries where OrderKey(stamp: entry.stamp, origin: origin) > store.historyPosition {
         if case .command(.order) = entry.payload { orders += 1 }
         if case .command(.transfer) = entry.payload { transfers += 1 }
       }

@@ -18,7 +18,7 @@ extension StoreReader {
     let indexed = try indexedOrders(
       of: account, in: instrument, stamps, from: number, byNumber: byNumber, count: count, fromEnd: fromEnd)
     if let indexed { return indexed }
-    let (direction, factor) = (fromEnd ? "DESC" : "", AuditDot.originFactor)
+    let (direction, factor) = (fromEnd ? "DESC" : "", PackedDot.originFactor)
     let name = "CASE first_dot WHEN 0 THEN dot ELSE first_dot END"
     let orderNumber = "(\(name) % \(factor)) * 65536 + \(name) / \(factor)"
     let found = try orders(

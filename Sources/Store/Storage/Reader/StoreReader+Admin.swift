@@ -5,7 +5,7 @@ import Primitives
 extension StoreReader {
   private static let adminRowsSQL = DerivedTable.adminEntries.sql.select
 
-  /// The number of the last admin entry up to `auditPosition`, whether or not this file has its row.
+  /// The number of the last admin entry up to `historyPosition`, whether or not this file has its row.
   package func adminCount() throws(StoreError) -> UInt64 {
     UInt64(clamping: try database.integer("SELECT entries FROM admin_count") ?? 0)
   }
@@ -54,8 +54,8 @@ extension AdminEntry {
     func text(_ column: CInt) -> String? { row.isNull(column) ? nil : row.string(column) }
     func name(_ column: CInt) -> KeyName? { text(column).map { KeyName(label: $0, fingerprint: text(column + 1)) } }
     func owner(_ column: CInt) -> AccountID? { row.isNull(column) ? nil : AccountID(row.bits(column)) }
-    guard let dot = AuditDot.decode(row.int(0)), let reason = UInt8(exactly: row.int(15)) else {
-      throw .damagedAudit(table: "admin_entries", column: "reason")
+    guard let dot = PackedDot.decode(row.int(0)), let reason = UInt8(exactly: row.int(15)) else {
+      throw .damagedHistory(table: "admin_entries", column: "reason")
     }
     self.init(number: row.bits(1), entry: dot, stamp: row.stamp(2), action: row.string(7))
     (author, via, account, toAccount) = (name(3), name(5), owner(8), owner(9))

@@ -29,7 +29,7 @@ package struct RowKey: Equatable, Sendable {
   package init(_ row: AdminEntry) { self.init(stamp: row.stamp.stored, entry: row.entry.stored, dot: row.entry.stored) }
 }
 
-/// The tables whose rows are sorted by `RowKey`, because they store no row number.
+/// The history tables whose rows are sorted by `RowKey`, because they store no row number.
 package enum KeyedRows: Sendable {
   case endedOrders, transfers
 }
@@ -52,7 +52,7 @@ extension StoreReader {
   /// False for a file that only earlier versions have written. Its keys are sorted once in each transaction.
   package func hasExportIndexes() throws(StoreError) -> Bool { try StoreSchema.hasExportIndexes(database) }
 
-  /// How many such rows the history has up to `auditPosition`, whether or not this file holds them all.
+  /// How many such rows the history has up to `historyPosition`, whether or not this file holds them all.
   /// - Complexity: O(open orders), or O(transfers).
   package func total(of rows: KeyedRows) throws(StoreError) -> UInt64 {
     switch rows {
@@ -98,8 +98,8 @@ extension StoreReader {
   /// The sort key of the newest stored command that the history tables lack; nil if they lack none. It may not be
   /// final.
   /// - Complexity: O(origins), and the batches after each origin's last command.
-  package func newestCommandAfterTables() throws(StoreError) -> OrderKey? {
-    var newest = auditPosition
+  package func newestCommandAfterHistory() throws(StoreError) -> OrderKey? {
+    var newest = historyPosition
     for origin in heads.keys {
       let row = try database.statement(
         "SELECT last_stamp, bytes FROM log WHERE origin = ? ORDER BY first_sequence DESC", [origin])
@@ -112,7 +112,7 @@ extension StoreReader {
         newest = max(newest, OrderKey(stamp: stamp, origin: origin))
       }
     }
-    return newest > auditPosition ? newest : nil
+    return newest > historyPosition ? newest : nil
   }
 
   /// Selects the next `?1` rows of the key's own entry, and as many of later entries. One comparison of whole keys

@@ -11,16 +11,16 @@ extension StoreReader {
 
   /// The newest order of an origin that the derived tables know, by its sequence; nil if they know none.
   public func newestOrder(of origin: OriginIndex) throws(StoreError) -> UInt64? {
-    let last = Dot(origin: origin, sequence: AuditDot.sequenceMax)
+    let last = Dot(origin: origin, sequence: PackedDot.sequenceMax)
     let newest = try database.integer(
       "SELECT max(dot) FROM orders WHERE dot BETWEEN ? AND ?", [Dot(origin: origin, sequence: 0), last])
-    return newest.flatMap { AuditDot.decode($0)?.sequence }
+    return newest.flatMap { PackedDot.decode($0)?.sequence }
   }
 
   /// Whether the newest entry that the derived tables know is in its log.
   public func holdsNewestAudited() throws(StoreError) -> Bool {
     try database.integer(
       "SELECT 1 FROM log WHERE origin = ?1 AND first_stamp <= ?2 AND last_stamp >= ?2",
-      [auditPosition.origin, auditPosition.stamp]) != nil
+      [historyPosition.origin, historyPosition.stamp]) != nil
   }
 }

@@ -69,7 +69,7 @@ extension StoreReader {
     _ search: PostingSearch, in list: PostingList, _ state: IndexState, count: Int, where isMeant: (Order) -> Bool
   ) throws -> [OrderState] {
     try search.rows(in: chunks(list), count: count) { key, posting in
-      guard let found = try order(AuditDot.decode(key) ?? .none), isMeant(found.order) else { return nil }
+      guard let found = try order(PackedDot.decode(key) ?? .none), isMeant(found.order) else { return nil }
       // A snapshot or a fetch may have replaced the row. Then it has another posting, too.
       var current = NewPostings(state)
       current.add(found)

@@ -52,8 +52,8 @@ extension ListState {
       dot: try row.dot(0, "order_lists.dot"), stamp: row.stamp(1), account: AccountID(row.bits(2)),
       instrument: try row.dot(3, "order_lists.instrument"), kind: kind,
       clientID: try row.clientOrderID(5, "order_lists.client_id"))
-    for place in 0..<Self.ordersMax {
-      self[clientOrderID: place] = try row.clientOrderID(CInt(6 + place), "order_lists.client_id")
+    for index in 0..<Self.ordersMax {
+      self[clientOrderID: index] = try row.clientOrderID(CInt(6 + index), "order_lists.client_id")
     }
     (changedStamp, isDone) = (row.stamp(9), row.int(10) != 0)
   }

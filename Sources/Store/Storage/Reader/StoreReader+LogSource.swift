@@ -45,7 +45,7 @@ extension StoreReader: LogSource {
   /// Ascending.
   public func origins() -> [OriginIndex] { heads.keys.sorted() }
 
-  public func places(of origin: OriginIndex, after sequence: UInt64, max: Int) throws(StoreError) -> [LogPlace] {
+  public func places(of origin: OriginIndex, after sequence: UInt64, max: Int) throws(StoreError) -> [BatchLocation] {
     let row = try database.statement(
       """
       SELECT rowid, first_sequence, first_stamp FROM log INDEXED BY log_by_origin
@@ -54,15 +54,15 @@ extension StoreReader: LogSource {
     defer { row.reset() }
     _ = origin.bind(to: row.handle, at: 1)
     _ = Int64(clamping: sequence).bind(to: row.handle, at: 2)
-    var places: [LogPlace] = []
+    var places: [BatchLocation] = []
     while places.count < max, try row.step() {
       if places.isEmpty { places.reserveCapacity(min(max, 64)) }
-      places.append(LogPlace(row: row.int(0), firstSequence: row.bits(1), firstStamp: row.stamp(2)))
+      places.append(BatchLocation(row: row.int(0), firstSequence: row.bits(1), firstStamp: row.stamp(2)))
     }
     return places
   }
 
-  public func row(_ place: LogPlace) throws(StoreError) -> LogRow? {
+  public func row(_ place: BatchLocation) throws(StoreError) -> LogRow? {
     let row = try database.statement(Self.rowSQL)
     defer { row.reset() }
     _ = place.row.bind(to: row.handle, at: 1)

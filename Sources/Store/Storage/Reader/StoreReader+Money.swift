@@ -2,9 +2,9 @@ import EventLog
 import OrderBook
 import Primitives
 
-/// Queries for instruments, balances and transfers, up to `auditPosition`.
+/// Queries for instruments, balances and transfers, up to `historyPosition`.
 ///
-/// - Throws: `damagedAudit` where a row holds what no version writes.
+/// - Throws: `damagedHistory` where a row holds what no version writes.
 extension StoreReader {
   public func listing(_ dot: Dot) throws(StoreError) -> Listing? {
     try database.first("\(Self.listingsSQL) WHERE dot = ?", [dot]) { try Listing($0) }
@@ -34,7 +34,7 @@ extension StoreReader {
   public func balances() throws(StoreError) -> [Balance] {
     try database.rows("SELECT account, asset, free, locked FROM balances") { row in
       guard let asset = Asset(row.string(1)), let free = row.amount(2), let locked = row.amount(3) else {
-        throw StoreError.damagedAudit(table: "balances", column: "free")
+        throw StoreError.damagedHistory(table: "balances", column: "free")
       }
       return Balance(account: AccountID(row.bits(0)), asset: asset, free: free, locked: locked)
     }
@@ -78,7 +78,7 @@ extension Instrument {
     guard let symbol = Symbol(row.string(1)), let tickScale = UInt8(exactly: row.int(3)),
       let lotScale = UInt8(exactly: row.int(5)), let tick = Increment(mantissa: row.bits(2), scale: tickScale),
       let lot = Increment(mantissa: row.bits(4), scale: lotScale)
-    else { throw .damagedAudit(table: "instruments", column: "symbol") }
+    else { throw .damagedHistory(table: "instruments", column: "symbol") }
     self.init(symbol: symbol, tick: tick, lot: lot)
   }
 }
@@ -90,7 +90,7 @@ extension Listing {
     terms = try TradingTerms(row, from: 13)
     if row.isNull(8) { return }
     guard let base = Asset(row.string(8)), let quote = Asset(row.string(9)), let minimum = row.amount(12) else {
-      throw .damagedAudit(table: "listings", column: "base")
+      throw .damagedHistory(table: "listings", column: "base")
     }
     instrument.funding = try Funding(
       base: base, quote: quote, makerFee: row.rate(10, "listings.maker_rate"),
@@ -117,9 +117,9 @@ extension TransferRecord {
     let from = row.isNull(3) ? nil : AccountID(row.bits(3))
     let to = row.isNull(4) ? nil : AccountID(row.bits(4))
     guard let account = from ?? to, let asset = Asset(row.string(5)) else {
-      throw .damagedAudit(table: "transfers", column: "asset")
+      throw .damagedHistory(table: "transfers", column: "asset")
     }
-    guard let amount = row.amount(6) else { throw .damagedAudit(table: "transfers", column: "amount") }
+    guard let amount = row.amount(6) else { throw .damagedHistory(table: "transfers", column: "amount") }
     let kind: Transfer.Kind = from == nil ? .deposit : to.map { .payment(to: $0) } ?? .withdrawal
     let rejection: RejectCause? = row.int(7) == 0 ? nil : try row.value(7, "transfers.reason") as RejectCause
     try self.init(

@@ -101,7 +101,7 @@ extension StoreReader {
     if found.count == count { return (found, found.last?.fill) }
     if window.upperBound == numbers.upperBound { return (found, nil) }
     guard let last = try fills(of: Dot.none, window, count: 1, fromEnd: true).first else {
-      throw .damagedAudit(table: "fills", column: "number")
+      throw .damagedHistory(table: "fills", column: "number")
     }
     return (found, last)
   }

@@ -1,9 +1,9 @@
 import OrderBook
 import Primitives
 
-/// Queries of the history tables, up to `auditPosition`.
+/// Queries of the history tables, up to `historyPosition`.
 ///
-/// - Throws: `damagedAudit` if a row holds a value that no version writes.
+/// - Throws: `damagedHistory` if a row holds a value that no version writes.
 extension StoreReader {
   /// The order that an entry placed, whatever became of it.
   /// - Complexity: O(log orders).
@@ -55,15 +55,15 @@ extension StoreReader {
   }
 
   /// Why a command other than an order had no effect; nil if it had, or is not final yet.
-  public func rejection(_ dot: Dot) throws(StoreError) -> AuditRejection? {
+  public func rejection(_ dot: Dot) throws(StoreError) -> HistoryRejection? {
     try database.first("SELECT stamp, reason, target, account FROM rejections WHERE dot = ?", [dot]) { row in
-      AuditRejection(
+      HistoryRejection(
         dot: dot, stamp: row.stamp(0), reason: try row.value(1, "rejections.reason"),
         target: try row.dot(2, "rejections.target"), account: AccountID(row.bits(3)))
     }
   }
 
-  public func counts() -> AuditCounts { audit.counts }
+  public func counts() -> HistoryCounts { audit.counts }
 
   // MARK: Rows
 
@@ -143,7 +143,7 @@ extension StoredFill {
 extension SQLiteStatement {
   func damaged(_ name: String) -> StoreError {
     let parts = name.split(separator: ".", maxSplits: 1)
-    return .damagedAudit(table: String(parts.first ?? ""), column: String(parts.last ?? ""))
+    return .damagedHistory(table: String(parts.first ?? ""), column: String(parts.last ?? ""))
   }
 
   func firstDot(_ column: CInt) throws(StoreError) -> Dot {
@@ -153,7 +153,7 @@ extension SQLiteStatement {
   }
 
   func dot(_ column: CInt, _ name: String) throws(StoreError) -> Dot {
-    guard let dot = AuditDot.decode(int(column)) else { throw damaged(name) }
+    guard let dot = PackedDot.decode(int(column)) else { throw damaged(name) }
     return dot
   }
 

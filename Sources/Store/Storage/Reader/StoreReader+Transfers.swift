@@ -84,7 +84,7 @@ extension StoreReader {
   /// The table has all transfers after this timestamp; nil if it lacks none. Any file may be asked.
   package func transfersBeginning() throws(StoreError) -> Stamp? {
     guard let gap = try transferGaps().first else { return nil }
-    return try transfers(from: gap.upperBound &+ 1, count: 1).first?.record.stamp ?? auditPosition.stamp
+    return try transfers(from: gap.upperBound &+ 1, count: 1).first?.record.stamp ?? historyPosition.stamp
   }
 
   /// Any file may be asked.

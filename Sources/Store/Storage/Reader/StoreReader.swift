@@ -20,13 +20,13 @@ public final class StoreReader {
   private(set) var chainStarts: [OriginIndex: Hash256] = [:]
   /// Complete snapshots, oldest first.
   public private(set) var snapshots: [SnapshotInfo] = []
-  private(set) var audit = AuditState()
+  private(set) var audit = HistoryState()
   /// The newest final sort key whose orders and fills are in the history tables.
-  public var auditPosition: OrderKey { audit.position }
+  public var historyPosition: OrderKey { audit.position }
   /// Whether the file was opened with `holdingStill`.
   private(set) var isHeldStill = false
-  /// The tables that were derived again for comparison, if any.
-  package var derived: ScratchTables?
+  /// The history tables that were derived again for comparison, if any.
+  package var derived: ScratchHistory?
   /// The first error that reported damaged pages; nil if there was none.
   public var pageDamage: StoreError? { database.damage }
   /// Why commits may be missing that were in the journal when the file was opened.
@@ -57,12 +57,12 @@ public final class StoreReader {
 
   // MARK: Transactions
 
-  /// Lets `body` read the tables in one transaction, isolated from what their node writes meanwhile. `auditPosition`
-  /// and `counts()` describe the state that `body` reads.
+  /// Lets `body` read the history tables in one transaction, isolated from what their node writes meanwhile.
+  /// `historyPosition` and `counts()` describe the state that `body` reads.
   package func withTables<Value>(_ body: () throws -> Value) throws -> Value {
     try database.run("BEGIN")
     defer { try? database.run("ROLLBACK") }
-    try loadAuditState()
+    try loadHistoryState()
     return try body()
   }
 
@@ -82,7 +82,7 @@ public final class StoreReader {
     let version = try database.integer("PRAGMA data_version")
     guard version != dataVersion else { return }
     try loadSnapshots()
-    try loadAuditState()
+    try loadHistoryState()
     dataVersion = version
   }
 
@@ -110,11 +110,11 @@ public final class StoreReader {
   func note(snapshots kept: [SnapshotInfo]) { snapshots = kept }
   func note(journalFault fault: StoreError?) { journalFault = fault }
   func noteChainStarts(_ start: (OriginIndex) -> Hash256) { for key in heads.keys { chainStarts[key] = start(key) } }
-  func advanceAudit(to state: AuditState) { audit = state }
+  func advanceAudit(to state: HistoryState) { audit = state }
   func forgetTradesHash() { tape = TradesHasher() }
 
   /// Call after a transaction that removed or replaced rows.
-  func restartAudit(at state: AuditState) {
+  func restartHistory(at state: HistoryState) {
     audit = state
     tape = TradesHasher()
   }
@@ -123,7 +123,7 @@ public final class StoreReader {
 
   func load() throws(StoreError) {
     try refresh()
-    try loadAuditState()
+    try loadHistoryState()
   }
 
   /// Reads again which logs there are and where they begin: a file that a node writes meanwhile has more of them.
@@ -184,15 +184,15 @@ public final class StoreReader {
     self.heads = heads
   }
 
-  func loadAuditState() throws(StoreError) {
+  func loadHistoryState() throws(StoreError) {
     let state = try database.first("SELECT stamp, origin, entries, orders, fills FROM audit_state") { row in
       UInt32(exactly: row.int(1)).map { origin in
-        AuditState(
+        HistoryState(
           position: OrderKey(stamp: row.stamp(0), origin: OriginIndex(origin)),
-          counts: AuditCounts(entries: row.bits(2), orders: row.bits(3), fills: row.bits(4)))
+          counts: HistoryCounts(entries: row.bits(2), orders: row.bits(3), fills: row.bits(4)))
       }
     }
-    guard let state else { throw .damagedAudit(table: "audit_state", column: "origin") }
+    guard let state else { throw .damagedHistory(table: "audit_state", column: "origin") }
     audit = state
   }
 
@@ -200,14 +200,14 @@ public final class StoreReader {
   /// those and has them fetched.
   package func cover(_ base: [LogBase]) throws(StoreError) {
     covered = [:]
-    for (place, base) in base.enumerated() where base.head.sequence > 0 {
-      covered[OriginIndex(UInt32(place))] = base.head
+    for (index, base) in base.enumerated() where base.head.sequence > 0 {
+      covered[OriginIndex(UInt32(index))] = base.head
     }
     try loadHeads()
   }
 
   /// Tells the reader how each origin's chain starts, for callers that do not call `recover`.
   public func setChainStarts(_ starts: [Hash256]) {
-    for (place, start) in starts.enumerated() { chainStarts[OriginIndex(UInt32(place))] = start }
+    for (index, start) in starts.enumerated() { chainStarts[OriginIndex(UInt32(index))] = start }
   }
 }

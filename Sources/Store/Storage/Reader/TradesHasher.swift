@@ -79,8 +79,8 @@ extension StoreReader {
   /// With the comma after it.
   private func appendName(_ row: SQLiteStatement, dot: CInt, clientOrderID: CInt, to line: inout [UInt8]) {
     if row.isNull(clientOrderID) {
-      line.appendDecimal(row.int(dot) / AuditDot.originFactor, then: "-")
-      line.appendDecimal(row.int(dot) % AuditDot.originFactor, then: ",")
+      line.appendDecimal(row.int(dot) / PackedDot.originFactor, then: "-")
+      line.appendDecimal(row.int(dot) % PackedDot.originFactor, then: ",")
     } else if row.isInteger(clientOrderID) {
       line.appendDecimal(row.int(clientOrderID), then: ",")
     } else {

@@ -18,7 +18,7 @@ extension StoreReader {
         after: HistoryMark(fills: row.bits(0), stamp: row.stamp(1)),
         last: OrderKey(stamp: row.stamp(2), origin: OriginIndex(UInt32(clamping: row.int(3)))), entries: row.bits(4))
     }
-    guard let span else { throw .damagedAudit(table: "former_span", column: "stamp") }
+    guard let span else { throw .damagedHistory(table: "former_span", column: "stamp") }
     return span
   }
 
@@ -46,7 +46,7 @@ extension StoreReader {
   /// For each export, SQL that selects a row's key, its id, its timestamp, and the columns that depend on the book.
   fileprivate static func exportedRows(in span: FormerSpan) -> [(name: String, sql: String)] {
     func isWithin(_ stamp: String, _ entry: String) -> String {
-      "\(stamp) > \(span.after.stamp.stored) AND (\(stamp), \(entry) / \(AuditDot.originFactor)) "
+      "\(stamp) > \(span.after.stamp.stored) AND (\(stamp), \(entry) / \(PackedDot.originFactor)) "
         + "<= (\(span.last.stamp.stored), \(span.last.origin.value))"
     }
     let fills = """
@@ -70,9 +70,9 @@ extension StoreReader {
   }
 }
 
-extension TableWriter {
+extension HistoryWriter {
   /// - Precondition: in a transaction.
-  func keepFormerRows(after start: AuditState) throws(StoreError) {
+  func keepFormerRows(after start: HistoryState) throws(StoreError) {
     if try StoreSchema.hasTable("former_span", database) { return }
     try database.execute(
       """

@@ -14,15 +14,15 @@ extension Store {
   /// - Throws: `io` stops all writing.
   public func install(
     _ snapshot: Snapshot, ends: [(origin: OriginIndex, sequence: UInt64)],
-    records: [(key: String, value: [UInt8])], seed: AuditSeed, checkpoints: CheckpointList, isBookWrong: Bool = false
+    records: [(key: String, value: [UInt8])], seed: HistorySeed, checkpoints: CheckpointList, isBookWrong: Bool = false
   ) throws(StoreError) {
     try file.write {
       try log.skip(to: snapshot, ends: ends)
       for record in records { try log.put(record.key, record.value) }
-      try tables.skipTables(to: seed, checkpoints, isBookWrong: isBookWrong)
+      try history.skipHistory(to: seed, checkpoints, isBookWrong: isBookWrong)
       try log.replace(with: checkpoints)
     }
-    reader.restartAudit(at: seed.state)
+    reader.restartHistory(at: seed.state)
     try log.beginAgain(with: [snapshot.info], checkpoints)
   }
 
@@ -32,10 +32,10 @@ extension Store {
   public func forgetLog() throws(StoreError) {
     try file.write {
       try log.setAllAside()
-      try tables.deleteAuditRows()
+      try history.deleteHistoryRows()
       try log.replace(with: CheckpointList())
     }
-    reader.restartAudit(at: AuditState())
+    reader.restartHistory(at: HistoryState())
     try log.beginAgain(with: [], CheckpointList())
   }
 

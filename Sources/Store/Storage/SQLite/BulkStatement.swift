@@ -82,10 +82,10 @@ struct BulkStatement {
 
   /// - Parameters:
   ///   - fill: is called for each place from 0 to `count`, in order. It MUST put one value for each column.
-  ///   - take: gets each row of the results.
+  ///   - consume: gets each row of the results.
   func run(
     _ count: Int, in database: SQLiteConnection, _ fill: (Int, inout Row) -> Void,
-    take: (SQLiteStatement) -> Void = { _ in }
+    consume: (SQLiteStatement) -> Void = { _ in }
   ) throws(StoreError) {
     guard count > 0 else { return }
     var next = 0
@@ -101,8 +101,8 @@ struct BulkStatement {
       bound.initialize(repeating: nil, count: places)
       while count - next >= rows {
         var row = Row(handle: statement.handle, bound: bound, room: room)
-        for place in next..<next + rows { fill(place, &row) }
-        while try statement.step() { take(statement) }
+        for index in next..<next + rows { fill(index, &row) }
+        while try statement.step() { consume(statement) }
         statement.reset()
         next += rows
       }

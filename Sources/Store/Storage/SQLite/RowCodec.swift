@@ -100,7 +100,7 @@ struct RowCodec {
       }
       do throws(StoreError) {
         try insert.run(values.count / columns, in: database) { row, statement in
-          for place in row * columns..<(row + 1) * columns { statement.put(value: values[place]) }
+          for index in row * columns..<(row + 1) * columns { statement.put(value: values[index]) }
         }
       } catch {
         guard case .sqlite = error else { throw error }

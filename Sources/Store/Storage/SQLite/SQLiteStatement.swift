@@ -27,9 +27,9 @@ final class SQLiteStatement {
   func bind(_ values: [any SQLiteValue]) {
     // A loop over the array itself would copy each value.
     values.withUnsafeBufferPointer { values in
-      for place in values.indices {
-        let code = values[place].bind(to: handle, at: CInt(place + 1))
-        assert(code == SQLITE_OK, "parameter \(place + 1)")
+      for index in values.indices {
+        let code = values[index].bind(to: handle, at: CInt(index + 1))
+        assert(code == SQLITE_OK, "parameter \(index + 1)")
       }
     }
   }
@@ -130,7 +130,7 @@ extension UInt64: SQLiteInteger { var stored: Int64 { Int64(bitPattern: self) } 
 extension Stamp: SQLiteInteger { var stored: Int64 { Int64(bitPattern: value) } }
 extension AccountID: SQLiteInteger { var stored: Int64 { Int64(bitPattern: value) } }
 extension OriginIndex: SQLiteInteger { var stored: Int64 { Int64(value) } }
-extension Dot: SQLiteInteger { var stored: Int64 { AuditDot.encode(self) } }
+extension Dot: SQLiteInteger { var stored: Int64 { PackedDot.encode(self) } }
 
 extension Optional: SQLiteValue where Wrapped: SQLiteValue {
   func bind(to statement: OpaquePointer, at place: CInt) -> CInt {

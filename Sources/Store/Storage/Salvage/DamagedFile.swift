@@ -65,11 +65,11 @@ enum DamagedFile {
     let pages = children(first[...])
     guard !pages.isEmpty, pages == children(model.prefix(Store.pageBytes)) else { return }
     for number in pages where number > 1 && number * Store.pageBytes <= model.count {
-      let place = (number - 1) * Store.pageBytes
-      let page = model[place..<place + Store.pageBytes]
+      let index = (number - 1) * Store.pageBytes
+      let page = model[index..<index + Store.pageBytes]
       // A list of more than two levels is none that this version writes.
       guard page.first == leafType else { return }
-      try file.seek(toOffset: UInt64(place))
+      try file.seek(toOffset: UInt64(index))
       try file.write(contentsOf: Data(page))
     }
   }

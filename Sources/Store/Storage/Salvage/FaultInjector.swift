@@ -62,12 +62,12 @@ public struct FaultInjector {
   public func damageSector(seed: UInt64, run: Int) throws(StoreError) -> String? {
     var generator = SeededGenerator(seed: seed)
     guard let end = try damageableRows() else { return nil }
-    let place = generator.below(UInt64(end.count))
+    let index = generator.below(UInt64(end.count))
     var gone = 0
     var victims: [Victim] = []
     // Start at the end: deleting a row shifts the later ones.
-    for place in (place..<min(UInt64(end.count), place + UInt64(run))).reversed() {
-      guard let victim = try victim(at: place) else { continue }
+    for index in (index..<min(UInt64(end.count), index + UInt64(run))).reversed() {
+      guard let victim = try victim(at: index) else { continue }
       let isGone = generator.chance(1, of: 2)
       _ = try damage(victim, isGone ? .droppedRow : .flippedBit, &generator)
       gone += isGone ? 1 : 0
@@ -123,7 +123,7 @@ public struct FaultInjector {
       try log.insert(rows)
     }
     try reader.loadHeads()
-    try reader.loadAuditState()
+    try reader.loadHistoryState()
   }
 
   // MARK: Rows
@@ -136,8 +136,8 @@ public struct FaultInjector {
     return (count - 2, kept)
   }
 
-  private func victim(at place: UInt64) throws(StoreError) -> Victim? {
-    try victims("ORDER BY rowid LIMIT 1 OFFSET ?", [place]).first
+  private func victim(at index: UInt64) throws(StoreError) -> Victim? {
+    try victims("ORDER BY rowid LIMIT 1 OFFSET ?", [index]).first
   }
 
   /// Batches that follow one in its log.

@@ -15,7 +15,7 @@ public struct Salvage: Sendable {
   /// Tables that lack what they had, and are made again from the log.
   public var emptied: [String] = []
   /// The derived tables must be rebuilt, but the log is compacted. They hold the readable rows until
-  /// `TableWriter.resumeAudit` or `TableWriter.eraseAudit` is called.
+  /// `HistoryWriter.resumeHistory` or `HistoryWriter.eraseHistory` is called.
   public var needsSnapshot = false
 }
 
@@ -60,7 +60,7 @@ public struct Salvager {
       throw StoreError.corrupt(path: path, message: message)
     }
     try prepare(new, salvage)
-    try new.tables.completeIndex()
+    try new.history.completeIndex()
     // Synced, and all of it in the main file.
     new.close(checkpointingWAL: true)
     let log = try? FileManager.default.attributesOfItem(atPath: new.reader.path + "-wal")[.size] as? Int
@@ -101,8 +101,8 @@ public struct Salvager {
     try copySnapshots(&salvage)
     try copyDerived(&salvage)
     try store.file.write {
-      try store.tables.index.restart()
-      try store.tables.noteTransferGaps()
+      try store.history.index.restart()
+      try store.history.noteTransferGaps()
     }
     for sql in Self.tidyingSQL { try database.execute(sql) }
     // If it stays attached, closing the new file lets it go.
@@ -213,7 +213,7 @@ public struct Salvager {
     }
     salvage.emptied += unreadable
     salvage.needsSnapshot = try database.hasRows(in: "main.log_base")
-    guard salvage.needsSnapshot else { return try store.tables.deleteAuditRows() }
+    guard salvage.needsSnapshot else { return try store.history.deleteHistoryRows() }
     for table in DerivedTable.all where unreadable.contains(table.name) {
       _ = try copyFromBothEnds(table.name, by: table.key)
     }

@@ -29,14 +29,15 @@ extension StoreReader {
   ///
   /// It skips rows from before the snapshot that `derived` started from, and rows that changed after `through`.
   /// - Parameters:
-  ///   - through: everything up to this timestamp has been derived; `Int64.max` if the tables hold nothing later.
+  ///   - through: everything up to this timestamp has been derived; `Int64.max` if the history tables hold nothing
+  ///     later.
   ///   - max: how many differences are returned for each table; all are counted.
   /// - Returns: the first differences of each table, how many there are, and how many rows were compared.
   /// - Complexity: O(rows × log rows).
   public func compareTables(
     through: Stamp, max: Int
   ) throws(StoreError) -> (differences: [TableDifference], count: Int, rows: UInt64) {
-    guard let scratch = try scratchTables() else { return ([], 0, 0) }
+    guard let scratch = try scratchHistory() else { return ([], 0, 0) }
     var found: [TableDifference] = []
     var count = 0
     var rows: UInt64 = 0
@@ -65,7 +66,7 @@ extension StoreReader {
 
   /// Every row that is on one side only, or differs; at most a million are looked at.
   private func differences(
-    of table: DerivedTable, isSeeded: Bool, _ through: Stamp, _ scratch: ScratchTables
+    of table: DerivedTable, isSeeded: Bool, _ through: Stamp, _ scratch: ScratchHistory
   ) throws(StoreError) -> [TableDifference] {
     let unwritten = try numbersTransfers() && table.scope == .transfers ? [] : table.laterColumns
     let columns = isSeeded ? table.seededColumns : table.columns.filter { !unwritten.contains($0) }
@@ -97,14 +98,14 @@ extension StoreReader {
       let name = row.int(0)
       let kind: TableDifference.Kind = row.int(1) == 1 ? .missing : row.int(2) == 1 ? .extra : .differs
       var difference = TableDifference(
-        table: table.name, kind: kind, dot: key == "dot" ? AuditDot.decode(name) : nil,
+        table: table.name, kind: kind, dot: key == "dot" ? PackedDot.decode(name) : nil,
         number: key == "number" ? UInt64(clamping: name) : nil, name: key == "name" ? row.string(0) : nil, columns: [])
       if key == "account" { difference.name = "\(row.bits(0))" }
       detailed += 1
       guard detailed <= 1_000 else { return difference }
-      for (place, column) in columns.enumerated() {
-        let mine = row.text(CInt(3 + place))
-        let derived = row.text(CInt(3 + columns.count + place))
+      for (index, column) in columns.enumerated() {
+        let mine = row.text(CInt(3 + index))
+        let derived = row.text(CInt(3 + columns.count + index))
         if kind == .differs, mine == derived { continue }
         difference.columns.append(
           TableDifference.Column(
@@ -115,13 +116,13 @@ extension StoreReader {
   }
 }
 
-extension TableWriter {
+extension HistoryWriter {
   /// Replaces the derived tables with those in `derived`, in one synced transaction.
   ///
   /// Rows from before the snapshot that `derived` started from stay unchanged.
   /// - Returns: how many rows were written.
   /// - Throws: `io` stops all writing.
-  package func replaceTables(with derived: ScratchTables) throws(StoreError) -> UInt64 {
+  package func replaceHistory(with derived: ScratchHistory) throws(StoreError) -> UInt64 {
     try database.attach(derived.store.reader.path, as: "derived")
     var rows: UInt64 = 0
     try file.write {
@@ -151,10 +152,10 @@ extension TableWriter {
       try noteTransferGaps()
       if reader.logBases.isEmpty { try forgetHistoryStart() }
       try index.restart()
-      try dropPresent()
+      try dropReadModel()
     }
     reader.forgetTradesHash()
-    try reader.loadAuditState()
+    try reader.loadHistoryState()
     try database.run("DETACH DATABASE derived")
     try completeIndex()
     return rows
@@ -163,7 +164,7 @@ extension TableWriter {
 
 extension DerivedTable {
   /// The condition that a row is derived whole: it is not from before the snapshot that `derived` started from.
-  fileprivate func isDerived(_ row: String, in scratch: ScratchTables) -> String {
+  fileprivate func isDerived(_ row: String, in scratch: ScratchHistory) -> String {
     switch scope {
     case .entries:
       "\(row).sequence > coalesce((SELECT b.sequence FROM derived.derived_from b WHERE b.origin = \(row).origin), 0)"

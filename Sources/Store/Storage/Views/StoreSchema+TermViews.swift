@@ -48,8 +48,8 @@ extension StoreSchema {
   private static func product(of factors: [String], scale: String) -> String {
     let (base, places) = (1_000_000_000, 0..<8)
     var sums = ["d0 * (x % \(base))"]
-    for place in places.dropFirst() {
-      sums.append("(\(sums[place - 1])) / \(base) + d\(place) * (x % \(base)) + d\(place - 1) * (x / \(base))")
+    for index in places.dropFirst() {
+      sums.append("(\(sums[index - 1])) / \(base) + d\(index) * (x % \(base)) + d\(index - 1) * (x / \(base))")
     }
     let digits = places.map { "d\($0)" }
     let next = factors.dropFirst().enumerated().map { "WHEN \($0) THEN \($1)" }.joined(separator: " ")

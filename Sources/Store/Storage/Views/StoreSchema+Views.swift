@@ -149,7 +149,7 @@ extension StoreSchema {
   }
 
   static func dot(_ column: String) -> String {
-    "(\(column) / \(AuditDot.originFactor)) || '-' || (\(column) % \(AuditDot.originFactor))"
+    "(\(column) / \(PackedDot.originFactor)) || '-' || (\(column) % \(PackedDot.originFactor))"
   }
 
   static func time(_ column: String) -> String {

@@ -123,10 +123,10 @@ import Wire
     var texts = asked.map { _ in "" }
     func waitForEvents(with parts: String...) async throws {
       try await eventually("events with \(parts)") {
-        events.indices.allSatisfy { place in
+        events.indices.allSatisfy { index in
           // A repair of its only node ends a stream of orders.
-          let hasEnded = !events[place].appendText(to: &texts[place]) && asked[place].1.contains("orders")
-          return hasEnded || parts.allSatisfy { texts[place].contains($0) }
+          let hasEnded = !events[index].appendText(to: &texts[index]) && asked[index].1.contains("orders")
+          return hasEnded || parts.allSatisfy { texts[index].contains($0) }
         }
       }
     }
@@ -270,7 +270,7 @@ import Wire
       .order(.dot(stop), .final), .order(.dot(stop), .tentative), .history(.order(.dot(stop))),
       .lists(.one(.dot(stop))),
       .history(.accountTrades(instrument: market, order: stop, HistoryWindow())),
-      .preview(PreviewQuestion(replacement, replacing: stop)), .money(.funds(account, after: nil, .final)),
+      .preview(PreviewQuery(replacement, replacing: stop)), .money(.funds(account, after: nil, .final)),
       .money(.transfers(account, before: nil, count: 100)), .money(.totals(account)),
     ]
     // A client can name any account in its handshake.

@@ -69,7 +69,7 @@ extension MatrixRead {
         if process.errors.contains("waiting for the history tables") { return .refused(process.errors) }
         try await Task.sleep(for: .milliseconds(100))
       }
-      return try await process.outcome().told { only?.contains($0) ?? !without.contains($0) }
+      return try await process.outcome().reported { only?.contains($0) ?? !without.contains($0) }
     }
   }
 }
@@ -81,22 +81,22 @@ extension CommandOutcome {
 
   ]
 
-  fileprivate func told(keeping isKept: (String) -> Bool) -> Told {
+  fileprivate func reported(keeping isKept: (String) -> Bool) -> Reported {
     let stale = "the answer of"
-    var told = Told.json(output, keeping: isKept)
+    var reported = Reported.json(output, keeping: isKept)
     if Self.denials.contains(where: errors.contains) || output.contains(#""known":false"#) {
-      told = .denied(errors)
+      reported = .denied(errors)
     } else if !(0...2).contains(code) {
-      told = .answer(self)
+      reported = .answer(self)
     } else if code == 2 || code == 1 && errors.contains("refused") {
-      told = .refused(output + errors)
+      reported = .refused(output + errors)
     } else {
       let notes = errors.components(separatedBy: "\n")
-      told.caveat =
+      reported.caveat =
         ["more fill", "rebuilding"].contains(where: output.contains)
         ? output : notes.first { !$0.contains(stale) && Self.gaps.contains(where: $0.contains) }
     }
-    told.isStale = errors.contains(stale) || output.contains(#""stale":""#)
-    return told
+    reported.isStale = errors.contains(stale) || output.contains(#""stale":""#)
+    return reported
   }
 }

@@ -29,15 +29,15 @@ extension MatrixItems {
       let namesake = Order(
         instrument: market, account: Self.account, side: .buy, priceTicks: 1, quantityLots: 1,
         clientOrderID: ClientOrderID(order.name)!)
-      all.append(.preview(PreviewQuestion(namesake, replacing: order.dot)))
+      all.append(.preview(PreviewQuery(namesake, replacing: order.dot)))
     }
-    all += historyQuestions.map(Query.history)
-    all += listQuestions.map(Query.lists)
-    all += moneyQuestions.map(Query.money)
-    all += presentQuestions.map(Query.present)
+    all += historyQueries.map(Query.history)
+    all += listQueries.map(Query.lists)
+    all += moneyQueries.map(Query.money)
+    all += readModelQueries.map(Query.readModel)
     all += comparisons.map { .comparison($0.bytes) }
-    all += olderQuestions.map { .olderHistory($0.bytes) }
-    return all + ExportTable.allCases.map { .export(ExportQuestion($0, .csv, after: ExportCursor(number: 0)).bytes) }
+    all += olderQueries.map { .olderHistory($0.bytes) }
+    return all + ExportTable.allCases.map { .export(ExportQuery($0, .csv, after: ExportCursor(number: 0)).bytes) }
   }
 
   private var windows: [HistoryWindow] {
@@ -46,23 +46,24 @@ extension MatrixItems {
     return [HistoryWindow(), byTime]
   }
 
-  var historyQuestions: [HistoryQuestion] {
-    var all: [HistoryQuestion] = [.holdings, .checkpoints(through: .max), .trades(instrument: market, HistoryWindow())]
+  var historyQueries: [HistoryQuery] {
+    var all: [HistoryQuery] = [.holdings, .checkpoints(through: .max), .trades(instrument: market, HistoryWindow())]
     all += (orders.flatMap(\.references) + [.client(Self.absent)]).map { .order($0) }
     all += windows.map { .orders(instrument: market, $0) }
     return all + ([.none] + orders.map(\.dot)).map { .accountTrades(instrument: market, order: $0, HistoryWindow()) }
   }
 
-  var listQuestions: [ListQuestion] {
+  var listQueries: [ListQuery] {
     let references = lists.flatMap(\.references) + [.client(Self.absent)]
-    return references.map(ListQuestion.one) + windows.map(ListQuestion.all) + [.open(after: .none)]
+    return references.map(ListQuery.one) + windows.map(ListQuery.all) + [.open(after: .none)]
   }
 
-  var moneyQuestions: [MoneyQuestion] {
+  var moneyQueries: [MoneyQuery] {
     let (account, point) = (Self.account, LedgerPoint(key: .zero, entries: 0, fills: 0))
-    var all: [MoneyQuestion] = [
+    var all: [MoneyQuery] = [
       .transfers(account, before: nil, count: 100), .audit(after: nil), .usage(account), .totals(account),
-      .movements(MovementRange(account: account, after: MovementPlace(.zero), before: .zero, point: point)), .retention,
+      .movements(MovementRange(account: account, after: MovementPosition(.zero), before: .zero, point: point)),
+      .retention,
     ]
     for level in [ReadLevel.tentative, .final] {
       all += [.listings(after: .none, level), .funds(account, after: nil, level)]
@@ -73,15 +74,15 @@ extension MatrixItems {
     return all + ids.flatMap { [.transfer($0, owner: nil), .transfer($0, owner: nil, of: account)] }
   }
 
-  var presentQuestions: [PresentQuestion] {
+  var readModelQueries: [ReadModelQuery] {
     [.candles(instrument: market, .minute, before: .max), .piece(offset: 0), .logs(from: OriginIndex(0))]
   }
 
   /// Book 0 stands for one that is captured first.
-  var comparisons: [Question] {
+  var comparisons: [ComparisonQuery] {
     let (bids, branch) = (QueueName(market, .bids), LedgerBranch(.balances))
     let level = LevelName(bids, priceTicks: 99)
-    var all: [Question] = [
+    var all: [ComparisonQuery] = [
       .overview, .instruments, .checkpoints(after: 0, through: .max), .fork(from: market.origin),
       .fillHashes(after: 0, at: [1, 5]), .fills(from: 1, count: 100), .book(.now, .kept, levels: []),
       .queues(book: 0, instrument: market), .levels(book: 0, bids, at: [1_000]), .level(book: 0, level),
@@ -99,7 +100,7 @@ extension MatrixItems {
     return all + [.damaged(market.origin, sequence: 1)]
   }
 
-  private var olderQuestions: [OlderHistoryQuestion] {
+  private var olderQueries: [OlderHistoryQuery] {
     let mark = HistoryMark(fills: fills, stamp: orders[orders.count - 1].entry.stamp)
     return [.tradesHash(after: nil, through: mark.fills)]
       + [HistoryPart.orders, .fills].map {
@@ -109,7 +110,7 @@ extension MatrixItems {
 
   var queryReads: [MatrixRead] {
     queries.map { query in
-      MatrixRead(.query, query.title, query.denial) { try await $0.client().told(query) }
+      MatrixRead(.query, query.title, query.denial) { try await $0.client().reported(query) }
     }
   }
 
@@ -147,9 +148,9 @@ extension Query {
   fileprivate var title: String {
     let inner: Any? =
       switch self {
-      case .comparison(let bytes): try? Question(bytes: bytes)
-      case .olderHistory(let bytes): try? OlderHistoryQuestion(bytes: bytes)
-      case .export(let bytes): try? ExportQuestion(bytes: bytes).table
+      case .comparison(let bytes): try? ComparisonQuery(bytes: bytes)
+      case .olderHistory(let bytes): try? OlderHistoryQuery(bytes: bytes)
+      case .export(let bytes): try? ExportQuery(bytes: bytes).table
       default: nil
       }
     return inner.map { "\("\(self)".prefix { $0 != "(" }) \($0)" } ?? "\(self)"

@@ -2,7 +2,7 @@ import Foundation
 import RialtoClient
 
 /// A node's answer to a read.
-struct Told: Sendable {
+struct Reported: Sendable {
   /// The answer, without the parts that differ between healthy nodes. A denial is an answer. Nil for a refusal.
   var answer: String?
   /// The cause of a refusal, or the words with which an answer says what it lacks.
@@ -17,16 +17,18 @@ struct Told: Sendable {
     answer == nil && ["too many", "another backup"].contains { caveat?.lowercased().contains($0) == true }
   }
 
-  static func answer(_ value: Any, lacking caveat: String? = nil) -> Told { Told(answer: "\(value)", caveat: caveat) }
-  static func refused(_ cause: Any) -> Told { Told(caveat: "\(cause)") }
+  static func answer(_ value: Any, lacking caveat: String? = nil) -> Reported {
+    Reported(answer: "\(value)", caveat: caveat)
+  }
+  static func refused(_ cause: Any) -> Reported { Reported(caveat: "\(cause)") }
 
-  static func denied(_ text: String = "") -> Told {
+  static func denied(_ text: String = "") -> Reported {
     let gaps = ["history begins at", "begins later", "not kept", "has not fetched", "does not have that history"]
-    return Told(answer: denial, caveat: gaps.contains(where: text.contains) ? text : nil)
+    return Reported(answer: denial, caveat: gaps.contains(where: text.contains) ? text : nil)
   }
 
   /// Lines of JSON without some members, at any depth. Other lines stay as they are.
-  static func json(_ text: String, keeping isKept: (String) -> Bool) -> Told {
+  static func json(_ text: String, keeping isKept: (String) -> Bool) -> Reported {
     func show(_ value: Any) -> String {
       if let rows = value as? [Any] { return "[" + rows.map(show).joined(separator: ",") + "]" }
       guard let object = value as? [String: Any] else { return "\(value)" }
@@ -46,34 +48,34 @@ struct MatrixRead: Sendable {
     case needsMajority
     /// A command that reads the tentative state.
     case needsWarning
-    /// A tentative query, a question about the node's own copy of the log, or the lookup of an instrument.
+    /// A tentative query, a query about the node's own copy of the log, or the lookup of an instrument.
     case needsNothing
   }
 
   let surface: Surface
   let name: String
   let denial: Denial
-  private let body: @Sendable (MatrixNode) async throws -> Told
+  private let body: @Sendable (MatrixNode) async throws -> Reported
 
   init(
     _ surface: Surface, _ name: String, _ denial: Denial = .needsMajority,
-    _ body: @escaping @Sendable (MatrixNode) async throws -> Told
+    _ body: @escaping @Sendable (MatrixNode) async throws -> Reported
   ) {
     (self.surface, self.name, self.denial, self.body) = (surface, name, denial, body)
   }
 
   /// A node without a fault is asked until it answers, because it may refuse on a busy machine.
-  func ask(_ node: MatrixNode) async throws -> Told {
+  func ask(_ node: MatrixNode) async throws -> Reported {
     let deadline = ContinuousClock.now + .seconds(Patience.seconds / 2)
     while true {
-      let told = await askOnce(node)
-      let isPassing = told.isCrowded || node.fault == nil && (told.caveat != nil || told.isStale)
-      guard isPassing, .now < deadline else { return told }
+      let reported = await askOnce(node)
+      let isPassing = reported.isCrowded || node.fault == nil && (reported.caveat != nil || reported.isStale)
+      guard isPassing, .now < deadline else { return reported }
       try await Task.sleep(for: .milliseconds(200))
     }
   }
 
-  private func askOnce(_ node: MatrixNode) async -> Told {
+  private func askOnce(_ node: MatrixNode) async -> Reported {
     do {
       return try await body(node)
     } catch ClientError.requestRefused(let refusal) {
@@ -95,7 +97,7 @@ extension [MatrixRead] {
   /// Asks many at once, because a read at a stalled node waits for seconds.
   ///
   /// More at once would open too many files: from about 1,350 on, Foundation's `Process.run` can crash.
-  func ask(_ node: MatrixNode) async throws -> [String: Told] {
+  func ask(_ node: MatrixNode) async throws -> [String: Reported] {
     _ = try? await node.client()
     let parts = try await MatrixRead.Surface.allCases.concurrently { surface in
       try await filter { $0.surface == surface }.concurrently(width: surface == .query ? 32 : 12) {
@@ -114,8 +116,8 @@ extension Array where Element: Sendable {
   ) async throws -> [Value] {
     try await withThrowingTaskGroup(of: Value.self) { group in
       var values: [Value] = []
-      for (place, element) in enumerated() {
-        if place >= width, let value = try await group.next() { values.append(value) }
+      for (index, element) in enumerated() {
+        if index >= width, let value = try await group.next() { values.append(value) }
         group.addTask { try await body(element) }
       }
       for try await value in group { values.append(value) }

@@ -111,9 +111,9 @@ extension MatrixRead {
       let wait = isRead ? "" : "&finalWithin=\(node.fault == nil ? 10_000 : 500)"
       let reply = try await node.http.askOnOwnConnection(request, query + wait, as: account)
       if reply.status == 200 {
-        var told = Told.json(reply.description) { isRead && !clocks.contains($0) }
-        told.caveat = reply.description.firstMatch(of: /"(?:fillsOmitted|next)":[1-9]/).map { String($0.output) }
-        return told
+        var reported = Reported.json(reply.description) { isRead && !clocks.contains($0) }
+        reported.caveat = reply.description.firstMatch(of: /"(?:fillsOmitted|next)":[1-9]/).map { String($0.output) }
+        return reported
       }
       let isDenial = [-2011, -2013, -2018, -2038].contains { reply.description.contains(#""code":\#($0)"#) }
       return isDenial || reply.status == 404 ? .denied(reply.description) : .refused(reply)

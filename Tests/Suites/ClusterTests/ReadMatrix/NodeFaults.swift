@@ -3,7 +3,7 @@ import NIOCore
 import RialtoClient
 import Synchronization
 
-@testable import Present
+@testable import ReadModel
 @testable import Replica
 @testable import Server
 
@@ -20,14 +20,14 @@ extension NodeServer {
       begun.withLock { $0 = true }
       release.wait()
     }
-    defer { if stage == .tables { loop.execute { self.tables.resume() } } else { release.signal() } }
+    defer { if stage == .tables { loop.execute { self.history.resume() } } else { release.signal() } }
     switch stage {
     case .journal: disk.syncer.thread.start(block)
     case .file:
       try await eventually("the file takes work") {
         try await loop.submit { self.disk.offerUpkeep { _ in block() } }.get()
       }
-    case .tables: try await loop.submit { self.tables.suspend() }.get()
+    case .tables: try await loop.submit { self.history.suspend() }.get()
     }
     try await eventually("the stall begins") { stage == .tables || begun.withLock { $0 } }
     try await body()
@@ -56,10 +56,10 @@ extension NodeServer {
   /// From now on, memory keeps only the newest ended order and the newest fill.
   func shortenMemory() async throws {
     try await loop.submit { [self] in
-      present.bounds.endedOrders = 1
-      present.bounds.fillsOfInstrument = 1
-      present.bounds.fills = 1
-      present.bounds.ofFollowed = 1
+      readModel.bounds.endedOrders = 1
+      readModel.bounds.fillsOfInstrument = 1
+      readModel.bounds.fills = 1
+      readModel.bounds.ofFollowed = 1
     }.get()
   }
 }

@@ -23,12 +23,12 @@ import Testing
 
   /// - Parameter before: the right answer from before the faults; nil if the read names a later item.
   private static func allows(
-    _ told: Told, to read: MatrixRead, at fault: MatrixNode.Fault?, right: Told?, before: Told?
+    _ reported: Reported, to read: MatrixRead, at fault: MatrixNode.Fault?, right: Reported?, before: Reported?
   ) -> Bool {
-    guard let answer = told.answer else { return fault != nil && !told.isCrowded }
-    guard let fault else { return answer == right?.answer && told.caveat == nil && !told.isStale }
-    if answer == right?.answer || told.caveat != nil { return true }
-    if told.isStale, !told.isDenial || read.denial != .needsMajority { return true }
+    guard let answer = reported.answer else { return fault != nil && !reported.isCrowded }
+    guard let fault else { return answer == right?.answer && reported.caveat == nil && !reported.isStale }
+    if answer == right?.answer || reported.caveat != nil { return true }
+    if reported.isStale, !reported.isDenial || read.denial != .needsMajority { return true }
     // The one allowance: a node answers from its own state for two seconds after a cut.
     return fault == .freshCut && (before.map { answer == $0.answer } ?? (read.denial == .needsNothing))
   }
@@ -48,8 +48,8 @@ import Testing
           try expectEnrolment(items, changes)
           let reads = items.reads
           let right = try await reads.ask(nodes[0])
-          for (name, told) in right {
-            #expect(told.caveat == nil && told.isDenial == name.contains("absent"), "\(name): \(told)")
+          for (name, reported) in right {
+            #expect(reported.caveat == nil && reported.isDenial == name.contains("absent"), "\(name): \(reported)")
           }
           // An observer takes no command, so its targets stay open.
           async let observed: Void = check(changes + reads, at: Array(nodes[3...]), right: right)
@@ -58,8 +58,8 @@ import Testing
           try await expectFaultsHaveLasted(cluster, items)
           // The members log changes, which would show in their reads.
           try await check(changes, at: [nodes[2]])
-          for (name, told) in try await changes.ask(nodes[1]) {
-            #expect(told.caveat == nil && !told.isDenial, "\(name): \(told)")
+          for (name, reported) in try await changes.ask(nodes[1]) {
+            #expect(reported.caveat == nil && !reported.isDenial, "\(name): \(reported)")
           }
         }
       } finally: {
@@ -69,7 +69,7 @@ import Testing
   }
 
   private func check(
-    _ reads: [MatrixRead], at nodes: [MatrixNode], right: [String: Told] = [:], before: [String: Told] = [:]
+    _ reads: [MatrixRead], at nodes: [MatrixNode], right: [String: Reported] = [:], before: [String: Reported] = [:]
   ) async throws {
     try await nodes.concurrently { node in
       // At a stale node, queries and market data answer from the old state. Commands must warn of that.
@@ -77,9 +77,9 @@ import Testing
       let answers = try await reads.ask(node)
       let column = node.fault.map { "\($0)" } ?? "no fault"
       for read in reads {
-        let (told, expected) = (try #require(answers[read.name]), right[read.name])
-        if Self.allows(told, to: read, at: node.fault, right: expected, before: before[read.name]) { continue }
-        Issue.record("\(column): \(read.name): \(told); a healthy node: \(expected as Any)")
+        let (reported, expected) = (try #require(answers[read.name]), right[read.name])
+        if Self.allows(reported, to: read, at: node.fault, right: expected, before: before[read.name]) { continue }
+        Issue.record("\(column): \(read.name): \(reported); a healthy node: \(expected as Any)")
       }
     }
   }
@@ -97,7 +97,7 @@ import Testing
     }
     for (name, fault) in Self.faults { try await start(name, fault) }
     let joiner = try cluster.server("n9")
-    try await joiner.loop.submit { joiner.tables.suspend() }.get()
+    try await joiner.loop.submit { joiner.history.suspend() }.get()
     try await expectWriters(cluster, cluster.names)
     var items = try await MatrixItems(cluster)
     try await items.addRound("before", cluster)
@@ -146,9 +146,10 @@ import Testing
       let (server, client) = (try cluster.server(name), try await cluster.connect(name))
       switch fault {
       case .stalled:
-        #expect(try await server.loop.submit { server.present.state.order(items.orders[2].dot) == nil }.get())
+        #expect(try await server.loop.submit { server.readModel.state.order(items.orders[2].dot) == nil }.get())
         #expect(
-          try await server.loop.submit { server.disk.tables.auditPosition.stamp }.get() < items.orders[2].entry.stamp)
+          try await server.loop.submit { server.disk.history.historyPosition.stamp }.get() < items.orders[2].entry.stamp
+        )
         // Memory has these answers, so a stall is no reason to refuse them.
         try await client.waitUntilFinal(items.orders[2].entry, timeoutMilliseconds: 1_000)
         #expect(try await client.order(.dot(items.orders[3].dot), level: .final).status == .open)
@@ -167,10 +168,10 @@ import Testing
   private func expectEnrolment(_ items: MatrixItems, _ changes: [MatrixRead]) throws {
     let fault = Query.fault(.links([]))
     expectEveryKind(in: items.queries + [.peers, .findings, fault, .flip(StateFlip.allCases[0], seed: 0)])
-    expectEveryKind(in: items.historyQuestions, after: [HistoryQuestion.mark])
-    expectEveryKind(in: items.listQuestions)
-    expectEveryKind(in: items.moneyQuestions)
-    expectEveryKind(in: items.presentQuestions)
+    expectEveryKind(in: items.historyQueries, after: [HistoryQuery.mark])
+    expectEveryKind(in: items.listQueries)
+    expectEveryKind(in: items.moneyQueries)
+    expectEveryKind(in: items.readModelQueries)
     expectEveryKind(in: items.comparisons + [.derivedFills(from: 1, count: 1)])
 
     let rows = (items.commandReads + changes).map { $0.name + " " }
@@ -190,11 +191,11 @@ import Testing
     #expect(Set(served) == Set(MatrixItems.ownRoutes.read + MatrixItems.ownRoutes.other))
   }
 
-  /// Expects a question of each kind that the decoder knows.
-  private func expectEveryKind<Asked: ByteCodable>(in questions: [Asked], after prefix: [UInt8] = []) {
-    let asked = questions.map { question in
+  /// Expects a query of each kind that the decoder knows.
+  private func expectEveryKind<Asked: ByteCodable>(in asked: [Asked], after prefix: [UInt8] = []) {
+    let asked = asked.map { query in
       var writer = ByteWriter()
-      question.write(to: &writer)
+      query.write(to: &writer)
       return writer.bytes[prefix.count]
     }
     for kind in UInt8.min ... .max where !asked.contains(kind) {

@@ -76,18 +76,19 @@ enum ClientChecks {
 
 extension ClientChecks {
   /// How often the session has reported each command's outcome. A session belongs to one thread.
-  private final class Told: @unchecked Sendable {
+  private final class Reported: @unchecked Sendable {
     var counts = Array(repeating: 0, count: 3)
   }
 
   /// A session that has asked a little of everything: subscription 1, commands 2 to 4, query 5, ping 1.
-  private static func busySession(_ told: Told) -> ClientSession {
+  private static func busySession(_ reported: Reported) -> ClientSession {
     let session = ClientSession(nowMilliseconds: 0, requestTimeoutMilliseconds: 1_000, onUpdates: { _ in })
-    let commands = Array(repeating: EngineCommand.cancelAll(CancelAll(account: AccountID(1))), count: told.counts.count)
+    let commands = Array(
+      repeating: EngineCommand.cancelAll(CancelAll(account: AccountID(1))), count: reported.counts.count)
     session.enqueue(
       [
         .subscribe(id: 1, symbol: nil, content: [.levels, .trades], mailbox: MarketMailbox(), Reply()),
-        .submit(commands: commands, after: .zero, sink: .callback { position, _ in told.counts[position] += 1 }),
+        .submit(commands: commands, after: .zero, sink: .callback { position, _ in reported.counts[position] += 1 }),
         .query(.status, Reply()), .ping(Reply()),
       ], nowMilliseconds: 0)
     session.pump()
@@ -96,8 +97,8 @@ extension ClientChecks {
 
   /// What a node may do to a client library with its messages: answer it, or end its connection, no more.
   @Sendable static func session(_ input: [UInt8]) throws(Finding) -> Bool {
-    let told = Told()
-    let session = busySession(told)
+    let reported = Reported()
+    let session = busySession(reported)
     var rest = input[...]
     var isFine = true
     var now: UInt64 = 0
@@ -116,10 +117,10 @@ extension ClientChecks {
         isFine = false
       }
       session.pump()
-      try expect(told.counts.allSatisfy { $0 <= 1 }, "commands were answered \(told.counts) times")
+      try expect(reported.counts.allSatisfy { $0 <= 1 }, "commands were answered \(reported.counts) times")
     }
     session.failAll(.closed)
-    try expect(told.counts.allSatisfy { $0 == 1 }, "at the end commands were answered \(told.counts) times")
+    try expect(reported.counts.allSatisfy { $0 == 1 }, "at the end commands were answered \(reported.counts) times")
     try expect(session.inFlight == 0, "\(session.inFlight) requests are left after the end")
     return isFine && now > 0
   }

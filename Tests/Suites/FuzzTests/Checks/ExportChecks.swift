@@ -10,8 +10,8 @@ enum ExportChecks {
     let bytes = Array(input.dropFirst())
     switch which % 3 {
     case 0:
-      guard let question = try? ExportQuestion(bytes: bytes) else { return false }
-      try expect(question.bytes == bytes, "has a second encoding: \(question)")
+      guard let query = try? ExportQuery(bytes: bytes) else { return false }
+      try expect(query.bytes == bytes, "has a second encoding: \(query)")
     case 1:
       guard let answer = try? ExportAnswer(bytes: bytes) else { return false }
       try expect(answer.bytes == bytes, "has a second encoding: \(answer)")

@@ -65,7 +65,7 @@ struct FuzzTarget: Sendable {
       allocationBytesFree: 64 * 1024 * 1024, check: LedgerChecks.commands),
     FuzzTarget(
       "present", input: "which part u8 (0 question, 1 candles, else a present without its hash), its bytes",
-      allocationBytesPerByte: 512, check: PresentChecks.part),
+      allocationBytesPerByte: 512, check: ReadModelChecks.part),
     FuzzTarget(
       "frame", input: "limit u8, cuts u8, stream of frames", bytesMax: 4096, allocationBytesFree: frameBytesFree,
       check: WireChecks.frames),
@@ -78,7 +78,7 @@ struct FuzzTarget: Sendable {
       allocationBytesPerByte: 512, check: MoneyMessageChecks.message),
     FuzzTarget("history", input: "which u8 (question, page, hash, progress), its bytes", check: HistoryChecks.message),
     FuzzTarget("export", input: "which u8 (question, answer, cursor), its bytes", check: ExportChecks.message),
-    FuzzTarget("question", input: "a question about a node's history", bytesMax: 256, check: InspectionChecks.question),
+    FuzzTarget("question", input: "a question about a node's history", bytesMax: 256, check: InspectionChecks.query),
     FuzzTarget(
       "inspection", input: "the answer to such a question", bytesMax: 2048, allocationBytesPerByte: 512,
       check: InspectionChecks.answer),

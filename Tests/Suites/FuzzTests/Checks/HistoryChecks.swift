@@ -11,8 +11,8 @@ enum HistoryChecks {
     let bytes = Array(input.dropFirst())
     switch which % 4 {
     case 0:
-      guard let question = try? OlderHistoryQuestion(bytes: bytes) else { return false }
-      try expect(question.bytes == bytes, "has a second encoding: \(question)")
+      guard let query = try? OlderHistoryQuery(bytes: bytes) else { return false }
+      try expect(query.bytes == bytes, "has a second encoding: \(query)")
     case 1:
       guard let page = try? HistoryPage(bytes: bytes) else { return false }
       try expect(page.bytes == bytes, "has a second encoding: \(page)")

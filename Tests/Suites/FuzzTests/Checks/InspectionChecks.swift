@@ -4,9 +4,9 @@ import Primitives
 
 /// Fuzz checks for the messages that compare two replicas. Each message must have exactly one encoding.
 enum InspectionChecks {
-  @Sendable static func question(_ input: [UInt8]) throws(Finding) -> Bool {
-    guard let question = try? Question(bytes: input) else { return false }
-    try expect(question.bytes == input, "encodes to other bytes: \(question.bytes)")
+  @Sendable static func query(_ input: [UInt8]) throws(Finding) -> Bool {
+    guard let query = try? ComparisonQuery(bytes: input) else { return false }
+    try expect(query.bytes == input, "encodes to other bytes: \(query.bytes)")
     return true
   }
 

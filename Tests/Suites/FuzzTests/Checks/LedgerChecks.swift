@@ -21,11 +21,11 @@ enum LedgerChecks {
   static func engine(after commands: [EngineCommand]) -> MatchingEngine {
     var engine = MatchingEngine()
     var tape = EventTape()
-    for (place, command) in (opening + commands).enumerated() {
+    for (index, command) in (opening + commands).enumerated() {
       tape.removeAll()
       engine.apply(
-        command, at: Dot(origin: OriginIndex(0), sequence: UInt64(place) + 1),
-        stamp: Stamp(milliseconds: 1_700_000_000_000 + 250 * UInt64(place)), into: &tape)
+        command, at: Dot(origin: OriginIndex(0), sequence: UInt64(index) + 1),
+        stamp: Stamp(milliseconds: 1_700_000_000_000 + 250 * UInt64(index)), into: &tape)
     }
     return engine
   }

@@ -10,7 +10,7 @@ enum MoneyMessageChecks {
     let bytes = Array(input.dropFirst())
     if which == 4 { return try check(AdminPage.self, bytes) }
     return switch which % 4 {
-    case 0: try check(MoneyQuestion.self, bytes)
+    case 0: try check(MoneyQuery.self, bytes)
     case 1: try check(MoneyAnswer.self, bytes)
     case 2: try check(FundsUpdate.self, bytes)
     default: try check(CatalogUpdate.self, bytes)

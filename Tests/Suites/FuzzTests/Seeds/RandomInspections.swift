@@ -42,13 +42,13 @@ struct RandomInspections {
 
   /// Rising.
   private mutating func numbers() -> [UInt64] {
-    Set(list(max: Question.partsMax) { $0.number() }).sorted()
+    Set(list(max: ComparisonQuery.partsMax) { $0.number() }).sorted()
   }
 
   private mutating func queue() -> QueueName { QueueName(dot(), pick(BookQueue.allCases)) }
   private mutating func level() -> LevelName { LevelName(queue(), priceTicks: Int64(number() >> 1)) }
 
-  mutating func question() -> Question {
+  mutating func query() -> ComparisonQuery {
     switch random.below(22) {
     case 0: .overview
     case 1: .checkpoints(after: number(), through: number())
@@ -57,12 +57,12 @@ struct RandomInspections {
     case 4: .places(origin(), after: number(), pick([.stored, .derived, .derivedAfter(hash())]), at: numbers())
     case 5: .batch(origin(), sequence: number())
     case 6: .fillHashes(after: number(), at: numbers())
-    case 7: .fills(from: number(), count: random.pick(0...Question.fillsMax))
+    case 7: .fills(from: number(), count: random.pick(0...ComparisonQuery.fillsMax))
     case 8:
       .book(
         pick([.now, .at(stamp()), .snapshot(number()), .tables, .derivedTables, .derivedSnapshot(number())]),
         pick([.kept, .rawIfSmall, .raw]),
-        levels: list(max: Question.namedLevelsMax) { $0.level() })
+        levels: list(max: ComparisonQuery.namedLevelsMax) { $0.level() })
     case 9: .levels(book: number(), queue(), at: numbers())
     case 10: .orders(book: number(), level(), skipping: Int(random.below(1 << 31)))
     case 11: .instruments
@@ -74,7 +74,7 @@ struct RandomInspections {
     case 17: .damaged(origin(), sequence: number())
     case 18: .level(book: number(), level())
     case 19: .rowStamps(origin(), sequence: number())
-    case 20: .derivedFills(from: number(), count: random.pick(0...Question.fillsMax))
+    case 20: .derivedFills(from: number(), count: random.pick(0...ComparisonQuery.fillsMax))
     default: .past(dot())
     }
   }
@@ -83,19 +83,19 @@ struct RandomInspections {
     switch random.below(23) {
     case 0: .unavailable(text())
     case 1: .overview(overview())
-    case 2: .checkpoints(list(max: Question.partsMax) { CheckpointName(number: $0.number(), hash: $0.hash()) })
+    case 2: .checkpoints(list(max: ComparisonQuery.partsMax) { CheckpointName(number: $0.number(), hash: $0.hash()) })
     case 3: .checkpoint(optional { $0.checkpoint() })
     case 4: .heads(list { $0.position() })
-    case 5: .places(list(max: Question.partsMax) { $0.optional { $0.position() } })
+    case 5: .places(list(max: ComparisonQuery.partsMax) { $0.optional { $0.position() } })
     case 6: .batch(optional { $0.batch() })
-    case 7: .fillHashes(list(max: Question.partsMax) { $0.optional { $0.hash() } })
+    case 7: .fillHashes(list(max: ComparisonQuery.partsMax) { $0.optional { $0.hash() } })
     case 8: .fills(list { $0.fill() })
     case 9: .book(book())
-    case 10: .levels(list(max: Question.partsMax) { $0.range() })
+    case 10: .levels(list(max: ComparisonQuery.partsMax) { $0.range() })
     case 11: .orders(list { $0.order() }, isMore: flag())
     case 12: .instruments(list { $0.instrument() })
     case 13: .queues([])
-    case 14: .checkpointHashes(list(max: Question.partsMax) { $0.optional { $0.hash() } })
+    case 14: .checkpointHashes(list(max: ComparisonQuery.partsMax) { $0.optional { $0.hash() } })
     case 15: .trace(trace())
     case 16: .fate(optional { $0.fate() })
     case 17: .fork(optional { $0.fork() })

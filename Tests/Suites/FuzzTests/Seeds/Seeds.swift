@@ -66,7 +66,7 @@ struct Seeds {
     case "request": requests.map(Self.frame)
     case "message": messages.map(Self.frame)
     case "money": moneyMessages
-    case "question": RandomInspections.seeds { $0.question().bytes }
+    case "question": RandomInspections.seeds { $0.query().bytes }
     case "inspection": RandomInspections.seeds { $0.answer().bytes }
     case "session": sessions
     case "flow": flows
@@ -183,10 +183,10 @@ extension Seeds {
       var tape = EventTape()
       let symbol = Symbol("BTC-USD")
       let first = symbol.map { [EngineCommand.instrument(Instrument(symbol: $0))] } ?? []
-      for (place, command) in (first + run + resting(seed)).enumerated() {
+      for (index, command) in (first + run + resting(seed)).enumerated() {
         engine.apply(
-          command, at: Dot(origin: OriginIndex(0), sequence: UInt64(place) + 1),
-          stamp: Stamp(milliseconds: 1_700_000_000_000 + UInt64(place)), into: &tape)
+          command, at: Dot(origin: OriginIndex(0), sequence: UInt64(index) + 1),
+          stamp: Stamp(milliseconds: 1_700_000_000_000 + UInt64(index)), into: &tape)
       }
       var out = PieceWriter(pieceBytes: 4_096)
       engine.write(to: &out)
@@ -417,8 +417,8 @@ extension Seeds {
     let point = LedgerPoint(key: engine.newestKey, entries: 9, fills: 2)
     var page = MovementPage()
     page.movements = balances.map { AccountStatement.Movement(stamp, .fee, $0.asset, $0.free, isCredit: true) }
-    let questions: [MoneyQuestion] = [
-      .movements(MovementRange(account: account, after: MovementPlace(stamp), before: stamp, point: point)),
+    let queries: [MoneyQuery] = [
+      .movements(MovementRange(account: account, after: MovementPosition(stamp), before: stamp, point: point)),
       .totals(account), .externalTransfers(ExternalTransferSearch(account: account, isDeposit: true)),
       .listings(after: .none, .final), .funds(account, after: Asset("BTC"), .tentative),
       .conditions(account, instrument: .none, .final),
@@ -439,7 +439,7 @@ extension Seeds {
     var change = AdminEntry(number: 1, entry: .none, stamp: stamp, action: "set-account")
     (change.author, change.terms) = (KeyName(label: "alice", fingerprint: "0123abcd"), "frozen=yes")
     let changes: [UInt8] = [4] + AdminPage(entries: [change]).bytes
-    return questions.map { [0] + $0.bytes } + answers.map { [1] + $0.bytes } + [funds, catalog, changes]
+    return queries.map { [0] + $0.bytes } + answers.map { [1] + $0.bytes } + [funds, catalog, changes]
   }
 
   /// Answers to what the session of the check has asked: see `ClientChecks`.

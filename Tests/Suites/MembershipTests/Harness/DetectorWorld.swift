@@ -62,7 +62,7 @@ struct DetectorWorld {
   /// Directions that lose everything, by from · 1000 + to.
   var cuts: Set<Int> = []
   /// Whether only heartbeats arrive.
-  var losesQuestions = false
+  var losesQueries = false
   private(set) var verdicts: [Verdict] = []
   /// What was given up and came back; who suspected whom.
   private(set) var returns: [(observer: Int, subject: Int)] = []
@@ -125,10 +125,10 @@ struct DetectorWorld {
   mutating func run(milliseconds: Int, until isDone: (DetectorWorld) -> Bool = { _ in false }) {
     let end = slot + milliseconds * 1_000 / Self.quantumMicroseconds
     while slot < end {
-      let place = slot & (Self.horizon - 1)
-      if !wheel[place].isEmpty {
+      let index = slot & (Self.horizon - 1)
+      if !wheel[index].isEmpty {
         var events: [Event] = []
-        swap(&events, &wheel[place])
+        swap(&events, &wheel[index])
         for event in events { happen(event) }
         if isDone(self) { return }
       }
@@ -258,7 +258,7 @@ struct DetectorWorld {
     messages += 1
     messageBytesMax = max(messageBytesMax, body.count)
     processes[from].sentThisSecond += 1
-    guard !losesQuestions, arrives(from: from, to: to) else { return }
+    guard !losesQueries, arrives(from: from, to: to) else { return }
     schedule(.input(to, .message(from: from, type: message.frameType, body: body)), in: latency())
   }
 }

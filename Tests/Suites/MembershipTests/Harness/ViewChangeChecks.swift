@@ -20,14 +20,14 @@ extension ViewWorld {
     }
     if signers * 2 <= decision.electors.count { violate("view \(number) has \(signers) signers") }
     if decision.value.floor < before.floor { violate("the floor of view \(number) is below the one before") }
-    for place in before.base.indices {
-      if decision.value.base[place].sequence < before.base[place].sequence {
+    for index in before.base.indices {
+      if decision.value.base[index].sequence < before.base[index].sequence {
         violate("the base of view \(number) shrinks")
       }
-      let origin = OriginIndex(UInt32(place))
-      if !before.contains(origin), decision.value.contains(origin) { violate("origin \(place) is admitted again") }
-      if !before.contains(origin), decision.value.base[place] != before.base[place] {
-        violate("the sealed log \(place) has another end")
+      let origin = OriginIndex(UInt32(index))
+      if !before.contains(origin), decision.value.contains(origin) { violate("origin \(index) is admitted again") }
+      if !before.contains(origin), decision.value.base[index] != before.base[index] {
+        violate("the sealed log \(index) has another end")
       }
     }
     let nodes = decision.value.members.map { decision.value.origins[$0.origin.int].origin.node }.sorted()
@@ -60,11 +60,11 @@ extension ViewWorld {
     for number in max(1, decisions.count - 2)..<decisions.count where number - 1 < acks.count {
       checkFloor(number)
       let before = decisions[number - 1].value
-      for place in before.origins.indices where before.rules == .first || before.isWriter(OriginIndex(UInt32(place))) {
-        let held = before.members.map { acks[number - 1][$0.origin.int][place] }.sorted(by: >)
+      for index in before.origins.indices where before.rules == .first || before.isWriter(OriginIndex(UInt32(index))) {
+        let held = before.members.map { acks[number - 1][$0.origin.int][index] }.sorted(by: >)
         let majority = held[before.members.count / 2]
-        if majority > decisions[number].value.base[place].sequence {
-          violate("\(majority) of origin \(place) is acked in view \(number - 1) and not in the base of \(number)")
+        if majority > decisions[number].value.base[index].sequence {
+          violate("\(majority) of origin \(index) is acked in view \(number - 1) and not in the base of \(number)")
         }
       }
     }

@@ -315,7 +315,9 @@ final class ViewWorld {
     for origin in other.log.indices {
       node.grow(origin)
       var limit = other.log[origin]
-      if let cut = node.machine.newestKnown.value.cut(of: OriginIndex(UInt32(origin))) { limit = min(limit, cut) }
+      if let cut = node.machine.newestKnown.value.truncationPoint(of: OriginIndex(UInt32(origin))) {
+        limit = min(limit, cut)
+      }
       node.log[origin] = max(node.log[origin], limit)
     }
   }
@@ -363,7 +365,7 @@ final class ViewWorld {
     node.wantsToJoin = true
   }
 
-  /// Half of the commits under way are lost at a random place: those behind it are lost as well.
+  /// Half of the commits in flight are lost at a random place: those behind it are lost as well.
   func crash(_ node: WorldNode) {
     let kept = generator.pick(0...node.pending.count)
     for commit in node.pending.prefix(kept) { apply(commit, node) }
@@ -397,7 +399,7 @@ final class ViewWorld {
     guard let decision = commit.entering else { return }
     for origin in node.log.indices {
       let index = OriginIndex(UInt32(origin))
-      guard let cut = decision.value.cut(of: index), node.log[origin] > cut else { continue }
+      guard let cut = decision.value.truncationPoint(of: index), node.log[origin] > cut else { continue }
       if index == node.disk.identity?.origin { node.spent = index }
       node.log[origin] = cut
     }
@@ -443,11 +445,11 @@ final class ViewWorld {
       if nodes[to].isUp { give(nodes[to], .heardView(from: from, view: view, isBeat: true)) }
     case .synced(let index, let boot, let number):
       let node = nodes[index]
-      guard node.isUp, node.boot == boot, let place = node.pending.firstIndex(where: { $0.number == number }) else {
+      guard node.isUp, node.boot == boot, let position = node.pending.firstIndex(where: { $0.number == number }) else {
         return
       }
-      for commit in node.pending[...place] { apply(commit, node) }
-      node.pending.removeSubrange(...place)
+      for commit in node.pending[...position] { apply(commit, node) }
+      node.pending.removeSubrange(...position)
       node.durable = number
       let ready = node.gated.filter { $0.after <= number }
       node.gated.removeAll { $0.after <= number }
@@ -481,7 +483,7 @@ final class ViewWorld {
         .synced(node: node.index, boot: node.boot, number: number),
         after: 100 + generator.below(isCalm ? 5_000 : settings.syncMicroseconds))
     case .entering(let decision, let number):
-      if let place = node.pending.firstIndex(where: { $0.number == number }) { node.pending[place].entering = decision }
+      if let index = node.pending.firstIndex(where: { $0.number == number }) { node.pending[index].entering = decision }
     case .send(let to, let message, let after):
       if after > node.durable { node.gated.append((to, message, after)) } else { post(message, to: to, from: node) }
     case .wedged:

@@ -90,13 +90,13 @@ extension NameLists {
 extension ExpiryQueue {
   /// Every order is before its children and knows its place.
   func check(_ orders: borrowing OrderStore) throws(BrokenInvariant) {
-    for place in 0..<items.count {
-      let item = items[place]
+    for index in 0..<items.count {
+      let item = items[index]
       let order = orders[item.slot]
       try ensure(order.terms == item.terms, "the queue of expiries names another order")
-      try ensure(orders.terms[item.terms].expiryPlace == UInt32(place) + 1, "an order's expiry is misplaced")
+      try ensure(orders.terms[item.terms].expiryIndex == UInt32(index) + 1, "an order's expiry is misplaced")
       try ensure(orders.terms[item.terms].expiry == item.expiry, "an order's expiry is another")
-      try ensure(place == 0 || !item.isBefore(items[(place - 1) / 2]), "expiries are out of order")
+      try ensure(index == 0 || !item.isBefore(items[(index - 1) / 2]), "expiries are out of order")
     }
     try ensure(next == (items.count == 0 ? .max : items[0].expiry), "the next expiry is wrong")
   }

@@ -9,7 +9,7 @@ enum CrashNote {
     precondition(pthread_key_create(&key, nil) == 0, "no thread can keep more")
     for signal in [SIGILL, SIGTRAP, SIGSEGV] {
       var action = sigaction()
-      action.__sigaction_handler.sa_handler = { CrashNote.tell($0) }
+      action.__sigaction_handler.sa_handler = { CrashNote.report($0) }
       sigaction(signal, &action, previous + Int(signal))
     }
     return key
@@ -28,7 +28,7 @@ enum CrashNote {
   }
 
   /// Then lets happen what would have happened: the instruction traps again.
-  private static func tell(_ signal: Int32) {
+  private static func report(_ signal: Int32) {
     if let text = pthread_getspecific(note) { _ = write(STDERR_FILENO, text, strlen(text)) }
     sigaction(signal, previous + Int(signal), nil)
   }

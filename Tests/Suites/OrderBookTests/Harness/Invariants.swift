@@ -176,7 +176,7 @@ extension MatchingEngine {
     if terms.isQueued { seen.queued += 1 }
     if terms.expiry != 0 { seen.expiring += 1 }
     try ensure((terms.expiry != 0) == (order.flags.timeInForce == .goodTillDate), "an order's expiry is not its own")
-    try ensure((terms.expiryPlace != 0) == (terms.expiry != 0), "an order's expiry is not awaited")
+    try ensure((terms.expiryIndex != 0) == (terms.expiry != 0), "an order's expiry is not awaited")
     let awaitsRelease = terms.protection.role?.isWorking == true || isHeld(slot)
     try ensure(terms.reducedLots == 0 || terms.reducedLots > 0 && awaitsRelease, "reductions are kept for no release")
     let isDelayed = order.isWaiting && queue(ofWaiting: slot).isAfterTrigger && terms.stopPriceTicks == 0

@@ -218,12 +218,12 @@ struct ProtectionFlow {
 
   /// Makes the entries no list.
   private mutating func garble(_ commands: inout [EngineCommand]) {
-    let place = generator.pick(0...commands.count - 1)
+    let index = generator.pick(0...commands.count - 1)
     switch generator.below(6) {
     case 0, 1: commands.removeLast()
-    case 2: commands.remove(at: place)
-    case 3: commands.insert(pick([.tick, commands[0], commands[place]]), at: place)
-    case 4: commands.swapAt(0, place)
+    case 2: commands.remove(at: index)
+    case 3: commands.insert(pick([.tick, commands[0], commands[index]]), at: index)
+    case 4: commands.swapAt(0, index)
     default:
       guard case .list(var entry) = commands.removeLast() else { return }
       if happens(500) { entry.kind = ListKind(rawValue: UInt8(generator.below(5))) } else { entry.account = .fees }

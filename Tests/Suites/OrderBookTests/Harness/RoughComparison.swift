@@ -137,7 +137,7 @@ struct RoughComparison: ~Copyable {
       return nil
     }
     let progress = engine.continueAudit(scan, unitsMax: tally.entries % 4 == 0 ? 64 : 2)
-    if progress != .underWay { audit = nil }
+    if progress != .inFlight { audit = nil }
     guard case .complete(let found) = progress else { return nil }
     if found != engine.auditFunds() { tally.audits += 1 }
     return found == expected ? nil : "an audit in steps says \(found), the oracle \(expected)"
@@ -221,8 +221,8 @@ struct RoughComparison: ~Copyable {
     let (mine, theirs) = (Self.items(of: engine, unitsMax: 20), Self.items(of: straight, unitsMax: .max))
     for group in ItemGroup.allCases {
       let (marks, expected) = (mine.marks(of: group), Set(theirs.marks(of: group)))
-      if let place = marks.firstIndex(where: { !expected.contains($0) }) {
-        return "an engine without rollbacks lacks \(mine.item(of: group, at: place))"
+      if let index = marks.firstIndex(where: { !expected.contains($0) }) {
+        return "an engine without rollbacks lacks \(mine.item(of: group, at: index))"
       }
       if marks.count < expected.count { return "an engine without rollbacks has more \(group)" }
     }

@@ -96,7 +96,7 @@ struct FullState {
   /// More stops trigger than the budget lets enter, and a halt keeps them in the queue.
   private func queue(in instrument: Dot) -> [EngineCommand] {
     var orders = (0..<10).map { stop($0 % 2 == 0 ? .queued : .alsoQueued, .sell, at: 100) } + trade(at: 100)
-    for place in orders.indices { orders[place].instrument = instrument }
+    for index in orders.indices { orders[index].instrument = instrument }
     return orders.map { .order($0) } + [
       .change(InstrumentChange(instrument: instrument, status: TradingStatus.cancelOnly))
     ]
@@ -111,7 +111,7 @@ struct FullState {
     if behindBid { bands.terms[.fillAskUp] = .set(Multiplier(millionths: 1_050_000)!) }
     var orders = trade(at: 100) + (behindBid ? [order(.trader, .buy, 120)] : [])
     orders.append(stop(.trader, .sell, at: 100, limit: 80))
-    for place in orders.indices { orders[place].instrument = instrument }
+    for index in orders.indices { orders[index].instrument = instrument }
     var commands = orders.map { EngineCommand.order($0) }
     // The band would not let the bid rest.
     commands.insert(.change(bands), at: behindBid ? commands.count - 1 : 0)

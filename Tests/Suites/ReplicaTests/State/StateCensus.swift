@@ -89,12 +89,12 @@ enum StateCensus {
         let (depth, words) = (line.prefix { $0 == " " }.count / 2, line.split { " :<".contains($0) })
         guard depth <= types.count, words.first?.hasPrefix("//") == false, !words.contains("static") else { continue }
         types.removeLast(types.count - depth)
-        if let place = words.firstIndex(of: "struct") { types.append(words[place + 1]) }
+        if let index = words.firstIndex(of: "struct") { types.append(words[index + 1]) }
         // A computed property has a brace before any equals sign.
-        guard let place = words.firstIndex(where: { $0 == "var" || $0 == "let" }),
+        guard let index = words.firstIndex(where: { $0 == "var" || $0 == "let" }),
           line.first(where: "={".contains) != "{"
         else { continue }
-        fields[types.joined(separator: "."), default: []].insert(words[place + 1])
+        fields[types.joined(separator: "."), default: []].insert(words[index + 1])
       }
     }
     return fields

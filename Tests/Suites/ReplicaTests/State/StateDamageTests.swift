@@ -50,10 +50,10 @@ import Testing
       { $0.ids.owners[$0.ids.owners.find(trader)].$count.raw ^= 1 },
       { $0.lists.records[$0.tombstones.oldest].chainBack ^= 1 },
     ]
-    for (place, damage) in damages.enumerated() {
+    for (index, damage) in damages.enumerated() {
       var engine = FullState.engine()
       damage(&engine)
-      #expect(!Self.findings(&engine).isEmpty, "damage \(place)")
+      #expect(!Self.findings(&engine).isEmpty, "damage \(index)")
     }
   }
 
@@ -184,8 +184,8 @@ import Testing
       capture = BookCapture(BookImage(&engine, isRaw: true), id: 1, stamp: .zero, finalVector: .zero)
     }
 
-    func ask(_ question: Question) async throws -> Answer {
-      switch question {
+    func ask(_ query: ComparisonQuery) async throws -> Answer {
+      switch query {
       case .overview:
         .overview(
           Overview(
@@ -194,7 +194,7 @@ import Testing
             snapshots: [], tables: .zero, health: ""))
       case .fork: .fork(nil)
       case .book: .book(capture.summary)
-      default: try Answer(bytes: capture.answer(question).bytes)
+      default: try Answer(bytes: capture.answer(query).bytes)
       }
     }
   }

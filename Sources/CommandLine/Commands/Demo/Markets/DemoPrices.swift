@@ -30,9 +30,9 @@ final class DemoPrices: Sendable {
       try await Task.sleep(for: .milliseconds(Self.stepMilliseconds))
       let shared = Double.normal()
       walks.withLock { walks in
-        for place in walks.indices {
-          walks[place].trend = 0.98 * walks[place].trend + 3e-6 * (shared + .normal())
-          walks[place].offset = 0.9999 * walks[place].offset + walks[place].trend + 8e-5 * .normal()
+        for index in walks.indices {
+          walks[index].trend = 0.98 * walks[index].trend + 3e-6 * (shared + .normal())
+          walks[index].offset = 0.9999 * walks[index].offset + walks[index].trend + 8e-5 * .normal()
         }
       }
     }

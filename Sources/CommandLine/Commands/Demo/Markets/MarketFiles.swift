@@ -14,8 +14,8 @@ enum MarketFiles {
     for path in paths {
       let recording = try read(path, of: pair, pointsMax: Recording.pointsMax - points)
       points += recording.pointCount
-      if let place = kinds.firstIndex(where: { kind(of: $0[0]) == kind(of: recording) }) {
-        kinds[place].append(recording)
+      if let index = kinds.firstIndex(where: { kind(of: $0[0]) == kind(of: recording) }) {
+        kinds[index].append(recording)
       } else {
         kinds.append([recording])
       }

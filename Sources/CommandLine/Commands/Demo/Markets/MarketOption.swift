@@ -52,14 +52,14 @@ struct MarketOption: Sendable {
         throw ValidationError(
           "All markets must share one quote asset, but \(options[0].pair) and \(option.pair) do not.")
       }
-      guard let place = pairs.firstIndex(where: { $0[0].base == option.base }) else {
+      guard let index = pairs.firstIndex(where: { $0[0].base == option.base }) else {
         pairs.append([option])
         continue
       }
-      guard option.path != nil, pairs[place][0].path != nil else {
+      guard option.path != nil, pairs[index][0].path != nil else {
         throw ValidationError("\(option.pair) is named twice. Only files can be joined; give it one price, or files.")
       }
-      pairs[place].append(option)
+      pairs[index].append(option)
     }
     guard pairs.count <= pairsMax else { throw ValidationError("A demo has \(pairsMax) markets at most.") }
     return pairs

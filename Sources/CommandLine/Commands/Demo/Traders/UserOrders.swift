@@ -14,7 +14,7 @@ struct UserOrders {
   private let connect: PathDesk.Connect
   private let ignored: Set<AccountID>
   private var clients: [RialtoClient] = []
-  private var transfers = ExportQuestion(.transfers, .jsonl, after: ExportCursor(number: 0))
+  private var transfers = ExportQuery(.transfers, .jsonl, after: ExportCursor(number: 0))
   private var hasWarned = false
 
   var accounts: Int { clients.count }

@@ -1,0 +1,50 @@
+import ReadModel
+import Replica
+import RialtoClient
+
+/// Serves candles, the extents of the logs, and copies of the read model for members whose own read model is
+/// incomplete.
+final class ReadModelReads: NodePart {
+  let driver: ReplicaDriver
+  private let readModel: NodeReadModel
+  private let readiness: Readiness
+  private let finalFeed: FinalFeed
+  private let reads: Gatekeeper
+  private let statusReporter: StatusReporter
+
+  init(
+    _ driver: ReplicaDriver, _ readModel: NodeReadModel, _ readiness: Readiness, _ finalFeed: FinalFeed,
+    _ reads: Gatekeeper, _ statusReporter: StatusReporter
+  ) {
+    (self.driver, self.readModel, self.readiness, self.finalFeed) = (driver, readModel, readiness, finalFeed)
+    (self.reads, self.statusReporter) = (reads, statusReporter)
+  }
+
+  func answer(_ query: ReadModelQuery, _ call: ClientCall, _ admission: Admission) {
+    finalFeed.collectFinal()
+    switch query {
+    case .logs(let first):
+      call.answer(.record(statusReporter.logExtents(from: first, replica.status.vector, admission).bytes))
+    case .candles(let instrument, let length, let period):
+      call.answer(.record(readModel.state.candlePage(of: instrument, length, before: period).bytes))
+    case .piece(offset: 0):
+      if let imageRefusal { return call.refuse(imageRefusal) }
+      let isWaiting = readModel.awaitImage { [weak self] in self?.send($0, to: call) }
+      if !isWaiting { call.refuse(.crowded("for the read model")) }
+    case .piece(let offset): call.answer(.record(call.session.readModelPiece(at: offset)))
+    }
+  }
+
+  private var imageRefusal: RequestRefusal? {
+    readModel.state.beginning == nil ? nil : RequestRefusal(.notFound, "this node's read model is incomplete")
+  }
+
+  private func send(_ image: ReadModelImage, to call: ClientCall) {
+    guard call.isOpen else { return }
+    if let refusal = readiness.readModelRefusal ?? imageRefusal { return call.refuse(refusal) }
+    reads.readForClient(.bulkRows, call, { _ in image.bytes }) { bytes in
+      call.session.hold(readModel: bytes)
+      call.answer(.record(call.session.readModelPiece(at: 0)))
+    }
+  }
+}
