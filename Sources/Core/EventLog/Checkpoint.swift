@@ -18,7 +18,7 @@ import Primitives
 /// with exactly the entries below the boundary applied, and without the good-till-date orders that are due at the
 /// boundary. `CheckpointInterval` computes the log hash and the fills hash.
 ///
-/// - Source: `docs/internals/checkpoints.md`.
+/// - Source: `docs/internals/protocol.md#checkpoints`.
 public struct Checkpoint: Hashable, Sendable {
   /// Boundary in seconds since 1970; from 1.
   public let number: UInt64

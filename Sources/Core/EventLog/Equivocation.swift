@@ -8,7 +8,6 @@ import Primitives
 /// origin varint, sequence varint, hash of the chain before it 32, batch, batch
 /// ```
 /// Each batch is encoded as a `SealedBatch`. The batch with the lower chain hash comes first.
-/// - Source: `docs/internals/integrity.md`.
 public struct Equivocation: Hashable, Sendable, ByteRecord {
   public let origin: OriginIndex
   /// The first one of which there are two.

@@ -4,8 +4,7 @@ import Primitives
 /// A version vector that omits the sender's retired logs: those that have ended for good, and that the sender holds
 /// entirely.
 public struct ActiveLogs: Equatable, Sendable, ByteRecord {
-  /// The number of origins (log authors) that the sender knows, including those whose logs have ended and are omitted
-  /// from `ends`.
+  /// The number of origins that the sender knows, including those whose logs have ended and are omitted from `ends`.
   public var originCount: Int
   /// For each log, the sequence number up to which the sender acks it, even if that is 0. Sorted by origin. Omits the
   /// logs that have ended for good and that the sender holds entirely.

@@ -11,8 +11,7 @@ import Primitives
 /// FINAL(t)  when for every writer o: a beat of o with promise ≥ t is known, the prefix that it covers is held here,
 ///           and a majority of the members has acked that prefix
 /// ```
-/// Beats and acks count only in the view (cluster configuration) in which they were sent, so each view has its own
-/// frontier.
+/// Beats and acks count only in the view in which they were sent, so each view has its own frontier.
 ///
 /// Source: `docs/internals/protocol.md`.
 public struct Frontier: Sendable {
@@ -135,8 +134,7 @@ public struct Frontier: Sendable {
     _ = receive(WriterBeat(writer: member, promise: beat.promise, sequence: beat.head.sequence))
   }
 
-  /// - Returns: whether `beat.writer` is a writer in this view, and its promise (to log nothing more up to a timestamp)
-  ///   goes further than its earlier promises.
+  /// - Returns: whether `beat.writer` is a writer in this view, and its promise goes further than its earlier promises.
   mutating func receive(_ beat: WriterBeat) -> Bool {
     guard let position = writerPosition(beat.writer), beat.promise > newestPromise[position] else { return false }
     version += 1
@@ -183,7 +181,7 @@ public struct Frontier: Sendable {
     }
   }
 
-  /// The sequence number up to which a majority (a quorum) of the members has acked the log of `origin`.
+  /// The sequence number up to which a quorum has acked the log of `origin`.
   public func majorityAcked(_ origin: OriginIndex) -> UInt64 { memberPosition(origin).map { logs[$0].majority } ?? 0 }
 
   /// Advances the timestamps up to which entries are final (`final`) and have all arrived (`complete`).

@@ -67,9 +67,9 @@ extension Gossip {
     }
   }
 
-  /// Whether this node has a new ack for the peer, or a new promise (to log nothing more up to a timestamp) that
-  /// finality is waiting for. Neither should wait for the slow heartbeat interval, because other nodes need them to
-  /// finalise entries, even if this node then goes idle.
+  /// Whether this node has a new ack for the peer, or a new promise that finality is waiting for. Neither should wait
+  /// for the slow heartbeat interval, because other nodes need them to finalise entries, even if this node then goes
+  /// idle.
   private func hasUpdate(_ own: OwnProgress, for index: Int) -> Bool {
     let promiseSent = peers[index].promiseSent
     return (own.beat?.promise ?? .zero) > promiseSent && (promiseSent < own.promiseNeeded || promiseSent == .zero)

@@ -92,8 +92,8 @@ public struct Gossip: Sendable {
 
   // MARK: Views
 
-  /// Switches to a new view (cluster configuration). The heartbeats of the previous view do not count towards finality
-  /// in the new view, so this node sends its `Beat` and all its acks again.
+  /// Switches to a new view. The heartbeats of the previous view do not count towards finality in the new view, so this
+  /// node sends its `Beat` and all its acks again.
   /// - Parameter isMember: whether a peer is a member of the new view.
   public mutating func enter(_ view: View, me: OriginIndex?, isMember: (PeerIndex) -> Bool) {
     self.view = view

@@ -1,7 +1,7 @@
 import EventLog
 
-/// Tracks how far each member has acked one log. Most members ack the same few log positions (heads), so the acks are
-/// grouped by position.
+/// Tracks how far each member has acked one log. Most members ack the same few heads, so the acks are grouped by
+/// position.
 struct LogAcks: Sendable {
   /// The acks that count towards a majority, sorted by sequence number. Each member appears only in its highest ack.
   private(set) var counted: [SharedAck] = []

@@ -24,8 +24,8 @@ public struct Recall: Equatable, Sendable, ByteRecord {
   }
 }
 
-/// A message in which a member that is not a writer notifies a writer that it is ready to become a writer (to accept
-/// orders) in the next view.
+/// A message in which a member that is not a writer notifies a writer that it is ready to become a writer in the next
+/// view.
 public struct OfferToWrite: Equatable, Sendable, ByteRecord {
   /// The longest probation: the waiting period before a member that was dropped as a writer may write again. The member
   /// must keep up with the logs throughout a short probation, but only during the last part of a long one.

@@ -4,6 +4,8 @@ import Primitives
 ///
 /// A commit is written only after the previous commit is durable. So only the newest commit can be torn; it was never
 /// acknowledged, and is skipped. If an intact commit follows a damaged one, the disk has lost acknowledged data.
+///
+/// The loss of only the newest synced commits looks like a torn write. Only peers can reveal it: see `AckCheck`.
 package struct JournalScan {
   private let id: UInt64
   private let filed: UInt64

@@ -8,7 +8,6 @@ import Primitives
 /// It holds the open orders with their fill totals, the most recently closed orders, the totals traded in unfunded
 /// instruments, and the newest trades and candles. It consumes every final entry, in order. A node answers queries from
 /// it without the history tables, however far those lag.
-/// - Source: `docs/internals/storage.md`.
 package final class ReadModelState {
   /// Limits on how much history the read model keeps in memory.
   package struct Bounds: Sendable {

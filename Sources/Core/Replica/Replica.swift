@@ -10,8 +10,7 @@ import Primitives
 /// `step` is the only entry point. It reads no clock, derives all randomness from its seed, and performs no disk or
 /// network I/O. Its effects say what must happen, and which commit must be durable first.
 ///
-/// A *turn* (one event-loop iteration) is any number of inputs followed by `.flush`. The runtime then carries out the
-/// effects in order.
+/// A turn is any number of inputs followed by `.flush`. The runtime then carries out the effects in order.
 public struct Replica: ~Copyable {
   /// Entries applied in one step, so that no step is long. `TurnBudget` bounds expensive ones.
   static let applicationsPerStepMax = 1_024

@@ -8,9 +8,8 @@ import Replica
 /// The server runs it on a real file, real sockets and the system clock; the simulator runs it on virtual ones. So the
 /// simulator tests the code that ships.
 ///
-/// The host passes in inputs as they arrive, and ends the turn (one event-loop iteration) when no more are pending. The
-/// runtime then carries out the effects in order, each after the commit on which it depends. Turns continue while an
-/// fsync is in flight.
+/// The host passes in inputs as they arrive, and ends the turn when no more are pending. The runtime then carries out
+/// the effects in order, each after the commit on which it depends. Turns continue while an fsync is in flight.
 ///
 /// Not thread-safe: a host uses it from one thread or one event loop.
 package final class Runtime<Machine: Host> {

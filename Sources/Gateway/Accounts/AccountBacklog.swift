@@ -5,6 +5,9 @@ import Resources
 /// queues behind the burst, which preserves the order.
 ///
 /// Belongs to the gateway's event loop.
+///
+/// A failover processes all queued events at once. Otherwise the gateway would resend commands whose outcomes it has
+/// already received.
 final class AccountBacklog: @unchecked Sendable {
   static let bytesMax = ControlGroup.own.fit(128 * 1024 * 1024, parts: 16)
   /// A follower with this many unsent bytes gets time to read them.

@@ -4,6 +4,8 @@
 ///
 /// An account has one timer, so only one gateway at a time may renew it: a second one would hide the loss of the first.
 /// Belongs to the gateway's event loop.
+///
+/// A lost session needs a cancel-all. If the gateway only shortened the timer, another session could renew it.
 final class CancelOnDisconnect: @unchecked Sendable {
   static let timerMilliseconds: Int64 = 10_000
   private static let renewalMilliseconds: Int64 = 3_000

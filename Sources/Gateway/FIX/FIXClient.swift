@@ -4,6 +4,10 @@ import FIX
 /// reports of its account.
 ///
 /// Belongs to the gateway's event loop.
+///
+/// An unknown outcome ends the session: FIX has no message for it, and clients read every reject as "no effect". A
+/// request that names the ClOrdID of an unanswered request waits for that answer, because until then the id may belong
+/// to an order with another tick size.
 final class FIXClient: @unchecked Sendable {
   private static let unansweredMax = CallSession.inFlightMax
 

@@ -1,7 +1,7 @@
 import FIX
 
 /// Handles orders, cancels and replaces over FIX. A command that takes effect gets no separate response: the execution
-/// reports of its entry answer it.
+/// reports of its entry answer it. So the sender and each drop-copy session get the same reports in the same order.
 ///
 /// Its synchronous methods are not isolated, so that a connection can call them directly on the event loop.
 actor FIXOrderEntry: LoopActor {

@@ -1,6 +1,8 @@
 /// Checks new orders against the gateway's limits, and counts them.
 ///
 /// Belongs to the gateway's event loop, and never waits.
+///
+/// Once an order has passed these checks, the caller MUST NOT suspend until it has sent the order to the node.
 struct OrderAdmission: Sendable {
   let sessions: AccountSessions
   let credit: CreditCheck

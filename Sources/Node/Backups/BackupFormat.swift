@@ -19,7 +19,8 @@ package struct BackupError: Error, Equatable, CustomStringConvertible {
   }
 }
 
-/// One piece of a backup. The first is `begin`, the last `end`. Source: `docs/internals/backup.md`.
+/// One piece of a backup. The first is `begin`, the last `end`.
+/// - Source: `docs/internals/formats.md#a-backup`.
 enum BackupPiece: Equatable {
   case begin(cluster: Hash256, node: NodeID, mark: FileMark)
   /// The next part of the file `accounts`.
@@ -27,6 +28,7 @@ enum BackupPiece: Equatable {
   /// The rows that follow belong to this table.
   case table(String, columns: [String])
   case rows([UInt8])
+  /// The summary comes last, because counting the orders that the history tables lack would delay the first answer.
   case end(BackupSummary)
 
   static let magic = Array("rialto backup\n".utf8)
@@ -84,6 +86,8 @@ enum BackupPiece: Equatable {
 
 /// The hash chain of a backup. Each piece ends with a hash over the piece and the previous hash, so a changed, missing
 /// or reordered piece is detected.
+///
+/// It does not detect forgery. The signatures of the log inside the backup do.
 private struct PieceChain {
   private let sha = SHA256()
   private var last = Hash256.zero

@@ -7,6 +7,8 @@ extension RialtoClient {
   package static let backupConfirmation = UInt64.max
 
   /// Tells the node that the backup which it has sent over this connection is stored.
+  ///
+  /// Only a confirmed backup counts in the node's metrics. So the alert still fires if the client could not store it.
   package func confirmBackup() async throws { _ = try await record(.backup(slice: Self.backupConfirmation)) }
 
   /// Fetches a backup of the node, and checks it as it arrives.

@@ -7,6 +7,11 @@ import Provisioning
 import Storage
 
 /// Produces the bytes of a backup from a consistent point-in-time view of a node's data directory.
+///
+/// It copies the tables and columns that `StoreSchema` creates, so a new table needs no code here, and tables that
+/// users have added are left out. It copies rows instead of pages: without indexes and free pages a backup is several
+/// times smaller, and unpacking it runs no SQL from the backup. It includes the history tables, because a compacted log
+/// cannot rebuild them. It does not compress, which would cost the node CPU time.
 /// - Important: used from one thread at a time.
 package final class BackupSource {
   static let sliceBytes = 128 << 10

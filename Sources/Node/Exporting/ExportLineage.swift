@@ -8,7 +8,7 @@ import Storage
 /// A restore or a set-back loses the newest rows, and other rows then get their numbers. A restore creates a cluster
 /// with another tag. A set-back does not, and nodes may never learn of it. So from protocol version 6 on, a tag ends
 /// with a checksum of its row's key.
-/// - Source: `docs/internals/history.md`, "Cursors of another history".
+/// - Source: `docs/internals/formats.md#an-exports-cursor`.
 package struct ExportLineage: Sendable {
   /// A tag with a checksum keeps this many digits of its cluster's tag. A whole tag has a fixed length.
   private static let clusterDigits = 3

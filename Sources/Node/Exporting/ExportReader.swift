@@ -9,6 +9,10 @@ import Storage
 /// Fills, transfers and admin entries have stored row numbers. Closed orders are numbered by their position in the
 /// total order of entries. The reader finds such a row by counting back from the last row, so it needs no older
 /// history.
+///
+/// An export misses no row that is written later, because new rows sort last, and all rows of an entry are written
+/// together. Order lists cannot be exported as a table: a snapshot does not count them, so nodes could not agree on
+/// their row numbers.
 package struct ExportReader: Sendable {
   /// Rows that one answer reads, and index entries that it steps over in search of a cursor.
   var rowsMax = 512

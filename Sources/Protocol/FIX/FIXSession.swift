@@ -3,6 +3,9 @@
 /// The owner passes in received bytes and the time, processes the session's steps one by one, and writes its output. So
 /// the owner controls how much work it does for one client at a stretch. Sequence numbers start at 1 on every
 /// connection.
+///
+/// Resuming a session at another node would require replicating its sequence numbers and messages. QuickFIX is not
+/// used, because it owns its threads, sockets and clock, and stores sessions on one host.
 /// - Source: FIX 4.4, volume 2; docs/reference/fix.md#session.
 package struct FIXSession: Sendable {
   static let compID = "RIALTO"

@@ -25,7 +25,7 @@ public struct StoreIdentity: Hashable, Sendable {
 public final class Store {
   public static let fileName = "node.sqlite"
   public static let lockFileName = "node.lock"
-  /// The first of the formats that `user_version` records. docs/internals/storage.md lists them.
+  /// The first of the formats that `user_version` records. docs/internals/formats.md lists them.
   public static let formatVersion = 8
   static let journalFormat = 9
   static let moneyFormat = 10

@@ -3,6 +3,9 @@ import Logging
 import RialtoClient
 
 /// Keeps a gateway's account keys up to date, by merging the keys of a secure cluster with the keys of `--keys`.
+///
+/// It keeps no keys on disk. A client that logs in with a node's key does not verify who answers. So `rialto gateway`
+/// subscribes to keys only with an admin key or the cluster secret.
 actor GatewayKeys {
   private static let retryMilliseconds = 100
   /// How long a move waits for a page of keys.

@@ -28,7 +28,7 @@ extension LeaseBallot: ByteRecord {
 /// One member's state in the join mutex, a distributed lock that lets only one node at a time join the cluster.
 ///
 /// Each member leases its vote to one joining node for a limited time. A node holds the mutex while it has the votes of
-/// a majority (a quorum) of the members. A lease is valid in one view only.
+/// a quorum. A lease is valid in one view only.
 ///
 /// The mutex only keeps joiners from competing with each other. The safety of view changes does not depend on it, so
 /// its state is kept in memory only. A restarted member may have forgotten a lease, so it grants nothing for the
@@ -57,8 +57,7 @@ public struct JoinMutex: Sendable {
     noGrantsUntilMicroseconds = hasRestarted ? now + ViewLimits.leaseMicroseconds : 0
   }
 
-  /// The ballot (a joiner's attempt to acquire the mutex) to which this member's vote is leased now. Nil if the vote is
-  /// free.
+  /// The ballot to which this member's vote is leased now. Nil if the vote is free.
   public func holder(nowMicroseconds now: UInt64) -> LeaseBallot? { now < untilMicroseconds ? holder : nil }
 
   /// How long this member's vote has been leased to the joiner that holds it now, in microseconds. Returns 0 if the

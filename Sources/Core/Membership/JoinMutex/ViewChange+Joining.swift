@@ -70,8 +70,7 @@ extension ViewChange {
 
   // MARK: Joiners
 
-  /// Starts trying to join the cluster. A repeated call with the same `token` (the random id of this node's disk) only
-  /// updates the name.
+  /// Starts trying to join the cluster. A repeated call with the same `token` only updates the name.
   /// - Source: `docs/internals/views.md`, rules 15, 18 and 21.
   mutating func join(name: String, token: StoreToken) {
     guard me == nil, entering == nil, token != .none, name.utf8.count <= Limits.nameBytesMax else { return }

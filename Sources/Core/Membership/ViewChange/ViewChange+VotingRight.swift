@@ -2,8 +2,8 @@ import Primitives
 
 /// The role in which a node votes on the next view.
 ///
-/// A majority (quorum) of a view's members decides the next view. Two kinds of nodes vote without being members.
-/// Neither changes how many votes are needed.
+/// A quorum of a view's members decides the next view. Two kinds of nodes vote without being members. Neither changes
+/// how many votes are needed.
 ///
 /// - **Successor of a lost disk.** In a view of two members without a tie-breaker, a node that has lost its disk votes
 ///   in place of its former identity. It reports no acks, no accepted value and no clock ceiling. The other member has

@@ -4,6 +4,9 @@ import Primitives
 ///
 /// It hashes blocks of orders again from their raw fields, and compares each with the kept hash. A block that has
 /// changed since it was hashed waits for the next pass, but its sums and links are still checked.
+///
+/// A long level takes several slices. If it changes meanwhile, its sums wait for a later pass. The book hash also
+/// covers the order count and the total quantity, but not the sum of the hidden quantities.
 extension MatchingEngine {
   /// One pass over sums, links and the index alone, without a hash: whether the book may be walked at all. Sums and
   /// quantities that are wrong are not reported.

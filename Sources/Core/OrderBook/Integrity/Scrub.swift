@@ -1,4 +1,7 @@
 /// One incremental step of the self-check of a book's memory.
+///
+/// It validates each link before it follows it, so a corrupted link cannot crash it. It does not check every index:
+/// corruption there shows only when it changes an outcome, and thus a checkpoint.
 struct Scrub {
   /// Damages that one slice reports.
   static var damagesMax: Int { 16 }

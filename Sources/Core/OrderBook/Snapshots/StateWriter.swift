@@ -5,6 +5,9 @@ import Primitives
 /// At the start it holds the books and the small fields in encoded form, but notes only the extent of each large table.
 /// Order names never change, so the engine only has to retain them, and it shares the blocks of its transfers. For
 /// lists and balances, the engine saves the old values in `FormerValues`.
+///
+/// Matching pauses while the open orders are encoded. Copy-on-write would avoid that pause, but slow down every
+/// command.
 package struct StateWriter {
   /// A section of the output that has not been written yet.
   enum Stretch {

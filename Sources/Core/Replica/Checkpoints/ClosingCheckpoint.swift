@@ -4,6 +4,8 @@ import OrderBook
 /// iterations.
 ///
 /// No further entry becomes final meanwhile, so every slice of the work sees the same book.
+///
+/// The node still accepts orders and sends heartbeats, so the other members do not drop it.
 struct ClosingCheckpoint {
   /// A slice of hashing grows by its initial size over this many turns.
   private static let slicesPerGrowth = 32

@@ -6,7 +6,7 @@ import Primitives
 
 /// Snapshots: made at checkpoints, offered to those who need one, fetched from those who have one.
 ///
-/// `docs/internals/checkpoints.md` gives the reasons.
+/// - Source: `docs/internals/protocol.md#snapshots`.
 extension Replica {
   // MARK: Making
 

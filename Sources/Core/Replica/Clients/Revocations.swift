@@ -7,7 +7,9 @@ import Primitives
 /// A partitioned node still accepts a revoked key, and entries do not record the key that sent them. So the node
 /// resubmits all void orders of such an account without their age. The book then rejects them as `sealed`, unless they
 /// are duplicates of another order.
-/// - Source: `docs/internals/keys.md`.
+///
+/// The revocation of an admin key covers all accounts. A key that is deleted from `--keys` while the node is stopped
+/// goes unnoticed.
 package struct Revocations: Equatable, Sendable, ByteRecord, ByteMessage {
   /// With more, the revocations become one for all accounts.
   static let accountsMax = 1_024

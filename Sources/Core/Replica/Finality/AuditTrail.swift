@@ -44,6 +44,8 @@ struct AuditTrail: ~Copyable {
 /// Both kinds are entries in this node's own log, and follow the same rules as clients' entries. Both are attestations:
 /// readers compare them, but no book depends on them. After a restart, an entry that is already in the log is not
 /// written again when its cause becomes final a second time.
+///
+/// In a large view, writers publish round robin, because every member must store and ack every batch.
 struct Publisher: Sendable {
   /// The pause between two batches that hold nothing else. A batch of client commands takes pending entries along.
   static let restMicroseconds: UInt64 = 250_000

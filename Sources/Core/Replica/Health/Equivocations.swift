@@ -78,7 +78,7 @@ struct Equivocations: Sendable {
 /// for a place that is taken. The peer is asked for its log from where nothing is final on, or a little before; the
 /// first batch that differs continues the same head as the own one, and if the author has signed both, that is the
 /// proof.
-/// Source: `docs/internals/integrity.md`.
+/// - Source: `docs/internals/views.md`, rule 26.
 extension Replica {
   /// Proofs that authors have signed two logs: one per author, in ascending order of origin.
   public var forkProofs: [Equivocation] { equivocations.proofs.sorted(on: \.origin) }

@@ -5,7 +5,8 @@ import OrderBook
 import Primitives
 
 /// Looks after the replica itself: finds out whether its book is wrong, stops serving if it is, and is back when it is
-/// proven equal. `docs/internals/integrity.md` gives the reasons.
+/// proven equal.
+/// - Source: `docs/internals/protocol.md#corruption`.
 extension Replica {
   // MARK: Reading
 

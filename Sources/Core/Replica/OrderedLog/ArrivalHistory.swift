@@ -90,8 +90,8 @@ public struct ArrivalHistory: Sendable {
     return nil
   }
 
-  /// The number of the view (cluster configuration) that last closed an origin's log to further entries, even if the
-  /// log was reopened later. Nil if no view has closed the log since this node started.
+  /// The number of the view that last closed an origin's log to further entries, even if the log was reopened later.
+  /// Nil if no view has closed the log since this node started.
   public func end(of origin: OriginIndex) -> UInt64? { ends[origin] }
 
   /// The local time of the first sample in which this timestamp was final. Samples are at least 10 ms apart. Nil if no

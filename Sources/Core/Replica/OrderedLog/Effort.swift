@@ -1,6 +1,6 @@
 /// An estimate of the CPU time that entries cost a node, in units of roughly 0.1 µs.
 ///
-/// The node uses it to limit the work per turn (one iteration of the event loop). It never affects an order's outcome.
+/// The node uses it to limit the work per turn. It never affects an order's outcome.
 package enum Effort {
   /// The approximate cost of one fill, or of one simple command (such as an order that does not trade) on its whole
   /// path through a node.
@@ -33,8 +33,8 @@ package enum Effort {
   static func surplus(_ effort: Int, entries: Int) -> Int { max(0, effort - entries * ordinaryMax) / ofCommand }
 }
 
-/// The work that the current turn (one iteration of the event loop) may still do. `applying` and `dryRuns` are in units
-/// of `Effort`. The budget is unlimited until the first call of `Replica.beginTurn`.
+/// The work that the current turn may still do. `applying` and `dryRuns` are in units of `Effort`. The budget is
+/// unlimited until the first call of `Replica.beginTurn`.
 struct TurnBudget {
   var applying = Int.max
   var dryRuns = Int.max

@@ -3,8 +3,7 @@ import Gossip
 import Membership
 import Primitives
 
-/// The batches that peers delivered in this turn (event-loop iteration). Their signatures are verified when the turn
-/// ends.
+/// The batches that peers delivered in this turn. Their signatures are verified when the turn ends.
 struct IncomingBatches: Sendable {
   /// The batches that one log received in this event-loop iteration, and the sender of the newest batch. It also holds
   /// the log's previous end, so that the batches can be removed if a signature is bad.

@@ -11,9 +11,8 @@ import Primitives
 /// again. The applied entries that are not final yet form the `tail`, and only they can be rolled back. Their events,
 /// such as fills, stay in `tape` until the entries are final.
 ///
-/// An origin is the author of one log. Each writer appends to its `OwnLog`, and receives the entries of other origins
-/// as `IncomingBatches`. This type holds one `OriginLog` for each origin. The module `EventLog` defines entries,
-/// batches and their encoding.
+/// Each writer appends to its `OwnLog`, and receives the entries of other origins as `IncomingBatches`. This type holds
+/// one `OriginLog` for each origin. The module `EventLog` defines entries, batches and their encoding.
 struct OrderedLog: ~Copyable {
   /// After a rollback, the node pauses speculative execution for this long per undone entry, up to the maximum below.
   /// An expensive entry, such as an order with many fills, counts as several.

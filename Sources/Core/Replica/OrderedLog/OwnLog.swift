@@ -52,8 +52,7 @@ struct OwnLog: Sendable {
 /// Tracks whether other members have confirmed that this node's disk holds the node's entire own log.
 ///
 /// The disk may have been restored from an older copy. The node would then sign different entries under sequence
-/// numbers that it has already used. So until enough members confirm, it logs no new entries and sends no promises
-/// (statements that it will log nothing more up to a timestamp).
+/// numbers that it has already used. So until enough members confirm, it logs no new entries and sends no promises.
 struct DiskConfirmation: Sendable {
   /// How long a peer has to prove its claim that it holds more of this node's log than this node does.
   static let claimMicroseconds: UInt64 = 2_000_000

@@ -3,6 +3,10 @@
 package typealias MovePreparation = @Sendable (RialtoClient) async -> @Sendable () async -> Void
 
 /// Monitors the node of a `MovingConnection`, and fails over to a better node when that node fails.
+///
+/// A library client stays at an observer until that refuses a call or stops finalising entries. A gateway leaves an
+/// observer as soon as a member is ready. A gateway inside a node leaves it only while that node is a member that
+/// cannot accept orders.
 actor ConnectionSupervisor {
   /// A node that is being left has this long to answer the commands that it has. It holds them for up to 3 s.
   private static let drainMillisecondsMax: Int64 = 4_000

@@ -5,6 +5,11 @@ import NIOCore
 ///
 /// Each account has a *lane*, with its own request numbers, subscriptions, queues and limits at both ends. Use the
 /// connection only on its event loop.
+///
+/// A failover holds new commands back, and lets the old node answer those in flight. It then waits for the new node to
+/// catch up, resumes each account's feed, and resends in order the commands whose callers still wait. If the new node
+/// has not caught up in time, an accepted amend or cancel-all is not resent: it may still become final, so its outcome
+/// is unknown.
 package final class SharedConnection: @unchecked Sendable {
   package enum Event: Sendable {
     /// A node was dialled; with the error if that failed.

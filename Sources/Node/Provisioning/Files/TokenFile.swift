@@ -2,9 +2,9 @@ import Foundation
 import Membership
 import Storage
 
-/// The file that holds the token (the random id) for a store that is not created yet: 16 hexadecimal digits, which also
-/// appear in the member list. A token is used once. A lost store is recreated with another token, so its node becomes a
-/// different member.
+/// The file that holds the token for a store that is not created yet: 16 hexadecimal digits, which also appear in the
+/// member list. A token is used once. A lost store is recreated with another token, so its node becomes a different
+/// member.
 public enum TokenFile {
   public static let name = "token"
 

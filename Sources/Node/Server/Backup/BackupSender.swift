@@ -12,6 +12,9 @@ import Storage
 ///
 /// The backup ends at a checkpoint. So writes to the history tables pause at the end of the current second, until the
 /// file contains that second's checkpoint and the thread has opened its read transaction.
+///
+/// Leaving out later batches is enough for the log, because no batch spans two seconds. The history tables cannot be
+/// cut afterwards.
 final class BackupSender {
   /// Without a checkpoint by then, finality has stopped, and the backup takes all stored batches.
   private static let checkpointMilliseconds: Int64 = 4_000

@@ -4,8 +4,7 @@ import NIOCore
 import NIOPosix
 import RialtoClient
 
-/// Measures each turn (iteration) of the event loop: all its work between two polls of its sockets. Belongs to that
-/// loop.
+/// Measures each turn: all its work between two polls of its sockets. Belongs to that loop.
 ///
 /// Reading the thread's CPU time is a system call, so the meter reads it at most once per millisecond. A turn may
 /// therefore be charged up to a millisecond of earlier turns, or pass that much on to the next turn.

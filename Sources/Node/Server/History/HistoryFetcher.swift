@@ -9,7 +9,6 @@ import Storage
 ///
 /// A round tries the members one after the other, and stays with a member as long as it supplies rows. The progress is
 /// stored, so the fetch continues after the last page when it switches to another member or the node restarts.
-/// - Source: `docs/internals/history.md`.
 final class HistoryFetcher {
   private static let answerMilliseconds: Int64 = 10_000
 

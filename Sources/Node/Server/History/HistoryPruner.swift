@@ -5,6 +5,10 @@ import Storage
 
 /// Prunes the history that is older than `--keep`. The `HistoryThread` deletes the rows, in passes that consist of
 /// small steps.
+///
+/// The age counts back from the earlier of the node's clock and the final timestamp, so a clock that jumps ahead prunes
+/// nothing early. The log is compacted first, and always stays from the older of two snapshots on. So `--keep` must be
+/// at least two snapshot intervals.
 final class HistoryPruner {
   /// The rows of one table that a step drops: some 20 ms of work.
   private static let rowsAtOnce = 4_000

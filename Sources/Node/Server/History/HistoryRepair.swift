@@ -10,7 +10,9 @@ import StoredReplica
 ///
 /// The node serves no requests until the rebuild is complete, and its finding stays open until then. So after a restart
 /// the rebuild starts over.
-/// - Source: `docs/internals/integrity.md`.
+///
+/// A snapshot lacks the last update time and the original quantity of its open orders. The node asks the other members
+/// for them, and otherwise replays its whole log. If it can do neither, it keeps estimates, which no export contains.
 final class HistoryRepair {
   /// With more orders in the history tables, or more new entries meanwhile, another member supplies the read model.
   private static let readOrdersMax: UInt64 = 5_000_000

@@ -10,6 +10,8 @@ import Storage
 ///
 /// No order waits for this thread. It has no timer, and works only when the node wakes it. For rare changes, the node
 /// borrows the store from the thread.
+///
+/// It writes in the order given above, so the history tables are never ahead of the stored log.
 final class HistoryThread: @unchecked Sendable {
   /// The thread's progress.
   struct Report: Sendable {

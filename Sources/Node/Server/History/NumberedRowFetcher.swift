@@ -9,6 +9,8 @@ import Storage
 ///
 /// These rows are numbered and never pruned. So, unlike `HistoryFetcher`, this type ignores `--keep` and does not save
 /// its progress.
+///
+/// Without their log entries, a node cannot verify admin entries. `CheckedTransfers` verifies transfers.
 final class NumberedRowFetcher<Row: NumberedRow> {
   typealias Gap = ClosedRange<UInt64>
   /// Gets consecutive rows of one of the gaps from these members, newest first; nil if they supply none.

@@ -8,7 +8,10 @@ import Transport
 ///
 /// On each link, a node subscribes to its peer once it trusts that peer. When the peer trusts the subscriber too, it
 /// sends all its records and then every change, including changes that it has received from other nodes.
-/// - Source: `docs/internals/keys.md`.
+///
+/// Keys are not in the log for two reasons. Observers, `rialto log` and `rialto diff` would expose their secrets. And
+/// removing a key must work without a quorum.
+/// - Source: `docs/internals/wire.md#shared-account-keys`.
 final class SharedKeyExchange {
   private static let pagesAtOnceMax = 4
   private static let receiptsOwedMax = 64

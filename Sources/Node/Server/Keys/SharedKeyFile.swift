@@ -10,6 +10,9 @@ import Synchronization
 ///
 /// It appends changes, and rewrites the file when a third of its records are outdated. An unreadable file is never
 /// replaced, because it may be a file of the operator's, or the last copy of the keys.
+///
+/// The file names neither node nor cluster, so a restored node reads it unchanged. Until it is rewritten, it still has
+/// the secrets of removed keys.
 final class SharedKeyFile {
   static let name = SecretFile.accountsName
   private static let retrySeconds: Int64 = 1

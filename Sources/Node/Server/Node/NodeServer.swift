@@ -7,9 +7,9 @@ import Runtime
 
 /// One running node: a runtime that is connected to real storage, sockets and the system clock.
 ///
-/// It creates the node's components, calls them in each event-loop iteration (turn) and timer tick, and starts and
-/// stops them. A component owns its state, and is given the components that it needs, never the server itself.
-/// Everything runs on one event loop.
+/// It creates the node's components, calls them in each turn and timer tick, and starts and stops them. A component
+/// owns its state, and is given the components that it needs, never the server itself. Everything runs on one event
+/// loop.
 public final class NodeServer: NodePart, @unchecked Sendable {
   // First, so that its offset does not change when other parts change size.
   /// Where a command on this host reaches this node.

@@ -4,8 +4,7 @@ import Replica
 import RialtoClient
 import Runtime
 
-/// Gives a node's components access to its replica, settings and clock, and schedules its event-loop iterations (turns)
-/// and timer ticks.
+/// Gives a node's components access to its replica, settings and clock, and schedules its turns and timer ticks.
 final class ReplicaDriver: @unchecked Sendable {
   static let tickMilliseconds: Int64 = 5
   /// An idle cluster should leave the machine alone.

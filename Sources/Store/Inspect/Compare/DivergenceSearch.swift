@@ -17,6 +17,9 @@ import Primitives
 /// book          if the fills are equal too: instrument, queue, level and order, at one point of both histories
 /// ledger        at the same point: instruments' terms, transfers, balances, cancel-afters, supplies
 /// ```
+///
+/// It trusts neither replica, and checks every signature itself. If a difference vanishes while it is narrowed down,
+/// the search starts again, so there are no false positives. A difference that keeps changing is `undetermined`.
 package struct DivergenceSearch: Sendable {
   let left: any ReplicaSource
   let right: any ReplicaSource

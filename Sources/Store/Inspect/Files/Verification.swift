@@ -11,6 +11,9 @@ import StoredReplica
 /// It first verifies each batch, by itself and as a link of its hash chain. It then replays the log, and compares the
 /// result with the checkpoints, the snapshots and the history tables. The replay stops before any corruption in the
 /// log.
+///
+/// It reports only the first checkpoint that differs, because each later one includes that hash. Batches of a writer
+/// that the stored view does not list are no corruption: a node that is killed while catching up may hold them.
 package struct Verification {
   package struct Options: Sendable {
     package var damagesMax = 20

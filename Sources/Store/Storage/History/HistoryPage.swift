@@ -77,7 +77,7 @@ package struct HistoryPage: Hashable, Sendable {
   var rows: [[Value]] = []
 }
 
-// MARK: - Bytes. `docs/internals/history.md` has the layouts.
+// MARK: - Bytes. `docs/internals/wire.md` has the layouts.
 
 extension FieldCoder {
   /// Numbers and timestamps must be small enough that SQLite's integers hold them and their successors.

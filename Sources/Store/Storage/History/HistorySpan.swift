@@ -3,7 +3,10 @@
 /// The gap appears when a node that has fallen far behind catches up from a snapshot. The span is the rows that the
 /// history tables had at that time, and those rows may be the only copy in the cluster. An export reads them. A fetch
 /// that fills the gap merges them with the rest of the history.
-/// - Source: `docs/internals/history.md`.
+///
+/// The orders that were open at its end move to `span_orders`, because its fills refer to them. Rows that may be wrong
+/// form no span: those after the last checkpoint that matches the snapshot's, and during a repair those after the
+/// oldest snapshot. `rialto verify` cannot check a span, since its log entries are gone.
 package struct HistorySpan: Hashable, Sendable {
   /// The history tables have every fill and ended order after `first`, through `last`.
   package var first: HistoryMark

@@ -5,7 +5,9 @@ import Primitives
 ///
 /// The history tables have every fill and rejection after `mark`, and every order that was open after `mark`. While
 /// older rows are being pruned or fetched, the history tables may also have some of those rows, with gaps.
-/// - Source: `docs/internals/history.md`.
+///
+/// A query MUST read this row in the same transaction as the other rows. An order whose first fills are missing has no
+/// timestamp, which tells clients that its sums are unknown.
 package struct HistoryStart: Equatable, Sendable {
   package var mark = HistoryMark.start
   /// Some orders may have come from a snapshot, and still lack a timestamp.

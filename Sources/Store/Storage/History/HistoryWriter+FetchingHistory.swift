@@ -18,7 +18,6 @@ package enum HistoryFetchStep: Equatable, Sendable {
 ///
 /// Fetched rows lie before the start of history, where no reader looks. The start moves back only when all rows have
 /// arrived and passed the checks.
-/// - Source: `docs/internals/history.md`.
 extension HistoryWriter {
   /// How many orders one step reads in its search for orders without a timestamp.
   private static let searchedOrdersMax = 50_000

@@ -1,6 +1,10 @@
 import OrderBook
 
 /// The tables of take-profits, trailing stops and order lists. Other orders have no row in them.
+///
+/// A list's row repeats the client order ids of its orders, because pruning may delete its filled working order while
+/// the list is open. A snapshot or a transaction may end between the entries of a list. Its orders are then `pending`:
+/// they lock no funds, and no answer about final data includes them.
 extension StoreSchema {
   static let protectionSQL = """
     CREATE TABLE order_protection (     -- each take-profit, trailing stop and order of a list; `orders` has the rest

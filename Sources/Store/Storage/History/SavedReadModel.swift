@@ -4,6 +4,8 @@ import Primitives
 ///
 /// They spare the node from reading all orders and fills at startup, and hold data that its history tables may lack.
 /// Any operation that replaces those tables drops the saved read model.
+///
+/// They lie beside a snapshot, not in it, because the bytes of a snapshot must be equal in all releases.
 extension HistoryWriter {
   /// Writes without a sync: the snapshot that follows syncs it.
   /// - Throws: `io` stops all writing.

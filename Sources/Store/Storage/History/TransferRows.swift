@@ -22,6 +22,9 @@ extension StoreSchema {
 }
 
 /// Writes transfers. A snapshot has the remembered ones, and other members supply the rest.
+///
+/// A snapshot also has 1 to 64 forgotten transfers, if there are any. So the table always has the newest transfer, from
+/// which the next number follows. `transfer_gaps` lists the missing numbers, and is recounted at each start.
 extension HistoryWriter {
   private static let newTransfers = DerivedTable.transfers.bulkInsert(onConflict: "REPLACE")
   private static let seededAtOnce = 4_096

@@ -3,7 +3,11 @@ import Primitives
 
 /// Maintains the index by account. It adds the postings of new rows, and incrementally indexes existing rows that have
 /// no postings yet.
-/// - Source: `docs/internals/storage.md#the-index-by-account`.
+///
+/// An SQL index would insert every order into the middle of a B-tree, which costs more as the file grows. Here a search
+/// pays instead: it reads a part of every chunk.
+///
+/// Code that inserts rows MUST add their postings, or restart the build. Code that deletes or replaces rows need not.
 final class IndexWriter {
   private let reader: StoreReader
   private var database: SQLiteConnection { reader.database }

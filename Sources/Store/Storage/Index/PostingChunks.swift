@@ -20,7 +20,6 @@ struct IndexSizes {
 /// and rewritten. So no posting is inserted into the middle of a large B-tree, and no posting exists only in memory.
 /// - Precondition: the caller has begun a transaction.
 /// - Throws: `StoreError.damagedIndex`, besides SQLite's errors.
-/// - Source: `docs/internals/storage.md#the-index-by-account`.
 struct PostingChunks {
   let list: PostingList
   /// Only writing needs them.

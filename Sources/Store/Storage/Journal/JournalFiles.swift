@@ -2,8 +2,10 @@ import Foundation
 import Journal
 import Primitives
 
-/// The segments of a node's journal (its write-ahead log): numbered files in one directory. One thread may write while
-/// other threads read.
+/// The segments of a node's journal: numbered files in one directory. One thread may write while other threads read.
+///
+/// Writes go through the page cache, from which the node reads its newest commits back. Direct I/O would save less than
+/// 2 % of the CPU time of a batch.
 package final class JournalFiles: @unchecked Sendable {
   package static let directoryName = "journal"
   static let segmentBytes = 4 << 20

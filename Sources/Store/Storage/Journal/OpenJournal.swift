@@ -2,8 +2,8 @@ import EventLog
 import Journal
 import Primitives
 
-/// The journal (write-ahead log) of a running node. It accepts commits, and tracks the positions of the batches that
-/// have not been copied into SQLite yet.
+/// The journal of a running node. It accepts commits, and tracks the positions of the batches that have not been copied
+/// into SQLite yet.
 /// - Important: used from one thread.
 package final class OpenJournal {
   /// The newest part of one origin's log.

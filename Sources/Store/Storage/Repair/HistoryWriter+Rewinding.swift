@@ -2,7 +2,6 @@ import OrderBook
 import Primitives
 
 /// Rolls the history tables back to a snapshot, because a wrong book may have written their later rows.
-/// - Source: `docs/internals/integrity.md`.
 extension HistoryWriter {
   /// Older rows stay. The call may be repeated, also with an older snapshot, until `endRewind`.
   /// - Parameter seed: nil for the start of the log.

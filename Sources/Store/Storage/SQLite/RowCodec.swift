@@ -5,7 +5,8 @@ import Primitives
 /// tag.
 ///
 /// An integer is encoded as its difference from the previous integer of the same column in the sequence. So an entry
-/// id, a timestamp or a row number usually takes one byte. Source: `docs/internals/backup.md`.
+/// id, a timestamp or a row number usually takes one byte.
+/// - Source: `docs/internals/formats.md#a-backup`.
 struct RowCodec {
   private enum Tag {
     static let null: UInt8 = 0
