@@ -31,7 +31,7 @@ enum StateCensus {
     "PriceLadder": "cells bits far windows", "PriceLadder.Row": "base reach cells farPages farHits spareWindow filling",
     "PriceLadder.SideRow": "top best words filling", "LevelPages": "marks free used idle idleStart idleSince",
     "Level": "ends", "LevelPage": "row marked", "OrderStore": "free used",
-    "OrderSlot": "level previous next clientRecord terms", "OrderTerms": "expiryPlace secondRecord",
+    "OrderSlot": "level previous next clientRecord terms", "OrderTerms": "expiryIndex secondRecord",
     "AccountIndex": "links table mixer", "AccountIndex.Group": "first orders link",
     "ClientIDIndex": "table ring first total dotNames mixer owners counted ownerRing",
     "ClientIDRecord": "isInWindow references head nextName", "NameLists": "chains followers mixer owners",
