@@ -97,20 +97,6 @@ extension Replica {
     commitIfDue()
   }
 
-  /// Own batches leave this node at once if its term allows that, else once their commit is durable.
-  private mutating func storeOwnBatches() {
-    let sealed = own.drainSealed()
-    var actions = spareActions.take()
-    for batch in sealed {
-      append(batch)
-      arrivals.recordArrival(batch, from: nil, clock.ownMilliseconds)
-      writers.limp.noteOwnBatch(through: batch.lastSequence, nowMicroseconds: now.monotonicMicroseconds)
-      gossip.offer(batch, from: nil, &actions)
-      if equivocations.equivocatesNext { equivocate(with: batch, &actions) }
-    }
-    emit(&actions, after: maySendAhead(sealed) ? 0 : commits.next)
-  }
-
   /// Checks, stores and passes on what came in, and asks for what is missing.
   private mutating func processIncomingBatches() {
     var actions = spareActions.take()
@@ -222,9 +208,6 @@ extension Replica {
     effects.append(.append(batch))
     commits.add(batch)
   }
-
-  /// Writes the batches sealed in this turn before this node's log ends, without offering them to peers.
-  mutating func storeSealed() { for batch in own.drainSealed() { append(batch) } }
 
   /// Writes a record with the next commit.
   mutating func persist(_ key: String, _ value: [UInt8]) {

@@ -30,7 +30,7 @@ package protocol Host: AnyObject {
   func noticed(_ event: RuntimeEvent)
   /// The log is read into a new replica, from the snapshot that it starts from on; perhaps a second time.
   func willReadLog()
-  /// Final entries may wait in `Runtime.replica.takeFinalRun`.
+  /// Final entries wait in `Runtime.replica.takeFinalRun`.
   func becameFinal()
   /// The disk has changed underneath the replica, which must recover again after this turn.
   func mustRecover()

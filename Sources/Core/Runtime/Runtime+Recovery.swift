@@ -65,7 +65,7 @@ extension Runtime {
     applyRecovered(before: nil)
     input(.recovered)
     for hole in lost { input(.logDamaged(hole)) }
-    host.becameFinal()
+    publishFinal()
     // A file that has lost pages may lack the list; a quiet cluster closes no checkpoint that would bring it back.
     if replica.checkpoints.newest != nil { try host.disk.restoreCheckpoints(replica.checkpoints) }
   }
@@ -146,7 +146,7 @@ extension Runtime {
     while !isDone {
       isDone = replica.applyRecovered(before: next, now: host.now(), &effects)
       if replica.finalRunCount > Self.finalEntriesHeldMax || replica.finalRunWords > Self.finalWordsHeldMax {
-        host.becameFinal()
+        publishFinal()
       }
     }
   }

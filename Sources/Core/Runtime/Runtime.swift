@@ -92,8 +92,12 @@ package final class Runtime<Machine: Host> {
         queue.note(FinalPosition(key: replica.finalKey, entries: replica.finalEntries))
       }
     } while mayWrite && host.isRunning && startDiskJob()
-    if replica.finalRunCount > 0 { host.becameFinal() }
+    publishFinal()
   }
+
+  /// Hands the entries that have become final to the host. Every `endTurn` does so. But an input can make entries final
+  /// at once, so a host also calls this before it reads state that it derives from them.
+  package func publishFinal() { if replica.finalRunCount > 0 { host.becameFinal() } }
 
   private func route(_ effect: Effect) {
     if isInstalling {

@@ -152,56 +152,7 @@ extension Replica {
     audit.checkpoints.interval.number.map { clock.reaches(Checkpoint.lastStamp($0)) } ?? false
   }
 
-  // MARK: Final entries
-
-  /// An entry that has just become final goes into its checkpoint; fills, and what members say of fills and
-  /// checkpoints, are compared.
-  /// - Parameters:
-  ///   - entry: as it lies in `batch`.
-  ///   - events: what it did.
-  @inline(__always) mutating func takeFinal(
-    _ entry: UnsafePointer<PackedEntry>, of batch: Batch, _ events: EngineEvents
-  ) {
-    var events = events
-    let dot = entry.pointee.entryDot
-    let isLate = entry.pointee.entryStamp <= audit.checkpoints.closedThrough && !seam(.openCheckpoint, true)
-    if !isLate {
-      if entry.pointee.otherPlace == nil {
-        audit.checkpoints.addEntry(entry)
-      } else {
-        audit.checkpoints.addEntry(dot, batch.entries[Int(dot.sequence - batch.firstSequence)])
-      }
-      audit.checkpoints.addEvents(events, budgetsSince: orderedLog.engine.budgetsSince)
-    }
-    while let fill = events.nextFill() {
-      orderedLog.finalFills += 1
-      if isLate { continue }
-      let attestation = FillAttestation(fill)
-      if leavesOut(dot, attestation) { continue }
-      audit.checkpoints.addFill(attestation)
-      if seam(.fill, true, with: (fill, me)) {
-        audit.fills.derive(attestation, at: entry.pointee.entryStamp, quotasSince: orderedLog.engine.quotasSince)
-      }
-    }
-    if isLate { return }
-    if entry.pointee.isFill {
-      let fill = FillAttestation(entry)
-      let finding = audit.fills.compare(fill, isOwn: dot.origin == me)
-      if finding == .wrong, health.state.serves, audit.isNews(fillOf: entry.pointee.entryStamp) {
-        notify(.fillDiffers(entry: dot, fill))
-      }
-    } else if entry.pointee.otherPlace != nil {
-      finalizeOther(batch.entries[Int(dot.sequence - batch.firstSequence)], dot)
-    }
-  }
-
-  @inline(never) private mutating func finalizeOther(_ entry: Entry, _ dot: Dot) {
-    noteIfTransfer(final: entry, dot)
-    guard case .checkpoint(let attestation) = entry.payload,
-      let difference = audit.checkpoints.compare(attestation, by: dot.origin)
-    else { return }
-    contradicted(by: difference, entry: dot)
-  }
+  // MARK: Missing fills
 
   mutating func noticeMissingFills() {
     guard health.state.serves else { return }

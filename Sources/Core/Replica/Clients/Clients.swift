@@ -143,32 +143,6 @@ extension Replica {
     return start + count + 1
   }
 
-  /// Makes sure that the next entries get into one batch. A log is cut only between batches, so a group is void as
-  /// a whole or not at all.
-  mutating func makeRoom(forEntries count: Int) {
-    let first = clock.proposal()
-    let last = Stamp(first.value + UInt64(count) - 1)
-    // A batch lies within one second.
-    if last.second != first.second { clock.merge(last) }
-    if !own.open.canTake(stamp: last, count: count) { sealOpenBatch() }
-  }
-
-  /// Hashes and signs the open batch; it is appended and offered when the turn ends.
-  mutating func sealOpenBatch() {
-    guard !own.open.isEmpty, let me else { return }
-    let bytes = seam(.batchBytes, own.open.canonicalBytes(), with: own.open)
-    let hash = HashChain.link(previous: orderedLog[me].held.hash, bytes: bytes, sha)
-    let head = Head(sequence: own.open.nextSequence - 1, hash: hash)
-    let batch = Batch(
-      origin: me, firstSequence: own.open.firstSequence, entries: own.open.entries, bytes: bytes, hash: hash,
-      view: view.number, signature: sign(head, as: me, view: view.number))
-    orderedLog.append(batch)
-    own.sealed.append(batch)
-    notePublished(batch)
-    own.open.beginNext()
-    own.openCount = 0
-  }
-
   // MARK: Expiry
 
   /// Queries omit the orders that have expired as of this timestamp. Everything up to it is final, and applied here. It
@@ -191,14 +165,6 @@ extension Replica {
   /// Changes of levels since the last call, as views show them; tracked once asked for.
   @usableFromInline package mutating func takeChangedLevels() -> [LevelChange] {
     clients.takeChangedLevels(asOf: viewStamp, in: &orderedLog)
-  }
-}
-
-extension Replica {
-  func sign(_ head: Head, as me: OriginIndex, view: UInt64) -> Signature {
-    signatures.sign(
-      HashChain.signedHead(
-        cluster: configuration.cluster, origin: register.origins[me.int].origin, view: view, head: head))
   }
 }
 

@@ -123,7 +123,8 @@ extension Replica {
     body(orderedLog.engine)
   }
 
-  /// Previews an order against the currently applied book, without changing the book.
+  /// Previews an order against the currently applied book: applies it, and rolls it back. It logs nothing, but
+  /// subscribers to market data may get an update for a price level that has not changed.
   package mutating func preview(_ order: Order, replacing replaced: Dot, _ clocks: LogicalTime) -> OrderVerdict {
     let stamp = max(clockStamp, Stamp(milliseconds: time(clocks).wallMilliseconds))
     return orderedLog.engine.preview(order, replacing: replaced, at: stamp)

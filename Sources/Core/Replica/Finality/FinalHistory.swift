@@ -5,7 +5,7 @@ import Primitives
 /// Derives checkpoints and fills from final entries, and checks the members' attestations against them.
 ///
 /// `HistoryReplay` and `Rebuild` both use it. A running replica performs the same steps on packed entries, in
-/// `Replica.takeFinal`.
+/// `Replica.auditFinal`.
 struct FinalHistory: ~Copyable {
   var keeper: CheckpointKeeper
   var ledger = FillLedger()

@@ -34,7 +34,7 @@ extension Replica {
       final.batch.entries.withPacked { entries, _ in
         for position in final.positions {
           let events = orderedLog.events(ofTail: count)
-          takeFinal(entries + position, of: final.batch, events)
+          auditFinal(entries + position, of: final.batch, events)
           clients.activity.note(entries + position, of: final.batch, effort: orderedLog.tail[count].senderEffort)
           if clients.orders.count > 0 { clients.orders.finalized(entries[position].entryDot, events: events) }
           if clients.rejections.isFollowing(entries[position].entryDot) {
@@ -52,6 +52,54 @@ extension Replica {
     orderedLog.releaseFinal(count)
     if snapshots.noteFinal(entries: count) { encodeSnapshot() }
     leaveOutSkippedFill()
+  }
+
+  /// Adds a newly final entry to its checkpoint, and compares its fills and attestations with those of the members.
+  /// - Parameters:
+  ///   - entry: as it lies in `batch`.
+  ///   - events: what it did.
+  @inline(__always) private mutating func auditFinal(
+    _ entry: UnsafePointer<PackedEntry>, of batch: Batch, _ events: EngineEvents
+  ) {
+    var events = events
+    let dot = entry.pointee.entryDot
+    let isLate = entry.pointee.entryStamp <= audit.checkpoints.closedThrough && !seam(.openCheckpoint, true)
+    if !isLate {
+      if entry.pointee.otherPlace == nil {
+        audit.checkpoints.addEntry(entry)
+      } else {
+        audit.checkpoints.addEntry(dot, batch.entries[Int(dot.sequence - batch.firstSequence)])
+      }
+      audit.checkpoints.addEvents(events, budgetsSince: orderedLog.engine.budgetsSince)
+    }
+    while let fill = events.nextFill() {
+      orderedLog.finalFills += 1
+      if isLate { continue }
+      let attestation = FillAttestation(fill)
+      if leavesOut(dot, attestation) { continue }
+      audit.checkpoints.addFill(attestation)
+      if seam(.fill, true, with: (fill, me)) {
+        audit.fills.derive(attestation, at: entry.pointee.entryStamp, quotasSince: orderedLog.engine.quotasSince)
+      }
+    }
+    if isLate { return }
+    if entry.pointee.isFill {
+      let fill = FillAttestation(entry)
+      let finding = audit.fills.compare(fill, isOwn: dot.origin == me)
+      if finding == .wrong, health.state.serves, audit.isNews(fillOf: entry.pointee.entryStamp) {
+        notify(.fillDiffers(entry: dot, fill))
+      }
+    } else if entry.pointee.otherPlace != nil {
+      auditOther(batch.entries[Int(dot.sequence - batch.firstSequence)], dot)
+    }
+  }
+
+  @inline(never) private mutating func auditOther(_ entry: Entry, _ dot: Dot) {
+    noteIfTransfer(final: entry, dot)
+    guard case .checkpoint(let attestation) = entry.payload,
+      let difference = audit.checkpoints.compare(attestation, by: dot.origin)
+    else { return }
+    contradicted(by: difference, entry: dot)
   }
 
   // MARK: Rollback

@@ -112,7 +112,7 @@ final class Rebuild {
       let last = Checkpoint.lastStamp(number)
       let limit = min(last, floor)
       left -= orderedLog.apply(through: limit, atMost: left, effortMax: effortEnd - orderedLog.effort)
-      if orderedLog.finalize(through: limit) > 0 { takeFinal(orders) }
+      if orderedLog.finalize(through: limit) > 0 { drainFinalRun(orders) }
       if let next = orderedLog.oldestUnapplied, next <= limit { return false }
       guard last <= min(floor, closedThrough), history.keeper.interval.number == number else { return true }
       guard orderedLog.engine.hashSlice(unitsMax: ReplicaConfiguration.bookUnitsPerSliceDefault) else { return false }
@@ -122,7 +122,7 @@ final class Rebuild {
     return true
   }
 
-  private func takeFinal(_ orders: borrowing FollowedOrders) {
+  private func drainFinalRun(_ orders: borrowing FollowedOrders) {
     for index in orderedLog.finalRun.items.indices {
       let item = orderedLog.finalRun.items[index]
       let found = orderedLog.finalRun.withEvents(of: index..<index + 1) {
