@@ -11,9 +11,7 @@ struct EngineLane: ~Copyable {
   /// The newest batch's events; cleared when the next batch is applied.
   var tape = EventTape()
   private var changes: [LevelChange] = []
-  /// The levels that the newest look found changed.
-  var changedLevels: Int { changes.count }
-  /// Batches since that look.
+  /// Batches since the changed levels were last taken.
   private var unseenBatches = 0
 
   private var batch = EntryBatch(capacity: FlowLog.batchSteps)

@@ -22,7 +22,7 @@ public struct FlowStep: Hashable, Sendable {
   public var keepsPlace = false
   /// A cancel or amend comes from its target's account.
   public var account: UInt32 = 1
-  /// For a cancel or amend: the step that placed the order; `unknownTarget` if none did.
+  /// For a cancel or amend: the step that placed the order.
   public var target: UInt32 = 0
   /// With `goodTillDate`: from the order's own stamp to its expiry.
   public var lifetimeMilliseconds: UInt32 = 0
@@ -30,8 +30,6 @@ public struct FlowStep: Hashable, Sendable {
   public var quantityLots: Int64 = 0
   public var stopPriceTicks: Int64 = 0
   public var displayLots: Int64 = 0
-
-  public static let unknownTarget = UInt32.max
 
   public init(kind: Kind) { self.kind = kind }
 
@@ -124,10 +122,6 @@ extension FlowStep {
     return operation
   }
 
-  /// The entry that defined the instrument stands for orders that were never placed: no order has its dot.
-  private var targetDot: Dot { target == Self.unknownTarget ? FlowLog.instrument : FlowLog.dot(of: Int(target)) }
-
-  private var targetStamp: Stamp {
-    target == Self.unknownTarget ? FlowLog.definitionStamp : FlowLog.stamp(of: Int(target))
-  }
+  private var targetDot: Dot { FlowLog.dot(of: Int(target)) }
+  private var targetStamp: Stamp { FlowLog.stamp(of: Int(target)) }
 }

@@ -7,8 +7,8 @@ struct BenchCommand: AsyncParsableCommand {
     commandName: "bench",
     abstract: "Measure parts of Rialto on this machine.",
     subcommands: [
-      All.self, Engine.self, Funds.self, Stops.self, Stages.self, ConvergeCommand.self, Scale.self, Detect.self,
-      Sick.self, Join.self, Latency.self, Replicate.self, Growth.self, Crowded.self, Soak.self, HTTP.self, Diff.self,
-      Backups.self, Retention.self, EngineChild.self, ReplicateChild.self,
+      All.self, Engine.self, ConvergeCommand.self, Scale.self, Sick.self, Join.self, Replicate.self, Soak.self,
+      HTTP.self, Diff.self,
+      ReplicateChild.self,
     ])
 }

@@ -16,8 +16,5 @@ package struct RialtoLab: AsyncParsableCommand {
 
   package init() {}
 
-  package static func start() -> Never {
-    BenchCommand.EngineChild.runIfAsked()
-    runAsProgram()
-  }
+  package static func start() -> Never { runAsProgram() }
 }

@@ -1,7 +1,6 @@
 import FIX
 import Formats
 import Measuring
-import Pipeline
 import Primitives
 import RialtoClient
 

@@ -1,6 +1,5 @@
 import Flow
 import OrderBook
-import Pipeline
 import Primitives
 
 /// The operations that `bench replicate` sends.
@@ -46,8 +45,6 @@ struct LoadTape {
     fileprivate var head: Range<Int>
     fileprivate var tail: Range<Int>
     fileprivate var blanks = 0..<0
-    /// After it, the connection acts for the next account of the crowd.
-    fileprivate(set) var changesAccount = false
   }
 
   /// A round has fewer orders than a node remembers ids.
@@ -57,8 +54,7 @@ struct LoadTape {
   private static let blankID = ClientOrderID(utf8: Array(repeating: blankByte, count: LoadIDs.randomBytes)) ?? .none
 
   /// The account of each connection. Connection `n` leads to node `n % nodes`.
-  private(set) var accounts: [AccountID]
-  private(set) var crowd: Crowd?
+  let accounts: [AccountID]
   private let instrument: Dot
   private let ids: LoadIDs
   private var frames: [Frame] = []
@@ -76,9 +72,8 @@ struct LoadTape {
   ///   - idBase: the numbers of all ids are above it. They grow by one with each order.
   init(
     _ flow: LoadFlow, nodes: Int, instrument: Dot, perFrame: Int, operations: Int = .max, idBase: UInt64, seed: UInt64,
-    ids: LoadIDs = .random, crowd: Crowd? = nil
+    ids: LoadIDs = .random
   ) {
-    self.crowd = crowd
     self.ids = ids
     self.instrument = instrument
     self.idBase = idBase
@@ -87,8 +82,7 @@ struct LoadTape {
       recordPairs(perFrame, seed)
     } else {
       accounts = flow.accounts(nodes: nodes)
-      let perRound = crowd?.operationsPerRound(of: operations, connections: accounts.count) ?? operations
-      recordMarket(min(perRound, Self.operationsMax), perFrame, seed)
+      recordMarket(min(operations, Self.operationsMax), perFrame, seed)
     }
   }
 
@@ -110,7 +104,6 @@ struct LoadTape {
         bytes.storeBytes(of: text, toByteOffset: start + Int(blank.offset), as: type(of: text))
       }
     }
-    if frame.changesAccount, let account = crowd?.next() { accounts[frame.connection] = account }
     place = (place + 1) % frames.count
     if place == 0 { idBase += idsPerRound }
   }
@@ -137,19 +130,11 @@ struct LoadTape {
     var turns = TraderTurns(seed: seed, traders: accounts.count)
     var operations: [FlowOperation] = []
     let cancelAll = [FlowOperation(.cancelAll, id: 0)]
-    // In a crowd, an account cancels its orders just before its successor's first turn.
-    var unchanged = Set(crowd == nil ? 0..<0 : accounts.indices)
-    var recorded = 0
-    while recorded < max(1, count) || !unchanged.isEmpty {
+    for _ in stride(from: 0, to: max(1, count), by: perFrame) {
       let trader = turns.nextTurn(of: perFrame, into: &operations)
-      if unchanged.remove(trader) != nil {
-        record(cancelAll, of: trader)
-        frames[frames.count - 1].changesAccount = true
-      }
       record(operations, of: trader)
-      recorded += perFrame
     }
-    for trader in accounts.indices where crowd == nil { record(cancelAll, of: trader) }
+    for trader in accounts.indices { record(cancelAll, of: trader) }
   }
 
   private mutating func record(_ operations: [FlowOperation], of connection: Int) {

@@ -2,7 +2,6 @@ import Glibc
 import Measuring
 import NIOCore
 import OrderBook
-import Pipeline
 import Primitives
 import RialtoClient
 import Wire

@@ -48,7 +48,7 @@ package struct PeerRate: Sendable {
     let before = try cpu(system)
     let (writes, time) = try await run(system, PeerServers.value, best.window, seconds: seconds, now)
     let spent = try cpu(system) - before
-    var result = PeerRate(name: name, title: "\(system.title); \(best.window) unanswered")
+    var result = PeerRate(name: name, title: "\(system.title); \(best.window) in flight")
     result.writesPerSecond = Int(Double(writes) / time)
     result.cpuNanosecondsPerWrite = spent * 1_000 / UInt64(max(1, writes))
     result.encodedBytes = max(encodedBytesMin, encodedBytes)

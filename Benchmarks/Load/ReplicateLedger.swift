@@ -95,11 +95,6 @@ package struct ReplicateLedger {
     package var rejected = 0
     /// Nil unless the history tables paced the load.
     package var worstLag: HistoryPace.Lag?
-    /// How many accounts took part.
-    package var accounts = 0
-
-    /// The new orders among the operations that were sent.
-    package var orders: Int { sent - cancels - amends }
 
     package init() {}
   }

@@ -44,7 +44,6 @@ package struct ReplicateLoad: ~Copyable {
   /// When operations are due (only with a rate), and when reads are.
   private let orders: ReplicateSchedule?
   private let reads: ReplicateSchedule?
-  private let newOrdersMax: Int
   private let pacer: HistoryPacer?
   private var ordersSent = 0
   private var readsSent = 0
@@ -55,23 +54,19 @@ package struct ReplicateLoad: ~Copyable {
   ///   - rate: operations per second to all nodes together; nil keeps `window` of them outstanding at each node.
   ///   - readsPerSecond: how often the final book of `symbol` is requested meanwhile.
   ///   - pacer: holds back a load without a rate. The caller lets it watch the nodes.
-  ///   - crowd: this many accounts take turns on a market's connections.
-  ///   - newOrders: ends a load without a rate early, once it has placed this many.
   package init(
     _ addresses: [Address], credential: Credential?, flow: LoadFlow, instrument: Dot, symbol: Symbol, rate: Int?,
     window: Int, warmUpSeconds: Int, seconds: Int, readsPerSecond: Int, seed: UInt64, ids: LoadIDs = .random,
-    pacer: HistoryPacer? = nil, crowd: Int? = nil, newOrders: Int? = nil
+    pacer: HistoryPacer? = nil
   ) throws {
     self.symbol = symbol
     self.pacer = pacer
-    newOrdersMax = newOrders ?? .max
     outstandingMax = rate == nil ? window : Self.backlogMax
     tape = LoadTape(
       flow, nodes: addresses.count, instrument: instrument,
       perFrame: min(flow.perFrameMax, rate.map(ReplicateSchedule.perFrame) ?? .max),
-      operations: rate.map { $0 * (warmUpSeconds + seconds) } ?? newOrders.map { 2 * $0 } ?? .max,
-      idBase: Timing.wallMicroseconds() * Self.idsPerMicrosecond, seed: seed, ids: ids,
-      crowd: crowd.map(Crowd.init))
+      operations: rate.map { $0 * (warmUpSeconds + seconds) } ?? .max,
+      idBase: Timing.wallMicroseconds() * Self.idsPerMicrosecond, seed: seed, ids: ids)
     let oneIn = pacer == nil ? rate.map { ($0 - 1) / Self.reportedPerSecondMax + 1 } : Self.pacedReportsOneIn
     let reportsOneIn = flow == .paired ? nil : oneIn
     lanes = try ReplicateLanes(
@@ -95,7 +90,7 @@ package struct ReplicateLoad: ~Copyable {
     var notes = [(window.lowerBound, "measuring"), (window.upperBound, "measured")]
     while true {
       let now = Timing.microseconds()
-      while let next = notes.first, now >= next.0 || hasPlacedAll {
+      while let next = notes.first, now >= next.0 {
         note(notes.removeFirst().1)
         deadline = now + ReplicateLedger.patienceMicroseconds
       }
@@ -114,11 +109,8 @@ package struct ReplicateLoad: ~Copyable {
     ledger.giveUp(unsent: unsent.map { [$0] } ?? [])
     var outcome = ledger.outcome
     outcome.worstLag = pacer?.worst
-    outcome.accounts = tape.crowd?.reached ?? Set(tape.accounts).count
     return outcome
   }
-
-  private var hasPlacedAll: Bool { ledger.outcome.orders >= newOrdersMax }
 
   /// Operations that were due before the end and are not sent.
   private var unsent: ReplicateFrame? {
@@ -144,7 +136,7 @@ package struct ReplicateLoad: ~Copyable {
         guard frame.due(next.count - 1) <= now else { return frame.due(next.count - 1) }
       } else {
         let isResting = ledger.lanes[node].refusedAt.map { now - $0 < Self.refusedMicroseconds } ?? false
-        guard now < ledger.window.upperBound, !isResting, !hasPlacedAll else { return .max }
+        guard now < ledger.window.upperBound, !isResting else { return .max }
         if let wait = pacer?.waitMicroseconds, wait > 0 { return Timing.microseconds() + wait }
         pacer?.sent(next.count)
       }

@@ -1,6 +1,5 @@
 import Formats
 import Measuring
-import Pipeline
 import Primitives
 import RialtoClient
 import Wire

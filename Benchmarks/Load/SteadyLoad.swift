@@ -1,6 +1,5 @@
 import Measuring
 import OrderBook
-import Pipeline
 import Primitives
 import RialtoClient
 import Synchronization

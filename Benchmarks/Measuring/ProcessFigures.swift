@@ -46,23 +46,6 @@ package struct ProcessFigures: Hashable, Sendable {
   }
 }
 
-/// The kernel's counters for one thread; nil where it keeps none.
-package struct ThreadFigures: Sendable {
-  package let cpuNanoseconds: UInt64?
-  /// The bytes of all its calls to write. A page that is written twice counts twice.
-  package let writtenBytes: UInt64?
-
-  package static func all(of pid: Int32, namePrefix: String) -> [ThreadFigures] {
-    ((try? FileManager.default.contentsOfDirectory(atPath: "/proc/\(pid)/task")) ?? []).compactMap { thread in
-      func text(_ file: String) -> String { ControlGroup.text("/proc/\(pid)/task/\(thread)/\(file)") }
-      guard text("comm").hasPrefix(namePrefix) else { return nil }
-      return ThreadFigures(
-        cpuNanoseconds: ControlGroup.number(in: text("schedstat")).map { UInt64($0) },
-        writtenBytes: ControlGroup.number(after: "wchar:", in: text("io")).map { UInt64($0) })
-    }
-  }
-}
-
 /// Sizes of files, and the kernel's counters for a whole disk.
 package enum DiskFigures {
   /// The size of all files in a directory and below it.

@@ -27,7 +27,8 @@ public final class NatsCluster: PeerServers, SteadyPeer, @unchecked Sendable {
   }
 
   public var title: String {
-    "NATS JetStream \(version), R3, " + (sync == .always ? "sync_interval: always" : "sync_interval as it comes (2m)")
+    "NATS JetStream \(version), R3, "
+      + (sync == .always ? "sync_interval: always" : "sync_interval at its default (2m)")
   }
   public var clientTitle: String { "text protocol over one blocking socket to the stream's leader" }
 

@@ -45,7 +45,7 @@ package struct BenchOutput: ParsableArguments {
     try picture?.commit(report.ownPicture ?? Self.figure(Report.fields.tables, step, seed: seed).svg)
     (json ? [step.output] : report.lines).forEach(Output.result)
     for failure in report.failures { Output.errorLine(failure) }
-    hasFailed = !report.isGood || isStrict && !report.currentGoals.allSatisfy(\.isMet)
+    hasFailed = !report.isGood || isStrict && !report.goals.allSatisfy(\.isMet)
     if hasFailed { throw ExitCode.notGood }
   }
 

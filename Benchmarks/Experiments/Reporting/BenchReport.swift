@@ -25,7 +25,6 @@ extension BenchReport {
   package var isGood: Bool { failures.isEmpty }
   package var ownPicture: String? { nil }
   package var ownLines: [String] { [] }
-  var currentGoals: [Goal.Verdict] { goals.filter { !$0.kind.isWithdrawn } }
 
   package static var fields: Fields<Self> {
     Fields(Table("", isTransposed: true) { [$0] }) { fields in
@@ -39,7 +38,7 @@ extension BenchReport {
   /// The report for a terminal.
   var lines: [String] {
     let result = JSONTree(json.text) ?? .null
-    let verdicts = currentGoals.map(\.text)
+    let verdicts = goals.map(\.text)
     let fields = Self.fields
     let body = fields.parts.flatMap { $0.lines(result) } + ownLines + fields.table.lines(result)
     return workload.lines + body + (verdicts.isEmpty ? [] : [""] + verdicts)
@@ -48,12 +47,8 @@ extension BenchReport {
 
 extension Fields where Subject: BenchReport {
   package mutating func addGoals() {
-    detail("goals", help: "each: name, limit, value, met, withdrawn") { report in
-      report.goals.map {
-        JSONLine([
-          "name": $0.name, "limit": $0.limit, "value": $0.value, "met": $0.isMet, "withdrawn": $0.kind.isWithdrawn,
-        ])
-      }
+    detail("goals", help: "each: name, limit, value, met") { report in
+      report.goals.map { JSONLine(["name": $0.name, "limit": $0.limit, "value": $0.value, "met": $0.isMet]) }
     }
   }
 

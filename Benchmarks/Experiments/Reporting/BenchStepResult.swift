@@ -4,8 +4,6 @@ import Workloads
 /// The result of one benchmark command that `bench all` ran.
 package struct BenchStepResult: Sendable {
   package static let interrupted = "interrupted"
-  /// Stands for the version in results that do not name one.
-  package static let unrecordedVersion = "0.5.0 or earlier"
 
   package var name: String
   package var command: String

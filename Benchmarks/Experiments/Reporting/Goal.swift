@@ -9,15 +9,7 @@ package enum Goal: CaseIterable, Sendable {
   case deadJoinerPause
   case roundsOf25, roundsOf100, roundsOfMore, copies, wireBytes, loss, realMedian, realSlowest
   case diffExchanges, diffBytes, diffTime
-  case money, stops, crowdTurn, crowdHistoryLag
-  case backupRate, backupLatency, backupTime, backupMemory, growthCost, growthBytes, firstAnswer, medianAnswer
   case levelling
-  case natsPeak, natsFunded, natsKept, natsPaired, pairedCPU, pairedReapplied, pairedBytes, pairedTail, doubleTail
-  case httpRate, fixedMedian, fixedTail
-
-  /// These decide nothing. Only the JSON lists them, because programs look them up there.
-  private static let withdrawn = allCases.drop { $0 != .natsPeak }
-  var isWithdrawn: Bool { Self.withdrawn.contains(self) }
 
   private enum Limit {
     case fixed(UInt64)
@@ -71,37 +63,8 @@ package enum Goal: CaseIterable, Sendable {
     case .diffBytes: ("bytes", .fixed(65_536))
     case .diffTime: ("milliseconds", .fixed(200))
 
-    // Large books
-    case .money: ("percent slower with money, *", .fixed(30))
-    // A hundred times the stops no longer fit the processor's caches.
-    case .stops: ("*, hashed *: percent of the cost beside *", .fixed(200))
-    case .crowdTurn: ("longest turn, µs of CPU", .fixed(20_000))
-    case .crowdHistoryLag: ("tables behind, ms", .fixed(Workload.HistoryLag.millisecondsMax))
-
-    // Long histories
-    case .backupRate: ("percent fewer orders during a backup", .fixed(20))
-    case .backupLatency: ("percent more latency during a backup", .fixed(20))
-    case .backupTime: ("* of ten times the history, percent of the time", .fixed(1_200))
-    case .backupMemory: ("* of ten times the history, percent of the memory", .fixed(120))
-    case .growthCost: ("CPU an operation, percent of that at the first size", .fixed(120))
-    case .growthBytes: ("bytes an operation written to the tables", .fixed(399))
-    case .firstAnswer: ("slowest first answer, µs", .fixed(50_000))
-    case .medianAnswer: ("slowest median answer, µs", .fixed(50_000))
+    // The soak test
     case .levelling: ("*, % more at the end", .fixed(10))
-
-    // Withdrawn
-    case .natsPeak: ("nats's writes for 1,000 orders", .fixed(333))
-    case .natsFunded: ("nats's writes for 1,000 orders", .fixed(400))
-    case .natsKept: ("nats's writes for 1,000 orders", .fixed(1_000))
-    case .natsPaired: ("nats's writes for 1,000 orders", .fixed(125))
-    case .pairedCPU: ("cpu_ns_per_order", .fixed(1_600))
-    case .pairedReapplied: ("reapplications_per_1000", .fixed(500))
-    case .pairedBytes: ("journal_bytes_per_order", .fixed(20))
-    case .pairedTail: ("final_us_p99 at half the rate", .fixed(20_000))
-    case .doubleTail: ("final_us_p99, within 2 times *", .percent(200))
-    case .httpRate: ("ns an order at the full rate", .fixed(1_000_000_000 / 15_000))
-    case .fixedMedian: ("final_p50_us", .fixed(400))
-    case .fixedTail: ("final_p99_us", .fixed(1_500))
     }
   }
 
@@ -117,12 +80,11 @@ package enum Goal: CaseIterable, Sendable {
   /// The verdict on a figure; none if the figure was not measured.
   package func judge(_ value: UInt64?, _ details: String..., beside base: UInt64 = 0) -> [Verdict] {
     let name = details.reduce(row.name) { $0.replacing("*", with: $1, maxReplacements: 1) }
-    return value.map { [Verdict(kind: self, name: name, limit: limit(beside: base), value: $0)] } ?? []
+    return value.map { [Verdict(name: name, limit: limit(beside: base), value: $0)] } ?? []
   }
 
   /// A measured figure together with the limit of its goal.
   package struct Verdict: Hashable, Sendable {
-    package let kind: Goal
     package let name: String
     package let limit: UInt64
     package let value: UInt64

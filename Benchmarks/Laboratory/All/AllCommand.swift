@@ -11,10 +11,9 @@ extension BenchCommand {
       abstract: "Run all benchmarks, one after the other, and write a report with charts.",
       discussion: """
         Each benchmark is a command that you can also run alone. The command is printed before it runs. The report \
-        shows it with its workload, its result hash and the machine's load average just before it. The output \
-        directory gets a summary in README.md with SVG charts, all tables in figures.md, and the output of every \
-        command in results.json. With --only, new results replace those of the existing report, and the rest of the \
-        report stays.
+        shows it with its workload. The output directory gets the report in README.md with SVG charts, and the output \
+        of every command in results.json. With --only, new results replace those of the existing report, \
+        and the rest stays.
 
         If a benchmark fails or times out, the report shows its error and the other benchmarks continue. results.json \
         is saved after each benchmark. Scripts/peers downloads the other systems (peers); missing peers are left out.

@@ -68,10 +68,8 @@ extension AllReport {
   struct Rounds {
     var all: [JSONTree]
 
-    func values(_ key: String) -> [Int] { all.compactMap { $0[key].integer } }
-
     /// The lower median.
-    subscript(key: String) -> Int? { values(key).percentile(permille: 500) }
+    subscript(key: String) -> Int? { all.compactMap { $0[key].integer }.percentile(permille: 500) }
 
     func cell(_ key: String) -> Comparison.Cell? { self[key].map { .figure($0) } }
 
@@ -165,34 +163,6 @@ extension AllReport {
     return ["### A long run", text]
   }
 
-  /// What the summary's tables leave out: each round's throughput, and further medians of `bench replicate`.
-  var roundDetails: Grid {
-    let summarised: [(key: String, label: String, unit: DisplayUnit)] = [
-      ("final_us_p50", "p50, ms", Self.latencyUnit), ("final_us_p99", "p99, ms", Self.latencyUnit),
-      ("cpu_percent", "cores, all nodes", .hundredths),
-    ]
-    let columns =
-      summarised + [
-        ("load_cpu_percent", "cores, load generator", .hundredths),
-        ("audit_lag_ms_max", "order history lag, ms", .count),
-        ("sent", "operations sent", .count), ("fills", "fills", .count), ("too_late", "cancels too late", .count),
-        ("rejected", "rejected", .count), ("writers_dropped", "writers dropped", .count),
-      ]
-    let steady = Self.steadyLoads.map(\.series)
-    let rows = (["market", "funded"] + steady + ["tables", "kept", "long"]).flatMap { series in
-      let own: [(System, Rounds)] = [(.rialto, runs(series)), (.earlier, runs(ComparisonPlan.before(series)))]
-      return (own + System.stores.map { ($0, peer($0, in: series)) }).filter { !$1.all.isEmpty }.map { system, rounds in
-        let rates = rounds.values("orders_per_second") + rounds.values("writes_per_second")
-        let omitted = steady.contains(series) && rounds.reachesRate ? summarised.map(\.key) : []
-        return [series, system.title, rates.map(\.grouped).joined(separator: "; ")]
-          + columns.map { key, _, unit in omitted.contains(key) ? "" : rounds[key].map { unit.format($0) } ?? "" }
-      }
-    }
-    return Grid(
-      ["run", "system", "operations per second, each round"] + columns.map(\.label),
-      numbers: Set(2..<3 + columns.count), rows)
-  }
-
   var comparisonParagraphs: [String] {
     let cpu = Comparison(title: "CPU use of all nodes, in cores", unit: .hundredths, rows: steadyRows("cpu_percent"))
     let tables = [throughput, latency("p50"), latency("p99"), cpu].flatMap(\.markdown) + longRun
@@ -222,8 +192,8 @@ extension AllReport {
 
   private static let comparisonMethod = """
     Each figure is the median of several rounds, in which the systems ran alternately. The sustained throughput of the \
-    market and the rows with ascending ids were measured once. The other page lists \
-    [each round](figures.md#rounds-of-throughput-and-latency) and [its command](figures.md#runs).
+    market and the rows with ascending ids were measured once. [results.json](results.json) has each round, \
+    its command and all its figures.
 
     Rialto's throughput counts operations that are final on every node. The *single account* rows are the exception: \
     they count operations that one node has accepted. These rows come from `rialto cluster run`, which sends through \

@@ -8,7 +8,7 @@ extension AllReport {
     cannot be compared.
     """
 
-  /// The last section of the summary.
+  /// The last section of the page.
   static let methods = """
     ## Methods
 

@@ -1,7 +1,6 @@
 import CommandSupport
 import ConvergeBenchmark
 import Experiments
-import Pipeline
 import Plots
 
 /// The sections of the page that `bench all` writes. Each shows the charts that its benchmarks declare.
@@ -11,6 +10,8 @@ extension AllReport {
     let steps: [String]
     /// Each file, without `.svg`, and the steps whose charts it shows.
     var pictures: KeyValuePairs<String, [String]> = [:]
+    /// The titles of the tables that it shows. A section with a peer shows every comparison, won or lost.
+    var tables: [String] = []
     var note = ""
   }
 
@@ -19,25 +20,29 @@ extension AllReport {
   static var sections: [Section] {
     [
       Section(
-        title: "Random order flow on three nodes", steps: ["cluster", "cluster-no-http"],
+        title: "Random order flow on three nodes", steps: ["cluster", "cluster-no-http"], tables: [clusterRun.title],
         note: "Each node has a gateway, except with `--no-http`. "
           + "The rows *single account, sustained* above are from other runs of the first command."),
       Section(
         title: "Plain limit orders, compared with other systems",
         steps: ["replicate", "reads", "five", "ten", "audit", "secure"],
-        pictures: ["throughput": ["replicate"], "latency-and-rate": ["replicate"]],
+        pictures: ["throughput": ["replicate"], "latency-and-rate": ["replicate"]], tables: ["Systems"],
         note: "This is Rialto's best case: one account, no client order ids, no cancels and no gateways. The other "
           + "systems store values of 100 bytes and match no orders. NATS receives them in batches, etcd in "
           + "transactions of 128, and Redis in pipelines. `Scripts/peers` downloads these systems. The report omits "
           + "any that was not installed."),
       Section(
         title: "Latency of a single order", steps: ["latency", "latency-secure"],
-        pictures: ["one-by-one": ["latency"]]),
-      Section(title: "Orders over HTTP and FIX", steps: ["http", "http-ten"], pictures: ["http": ["http"]]),
+        pictures: ["one-by-one": ["latency"]], tables: ["The disk", "Rialto", "One operation at a time"]),
       Section(
-        title: "CPU time by processing stage", steps: ["stages"],
-        pictures: ["stages": ["stages"], "history": ["stages"]]),
-      Section(title: "The matching engine", steps: ["engine"], pictures: ["engine": ["engine"]]),
+        title: "Orders over HTTP and FIX", steps: ["http", "http-ten"], pictures: ["http": ["http"]],
+        tables: [
+          "One order at a time, until it is final", "Signed orders over HTTP, each answered when it is final",
+          "The same orders over FIX", "nginx, with a constant response",
+        ]),
+      Section(
+        title: "The matching engine", steps: ["engine"], pictures: ["engine": ["engine"]],
+        tables: ["Throughput, in CPU time", "Latency in the flow 'normal', in wall time"]),
       Section(
         title: "Gossip among 25, 100 and 1,000 simulated nodes", steps: ["spread"],
         note: "The gossip code is real. The network and the clock are simulated."),
@@ -46,47 +51,46 @@ extension AllReport {
       Section(title: "Gossip during and after a network partition", steps: ["partition"]),
       Section(
         title: "Gossip among 25 processes on loopback", steps: ["real"],
+        tables: ["Propagation time, compared with Serf", "A network partition, while both sides receive orders"],
         note: "After measuring propagation, the benchmark partitions the cluster while both sides receive orders, and "
           + "then heals the partition. It also measures Serf, if Serf is installed."),
       Section(title: "Parameter sweeps of simulated gossip", steps: sweeps, pictures: ["sweeps": sweeps]),
-      Section(title: "Anti-entropy", steps: ["repair"], pictures: ["repair": ["repair"]]),
-      Section(title: "One faulty node of three, compared with etcd", steps: ["sick"], pictures: ["sick": ["sick"]]),
       Section(
-        title: "Failure detection and joins", steps: ["detect", "join", "join-short"],
-        pictures: ["members": ["detect", "join"]]),
+        title: "Anti-entropy", steps: ["repair"], pictures: ["repair": ["repair"]],
+        tables: ["Anti-entropy between two nodes, from the first digest on"]),
+      Section(
+        title: "One faulty node of three, compared with etcd", steps: ["sick"], pictures: ["sick": ["sick"]],
+        tables: ["Runs", "The longest gap between final responses, median of the rounds"]),
+      Section(
+        title: "Joins", steps: ["join", "join-short"],
+        pictures: ["members": ["join"]]),
       Section(title: "Locating a difference between replicas", steps: ["diff"], pictures: ["diff": ["diff"]]),
-      Section(title: "Larger clusters, real and simulated", steps: ["nodes-5", "nodes-13", "nodes-25", "scale"]),
-      Section(title: "Balances and stop orders", steps: ["funds", "stops"]),
-      Section(title: "Backups and a growing history", steps: ["backup", "growth"]),
+      Section(
+        title: "Larger clusters, real and simulated", steps: ["nodes-5", "nodes-13", "nodes-25", "scale"],
+        tables: [clusterRun.title, "Clusters"]),
     ]
   }
 
-  /// The tables of a benchmark, by the name of its command.
-  static func tables(of benchmark: String) -> [Table] {
-    switch benchmark {
+  /// The tables of the benchmark that a step ran.
+  static func tables(of step: BenchStepResult) -> [Table] {
+    switch step.benchmark {
     case "run": [clusterRun]
+    case "replicate" where step.command.contains("--single"): SingleOrderReport.fields.tables
     case "replicate": ReplicateReport.fields.tables
-    case "latency": OrderLatencyReport.fields.tables
     case "http": HTTPReport.fields.tables
-    case "stages": CostReport.fields.tables
     case "engine": EngineBenchReport.fields.tables
     case "converge": ConvergeReport.fields.tables
-    case "detect": DetectReport.fields.tables
     case "sick": SickReport.fields.tables
     case "join": JoinReport.fields.tables
     case "diff": DiffBenchReport.fields.tables
     case "scale": ScaleReport.fields.tables
-    case "funds": FundsBenchReport.fields.tables
-    case "stops": StopsReport.fields.tables
-    case "backup": BackupBenchReport.fields.tables
-    case "growth": GrowthReport.fields.tables
     default: []
     }
   }
 
   /// `rialto cluster run` is a command of the product, which writes its own JSON.
   private static var clusterRun: Table {
-    var table = Table("") { [$0] }
+    var table = Table("Local clusters") { [$0] }
     table.show("entries_per_second", "operations/s accepted")
     table.show("orders_per_second", "new orders/s among them")
     table.show("latency_us_p50", "accepted p50", .usAsMs)
@@ -108,7 +112,7 @@ extension AllReport {
     section.pictures.compactMap { picture, names in
       let panels = names.compactMap(step).flatMap { step -> [Panel] in
         guard let result = JSONTree(step.output) else { return [] }
-        return Self.tables(of: step.benchmark).flatMap { $0.panels(result) }.filter { $0.picture == picture }.map(
+        return Self.tables(of: step).flatMap { $0.panels(result) }.filter { $0.picture == picture }.map(
           \.panel)
       }
       let footer = names.compactMap(step).footer(machine: machine, seed: seed)
@@ -116,30 +120,7 @@ extension AllReport {
     }
   }
 
-  /// The part of a workload that the results do not record: before 0.6.0, a standalone engine ran protocol version 1.
-  static func caveats(of steps: [BenchStepResult]) -> [String] {
-    let versions = [BenchStepResult.unrecordedVersion, "0.5.0"]
-    let isAffected = steps.contains {
-      versions.contains($0.version) && ["engine", "funds", "stops", "stages"].contains($0.benchmark)
-    }
-    let caveat =
-      "The measurements without nodes use an engine that keeps no index of orders by account, and that hashes balances "
-      + "and trailing stops as checksums. A cluster's engine keeps that index and uses SHA-256, so it is slower and "
-      + "needs more memory. The manual's page `docs/figures.md` describes the order flows and the C++ book. It also "
-      + "has the throughput of a cluster's engine, and the cost of balances and of trailing stops."
-    return isAffected ? [caveat] : []
-  }
-
-  /// Links to the sections of the summary that have the commands of these steps.
-  static func sources(of steps: [BenchStepResult]) -> String {
-    let links = sections.filter { section in steps.contains { section.steps.contains($0.name) } }.map { section in
-      let anchor = section.title.lowercased().filter { $0 != "," }.replacing(" ", with: "-")
-      return "[\(section.title)](README.md#\(anchor))"
-    }
-    return "Commands and workloads: \(links.joined(separator: "; "))."
-  }
-
-  /// The paragraphs of a section: its commands with their workloads, then pictures and links to the tables.
+  /// The paragraphs of a section: its commands with their workloads, then pictures and tables.
   func paragraphs(of section: Section) -> [String] {
     let steps = section.steps.compactMap(step)
     guard !steps.isEmpty else { return [] }
@@ -148,7 +129,7 @@ extension AllReport {
         step.workload.map { $0 == previous ? "<br>Same workload." : "<br>Workload: \(Grid.escaped($0))." } ?? ""
       return "- \(step.name): `\(step.command)`\(step.isGood ? "" : ": **failed**")\(workload)"
     }
-    var paragraphs = ["## \(section.title)", commands.joined(separator: "\n")] + Self.caveats(of: steps)
+    var paragraphs = ["## \(section.title)", commands.joined(separator: "\n")]
     let measured = steps.filter { JSONTree($0.output) != nil }
     guard !measured.isEmpty else { return paragraphs + ["Nothing was measured."] }
     for file in measured.compactMap(\.picture) {
@@ -156,7 +137,10 @@ extension AllReport {
       paragraphs.append(pictures.contains(file) ? "![\(section.title)](\(file))" : missing)
     }
     paragraphs += figures(of: section).map { "![\(section.title)](\($0.name))" }
-    let links = Set(measured.map(\.benchmark)).sorted().map { "[Figures of `\($0)`](figures.md#\($0))." }
-    return paragraphs + [([section.note] + links).filter { !$0.isEmpty }.joined(separator: " ")]
+    let results = measured.compactMap { step in JSONTree(step.output).map { (step.name, $0) } }
+    for title in section.tables {
+      paragraphs += measured.flatMap(Self.tables).first { $0.title == title }?.markdown(results) ?? []
+    }
+    return paragraphs + [section.note].filter { !$0.isEmpty }
   }
 }

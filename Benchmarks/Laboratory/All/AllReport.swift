@@ -6,7 +6,7 @@ import Plots
 import RialtoClient
 import Workloads
 
-/// The results of `bench all`, and the two pages that show them: a summary, and all figures.
+/// The results of `bench all`, and the page that shows them.
 struct AllReport {
   let machine: Machine
   let command: String
@@ -46,7 +46,7 @@ extension AllReport {
         exitCode: item["exit_code"].integer,
         seconds: item["seconds"].integer ?? 0, loadHundredths: item["load_hundredths"].integer ?? 0,
         error: item["error"].text, output: item["result"].json ?? "")
-      step.version = item["version"].text ?? BenchStepResult.unrecordedVersion
+      step.version = item["version"].text ?? "of an unknown version"
       return step
     }
   }
@@ -93,9 +93,6 @@ extension AllReport {
 
   func step(_ name: String) -> BenchStepResult? { steps.first { $0.name == name } }
 
-  /// A step's output; nil if that is not JSON.
-  func result(_ name: String) -> JSONTree? { step(name).flatMap { JSONTree($0.output) } }
-
   // MARK: Writing
 
   struct File: Hashable {
@@ -103,11 +100,10 @@ extension AllReport {
     var text: String
   }
 
-  /// The pictures that are drawn here, the results, the figures, and last the summary.
+  /// The pictures that are drawn here, the results, and last the page.
   func files() -> [File] {
     Self.sections.flatMap(figures).map { File(name: $0.name, text: $0.figure.svg) }
-      + [File(name: "results.json", text: resultsText), File(name: "figures.md", text: figuresText)]
-      + [File(name: "README.md", text: readme)]
+      + [File(name: "results.json", text: resultsText), File(name: "README.md", text: readme)]
   }
 
   var resultsText: String { json(path: nil).text + "\n" }
@@ -120,8 +116,8 @@ extension AllReport {
     if !laterCommands.isEmpty {
       let later = laterCommands.map { "`\($0)`" }.joined(separator: ", ")
       page.append(
-        "This report combines several runs. Parts were measured again by \(later). The last table of the "
-          + "[figures](figures.md#runs) says when each command began.")
+        "This report combines several runs. Parts were measured again by \(later). "
+          + "`results.json` says when each command began.")
     }
     let build = "\(steps.programs), \(machine.isOptimised ? "release" : "debug, so the figures are not meaningful")"
     let setting = [["machine", "\(machine.text), \(machine.architecture)"], ["build", build], ["seed", "\(seed)"]]
@@ -131,44 +127,7 @@ extension AllReport {
       bad.isEmpty
         ? "All \(steps.count) commands passed their correctness checks."
         : "\(bad.count) of \(steps.count) commands failed:\n" + bad.joined())
-    page += [Self.terms] + comparisonParagraphs + limitParagraphs + Self.sections.flatMap(paragraphs) + [Self.methods]
-    return page.joined(separator: "\n\n") + "\n"
-  }
-
-  /// Each table once, with the rows of all steps of its benchmark.
-  var figuresText: String {
-    var page = [
-      "# All figures",
-      "The [summary](README.md) names the machine and the build, and explains the terms. Each section below has "
-        + "the tables of one benchmark, and links to its commands and workloads.",
-    ]
-    if !comparisonParagraphs.isEmpty {
-      page += [
-        "## Rounds of throughput and latency",
-        "This table has the throughput of each round behind the [summary's tables](README.md#throughput-and-latency). "
-          + "Its other figures are medians. Latency and CPU use at a fixed rate are in the summary.",
-        roundDetails.markdown,
-      ]
-    }
-    let shown = Self.sections.flatMap(\.steps).compactMap(step)
-    for (benchmark, steps) in Dictionary(grouping: shown, by: \.benchmark).sorted(by: { $0.key < $1.key }) {
-      let results = steps.compactMap { step in JSONTree(step.output).map { (step.name, $0) } }
-      page += ["## \(benchmark)", Self.sources(of: steps)] + Self.caveats(of: steps)
-      page += Self.tables(of: benchmark).flatMap { $0.markdown(results) }
-    }
-    var named = Set(shown.map(\.command))
-    let rows = steps.map { step -> [String] in
-      let command = named.insert(step.command).inserted ? step.command : ""
-      return [step.name, command, step.hash ?? "", step.loadText, "\(step.seconds)", step.began ?? "not recorded"]
-    }
-    page += [
-      "## Runs",
-      "The commands ran one at a time. A command is omitted here if the summary or an earlier round shows it. The "
-        + "result hash covers results, not times. It is the same on every machine for simulations and the engine, and "
-        + "differs in each run of real processes. The load average covers the minute before a command, so it includes "
-        + "the previous command.",
-      Grid(["name", "command", "result hash", "load average", "seconds", "began, UTC"], numbers: [3, 4], rows).markdown,
-    ]
+    page += [Self.terms] + comparisonParagraphs + Self.sections.flatMap(paragraphs) + [Self.methods]
     return page.joined(separator: "\n\n") + "\n"
   }
 }

@@ -42,9 +42,9 @@ struct BenchStep: Hashable, Sendable {
       if isQuick { steps[steps.count - 1].secondsMax = 300 }
     }
     // First, while the disk has nothing to do yet.
-    let skipped = ["nats", "etcd"].filter { !peers.contains($0) }.map { " --skip \($0)" }.joined()
-    add("latency", "latency --orders 2000" + skipped, quick: "latency --orders 200 --warm-up 100" + skipped)
-    add("latency-secure", "latency --orders 2000 --secure" + skipped, onlyFull: true)
+    let synced = ["nats-synced", "etcd"].filter(peers.contains).map { " --peer \($0)" }.joined()
+    add("latency", "replicate --single 2000" + synced, quick: "replicate --single 200" + synced)
+    add("latency-secure", "replicate --single 2000 --secure" + synced, onlyFull: true)
     steps += comparison.repeatedSteps(isQuick: isQuick, seed: seed, peers: peers)
     add(
       "cluster", "run --nodes 3 --seconds 20 --pace tables", quick: "run --nodes 3 --seconds 3 --pace tables",
@@ -62,10 +62,7 @@ struct BenchStep: Hashable, Sendable {
     add(
       "http", "http --seconds 3 --warm-up 1 --rounds 2" + withoutNginx,
       quick: "http --seconds 1 --warm-up 1 --orders 200 --skip followers" + withoutNginx)
-    add(
-      "stages", "stages --history 100000,300000,1000000,3000000,10000000",
-      quick: "stages --operations 200000 --repetitions 1 --history 100000,300000,1000000")
-    add("engine", "engine --repetitions 3", quick: "engine --quick --skip instructions --skip hash")
+    add("engine", "engine --repetitions 3", quick: "engine --quick")
     add("spread", "converge --nodes 25,100,1000 --check --svg spread.svg")
     add("loss", "converge --nodes 100 --loss 0,1,5,20 --svg loss.svg")
     add("loss-by-size", "converge --nodes 25,1000 --loss 0,20", onlyFull: true)
@@ -79,7 +76,6 @@ struct BenchStep: Hashable, Sendable {
     add(
       "real", "converge --real --nodes 25 --entries 600 --svg real.svg",
       quick: "converge --real --nodes 25 --entries 50 --svg real.svg")
-    add("detect", "detect --nodes 25 --rounds 3", quick: "detect --nodes 5 --rounds 1")
     let withoutEtcd = peers.contains("etcd") ? "" : " --skip etcd"
     add("sick", "sick" + withoutEtcd, quick: "sick --fault kill --fault stop --seconds 2" + withoutEtcd)
     add(
@@ -97,7 +93,5 @@ struct BenchStep: Hashable, Sendable {
     "http-ten": "bench http --seconds 3 --warm-up 1 --rounds 2 --accounts 10 --skip nginx --skip followers",
     "nodes-5": "cluster run --nodes 5 --seconds 5", "nodes-13": "cluster run --nodes 13 --seconds 5",
     "nodes-25": "cluster run --nodes 25 --seconds 5", "scale": "bench scale --members 8,32,128",
-    "funds": "bench funds --repetitions 3", "stops": "bench stops", "backup": "bench backup",
-    "growth": "bench growth",
   ]
 }

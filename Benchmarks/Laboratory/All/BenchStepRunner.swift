@@ -57,7 +57,7 @@ final class BenchStepRunner: Sendable {
   private func arguments(of step: BenchStep) -> [String] {
     var arguments = step.arguments
     if let before, step.isBefore, step.isOfLaboratory { arguments += ["--program", before] }
-    if let peers, ["replicate", "latency", "http", "sick"].contains(arguments[1]) || arguments.contains("--real") {
+    if let peers, ["replicate", "http", "sick"].contains(arguments[1]) || arguments.contains("--real") {
       arguments += ["--peers", URL(fileURLWithPath: peers).path]
     }
     return arguments

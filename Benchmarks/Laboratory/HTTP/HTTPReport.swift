@@ -63,8 +63,7 @@ struct HTTPReport: BenchReport, Sendable {
   }
 
   var goals: [Goal.Verdict] {
-    Goal.httpRate.judge(rate.map { UInt64(1_000_000_000 / max(1, $0.perSecond)) })
-      + Goal.httpDelay.judge(addedMicroseconds)
+    Goal.httpDelay.judge(addedMicroseconds)
       + Goal.followers.judge(costPerMille)
       + Goal.fixRate.judge(fixTimePercent)
       + Goal.fixLatency.judge(fixLatencyPercent)

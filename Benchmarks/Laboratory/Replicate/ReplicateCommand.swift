@@ -66,7 +66,19 @@ extension BenchCommand {
         With --delay-ms, a relay delays all bytes between members by that time in each direction, for every system. \
         Clients have no delay. NATS and etcd then have a client at each member, as Rialto always has.
 
+        --single replaces the load with one plain order at a time, to the first of the idle nodes. The orders \
+        alternate with single writes to each --peer's leader, and with writes of 100 bytes to a file with fdatasync. \
+        Each client uses one blocking socket. A ping shows the cost of that client.
+
+        Goals, for a market on three nodes: no writer is dropped. With --search-tables, order history stays up to \
+        date. With --rate, the median latency is below that of each peer that fsyncs, and the p99 is at most 1.5 \
+        times the peer's. Goals with --single: an order is final no later than a write to any peer, and a commit \
+        takes at most 1.2 times as long as an overwrite with fdatasync.
+
         \(ReplicateReport.fields.help)
+
+        With --single:
+        \(SingleOrderReport.fields.help)
 
         Examples:
           rialto bench replicate --nodes 3 --seconds 30
@@ -74,6 +86,7 @@ extension BenchCommand {
           rialto bench replicate --rate 3000 --peer etcd --peer nats-synced
           rialto bench replicate --rate 600 --delay-ms 20 --peer etcd
           rialto bench replicate --search-tables --seconds 300 --peer nats
+          rialto bench replicate --single 2000 --secure --peer etcd
           rialto bench replicate --workload funded --program old/rialto
 
         Exit codes: 0 done; 1 nothing became final, or throughput was over 10 % below the requested rate; orders or \
@@ -90,6 +103,7 @@ extension BenchCommand {
     @Option(help: "How long each run is measured.") var seconds = 30
     @Option(help: "Seconds of load before that, which do not count.") var warmUp = 3
     @Option(help: "Orders per second to all nodes together.") var rate: Int?
+    @Option(help: ArgumentHelp("Time this many orders, one at a time.", valueName: "orders")) var single: Int?
     @Option(
       help:
         "Without a rate: the most orders in flight at each node. (default: \(inFlight) among all nodes)")
@@ -110,6 +124,7 @@ extension BenchCommand {
     @Option(help: "Peers that a batch is pushed to.") var fanout = 3
     @Option(help: "Seed of the orders.") var seed: UInt64 = 1
     @Option(help: .directory) var dir: String?
+    @Flag(help: .strict) var strict = false
     @OptionGroup var output: BenchOutput
 
     /// The default for outstanding orders at all nodes together. It does not grow with the cluster: the more nodes
@@ -125,6 +140,7 @@ extension BenchCommand {
       try require("--seconds", seconds, in: 1...86_400)
       try require("--warm-up", warmUp, in: 0...3_600)
       try require("--rate", rate, in: 1...100_000_000)
+      try require("--single", single, in: 1...10_000_000)
       try require("--window", window, in: 512...300_000)
       try require("--reads", reads, in: 0...10_000)
       guard !search || rate == nil else {
@@ -142,6 +158,9 @@ extension BenchCommand {
     }
 
     func review(_ options: inout OptionReview) {
+      options.ignores(
+        "workload", "ids", "delay-ms", "seconds", "warm-up", "rate", "window", "reads", "search", "search-tables",
+        "no-drain", "no-latency", if: single != nil, "with --single")
       options.ignores("limit-ms", if: !search, "without --search")
       options.ignores("ids", if: workload == .paired, "on paired orders, which have none")
       options.ignores("window", if: rate != nil, "with --rate")
@@ -149,11 +168,25 @@ extension BenchCommand {
       options.ignores("peers", if: beside.isEmpty, "without --peer")
     }
 
+    typealias Peer = (name: String, system: any PeerServers & PeerSystem)
+
+    /// - Parameter prefix: each peer's directory is this path and the peer's name.
+    private func systems(at prefix: String) throws -> [Peer] {
+      try beside.map { ($0.rawValue, try $0.system(programs: peers, directory: prefix + $0.rawValue)) }
+    }
+
     func run() async throws {
-      try await output.report(seed: seed) {
-        let systems = try beside.map {
-          ($0.rawValue, try $0.system(programs: peers, directory: "\(dir ?? Scratch.temporary)-\($0.rawValue)"))
+      if let single {
+        return try await output.report(seed: seed, isStrict: strict) {
+          let systems = try systems(at: "\(dir ?? Scratch.temporary)/")
+          let experiment = Experiment(
+            nodes: nodes, fanout: fanout, seed: seed, directory: dir, isSecure: secure, program: program,
+            peers: systems.map { $0.system })
+          return try await experiment.run { try await measure(single: single, $0, systems) }
         }
+      }
+      try await output.report(seed: seed, isStrict: strict) {
+        let systems = try systems(at: "\(dir ?? Scratch.temporary)-")
         let experiment = Experiment(
           nodes: nodes, fanout: fanout, seed: seed, directory: dir, isSecure: secure, hasGateways: workload != .paired,
           program: program)
@@ -212,8 +245,6 @@ extension BenchCommand {
     @Option var seed: UInt64
     @Option var ids = LoadIDs.random
     @Flag var paced = false
-    @Option var accounts: Int?
-    @Option var orders: Int?
 
     func run() async throws {
       guard let dot = Dot(instrument) else { throw CommandError("'\(instrument)' is no dot") }
@@ -225,8 +256,7 @@ extension BenchCommand {
         var load = try ReplicateLoad(
           to.addresses, credential: ClientKey.given()?.credential, flow: workload, instrument: dot,
           symbol: parseSymbol(Instruments.defaultSymbol), rate: rate > 0 ? rate : nil, window: window,
-          warmUpSeconds: warmUp, seconds: seconds, readsPerSecond: reads, seed: seed, ids: ids, pacer: pacer,
-          crowd: accounts, newOrders: orders)
+          warmUpSeconds: warmUp, seconds: seconds, readsPerSecond: reads, seed: seed, ids: ids, pacer: pacer)
         return try load.run(Output.result)
       }
       pacing.cancel()

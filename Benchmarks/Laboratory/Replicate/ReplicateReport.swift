@@ -328,13 +328,7 @@ extension ReplicateReport {
       }
       let own = result["runs"].items.first?.adding(
         ["system": "Rialto", "title": "fsync on every node"], copies: copies)
-      let peers = result["peers"].items.map {
-        $0.adding([
-          "title": $0["title"].literal.replacing(" unanswered", with: " in flight").replacing(
-            "as it comes", with: "at its default")
-        ])
-      }
-      return [own ?? .null] + peers
+      return [own ?? .null] + result["peers"].items
     }
     fields.table.charts = [
       Chart(

@@ -36,6 +36,7 @@ struct SickReport: BenchReport, Sendable {
     var returnMicroseconds: UInt64?
     var returnGapMicroseconds: UInt64?
     var lost: Int?
+    var detection: Detection?
     var historyBehind: UInt64?
     var mishaps: [String] = []
 
@@ -44,6 +45,10 @@ struct SickReport: BenchReport, Sendable {
 
     var text: String {
       "\(title): " + (obstacle ?? "longest gap \((gap / 1_000).grouped) ms; \(longGaps) over 50 ms")
+    }
+
+    var detectionText: String {
+      "\(title): " + (detection?.knownMicroseconds.map { "dropped by all after \($0 / 1_000) ms" } ?? "done")
     }
 
     /// etcd may drop puts when its leader changes, and tells its client to retry. That is no failure.
@@ -81,9 +86,10 @@ struct SickReport: BenchReport, Sendable {
   let plan: BenchCommand.Sick
   var runs: [Run] = []
 
-  private var measured: [Run] { runs.filter { $0.obstacle == nil } }
+  /// The runs under load.
+  private var measured: [Run] { plan.idle ? [] : runs.filter { $0.obstacle == nil } }
   private var rows: [Row] {
-    plan.faults.map { fault in Row(fault: fault, runs: measured.filter { $0.fault == fault }) }
+    plan.idle ? [] : plan.faults.map { fault in Row(fault: fault, runs: measured.filter { $0.fault == fault }) }
   }
 
   /// Why a system cannot be measured with a fault, as far as is known.
@@ -92,14 +98,15 @@ struct SickReport: BenchReport, Sendable {
   }
 
   private var notRun: [(fault: Sickness, system: String, reason: String)] {
-    let systems: [(String, Victim)] = [("rialto", .rialto)] + (plan.skipped.isEmpty ? [("etcd", .etcdLeader)] : [])
+    let systems: [(String, Victim)] = [("rialto", .rialto)] + (plan.hasEtcd ? [("etcd", .etcdLeader)] : [])
     return plan.faults.flatMap { fault in
       systems.compactMap { name, victim in obstacle(fault, victim).map { (fault, name, $0) } }
     }
   }
 
   var workload: Workload {
-    .limitOrders(
+    if plan.idle { return .idle }
+    return .limitOrders(
       "\(BenchCommand.Sick.rate) per second through two nodes", behind: runs.compactMap(\.historyBehind).max(),
       perSecond: BenchCommand.Sick.rate)
   }
@@ -107,7 +114,13 @@ struct SickReport: BenchReport, Sendable {
   var failures: [String] { runs.flatMap(\.failures) }
 
   var goals: [Goal.Verdict] {
-    rows.flatMap { row in
+    if plan.idle {
+      func median(_ time: (Detection) -> UInt64?) -> UInt64? {
+        runs.compactMap(\.detection).compactMap(time).percentile(permille: 500).map { $0 / 1_000 }
+      }
+      return Goal.noticed.judge(median(\.noticedMicroseconds)) + Goal.known.judge(median(\.knownMicroseconds))
+    }
+    return rows.flatMap { row in
       row.fault.gapGoal.judge(row.gapMilliseconds(.rialto), row.fault.rawValue)
         + Goal.longGaps.judge(row.fault == .slowDisk ? row.median(\.longGaps) : nil, row.fault.rawValue)
         + Goal.sickMedian.judge(row.median(\.medianPercent), row.fault.rawValue)
@@ -115,12 +128,14 @@ struct SickReport: BenchReport, Sendable {
   }
 
   static func describe(_ fields: inout Fields<Self>) {
-    fields.add("rate", "requests per second") { _ in BenchCommand.Sick.rate }
+    fields.add("nodes", "nodes") { $0.plan.nodes }
+    fields.add("rate", "requests per second") { $0.plan.idle ? 0 : BenchCommand.Sick.rate }
     fields.add("seconds", "seconds of each fault") { $0.plan.seconds }
     fields.add("rounds", "rounds") { $0.plan.rounds }
     fields.add("seed", "seed", .text) { $0.plan.seed }
     fields.list("runs", "Runs", of: \.measured, describeRun)
     fields.list("faults", "The longest gap between final responses, median of the rounds", of: \.rows, describeRow)
+    fields.list("detections", "Time since the fault", of: { $0.runs.filter { $0.detection != nil } }, describeDetection)
     fields.list("not_run", "Not run", of: \.notRun) { fields in
       fields.add("fault", "fault", .text) { $0.fault.rawValue }
       fields.add("system", "system", .text) { $0.system }
@@ -128,6 +143,17 @@ struct SickReport: BenchReport, Sendable {
     }
     fields.add("lost", "final orders lost") { $0.runs.compactMap(\.lost).reduce(0, +) }
     fields.addVerdict()
+  }
+
+  private static func describeDetection(_ fields: inout Fields<Run>) {
+    func add(_ key: String, _ label: String, _ help: String, _ time: @escaping (Detection) -> UInt64?) {
+      fields.add(key, label, .ms, help: help) { $0.detection.flatMap(time).map { $0 / 1_000 } }
+    }
+    fields.add("fault", "fault", .text) { $0.fault.rawValue }
+    fields.add("round", "round") { $0.round }
+    add("noticed_ms", "suspected", "the first node suspects or drops the faulty one") { $0.noticedMicroseconds }
+    add("given_up_ms", "unreachable", "the first node declares it unreachable or drops it") { $0.givenUpMicroseconds }
+    add("known_ms", "dropped by all", "the last node drops it as a writer") { $0.knownMicroseconds }
   }
 
   private static func describeRow(_ fields: inout Fields<Row>) {
@@ -156,7 +182,7 @@ struct SickReport: BenchReport, Sendable {
     fields.add("fault", "fault", .text) { $0.fault.rawValue }
     fields.table.note =
       "A gap is the time from one final response to the next. The table gives the longest gap, and counts those "
-      + "above 50 ms as long. Recovery lasts from the end of the fault until all three nodes write again. Faults: "
+      + "above 50 ms as long. Recovery lasts from the end of the fault until all nodes write again. Faults: "
       + "'term', 'kill' and 'stop' send SIGTERM, SIGKILL and SIGSTOP. 'cut-in' and 'cut-out' lose the messages to "
       + "and from the node. 'stutter' pauses the node for part of every second. 'slow-disk' delays each fsync."
     fields.add("system", "system", .text, help: "rialto, etcd-follower or etcd-leader") { $0.victim.rawValue }
@@ -170,7 +196,7 @@ struct SickReport: BenchReport, Sendable {
     fields.add("unanswered", "unanswered", help: "requests without a final answer") { $0.unanswered }
     fields.detail("writers_dropped", help: "during the fault; null for etcd, as are the next") { $0.writersDropped }
     fields.detail("healthy_writers_dropped", help: "before the fault: false alarms") { $0.healthyWritersDropped }
-    fields.add("return_ms", "recovery", .ms, help: "from the end of the fault until all three write again") {
+    fields.add("return_ms", "recovery", .ms, help: "from the end of the fault until all nodes write again") {
       $0.returnMicroseconds.map { $0 / 1_000 }
     }
     fields.add("return_gap_ms", "gap in recovery", .ms, help: "the longest gap in that time") {

@@ -15,7 +15,8 @@ extension BenchCommand.Sick {
 
   func measure(_ run: SickReport.Run) async throws -> SickReport.Run {
     let directory = dir.map { "\($0)/\(run.victim.rawValue)-\(run.fault.rawValue)-\(run.round)" }
-    let experiment = Experiment(seed: seed, directory: directory, hasFaults: true)
+    let experiment = Experiment(nodes: nodes, seed: seed, directory: directory, hasFaults: true)
+    if idle { return try await experiment.run { try await measureIdle(run, $0) } }
     if run.victim == .rialto { return try await experiment.run { try await measure(run, $0) } }
     let etcd = try EtcdCluster(programs: PeerPrograms(directory: peers), directory: Scratch.place(directory))
     return try await experiment.run(etcd) { try await measure(run, etcd) }
@@ -30,7 +31,7 @@ extension BenchCommand.Sick {
 
   private func measure(_ run: SickReport.Run, _ cluster: BenchCluster) async throws -> SickReport.Run {
     var run = run
-    let (others, victim) = (["n1", "n2"], "n3")
+    let (others, victim) = (Array(cluster.names.dropLast()), cluster.names[nodes - 1])
     try await cluster.waitForMembers()
     do {
       if run.fault == .slowDisk { try await cluster.heal(.slowDisk, of: victim) }
@@ -39,14 +40,18 @@ extension BenchCommand.Sick {
       return run
     }
     var (healthy, sick, returning) = (UInt64(0)..<0, UInt64(0)..<0, UInt64(0)..<0)
-    let load = try await cluster.trade(Self.rate, through: others, seed: seed) { _ in
+    let load = try await cluster.trade(Self.rate, through: Array(others.prefix(2)), seed: seed) { _ in
       healthy = try await healthyPeriod()
       // The fault of a node that a false alarm has dropped would cost nothing.
       try await cluster.waitForMembers(everyMilliseconds: Self.pollMilliseconds)
       let before = try await cluster.statuses(others)
       run.healthyWritersDropped = before.compactMap(\.writersDropped).max()
+      let origin = try await cluster.status(victim)?.origin
       sick = try await Timing.period { try await cluster.inflict(run.fault, on: victim, seconds: seconds) }
-      run.writersDropped = BenchCluster.writersDropped(from: before, to: try await cluster.statuses(others))
+      let after = try await cluster.statuses(others)
+      run.writersDropped = BenchCluster.writersDropped(from: before, to: after)
+      run.detection = Detection(victim: victim)
+      run.detection?.take(after, of: origin, since: sick.lowerBound, nodes: others.count)
       returning = try await Timing.period {
         do {
           try await cluster.heal(run.fault, of: victim)
@@ -64,6 +69,37 @@ extension BenchCommand.Sick {
     run.mishaps += try await cluster.disagreement()
     run.historyBehind = cluster.historyBehind
     run.lost = try await lost(load.finalOrders, cluster)
+    return run
+  }
+
+  private func measureIdle(_ run: SickReport.Run, _ cluster: BenchCluster) async throws -> SickReport.Run {
+    var run = run
+    try await cluster.settle()
+    let (others, victim) = (Array(cluster.names.dropLast()), cluster.names[nodes - 1])
+    let before = try await cluster.statuses()
+    let start = Timing.wallMicroseconds()
+    try await cluster.inflict(run.fault, on: victim, seconds: run.fault == .overload ? seconds : 0)
+    if run.fault == .overload {
+      // Nodes keep only their newest events, but they count every view change.
+      try await Task.sleep(for: BenchCluster.settleTime)
+      let after = try await cluster.statuses()
+      if after.count < nodes { run.mishaps.append("no answer from \((nodes - after.count).counted("node"))") }
+      let hasChanged = after.contains { new in new.viewChanges != before.first { $0.name == new.name }?.viewChanges }
+      if hasChanged || BenchCluster.writersDropped(from: before, to: after) ?? 0 > 0 {
+        run.mishaps.append("a healthy member was dropped or sealed")
+      }
+      return run
+    }
+    let origin = before.first { $0.name == victim }?.origin
+    var detection = Detection(victim: victim)
+    _ = try await poll(seconds: BenchCluster.patienceSeconds, everyMilliseconds: 200) {
+      detection.take(try await cluster.statuses(others), of: origin, since: start, nodes: others.count)
+      return detection.knownMicroseconds
+    }
+    run.detection = detection
+    run.mishaps += detection.idleFailures
+    try await cluster.heal(run.fault, of: victim)
+    try await cluster.waitForMembers()
     return run
   }
 

@@ -1,5 +1,3 @@
-import Flow
-import Pipeline
 import Workloads
 
 /// The workloads of the benchmarks.
@@ -7,14 +5,6 @@ extension Workload {
   /// `PairedFlow`.
   static func paired(route: Route = .native, gateways: Int = 0, tables: Tables? = nil) -> Workload {
     Workload("limit orders, half makers and half takers", route: route, gateways: gateways, tables: tables)
-  }
-
-  static func stages(_ flow: PipelineFlow, seed: UInt64, operations: Int) -> Workload {
-    guard flow == .random else { return paired(route: .none) }
-    let kinds = RandomFlow(seed: seed).prefix(min(operations, 100_000)).map(\.kind)
-    var workload = Workload("random order flow", hasClientOrderIDs: true, route: .none)
-    workload.count(cancels: kinds.count(where: \.isCancel), amends: kinds.count(where: \.isAmend), of: kinds.count)
-    return workload
   }
 
   /// `FlowModel`.

@@ -10,7 +10,7 @@ import Testing
 @testable import Plots
 @testable import Workloads
 
-@Suite("rialto bench all, stages", .takesTurns)
+@Suite("rialto bench all", .takesTurns)
 struct BenchAllTests {
   private static let machine = Machine(
     processor: "Some <CPU>", processors: 2, memoryBytes: 8 << 30, kernel: "6.1-test", architecture: "x86_64",
@@ -24,14 +24,6 @@ struct BenchAllTests {
     "accepted_us_p999":7000,"accepted_us_max":8000,"cpu_ns_per_order":1960,"peak_rss":["1048576"],"audit_lag":["7"]}],\
     "peers":[{"system":"nats","title":"NATS | R3","writes_per_second":112000,"cpu_ns_per_write":12400,\
     "per_rialto":803}],"book_hash":"aabbccddeeff00112233","good":true}
-    """,
-    "stages": """
-    {"operations":1000,"batch_bytes":31000,"repetitions":3,"stages":[{"stage":"hash","what":"w",\
-    "floor":"SHA-256 of it","times":3,"order_ps":62500,"floor_ps":60000}],\
-    "cluster_ps":187500,"cluster_floor_ps":180000,"core_ps":700000,\
-    "history":[{"entries":100000,"core_ps":600000,"store_ps":50000,"resident_bytes":10485760},\
-    {"entries":1000000,"core_ps":610000,"store_ps":51000,"resident_bytes":20971520}],\
-    "chain_hash":"c0ffee","book_hash":"b00c"}
     """,
     "diff": """
     {"scale":[{"entries":"10000","exchanges_max":19,"bytes_max":5819,"ms_max":6},\
@@ -78,15 +70,6 @@ struct BenchAllTests {
       let error = #expect(throws: (any Error).self, "\(wrong)") { try BenchCommand.All.parse(wrong) }
       #expect(BenchCommand.All.message(for: try #require(error)).contains(words), "\(wrong)")
     }
-    let stages = try BenchCommand.Stages.parse(["--operations", "5", "--history", "10,200"])
-    #expect(try stages.operations == 5 && stages.sizes() == [10, 200])
-    for (wrong, words) in [
-      (["--operations", "0"], "--operations must be"), (["--repetitions", "0"], "--repetitions must be"),
-      (["--history", "10,x"], "'x' is no number"), (["--history", "1,,2"], "'' is no number"),
-    ] {
-      let error = #expect(throws: (any Error).self, "\(wrong)") { try BenchCommand.Stages.parse(wrong) }
-      #expect(BenchCommand.Stages.message(for: try #require(error)).contains(words), "\(wrong)")
-    }
   }
 
   @Test("every command of both plans can be parsed, has the seed, and leaves out peers that are not there")
@@ -121,7 +104,7 @@ struct BenchAllTests {
     let files = report.files()
     let drawn = files.filter { $0.name.hasSuffix(".svg") }
     #expect(
-      drawn.map(\.name).sorted() == ["diff.svg", "history.svg", "latency-and-rate.svg", "stages.svg", "throughput.svg"])
+      drawn.map(\.name).sorted() == ["diff.svg", "latency-and-rate.svg", "throughput.svg"])
     let page = try #require(files.first { $0.name == "README.md" }?.text)
     for file in drawn {
       for text in ["rialto bench ", "--seed 5", "Some &lt;CPU&gt;", "6.1-test", "seed 5", "load average 1.42"] {
@@ -132,14 +115,7 @@ struct BenchAllTests {
     for item in AllReport.sections.flatMap(report.figures) {
       for panel in item.figure.panels { #expect(!panel.x.isEmpty && !panel.y.isEmpty && !panel.title.isEmpty) }
     }
-    let tables = try #require(files.first { $0.name == "figures.md" }?.text)
-    #expect(page.contains("](figures.md#stages)") && tables.contains("\n## stages\n"))
-    #expect(tables.contains("| nats | 112,000 | 12,400 | 8.03 | NATS \\| R3 |"))
-    #expect(
-      tables.contains("| hash | 3 | 62.50 | 60.00 | 1.0 | 187.50 |")
-        && tables.contains("| hash | the hash chain is extended by a batch | SHA-256 of it |"))
-    #expect(tables.contains("| 1,000,000 | 610.00 | 51.00 | 20 |"))
-    #expect(tables.contains("aabbccddeeff0011…") && page.contains("Some &lt;CPU&gt;") && tables.contains("1.42"))
+    #expect(page.contains("| nats | 112,000 | 12,400 | 8.03 | NATS \\| R3 |") && page.contains("Some &lt;CPU&gt;"))
     #expect(page.contains("Nothing was measured"), "most commands printed nothing here")
   }
 
@@ -151,10 +127,8 @@ struct BenchAllTests {
     #expect(
       report.readme.contains(
         "`rialto cluster run --nodes 3 --seconds 3 --pace tables --seed 5 --json`<br>Workload: random order flow: a."))
-    #expect(report.figuresText.contains("| 170,000 | 94,000 |"))
-    #expect(
-      report.readme.contains("<br>Workload: b.")
-        && report.figuresText.contains("| order history stayed up to date | no |"))
+    #expect(report.readme.contains("| 170,000 | 94,000 |"))
+    #expect(report.readme.contains("<br>Workload: b."))
     #expect(report.files().contains { $0.name == "throughput.svg" && $0.text.contains("workload: b") })
   }
 
@@ -181,17 +155,6 @@ struct BenchAllTests {
     #expect(again.files() == report.files())
     for wrong in ["", "[]", "{}", "{\"seed\":1}"] {
       #expect(throws: CommandError.self, "\(wrong)") { _ = try AllReport(results: wrong) }
-    }
-  }
-
-  @Test("older results keep their own version, and say that their engine kept no index")
-  func olderResults() throws {
-    let new = Self.report()
-    let old = try AllReport(results: new.resultsText.replacing(/,"version":"[0-9.]+"/, with: ""))
-    #expect(old.readme.contains("rialto 0.5.0 or earlier, release"))
-    #expect(old.files().contains { $0.name == "stages.svg" && $0.text.contains("rialto 0.5.0 or earlier on") })
-    for page in [\AllReport.readme, \.figuresText] {
-      #expect(old[keyPath: page].contains("keeps no index") && !new[keyPath: page].contains("keeps no index"))
     }
   }
 
@@ -223,12 +186,12 @@ struct BenchAllTests {
   func partly() throws {
     var old = Self.report()
     let names = old.steps.map(\.name)
-    old.steps.removeAll { $0.name == "detect" }
+    old.steps.removeAll { $0.name == "join" }
     for index in old.steps.indices { old.steps[index].began = "2030-01-02T03:04:05Z" }
     #expect(!old.readme.contains("several runs"))
     var later = AllReport(
       machine: Self.machine, command: "rialto bench all --only diff", seed: 5, isQuick: true,
-      steps: ["diff", "detect", "real"].map {
+      steps: ["diff", "join", "real"].map {
         BenchStepResult(
           name: $0, command: "rialto bench \($0) --again", began: "2031-01-02T03:04:05Z", exitCode: 0, seconds: 1,
           loadHundredths: 7, error: $0 == "real" ? "interrupted" : nil, output: "{}")
@@ -240,31 +203,29 @@ struct BenchAllTests {
     let page = again.readme
     #expect(page.contains("several runs") && page.contains("`rialto bench all --only diff`"))
     #expect(page.contains("All \(names.count) commands passed"))
-    #expect(page.contains("rialto bench diff --again") && page.contains("rialto bench detect --again"))
+    #expect(page.contains("rialto bench diff --again") && page.contains("rialto bench join --again"))
     #expect(!page.contains("rialto bench real --again"), "it was interrupted")
-    #expect(again.figuresText.matches(of: /\| 2030-01-02T03:04:05Z \|/).count == names.count - 2)
-    #expect(again.figuresText.matches(of: /\| 2031-01-02T03:04:05Z \|/).count == 2)
+    #expect(again.steps.count { $0.began == "2030-01-02T03:04:05Z" } == names.count - 2)
+    #expect(again.steps.count { $0.began == "2031-01-02T03:04:05Z" } == 2)
     later = AllReport(machine: Self.machine, command: "", seed: 6, isQuick: true, steps: [])
     #expect(!old.isComparable(with: later), "another seed")
   }
 
-  @Test("a limit takes its figures from the results, and is left out if they do not show it")
-  func limits() {
-    func page(fixPercent: Int) -> String {
-      let http = #"{"fix":{"percent_of_http":\#(fixPercent)},"workload":{"accounts":1000}}"#
-      let stops = #"{"cascade":{"stops":5000,"longest_turn_cpu_us":77900}}"#
-      return Self.report(adding: ["http": http, "stops": stops], isQuick: false).readme
+  @Test("the page shows every table that a section names, and so each comparison with a peer")
+  func comparisons() throws {
+    let report = try AllReport(file: Repository.url("Benchmarks/Report/results.json").path)
+    let page = report.readme
+    for title in AllReport.sections.flatMap(\.tables) { #expect(page.contains("**\(title)**"), "\(title)") }
+    for peer in ["| redis |", "| etcd |", "| nats-synced |", "| Serf |", "| C++ |", "| etcd-follower |", "**nginx"] {
+      #expect(page.contains(peer), "\(peer)")
     }
-    #expect(page(fixPercent: 90).contains("**FIX is no faster than HTTP** with 1,000 accounts. It reaches 90 %"))
-    #expect(!page(fixPercent: 101).contains("FIX is no faster"))
-    #expect(page(fixPercent: 90).contains("triggers 5,000 stops blocks a node's event loop for 77 ms"))
-    #expect(!Self.report().readme.contains("## Limits"))
   }
 
-  @Test("a faulty node is compared with an etcd follower that has the same fault")
-  func faultyNode() {
-    let sick = #"{"faults":[{"gap_ms":80,"etcd_follower_gap_ms":20},{"gap_ms":60,"etcd_follower_gap_ms":5}]}"#
-    #expect(Self.report(adding: ["sick": sick], isQuick: false).readme.contains("up to 12.00 times as long"))
+  @Test("the committed results are those of a whole run's commands")
+  func committedCommands() throws {
+    let report = try AllReport(file: Repository.url("Benchmarks/Report/results.json").path)
+    let plan = BenchStep.plan(isQuick: false, seed: 1, peers: ["nats", "nats-synced", "redis", "etcd", "nginx"])
+    #expect(report.steps.map(\.command) == plan.map(\.command))
   }
 
   @Test("the committed report is what its results give, and names no goal and no earlier binary")

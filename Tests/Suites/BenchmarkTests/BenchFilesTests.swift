@@ -44,10 +44,7 @@ struct BenchFilesTests {
 
   @Test("every command that measures has both options")
   func everyCommand() throws {
-    for name in [
-      "replicate", "latency", "stages", "detect", "sick", "join", "diff", "engine", "converge", "http", "growth",
-      "crowd", "soak", "scale", "retention",
-    ] {
+    for name in ["replicate", "sick", "join", "diff", "engine", "converge", "http", "soak", "scale"] {
       #expect(throws: Never.self, "\(name)") {
         try BenchCommand.parseAsRoot([name, "--csv", "a.csv", "--svg", "a.svg"])
       }
@@ -111,28 +108,25 @@ struct BenchFilesTests {
 
   @Test("a result is drawn as the report draws it, with machine, seed and command below")
   func pictures() async throws {
-    var report = DetectReport(
-      plan: try BenchCommand.Detect.parse(["--nodes", "3", "--fault", "pause", "--seed", "77"]))
-    report.rounds = [DetectReport.Round(victim: "n2")]
-    report.rounds[0].noticedMicroseconds = 159_000
-    report.rounds[0].knownMicroseconds = 700_000
+    var report = SickReport(plan: try BenchCommand.Sick.parse(["--fault", "stop", "--seed", "77"]))
+    report.runs = [SickReport.Run(fault: .stop, victim: .rialto, round: 1, gap: 159_000)]
     let files = try await Self.written { csv, svg in
       try await BenchOutput.parse(["--csv", csv, "--svg", svg]).report(seed: 77) { report }
     }
-    #expect(Table(files.csv).values("noticed_ms", of: "rounds") == ["159"])
+    #expect(Table(files.csv).values("gap_ms", of: "faults") == ["159"])
     // The caption has the arguments of this process, so it may wrap at any word.
     let unwrapped = files.svg.replacing(#/\s*</text>\s*<text[^>]*>\s*/#, with: " ")
-    for text in ["a failed member", "1, n2", "time, ms", "seed 77", "rialto ", "Linux", "load average"] {
+    for text in ["The longest gap", "stop", "time, ms", "seed 77", "rialto ", "Linux", "load average"] {
       #expect(unwrapped.contains(text), "\(text)")
     }
-    #expect(!files.svg.contains("A node joins"), "that was not measured")
+    #expect(!files.svg.contains("etcd leader"), "that was not measured")
   }
 
   @Test("what cannot be written fails before the work")
   func unwritable() async throws {
     let output = try BenchOutput.parse(["--csv", "/nowhere/a.csv"])
     let error = await #expect(throws: CommandError.self) {
-      try await output.report(seed: 1) { () -> DetectReport in
+      try await output.report(seed: 1) { () -> SickReport in
         Issue.record("the work began")
         throw CancellationError()
       }

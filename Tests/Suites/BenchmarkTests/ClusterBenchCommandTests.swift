@@ -11,7 +11,7 @@ import Testing
 @testable import Laboratory
 @testable import Load
 
-@Suite("rialto bench detect, join, latency", .takesTurns)
+@Suite("rialto bench sick --idle, join, replicate --single", .takesTurns)
 struct ClusterBenchCommandTests {
   private static func object(_ json: JSONLine) throws -> [String: Any] {
     #expect(!json.text.contains("\n"))
@@ -22,13 +22,11 @@ struct ClusterBenchCommandTests {
 
   @Test("arguments that make no sense are refused")
   func arguments() throws {
-    let detect = try BenchCommand.Detect.parse(["--nodes", "3", "--fault", "pause", "--rounds", "0", "--overload", "1"])
-    #expect(detect.nodes == 3 && detect.fault == .pause && detect.rounds == 0 && detect.overload == 1)
+    #expect(try BenchCommand.Sick.parse(["--idle", "--nodes", "5"]).faults == [.kill, .stop])
     for wrong in [
-      ["--nodes", "2"], ["--nodes", "65"], ["--rounds", "-1"], ["--fault", "x"], ["--rounds", "0"],
-      ["--overload", "86401"],
+      ["--idle", "--nodes", "2"], ["--idle", "--nodes", "65"], ["--idle", "--fault", "term"], ["--nodes", "4"],
     ] {
-      #expect(throws: (any Error).self, "\(wrong)") { try BenchCommand.Detect.parse(wrong) }
+      #expect(throws: (any Error).self, "\(wrong)") { try BenchCommand.Sick.parse(wrong) }
     }
     let join = try BenchCommand.Join.parse(["--entries", "0", "--skip", "storm", "--skip", "lease"])
     #expect(join.entries == 0 && join.skipped == [.storm, .lease] && join.nodes == 5)
@@ -38,11 +36,32 @@ struct ClusterBenchCommandTests {
     ] {
       #expect(throws: (any Error).self, "\(wrong)") { try BenchCommand.Join.parse(wrong) }
     }
-    let latency = try BenchCommand.Latency.parse(["--orders", "10", "--skip", "nats", "--warm-up", "0"])
-    #expect(latency.orders == 10 && latency.skipped == [.nats] && latency.warmUp == 0)
-    for wrong in [["--orders", "0"], ["--block", "0"], ["--warm-up", "-1"], ["--skip", "rialto"]] {
-      #expect(throws: (any Error).self, "\(wrong)") { try BenchCommand.Latency.parse(wrong) }
-    }
+    #expect(try BenchCommand.Replicate.parse(["--single", "10", "--secure"]).single == 10)
+    #expect(throws: (any Error).self) { try BenchCommand.Replicate.parse(["--single", "0"]) }
+  }
+
+  @Test("single orders are timed, and no option of a load is ignored")
+  func single() async throws {
+    let outcome = try await rialto("bench", "replicate", "--single", "20", "--secure", "--json")
+    try #require(outcome.code == 0, "\(outcome)")
+    #expect(JSONTree(outcome.output)?["rialto"]["final_p50_us"].integer ?? 0 > 0)
+    let refused = try await rialto("bench", "replicate", "--single", "20", "--rate", "5")
+    #expect(refused.code == 2 && refused.errors.contains("--rate"), "\(refused)")
+  }
+
+  @Test("the nodes' logs stay after a run that failed")
+  func logs() async throws {
+    let scratch = try TemporaryDirectory()
+    let script = #"""
+      cd "$1" || exit 3
+      printf '#!/bin/sh\ncase "$* " in *"/n3 "*) exit 3;; esac\nexec "%s" "$@"\n' "$0" > program && chmod +x program
+      TMPDIR=$1 "$0" bench replicate --single 1 --program "$1/program"
+      """#
+    let outcome = try await shell(script, [scratch.path])
+    let files = try FileManager.default.contentsOfDirectory(atPath: scratch.path)
+    let logs = try scratch.path + "/" + #require(files.first { $0.hasPrefix("rialto-logs") }, "\(outcome)")
+    #expect(outcome.code == 2 && outcome.errors.contains("logs are in \(logs)"), "\(outcome)")
+    #expect(try !String(contentsOfFile: logs + "/cluster1-n1.log", encoding: .utf8).isEmpty)
   }
 
   @Test("a node dies at a step of joining only in a cluster to try things with")
@@ -83,7 +102,7 @@ struct ClusterBenchCommandTests {
     let one = Self.status(before + [(.suspected, 3, 1_100), (.suspected, 7, 1_400), (.gaveUp, 7, 1_700)])
     var other = Self.status(before + [(.suspected, 7, 1_300), (.entered, nil, 1_900)])
     other.writerChanges = [WriterChange(member: "n7", writes: false, view: 4, at: 1_901)]
-    var round = DetectReport.Round(victim: "n7")
+    var round = Detection(victim: "n7")
     round.take([one, other], of: 7, since: 1_000, nodes: 2)
     #expect(round.noticedMicroseconds == 300 && round.givenUpMicroseconds == 700)
     #expect(round.knownMicroseconds == nil, "one of them has not gone on without it")
@@ -92,22 +111,15 @@ struct ClusterBenchCommandTests {
     round.take([late, other], of: 7, since: 1_000, nodes: 2)
     #expect(round.knownMicroseconds == 1_500 && round.alsoRemoved == [4])
 
-    let plan = try BenchCommand.Detect.parse(["--nodes", "3", "--rounds", "1"])
-    var report = DetectReport(plan: plan)
-    round.knownMicroseconds = 1_900_000
-    round.noticedMicroseconds = 1_600_000
-    report.rounds = [round]
-    #expect(report.failures.isEmpty && report.goals.map(\.isMet) == [false, true])
-    report.roundsSealed = 1
-    report.overloadSealed = 2
-    #expect(report.failures.count == 2)
-    round.knownMicroseconds = nil
-    report.rounds.append(round)
-    #expect(report.failures.count == 3)
-    let object = try Self.object(report.json)
-    #expect(object["good"] as? Bool == false && object["overload_sealed"] as? Int == 2)
-    let rounds = try #require(object["rounds"] as? [[String: Any]])
-    #expect(rounds[0]["known_ms"] as? Int == 1_900 && rounds[1]["known_ms"] is NSNull)
+    #expect(round.idleFailures == ["dropped or sealed: 1 healthy member"])
+    #expect(Detection(victim: "n7").idleFailures == ["not every node has dropped n7"])
+
+    var report = SickReport(plan: try BenchCommand.Sick.parse(["--idle"]))
+    (round.knownMicroseconds, round.noticedMicroseconds) = (1_900_000, 1_600_000)
+    report.runs = [round, Detection(victim: "n7")].map { .init(fault: .kill, victim: .rialto, round: 1, detection: $0) }
+    #expect(report.goals.map(\.isMet) == [false, true])
+    let result = try #require(JSONTree(report.json.text))
+    #expect(result["detections"].items.map { $0["known_ms"].integer } == [1_900, nil] && result["runs"].items.isEmpty)
     #expect(report.lines.allSatisfy { $0.count <= 120 })
   }
 
@@ -119,11 +131,11 @@ struct ClusterBenchCommandTests {
       return status
     }
     let one = status([("n7", false, 900), ("n2", true, 1_005), ("n7", false, 1_010)])
-    var round = DetectReport.Round(victim: "n7")
+    var round = Detection(victim: "n7")
     round.take([one, status([("n7", false, 900)])], of: 7, since: 1_000, nodes: 2)
     #expect(round.noticedMicroseconds == 10 && round.knownMicroseconds == nil && round.alsoDropped.isEmpty)
     round.take([one, status([("n7", false, 1_030), ("n3", false, 1_030)])], of: 7, since: 1_000, nodes: 2)
-    #expect(round.knownMicroseconds == 30 && round.view == 4 && round.alsoDropped == ["n3"])
+    #expect(round.knownMicroseconds == 30 && round.alsoDropped == ["n3"])
   }
 
   @Test("dropped writers are counted from one answer to the next")
@@ -185,22 +197,19 @@ struct ClusterBenchCommandTests {
 
   @Test("latencies are compared with the sync and with each other")
   func latency() throws {
-    var report = OrderLatencyReport(plan: try BenchCommand.Latency.parse(["--orders", "2", "--block", "1"]))
+    var report = SingleOrderReport(orders: 2, seed: 1)
     report.sync = [50_000, 50_000]
     report.accepted = [100_000, 100_000]
     report.final = [300_000, 900_000]
     report.peers = [
-      OrderLatencyReport.Peer(name: "nats", title: "NATS", client: "own", writes: [450_000, 800_000], pings: [20_000])
+      SingleOrderReport.Peer(name: "nats", title: "NATS", client: "own", writes: [450_000, 800_000], pings: [20_000])
     ]
     report.commits = [120, 340, 230]
     report.syncInPlace = [100_000]
     #expect(report.lines.contains { $0.contains("at the accepting node") && $0.hasSuffix(" 120") })
     #expect(report.lines.contains { $0.contains("fastest other node") && $0.hasSuffix(" 230") })
-    #expect(report.currentGoals.map(\.isMet) == [true, false, true])
+    #expect(report.goals.map(\.isMet) == [true, false, true])
     let object = try Self.object(report.json)
-    let goals = try #require(object["goals"] as? [[String: Any]])
-    #expect(goals.map { $0["withdrawn"] as? Bool } == [true, true, false, false, false])
-    #expect(goals[0]["name"] as? String == "final_p50_us" && !report.lines.contains { $0.contains("goal 400:") })
     #expect((object["rialto"] as? [String: Any])?["final_per_sync"] as? Int == 600)
     let peer = try #require((object["peers"] as? [[String: Any]])?.first)
     #expect(peer["per_rialto_p50"] as? Int == 150 && peer["per_sync"] as? Int == 900)

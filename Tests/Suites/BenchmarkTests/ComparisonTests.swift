@@ -51,8 +51,7 @@ struct ComparisonTests {
     #expect(page.contains("| workload | Rialto | Rialto, earlier binary | JetStream | nginx |"))
     #expect(page.contains("| market, peak | 600 | 250 | 200 |  |"))
     #expect(page.contains("| market with balances, peak | 499 |  |  |  |"))
-    #expect(page.contains("| signed orders over HTTP | 24 |  |  | **100** |") && page.contains("serves 24 % of"))
-    #expect(report.figuresText.contains("| market | Rialto | 900; 600; 100 |"))
+    #expect(page.contains("| signed orders over HTTP | 24 |  |  | **100** |"))
     #expect(Self.report(["market/1": Self.peak(5)]).readme.contains("| workload | Rialto |\n"))
     #expect(Self.report(["diff": "{}"]).comparisonParagraphs.isEmpty)
   }
@@ -67,13 +66,7 @@ struct ComparisonTests {
     #expect(page.contains("| single account, sustained | 2.00 | 1.00 |"))
   }
 
-  @Test("the throughput of larger clusters is a limit, relative to three nodes")
-  func manyNodes() {
-    let report = Self.report(["nodes-25": #"{"entries_per_second":72}"#, "job/1": #"{"entries_per_second":1000}"#])
-    #expect(report.readme.contains("peak throughput is 7 % with 25 nodes"))
-  }
-
-  @Test("a peer that is ahead at a steady rate is bold, and the worst loss is a limit")
+  @Test("a peer that is ahead at a steady rate is bold")
   func steadyRates() {
     let page = Self.report([
       "steady-200/1": Self.steady(3_000, [("etcd", 2_000, true), ("nats-synced", 3_000, true)]),
@@ -83,7 +76,6 @@ struct ComparisonTests {
     #expect(page.contains("| market at 200 operations per second | 3.00 | **2.00** | 3.00 |"))
     #expect(page.contains("| 4.00 | **1.00** | rate not reached |") && page.contains("| 0.51 |"))
     #expect(page.contains("| rate not reached | **9.00** |  |"))
-    #expect(page.contains("latency is at worst 4.00 times that of etcd (at 3,000 operations per second)."))
   }
 
   @Test("sustained throughput stands beside JetStream's peak")

@@ -64,6 +64,44 @@ struct EngineBenchmarkTests {
     #expect(hasVersion7 && hasAccountIndex)
   }
 
+  @Test(
+    "balances, fees and client order ids change no trade, and money is conserved",
+    arguments: [FlowShape.normal, .mixed])
+  func money(shape: FlowShape) throws {
+    let flow = EngineFlowTests.flow(shape)
+    let (base, quote) = try (#require(Asset("BTC")), #require(Asset("USD")))
+    let fee = try FeeRate(decimal: "0.001")
+    let instrument = try Instrument(
+      symbol: #require(Symbol("BENCH")), tick: #require(Increment(mantissa: 1, scale: 2)),
+      lot: #require(Increment(mantissa: 1, scale: 5)),
+      funding: Funding(base: base, quote: quote, makerFee: fee, takerFee: fee))
+    var lane = EngineLane(defining: .instrument(instrument))
+    var (tape, reader) = (EventTape(), OutcomeReader())
+    for number: UInt64 in 1...2_000 {
+      let deposit = Transfer(
+        .deposit, Amount(units: 1 << 80), number % 2 == 0 ? base : quote, account: AccountID((number + 1) / 2),
+        id: TransferID(number))
+      let stamp = Stamp(FlowLog.definitionStamp.value + number)
+      lane.engine.apply(
+        .transfer(deposit), at: Dot(origin: OriginIndex(1), sequence: number), stamp: stamp, into: &tape)
+    }
+    for range in flow.batches {
+      for number in range {
+        var (command, stamp) = (flow.steps[number].command(number: number), FlowLog.stamp(of: number))
+        if shape == .normal, case .order(var order) = command {
+          (order.clientOrderID, order.clientTimeMilliseconds) = (ClientOrderID(UInt64(number)), stamp.milliseconds)
+          command = .order(order)
+        }
+        lane.prepare(command, stamp: stamp)
+      }
+      lane.applyBatch()
+      reader.read(lane.tape, hashesEvents: false)
+    }
+    let (outcome, fees, audit) = (reader.finish(lane.engine), lane.engine.balances(of: .fees), lane.engine.auditFunds())
+    #expect(outcome == ThroughputReport(measuring: flow, repetitions: 1).outcome)
+    #expect(fees.count == 2 && audit.map(\.isConserved) == [true, true])
+  }
+
   @Test("a reference that says otherwise is noticed")
   func disagreement() {
     var report = ThroughputReport(measuring: EngineFlowTests.flow(.normal), repetitions: 1)
@@ -81,14 +119,6 @@ struct EngineBenchmarkTests {
     #expect(report.ratioHundredths == 300)
     #expect(report.engineRate == 10_000_000_000 && report.referenceRate == 3_333_333_333)
     #expect([UInt64]().upperMedian == 0 && [UInt64(4), 1].upperMedian == 4 && [UInt64(9), 1, 5].upperMedian == 5)
-  }
-
-  @Test("the profiled run leads to the book of the measured one")
-  func profiled() {
-    for shape in [FlowShape.normal, .mixed] {
-      let flow = EngineFlowTests.flow(shape)
-      #expect(ProfiledRun.run(flow) == ThroughputReport(measuring: flow, repetitions: 1).bookHash)
-    }
   }
 
   @Test("latencies are of every measured operation, and in order")

@@ -69,27 +69,6 @@ struct LoadTapeTests {
     #expect(fills[0] > 100 && fills == [fills[0], fills[0], fills[0], 0])
   }
 
-  @Test("every account of a crowd places orders, and cancels them before it leaves its connection")
-  func crowd() throws {
-    var tape = LoadTape(
-      .market, nodes: 3, instrument: Self.instrument, perFrame: 2, operations: 20_000, idBase: 0, seed: 1,
-      crowd: Crowd(count: 2_500))
-    var (traded, open, sent, wrong) = (Set<UInt64>(), Set<AccountID>(), 0, 0)
-    while sent < 20_000 {
-      let account = tape.accounts[tape.next.connection]
-      for command in try Self.commands(&tape, at: 1) {
-        sent += 1
-        if command.account != account { wrong += 1 }
-        if case .cancelAll = command { open.remove(account) }
-        guard case .order = command else { continue }
-        traded.insert(account.value)
-        open.insert(account)
-      }
-    }
-    #expect(wrong == 0 && tape.crowd?.reached == 2_500)
-    #expect(traded == Set(1...2_500) && open.isSubset(of: tape.accounts))
-  }
-
   @Test("paired orders go to the nodes in turn; a market has as many accounts as its nodes take connections")
   func connections() throws {
     var tape = LoadTape(.paired, nodes: 2, instrument: Self.instrument, perFrame: 512, idBase: 0, seed: 1)

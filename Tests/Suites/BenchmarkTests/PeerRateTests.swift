@@ -66,8 +66,7 @@ struct PeerRateTests {
       var steady = PeerSteadyRate(rate: 100, writesPerSecond: stored)
       steady.latency.record(latency)
       report.peers = [PeerRate(name: name, title: "", steady: steady)]
-      #expect(report.goals.isEmpty || report.goals[1].name == "final_us_p99, within 2 times \(name)")
-      return report.currentGoals.map(\.isMet)
+      return report.goals.map(\.isMet)
     }
     #expect(verdicts("etcd", 21) == [true, true] && verdicts("etcd", 20) == [false, true])
     #expect(verdicts("nats-synced", 14) == [false, true] && verdicts("nats-synced", 13) == [false, false])

@@ -18,7 +18,7 @@ struct SickTests {
 
   @Test("faults can be chosen, and arguments that make no sense are refused")
   func arguments() throws {
-    #expect(try BenchCommand.Sick.parse([]).faults == Sickness.allCases)
+    #expect(try BenchCommand.Sick.parse([]).faults == Sickness.allCases.filter { $0 != .overload })
     #expect(try BenchCommand.Sick.parse(["--fault", "cut-in", "--fault", "term"]).faults == [.term, .cutIn])
     for wrong in [["--fault", "x"], ["--rounds", "0"], ["--seconds", "0"], ["--skip", "rialto"]] {
       #expect(throws: (any Error).self, "\(wrong)") { try BenchCommand.Sick.parse(wrong) }

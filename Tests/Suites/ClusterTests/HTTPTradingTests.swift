@@ -223,6 +223,39 @@ import Testing
     }
   }
 
+  @Test func theFirstTradesAreFoundBehindMoreThanAPageOfLaterOnes() async throws {
+    try await withCluster(1) { cluster in
+      try await cluster.start("n1")
+      let instrument = try await cluster.defineInstrument()
+      let client = try await cluster.connect("n1")
+      // Account 7 sells ten times at the start, and account 9 from then on.
+      for first in stride(from: 0, to: 600, by: 100) {
+        let orders = (first..<first + 100).flatMap { number -> [EngineCommand] in
+          let id = ClientOrderID("o\(number)")!
+          return [
+            .limit(instrument, .sell, 5, 1, account: number < 10 ? 7 : 9, id: id),
+            .limit(instrument, .buy, 5, 1, account: 8, id: id),
+          ]
+        }
+        _ = try await client.submit(orders)
+      }
+      try await settle(.limit(instrument, .buy, 1, 1), at: client)
+      try await cluster.withGateway(at: "n1") { http in
+        for (account, numbers) in [(7, 0..<10), (8, 100..<600), (6, 0..<0)] {
+          let (orders, trades) = try await (http.get("allOrders", as: account), http.get("myTrades", as: account))
+          #expect(orders.status == 200 && orders.column("clientOrderId") == numbers.map { "o\($0)" })
+          #expect(trades.status == 200 && trades.column("price") == numbers.map { _ in "5" })
+          let times = trades.column("time").compactMap { Int($0) }
+          #expect(times.count == numbers.count && times == times.sorted())
+        }
+        for account in [7, 8] {
+          #expect(try await http.get("order", "origClientOrderId=o0", as: account)["status"] == "FILLED")
+          #expect(try await http.get("order", "origClientOrderId=never", as: account)["code"] == "-2013")
+        }
+      }
+    }
+  }
+
   @Test func aNameLeadsToOneOrder() async throws {
     try await withCluster(1) { cluster in
       try await cluster.start("n1")

@@ -148,6 +148,39 @@ import Testing
     }
   }
 
+  @Test func forgottenTransfersAreWholeAfterARepairAndARestore() async throws {
+    try await withCluster(1) { cluster in
+      func history(at node: Address) async throws -> [String] {
+        let export = try await rialto("export", "transfers", "--to", "\(node)").output
+        let statement = try await rialto("funds", "statement", "--account", "1", "--format", "csv", "--to", "\(node)")
+        return (export + statement.output).split(separator: "\n").filter { $0.contains("deposit") }.map(String.init)
+      }
+      try await cluster.start("n1", snapshotSeconds: 1, retainedEntries: 0)
+      let client = try await cluster.connect("n1")
+      try await forgetDeposits(client)
+      let whole = try await history(at: cluster.address("n1"))
+      try #require(whole.count == 2 * Self.count)
+      try await compactAndStop(client, cluster)
+      try await cluster.start("n1", snapshotSeconds: 1, retainedEntries: 0)
+      let (backup, restored) = (cluster.directory("backup"), cluster.directory("restored"))
+      #expect(try await rialto("backup", backup, "--to", "\(cluster.address("n1"))").code == 0)
+
+      try await cluster.start("n2", peers: ["n1"], snapshotSeconds: 1)
+      try await eventually("n2 has the history") { try await history(at: cluster.address("n2")) == whole }
+      _ = try await cluster.connect("n2").inject(.corrupt(.bitflipBalance, seed: 1))
+      try await eventually("n2 has repaired its book") {
+        guard let status = try? await cluster.connect("n2").status() else { return false }
+        return status.findingsTotal > 0 && status.findingsOpen == 0 && status.serves
+      }
+      try await eventually("n2 still has the history") { try await history(at: cluster.address("n2")) == whole }
+
+      #expect(try await rialto("restore", backup, "--data", restored).code == 0)
+      let node = try RialtoProcess(node: ["--data", restored, "--json"])
+      try await eventually("the restored node has the history") { try await history(at: node.address()) == whole }
+      node.signal(SIGTERM)
+    }
+  }
+
   @Test func aJoiningNodeFetchesTheRowsAroundThoseThatAreLost() async throws {
     try await withCluster(1) { cluster in
       try await cluster.start("n1", snapshotSeconds: 1, retainedEntries: 0)

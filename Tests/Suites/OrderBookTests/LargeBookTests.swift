@@ -165,6 +165,28 @@ import Testing
     #expect(market.engine.work - work < 4_000)
   }
 
+  /// The price swings ever closer to the middle, and then rises beyond every sell's extreme.
+  @Test(arguments: [1, 60] as [Int64]) func eachOfManyTrailingStopsKeepsItsOwnExtreme(trades: Int64) {
+    let (market, middle, reach) = (Market(), 4_000_000_000 as Int64, 1_000_000 as Int64)
+    var random = SeededGenerator(seed: 1)
+    func trade(at ticks: Int64) { for side in Side.allCases { market.apply(.order(market.order(side, at: ticks))) } }
+    let extremes = (0..<400 as Range<Int64>).map { number -> (stop: Dot, ticks: Int64) in
+      let (isSell, offset) = (number % 2 == 0, reach - reach * number / 400)
+      trade(at: isSell ? middle + offset : middle - offset)
+      var stop = market.order(isSell ? .sell : .buy, at: 0, account: 1 + random.below(100))
+      stop.type = .stop
+      stop.protection.trailingBasisPoints = random.pick(Protection.trailingBasisPointsRange)
+      return (market.apply(.order(stop)), isSell ? middle + 2 * reach : middle - offset)
+    }
+    for step in 0...trades {
+      trade(at: middle + 2 * reach * step / trades)
+      let (kept, recomputed) = (market.engine.bookHash(), market.engine.recomputedBookHash())
+      #expect(kept == recomputed)
+    }
+    let found = extremes.map { market.engine.order($0.stop)?.extremeTicks }
+    #expect(found == extremes.map(\.ticks))
+  }
+
   @Test func undoLogAndTapeShrinkAgain() {
     var log = UndoLog()
     var tape = EventTape()

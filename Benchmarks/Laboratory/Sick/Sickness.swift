@@ -1,7 +1,8 @@
 import ArgumentParser
 import CommandSupport
 import Experiments
-import Glibc
+import Foundation
+import Measuring
 import RialtoClient
 import Server
 
@@ -14,6 +15,8 @@ enum Sickness: String, CaseIterable, ExpressibleByArgument, Sendable {
   case cutOut = "cut-out"
   case stutter
   case slowDisk = "slow-disk"
+  /// Busy threads slow all nodes alike.
+  case overload
 
   static let stutterMilliseconds = 300
   static let syncMilliseconds: UInt64 = 200
@@ -23,7 +26,7 @@ enum Sickness: String, CaseIterable, ExpressibleByArgument, Sendable {
     switch self {
     case .term: .termGap
     case .kill: .killGap
-    case .stop, .cutIn, .cutOut, .stutter, .slowDisk: .gap
+    case .stop, .cutIn, .cutOut, .stutter, .slowDisk, .overload: .gap
     }
   }
 
@@ -33,6 +36,7 @@ enum Sickness: String, CaseIterable, ExpressibleByArgument, Sendable {
     case .term, .kill, .stop, .stutter: nil
     case .cutIn, .cutOut: "etcd cannot be told to lose messages"
     case .slowDisk: "etcd cannot be told to sync slowly"
+    case .overload: "an overload has no single victim"
     }
   }
 
@@ -50,6 +54,10 @@ enum Sickness: String, CaseIterable, ExpressibleByArgument, Sendable {
         defer { signal(SIGCONT) }
         try await Task.sleep(for: .milliseconds(Self.stutterMilliseconds))
       }
+    case .overload:
+      let loops = BusyLoops(2 * ProcessInfo.processInfo.activeProcessorCount)
+      defer { loops.stop() }
+      try await Task.sleep(until: start + .seconds(seconds))
     case .cutIn, .cutOut, .slowDisk: break
     }
     try await Task.sleep(until: start + .seconds(seconds))
@@ -57,8 +65,9 @@ enum Sickness: String, CaseIterable, ExpressibleByArgument, Sendable {
 }
 
 extension BenchCluster {
-  /// Gives a node a fault, and returns after that many seconds. The fault lasts until `heal`, except for a stutter.
-  func inflict(_ fault: Sickness, on victim: String, seconds: Int = 0) async throws {
+  /// Gives a node a fault, and returns after that many seconds. The fault lasts until `heal`, except for a stutter and
+  /// an overload.
+  func inflict(_ fault: Sickness, on victim: String, seconds: Int) async throws {
     try await inject(fault, victim, isOn: true)
     try await fault.last(seconds: seconds) { nodes.signal(victim, $0) }
   }
@@ -71,6 +80,7 @@ extension BenchCluster {
       try await nodes.restart(victim)
     case .stop, .stutter: nodes.signal(victim, SIGCONT)
     case .cutIn, .cutOut, .slowDisk: try await inject(fault, victim, isOn: false)
+    case .overload: break
     }
   }
 
@@ -82,7 +92,7 @@ extension BenchCluster {
     case .cutOut: for name in others { try await cut(name, from: isOn ? [victim] : []) }
     case .slowDisk:
       _ = try await ask(victim) { try await $0.slowSyncs(milliseconds: isOn ? Sickness.syncMilliseconds : 0) }
-    case .term, .kill, .stop, .stutter: break
+    case .term, .kill, .stop, .stutter, .overload: break
     }
   }
 

@@ -3,8 +3,8 @@ import Measuring
 import RialtoClient
 import Workloads
 
-/// The result of `bench latency`. Times are in nanoseconds.
-struct OrderLatencyReport: BenchReport, Sendable {
+/// The result of `bench replicate --single`. Times are in nanoseconds.
+struct SingleOrderReport: BenchReport, Sendable {
   struct Peer: Sendable {
     var name: String
     var title: String
@@ -13,7 +13,13 @@ struct OrderLatencyReport: BenchReport, Sendable {
     var pings: [UInt64] = []
   }
 
-  let plan: BenchCommand.Latency
+  /// Operations of each system that do not count.
+  static let warmUp = 300
+  /// Operations in a row, before the next system gets its turn.
+  static let block = 100
+
+  let orders: Int
+  let seed: UInt64
   var sync: [UInt64] = []
   var syncInPlace: [UInt64] = []
   var accepted: [UInt64] = []
@@ -37,15 +43,14 @@ struct OrderLatencyReport: BenchReport, Sendable {
       Goal.singleMedian.judge(Self.p50(final), peer.name, beside: Self.p50(peer.writes))
         + Goal.singleTail.judge(Self.p99(final), peer.name, beside: Self.p99(peer.writes))
     }
-    return Goal.fixedMedian.judge(Self.p50(final)) + Goal.fixedTail.judge(Self.p99(final)) + ahead
-      + Goal.commit.judge(commits.first, beside: Self.p50(syncInPlace))
+    return ahead + Goal.commit.judge(commits.first, beside: Self.p50(syncInPlace))
   }
 
   static func describe(_ fields: inout Fields<Self>) {
-    fields.add("orders", "operations of each system") { $0.plan.orders }
-    fields.detail("warm_up") { $0.plan.warmUp }
-    fields.add("block", "operations before switching to the next system") { $0.plan.block }
-    fields.add("seed", "seed", .text) { $0.plan.seed }
+    fields.add("orders", "operations of each system") { $0.orders }
+    fields.detail("warm_up") { _ in warmUp }
+    fields.add("block", "operations before switching to the next system") { _ in block }
+    fields.add("seed", "seed", .text) { $0.seed }
     fields.group("sync", "The disk", of: { $0 }) { fields in
       fields.detail("p50_us", help: "100 bytes appended, and fdatasync") { p50($0.sync) }
       fields.detail("p99_us") { p99($0.sync) }
