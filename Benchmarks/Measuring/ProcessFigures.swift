@@ -12,8 +12,6 @@ package struct ProcessFigures: Hashable, Sendable {
   /// The memory that it has resident, and the most that it has had.
   package var residentBytes: UInt64
   package var peakResidentBytes: UInt64
-  /// The part of its resident memory that no file backs.
-  package var anonymousBytes: UInt64
   /// The bytes of the pages that it made dirty; 0 if the kernel does not say. A large page counts in full, so this can
   /// be ten times what reaches the disk.
   package var writtenBytes: UInt64
@@ -32,7 +30,6 @@ package struct ProcessFigures: Hashable, Sendable {
     systemMicroseconds = system * 1_000_000 / ticksPerSecond
     residentBytes = Self.value("VmRSS", in: "/proc/\(pid)/status") * 1_024
     peakResidentBytes = Self.value("VmHWM", in: "/proc/\(pid)/status") * 1_024
-    anonymousBytes = Self.value("RssAnon", in: "/proc/\(pid)/status") * 1_024
     writtenBytes = Self.value("write_bytes", in: "/proc/\(pid)/io")
   }
 

@@ -21,9 +21,9 @@ package struct BenchOutput: ParsableArguments {
   /// - Parameter isStrict: makes a missed goal a failure.
   /// - Throws: `ExitCode.notGood` if the result is not good, or after printing a `BenchFailure`.
   package func report<Report: BenchReport>(
-    seed: UInt64, isStrict: Bool = false, inputs: [String] = [], _ measure: () async throws -> Report
+    seed: UInt64, isStrict: Bool = false, _ measure: () async throws -> Report
   ) async throws {
-    try OutputPaths.check(["--csv": csv, "--svg": svg], inputs: inputs)
+    try OutputPaths.check(["--csv": csv, "--svg": svg])
     let (table, picture) = (try csv.map { try OutputFile($0) }, try svg.map { try OutputFile($0) })
     var step = BenchStepResult(name: "", command: Program.commandLine, loadHundredths: Machine.loadHundredths())
     if !Machine.here().isOptimised { Output.note("this is a debug build: its figures say nothing") }

@@ -26,7 +26,6 @@ package struct DisplayUnit: Sendable {
   package static let us = DisplayUnit(name: "µs")
   package static let ns = DisplayUnit(name: "ns")
   package static let usAsMs = DisplayUnit(name: "ms", divisor: 1e3, decimals: 1)
-  package static let nsAsMs = DisplayUnit(name: "ms", divisor: 1e6, decimals: 2)
   package static let psAsNs = DisplayUnit(name: "ns", divisor: 1e3, decimals: 2)
   package static let bytesAsMiB = DisplayUnit(name: "MiB", divisor: 1_048_576)
 

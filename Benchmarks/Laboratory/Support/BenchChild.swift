@@ -1,9 +1,8 @@
 import CommandSupport
 import Foundation
-import Measuring
 
-/// A process that this program starts to measure something, and talks to line by line, from one thread at a time.
-final class BenchChild: @unchecked Sendable {
+/// A process that this program starts to measure something, and talks to line by line.
+final class BenchChild {
   private let process = Process()
   private let input = Pipe()
   private let output = Pipe()
@@ -22,18 +21,10 @@ final class BenchChild: @unchecked Sendable {
     try process.run()
   }
 
-  /// It does not outlive this object.
-  deinit { end() }
-
-  /// It may have inherited an ignored SIGTERM.
-  private func end() { if process.isRunning { kill(pid, SIGKILL) } }
+  /// It does not outlive this object. It may have inherited an ignored SIGTERM.
+  deinit { if process.isRunning { kill(pid, SIGKILL) } }
 
   var pid: Int32 { process.processIdentifier }
-
-  /// Tells it to continue.
-  func poke() throws {
-    do { try input.fileHandleForWriting.write(contentsOf: Data("\n".utf8)) } catch { throw endedEarly() }
-  }
 
   func nextLine() throws -> String {
     while true {
@@ -48,21 +39,8 @@ final class BenchChild: @unchecked Sendable {
     }
   }
 
-  /// The next part of its output; empty at the end.
-  /// - Precondition: no line was read.
-  func nextBytes() -> Data { output.fileHandleForReading.availableData }
-
-  /// Makes a blocking call on a thread of its own. Cancelling the task ends the process.
-  func waiting<Value: Sendable>(_ call: @escaping @Sendable (BenchChild) throws -> Value) async throws -> Value {
-    try await withTaskCancellationHandler {
-      try await onThread { try call(self) }
-    } onCancel: {
-      end()
-    }
-  }
-
   /// Waits for its end.
-  func finish() throws {
+  private func finish() throws {
     process.waitUntilExit()
     if process.terminationStatus != 0 { throw endedEarly() }
   }
@@ -89,7 +67,6 @@ final class BenchChild: @unchecked Sendable {
     process.waitUntilExit()
     let isSignal = process.terminationReason == .uncaughtSignal
     let reason = "\(isSignal ? "signal" : "exit code") \(process.terminationStatus)"
-    let advice = isSignal && process.terminationStatus == 9 ? "Perhaps memory was short: try --quick." : nil
-    return CommandError("the process for \(purpose) ended early: \(reason)", advice: advice)
+    return CommandError("the process for \(purpose) ended early: \(reason)")
   }
 }

@@ -101,13 +101,6 @@ extension Replica {
     orderedLog.finalRun = run
   }
 
-  /// Whether `takeFinalRun` has anything to give: false spares the work, and what becomes final meanwhile can be had
-  /// from the log only.
-  public var keepsFinalRun: Bool {
-    get { orderedLog.keepsFinalRun }
-    set { orderedLog.keepsFinalRun = newValue }
-  }
-
   /// Key of the newest final entry.
   public var finalKey: OrderKey { orderedLog.finalKey }
   package var finalFills: UInt64 { orderedLog.finalFills }

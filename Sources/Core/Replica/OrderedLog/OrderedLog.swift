@@ -50,8 +50,6 @@ struct OrderedLog: ~Copyable {
   /// Entries that have become final, with their events. They wait here until the node collects them for its read model,
   /// its subscribers and order history.
   var finalRun = AppliedRun()
-  /// Whether final entries are added to `finalRun`. Only benchmarks set it to false.
-  var keepsFinalRun = true
   var finalFills: UInt64 = 0
   private(set) var finalOrders: UInt64 = 0
   private(set) var finalAdminEntries: UInt64 = 0
@@ -420,7 +418,7 @@ struct OrderedLog: ~Copyable {
   /// each run, and then call `releaseFinal`.
   mutating func finalizeNext(at index: Int, through stamp: Stamp) -> FinalEntries? {
     guard index < tail.count, tail[index].key.stamp <= stamp else { return nil }
-    if index == 0, keepsFinalRun, finalRun.isEmpty {
+    if index == 0, finalRun.isEmpty {
       // `takeFinalRun` hands the buffer of `finalRun` to the history tables, which do not give a large buffer back. So
       // `finalRun` may have no capacity here. Reserve it in one step.
       finalRun.reserve(items: tailIndex(above: OrderKey(stamp: stamp, origin: OriginIndex(.max))))
@@ -453,10 +451,9 @@ struct OrderedLog: ~Copyable {
     return FinalEntries(batch: batch, positions: first..<first + next - index)
   }
 
-  /// Appends newly final entries and their events to `finalRun`, unless `keepsFinalRun` is false. `index` is the
-  /// position of the first of these entries in the tail.
+  /// Appends newly final entries and their events to `finalRun`. `index` is the position of the first of
+  /// these entries in the tail.
   mutating func appendToFinalRun(_ final: FinalEntries, at index: Int) {
-    guard keepsFinalRun else { return }
     let start = tail[index].tapeStart
     let events = tape.run(from: start, to: tapeEnd(ofTail: index + final.positions.count - 1))
     withUnsafeTemporaryAllocation(of: Int.self, capacity: Self.finalEntriesMax) { ends in
