@@ -1,130 +1,50 @@
 // swift-tools-version: 6.2
 import PackageDescription
 
-// The modules, from the top down, as docs/internals/architecture.md draws them. Each lies in a folder of its name. It
-// may import the modules that it is `on`, and all that those are on.
-//
-// Orders pass through the `hot` modules. A build by Scripts/build does not optimise the `cold` ones. A module is a
-// whole concept: no type is cut in two to make a part of it cold.
+// Scripts/build sets RIALTO_UNOPTIMISED=commands,tests. A release build then skips the optimiser, and compiles sooner,
+// for modules that no order passes through. Without the variable there are no unsafe flags.
+let unoptimised = Context.environment["RIALTO_UNOPTIMISED"] ?? ""
+// A separate job for the module's interface would expand the tests' macros a second time.
+let noOptimiser = SwiftSetting.unsafeFlags(
+  ["-Onone", "-no-emit-module-separately-wmo"], .when(configuration: .release))
+let commandSettings = unoptimised.contains("commands") ? [noOptimiser] : []
+let testSettings = unoptimised.contains("tests") ? [noOptimiser] : []
 
-// Only `Commands` needs a node or a gateway, so the others compile beside those.
-let commandLine = modules(
-  in: "Sources/CommandLine",
-  program("rialto", on: "Commands"),
-  cold("Commands", on: "ClusterCommands", "Gateway", "Server"),
-  cold("ClusterCommands", on: "OperatorCommands"),
-  cold("OperatorCommands", on: "TraderCommands", "Backups", "Exporting"),
-  cold("TraderCommands", on: "CommandSupport"),
-  cold("CommandSupport", on: "Workloads", "Reports", "Provisioning", "Inspect", "CZip", "CZlib", "ArgumentParser"))
+let argumentParser: Target.Dependency = .product(name: "ArgumentParser", package: "swift-argument-parser")
+let deque: Target.Dependency = .product(name: "DequeModule", package: "swift-collections")
+let heap: Target.Dependency = .product(name: "HeapModule", package: "swift-collections")
+let logging: Target.Dependency = .product(name: "Logging", package: "swift-log")
+let nioCore: Target.Dependency = .product(name: "NIOCore", package: "swift-nio")
+let nioEmbedded: Target.Dependency = .product(name: "NIOEmbedded", package: "swift-nio")
+let nioHTTP1: Target.Dependency = .product(name: "NIOHTTP1", package: "swift-nio")
+let nioPosix: Target.Dependency = .product(name: "NIOPosix", package: "swift-nio")
+let nioWebSocket: Target.Dependency = .product(name: "NIOWebSocket", package: "swift-nio")
 
-let node = modules(
-  in: "Sources/Node",
-  hot("Server", on: "Backups", "Exporting", "Runtime", "ReadModel"),
-  cold("Backups", on: "Provisioning", "Inspect"),
-  cold("Exporting", on: "RialtoClient", "Formats", "Storage", "Membership"),
-  cold("Provisioning", on: "RialtoClient", "Formats", "Storage", "Membership", "Transport", "Logging"))
-
-let gateway = modules(
-  in: "Sources", hot("Gateway", on: "Reports", "FIX", "CPage", "NIOHTTP1", "NIOWebSocket", "Logging", except: "Page"))
-
-let flows = modules(
-  in: "Sources/Flows",
-  hot("Workloads", on: "RialtoClient", "Formats", "Flow"),
-  hot("Flow", on: "OrderBook"))
-
-let store = modules(
-  in: "Sources/Store",
-  cold("Inspect", on: "StoredReplica", "Captures"),
-  cold("StoredReplica", on: "Storage", "Replica"),
-  hot("Storage", on: "Journal", "Resources", "CSQLite"))
-
-let library = modules(
-  in: "Sources/Library",
-  cold("Reports", on: "RialtoClient", "Formats", "Resources"),
-  hot("RialtoClient", on: "OrderBook", "Wire", "DequeModule", "NIOPosix"))
-
-let protocols = modules(
-  in: "Sources/Protocol",
-  hot("Transport", on: "Wire", "NIOPosix"),
-  hot("Wire", on: "Primitives", "CTLS", "NIOCore"),
-  hot("FIX", on: "Primitives", "DequeModule"),
-  hot("Formats", on: "Primitives"))
-
-// Pure: values in, effects out. No clock, thread, socket, file or unordered iteration.
-let core = modules(
-  in: "Sources/Core",
-  hot("Runtime", on: "Replica"),
-  hot("Replica", on: "Gossip", "DequeModule"),
-  hot("Gossip", on: "Membership"),
-  hot("Membership", on: "EventLog"),
-  hot("Journal", on: "EventLog"),
-  hot("ReadModel", on: "EventLog", "CMemory", "DequeModule"),
-  hot("Captures", on: "OrderBook"),
-  hot("EventLog", on: "OrderBook"),
-  hot("OrderBook", on: "Primitives", "CMemory"),
-  hot("Primitives", on: "CInet", "COpenSSL", "CSodium"))
-
-let system = modules(
-  in: "Sources/System",
-  hot("Resources", on: "CMemory"),
-  c("CTLS", links: "ssl", "crypto"),
-  c("CMemory"),
-  c("CPage"),
-  installed("CInet", apt: "libc6-dev"),
-  installed("COpenSSL", pkgConfig: "libcrypto", apt: "libssl-dev"),
-  installed("CSodium", pkgConfig: "libsodium", apt: "libsodium-dev"),
-  installed("CSQLite", pkgConfig: "sqlite3", apt: "libsqlite3-dev"),
-  installed("CZip", pkgConfig: "libzip", apt: "libzip-dev"),
-  installed("CZlib", pkgConfig: "zlib", apt: "zlib1g-dev"))
-
-let product = Array([commandLine, node, gateway, flows, store, library, protocols, core, system].joined())
-
-// Nothing from here on is compiled for `rialto`.
-let laboratory = modules(
-  in: "Benchmarks",
-  program("rialto-lab", on: "Laboratory"),
-  program("rialto-converge", on: "ConvergeBenchmark"),
-  tool("Laboratory", on: "ConvergeBenchmark", "Load", "EngineBenchmark", "Histories", "Scenarios"),
-  tool("ConvergeBenchmark", on: "Experiments", "Convergence"),
-  tool("Experiments", on: "Commands", "PeerSystems", "Plots"),
-  hot("Load", on: "PeerSystems", "Workloads", "FIX"),
-  hot("EngineBenchmark", on: "Measuring", "Workloads", "CBenchmark", "ReferenceBook"),
-  hot("Convergence", on: "Gossip", "RialtoClient", "Measuring", "Plots", "HeapModule"),
-  hot("Histories", on: "Inspect"),
-  hot("PeerSystems", on: "Measuring"),
-  hot("Measuring", on: "Resources", "NIOCore"),
-  tool("Plots"),
-  hot("EngineABI", on: "OrderBook", "CEngineABI"),
-  c("CBenchmark", links: "ssl", "crypto", except: "preload"),
-  c("CEngineABI", except: "engines.cpp"),
-  c("ReferenceBook"))
-
-let simulation = modules(
-  in: "Sources/Simulation",
-  tool("Scenarios", on: "Simulator"),
-  hot("Simulator", on: "Runtime", "Journal", "Oracle", "HeapModule"))
-let models = modules(in: "Tests/Models", hot("Oracle", on: "OrderBook"))
-
-let suites = modules(
-  in: "Tests/Suites",
-  tests("BenchmarkTests", on: "Laboratory", "EngineABI", "TestSupport"),
-  tests("ClusterTests", on: "Commands", "Histories", "TestSupport"),
-  tests("CommandLineTests", on: "Commands", "TestSupport"),
-  tests("FuzzTests", on: "Commands", "TestSupport", except: "Allocations", "dictionary", "Main"),
-  tests("InspectTests", on: "Commands", "Histories", "Simulator", "TestSupport"),
-  tests("GatewayTests", on: "Gateway", "NIOEmbedded", "TestSupport"),
-  tests("ClientTests", on: "TestSupport"),
-  tests("StorageTests", on: "Storage", "TestSupport"),
-  tests("SimulatorTests", on: "Scenarios", "TestSupport"),
-  tests("ReplicaTests", on: "Inspect", "Simulator", "TestSupport"),
-  tests("FIXTests", on: "FIX", "TestSupport"),
-  tests("FlowTests", on: "Flow", "TestSupport"),
-  tests("EventLogTests", on: "EventLog", "TestSupport"),
-  tests("PrimitivesTests", on: "TestSupport"),
-  optimisedTests("TidyTests", on: "TestSupport"),
-  optimisedTests("MembershipTests", on: "Simulator", "TestSupport"),
-  optimisedTests("OrderBookTests", on: "Oracle", "TestSupport"),
-  tool("TestSupport", on: "RialtoClient", "ArgumentParser"))
+// Each target lists its indirect dependencies too, and TidyTests checks that. SwiftPM recompiles a module only when a
+// listed dependency changes, so a new struct layout in an unlisted one would crash the program.
+let primitives: [Target.Dependency] = ["CInet", "COpenSSL", "CSodium", "Primitives"]
+let orderBook: [Target.Dependency] = primitives + ["CMemory", "OrderBook"]
+let client: [Target.Dependency] = orderBook + ["CTLS", "RialtoClient", "Wire", deque, nioCore, nioPosix]
+let replica: [Target.Dependency] = ["EventLog", "Gossip", "Membership", "Replica"]
+let storage: [Target.Dependency] = ["CSQLite", "Journal", "Resources", "Storage"]
+let simulator: [Target.Dependency] = ["Oracle", "Runtime", "Simulator", heap]
+let commandSupport: [Target.Dependency] =
+  client + replica + storage + [
+    "CZip", "CZlib", "Captures", "CommandSupport", "Flow", "Formats", "Inspect", "Provisioning", "Reports",
+    "StoredReplica", "Transport", "Workloads", argumentParser, logging,
+  ]
+let clusterCommands: [Target.Dependency] =
+  commandSupport + ["Backups", "ClusterCommands", "Exporting", "OperatorCommands", "TraderCommands"]
+let commands: [Target.Dependency] =
+  clusterCommands + [
+    "CPage", "Commands", "ConvergeBenchmark", "Convergence", "Experiments", "FIX", "Gateway", "Measuring", "Plots",
+    "ReadModel", "Runtime", "Server", heap, nioHTTP1, nioWebSocket,
+  ]
+let laboratory: [Target.Dependency] =
+  commands + [
+    "CBenchmark", "EngineBenchmark", "Histories", "Laboratory", "Load", "Oracle", "PeerSystems", "ReferenceBook",
+    "Scenarios", "Simulator",
+  ]
 
 let package = Package(
   name: "Rialto",
@@ -134,8 +54,6 @@ let package = Package(
     .executable(name: "rialto", targets: ["rialto"]),
     // Simulations, benchmarks, injected faults: `rialto` hands it the commands that need it.
     .executable(name: "rialto-lab", targets: ["rialto-lab"]),
-    // Only `bench converge`, for a checkout that has not built the laboratory.
-    .executable(name: "rialto-converge", targets: ["rialto-converge"]),
     // Trades with a node from another program: `import RialtoClient`.
     .library(name: "RialtoClient", targets: ["RialtoClient"]),
     // The engine as a shared library for flash1-dev/matching-engine-benchmark.
@@ -147,123 +65,320 @@ let package = Package(
     .package(url: "https://github.com/apple/swift-argument-parser", from: "1.8.0"),
     .package(url: "https://github.com/apple/swift-log", from: "1.16.0"),
   ],
-  targets: product + laboratory + simulation + models + suites,
+  // From the top down, as docs/internals/architecture.md draws them.
+  targets: [
+    // The command line
+    .executableTarget(
+      name: "rialto",
+      dependencies: commands,
+      path: "Sources/CommandLine/rialto",
+      swiftSettings: commandSettings),
+    .target(
+      name: "Commands",
+      dependencies: clusterCommands + [
+        "CPage", "ConvergeBenchmark", "Convergence", "Experiments", "FIX", "Gateway", "Measuring", "Plots", "ReadModel",
+        "Runtime", "Server", heap, nioHTTP1, nioWebSocket,
+      ],
+      path: "Sources/CommandLine/Commands",
+      swiftSettings: commandSettings),
+    .target(
+      name: "ConvergeBenchmark",
+      dependencies: clusterCommands + [
+        "Convergence", "Experiments", "Measuring", "Plots", "ReadModel", "Runtime", "Server", heap,
+      ],
+      path: "Sources/CommandLine/ConvergeBenchmark",
+      swiftSettings: commandSettings),
+    .target(
+      name: "Experiments",
+      dependencies: clusterCommands + ["Measuring", "Plots", "ReadModel", "Runtime", "Server"],
+      path: "Sources/CommandLine/Experiments",
+      swiftSettings: commandSettings),
+    .target(
+      name: "ClusterCommands",
+      dependencies: commandSupport + ["Backups", "Exporting", "OperatorCommands", "TraderCommands"],
+      path: "Sources/CommandLine/ClusterCommands",
+      swiftSettings: commandSettings),
+    .target(
+      name: "OperatorCommands",
+      dependencies: commandSupport + ["Backups", "Exporting", "TraderCommands"],
+      path: "Sources/CommandLine/OperatorCommands",
+      swiftSettings: commandSettings),
+    .target(
+      name: "TraderCommands",
+      dependencies: commandSupport,
+      path: "Sources/CommandLine/TraderCommands",
+      swiftSettings: commandSettings),
+    .target(
+      name: "CommandSupport",
+      dependencies: client + replica + storage + [
+        "CZip", "CZlib", "Captures", "Flow", "Formats", "Inspect", "Provisioning", "Reports", "StoredReplica",
+        "Transport", "Workloads", argumentParser, logging,
+      ],
+      path: "Sources/CommandLine/CommandSupport",
+      swiftSettings: commandSettings),
+
+    // The node and the gateway
+    .target(
+      name: "Server",
+      dependencies: client + replica + storage + [
+        "Backups", "Captures", "Exporting", "Formats", "Inspect", "Provisioning", "ReadModel", "Runtime",
+        "StoredReplica", "Transport", logging,
+      ],
+      path: "Sources/Node/Server"),
+    .target(
+      name: "Backups",
+      dependencies: client + replica + storage + [
+        "Captures", "Formats", "Inspect", "Provisioning", "StoredReplica", "Transport", logging,
+      ],
+      path: "Sources/Node/Backups",
+      swiftSettings: commandSettings),
+    .target(
+      name: "Exporting",
+      dependencies: client + storage + ["EventLog", "Formats", "Membership"],
+      path: "Sources/Node/Exporting",
+      swiftSettings: commandSettings),
+    .target(
+      name: "Provisioning",
+      dependencies: client + storage + ["EventLog", "Formats", "Membership", "Transport", logging],
+      path: "Sources/Node/Provisioning",
+      swiftSettings: commandSettings),
+    .target(
+      name: "Gateway",
+      dependencies: client + ["CPage", "FIX", "Formats", "Reports", "Resources", logging, nioHTTP1, nioWebSocket],
+      path: "Sources/Gateway",
+      exclude: ["Page"]),
+
+    // Order flows and measurements
+    .target(name: "Workloads", dependencies: client + ["Flow", "Formats"], path: "Sources/Flows/Workloads"),
+    .target(name: "Flow", dependencies: orderBook, path: "Sources/Flows/Flow"),
+    .target(
+      name: "Convergence",
+      dependencies: client + ["EventLog", "Gossip", "Measuring", "Membership", "Plots", "Resources", heap],
+      path: "Sources/Measurement/Convergence"),
+    .target(name: "Measuring", dependencies: ["CMemory", "Resources", nioCore], path: "Sources/Measurement/Measuring"),
+    .target(name: "Plots", path: "Sources/Measurement/Plots", swiftSettings: commandSettings),
+
+    // A node's files
+    .target(
+      name: "Inspect",
+      dependencies: orderBook + replica + storage + ["Captures", "StoredReplica", deque],
+      path: "Sources/Store/Inspect",
+      swiftSettings: commandSettings),
+    .target(
+      name: "StoredReplica",
+      dependencies: orderBook + replica + storage + [deque],
+      path: "Sources/Store/StoredReplica",
+      swiftSettings: commandSettings),
+    .target(
+      name: "Storage",
+      dependencies: orderBook + ["CSQLite", "EventLog", "Journal", "Resources"],
+      path: "Sources/Store/Storage"),
+
+    // The client library
+    .target(
+      name: "Reports",
+      dependencies: client + ["Formats", "Resources"],
+      path: "Sources/Library/Reports",
+      swiftSettings: commandSettings),
+    .target(
+      name: "RialtoClient",
+      dependencies: orderBook + ["CTLS", "Wire", deque, nioCore, nioPosix],
+      path: "Sources/Library/RialtoClient"),
+
+    // Encodings and connections
+    .target(
+      name: "Transport",
+      dependencies: primitives + ["CTLS", "Wire", nioCore, nioPosix],
+      path: "Sources/Protocol/Transport"),
+    .target(name: "Wire", dependencies: primitives + ["CTLS", nioCore], path: "Sources/Protocol/Wire"),
+    .target(name: "FIX", dependencies: primitives + [deque], path: "Sources/Protocol/FIX"),
+    .target(name: "Formats", dependencies: primitives, path: "Sources/Protocol/Formats"),
+
+    // The core. It is pure: no clock, thread, socket, file or unordered iteration.
+    .target(name: "Runtime", dependencies: orderBook + replica + [deque], path: "Sources/Core/Runtime"),
+    .target(
+      name: "Replica",
+      dependencies: orderBook + ["EventLog", "Gossip", "Membership", deque],
+      path: "Sources/Core/Replica"),
+    .target(name: "Gossip", dependencies: orderBook + ["EventLog", "Membership"], path: "Sources/Core/Gossip"),
+    .target(name: "Membership", dependencies: orderBook + ["EventLog"], path: "Sources/Core/Membership"),
+    .target(name: "Journal", dependencies: orderBook + ["EventLog"], path: "Sources/Core/Journal"),
+    .target(name: "ReadModel", dependencies: orderBook + ["EventLog", deque], path: "Sources/Core/ReadModel"),
+    .target(name: "Captures", dependencies: orderBook, path: "Sources/Core/Captures"),
+    .target(name: "EventLog", dependencies: orderBook, path: "Sources/Core/EventLog"),
+    .target(name: "OrderBook", dependencies: primitives + ["CMemory"], path: "Sources/Core/OrderBook"),
+    .target(name: "Primitives", dependencies: ["CInet", "COpenSSL", "CSodium"], path: "Sources/Core/Primitives"),
+
+    // The operating system and its libraries
+    .target(name: "Resources", dependencies: ["CMemory"], path: "Sources/System/Resources"),
+    .target(
+      name: "CTLS",
+      path: "Sources/System/CTLS",
+      linkerSettings: [.linkedLibrary("ssl"), .linkedLibrary("crypto")]),
+    .target(name: "CMemory", path: "Sources/System/CMemory"),
+    .target(name: "CPage", path: "Sources/System/CPage"),
+    .systemLibrary(name: "CInet", path: "Sources/System/CInet", providers: [.apt(["libc6-dev"])]),
+    .systemLibrary(
+      name: "COpenSSL",
+      path: "Sources/System/COpenSSL",
+      pkgConfig: "libcrypto",
+      providers: [.apt(["libssl-dev"])]),
+    .systemLibrary(
+      name: "CSodium",
+      path: "Sources/System/CSodium",
+      pkgConfig: "libsodium",
+      providers: [.apt(["libsodium-dev"])]),
+    .systemLibrary(
+      name: "CSQLite",
+      path: "Sources/System/CSQLite",
+      pkgConfig: "sqlite3",
+      providers: [.apt(["libsqlite3-dev"])]),
+    .systemLibrary(name: "CZip", path: "Sources/System/CZip", pkgConfig: "libzip", providers: [.apt(["libzip-dev"])]),
+    .systemLibrary(name: "CZlib", path: "Sources/System/CZlib", pkgConfig: "zlib", providers: [.apt(["zlib1g-dev"])]),
+
+    // The laboratory. Nothing from here on is compiled for `rialto`.
+    .executableTarget(
+      name: "rialto-lab",
+      dependencies: laboratory,
+      path: "Benchmarks/rialto-lab",
+      swiftSettings: commandSettings),
+    .target(
+      name: "Laboratory",
+      dependencies: commands + [
+        "CBenchmark", "EngineBenchmark", "Histories", "Load", "Oracle", "PeerSystems", "ReferenceBook", "Scenarios",
+        "Simulator",
+      ],
+      path: "Benchmarks/Laboratory",
+      swiftSettings: testSettings),
+    .target(
+      name: "Load",
+      dependencies: client + ["FIX", "Flow", "Formats", "Measuring", "PeerSystems", "Resources", "Workloads"],
+      path: "Benchmarks/Load"),
+    .target(
+      name: "EngineBenchmark",
+      dependencies: client + ["CBenchmark", "Flow", "Formats", "Measuring", "ReferenceBook", "Resources", "Workloads"],
+      path: "Benchmarks/EngineBenchmark"),
+    .target(
+      name: "Histories",
+      dependencies: orderBook + replica + storage + ["Captures", "Inspect", "StoredReplica", deque],
+      path: "Benchmarks/Histories"),
+    .target(
+      name: "PeerSystems",
+      dependencies: ["CMemory", "Measuring", "Resources", nioCore],
+      path: "Benchmarks/PeerSystems"),
+    .target(name: "EngineABI", dependencies: orderBook + ["CEngineABI"], path: "Benchmarks/EngineABI"),
+    .target(
+      name: "CBenchmark",
+      path: "Benchmarks/CBenchmark",
+      exclude: ["preload"],
+      linkerSettings: [.linkedLibrary("ssl"), .linkedLibrary("crypto")]),
+    .target(name: "CEngineABI", path: "Benchmarks/CEngineABI", exclude: ["engines.cpp"]),
+    .target(name: "ReferenceBook", path: "Benchmarks/ReferenceBook"),
+    .target(
+      name: "Scenarios",
+      dependencies: orderBook + replica + simulator + ["Journal", deque],
+      path: "Sources/Simulation/Scenarios",
+      swiftSettings: testSettings),
+    .target(
+      name: "Simulator",
+      dependencies: orderBook + replica + ["Journal", "Oracle", "Runtime", deque, heap],
+      path: "Sources/Simulation/Simulator"),
+    .target(name: "Oracle", dependencies: orderBook, path: "Tests/Models/Oracle"),
+
+    // Tests. Those without settings stay optimised, because their loops run for millions of steps.
+    .testTarget(
+      name: "BenchmarkTests",
+      dependencies: laboratory + ["CEngineABI", "EngineABI", "TestSupport"],
+      path: "Tests/Suites/BenchmarkTests",
+      swiftSettings: testSettings),
+    .testTarget(
+      name: "ClusterTests",
+      dependencies: commands + ["Histories", "TestSupport"],
+      path: "Tests/Suites/ClusterTests",
+      swiftSettings: testSettings),
+    .testTarget(
+      name: "CommandLineTests",
+      dependencies: commands + ["TestSupport"],
+      path: "Tests/Suites/CommandLineTests",
+      swiftSettings: testSettings),
+    .testTarget(
+      name: "FuzzTests",
+      dependencies: commands + ["TestSupport"],
+      path: "Tests/Suites/FuzzTests",
+      exclude: ["Allocations", "dictionary", "Main"],
+      swiftSettings: testSettings),
+    .testTarget(
+      name: "InspectTests",
+      dependencies: commands + ["Histories", "Oracle", "Simulator", "TestSupport"],
+      path: "Tests/Suites/InspectTests",
+      swiftSettings: testSettings),
+    .testTarget(
+      name: "GatewayTests",
+      dependencies: client + [
+        "CPage", "FIX", "Formats", "Gateway", "Reports", "Resources", "TestSupport", argumentParser, logging,
+        nioEmbedded, nioHTTP1, nioWebSocket,
+      ],
+      path: "Tests/Suites/GatewayTests",
+      swiftSettings: testSettings),
+    .testTarget(
+      name: "ClientTests",
+      dependencies: client + ["TestSupport", argumentParser],
+      path: "Tests/Suites/ClientTests",
+      swiftSettings: testSettings),
+    .testTarget(
+      name: "StorageTests",
+      dependencies: client + storage + ["EventLog", "TestSupport", argumentParser],
+      path: "Tests/Suites/StorageTests",
+      swiftSettings: testSettings),
+    .testTarget(
+      name: "SimulatorTests",
+      dependencies: client + replica + simulator + ["Journal", "Scenarios", "TestSupport", argumentParser],
+      path: "Tests/Suites/SimulatorTests",
+      swiftSettings: testSettings),
+    .testTarget(
+      name: "ReplicaTests",
+      dependencies: client + replica + storage + simulator + [
+        "Captures", "Inspect", "StoredReplica", "TestSupport", argumentParser,
+      ],
+      path: "Tests/Suites/ReplicaTests",
+      swiftSettings: testSettings),
+    .testTarget(
+      name: "FIXTests",
+      dependencies: client + ["FIX", "TestSupport", argumentParser],
+      path: "Tests/Suites/FIXTests",
+      swiftSettings: testSettings),
+    .testTarget(
+      name: "FlowTests",
+      dependencies: client + ["Flow", "TestSupport", argumentParser],
+      path: "Tests/Suites/FlowTests",
+      swiftSettings: testSettings),
+    .testTarget(
+      name: "EventLogTests",
+      dependencies: client + ["EventLog", "TestSupport", argumentParser],
+      path: "Tests/Suites/EventLogTests",
+      swiftSettings: testSettings),
+    .testTarget(
+      name: "PrimitivesTests",
+      dependencies: client + ["TestSupport", argumentParser],
+      path: "Tests/Suites/PrimitivesTests",
+      swiftSettings: testSettings),
+    .testTarget(
+      name: "TidyTests",
+      dependencies: client + ["TestSupport", argumentParser],
+      path: "Tests/Suites/TidyTests"),
+    .testTarget(
+      name: "MembershipTests",
+      dependencies: client + replica + simulator + ["Journal", "TestSupport", argumentParser],
+      path: "Tests/Suites/MembershipTests"),
+    .testTarget(
+      name: "OrderBookTests",
+      dependencies: client + ["Oracle", "TestSupport", argumentParser],
+      path: "Tests/Suites/OrderBookTests"),
+    .target(
+      name: "TestSupport",
+      dependencies: client + [argumentParser],
+      path: "Tests/Suites/TestSupport",
+      swiftSettings: testSettings),
+  ],
   swiftLanguageModes: [.v6]
 )
-
-if Build.tests == "quick" { remove(laboratory, from: package) }
-if Build.tests == "fuzz" { replaceTestsWithFuzzer(in: package) }
-addIndirectDependencies(to: package.targets)
-
-// MARK: How a module is built
-
-/// Variables shape the build of a checkout. Without them this is a plain package, optimised throughout, as those who
-/// depend on it need: unsafe flags would forbid that.
-enum Build {
-  /// Scripts/build sets it. Tests may then look into the modules of the release build, so one build serves both.
-  /// `quick` leaves out the laboratory and its tests. `fuzz` builds the program of Scripts/fuzz instead of all tests.
-  static let tests = Context.environment["RIALTO_TESTS"]
-  /// If it is set, warnings are errors. With `optimised`, all modules of `rialto` are compiled as they ship.
-  static let ci = Context.environment["RIALTO_CI"]
-
-  static let hot = warnings + inCheckout("-enable-testing") + coverage
-  static let cold = hot + (ci == "optimised" ? [] : unoptimised)
-  static let tool = hot + unoptimised
-  static let suite = warnings + unoptimised
-
-  static let warnings: [SwiftSetting] = ci == nil ? [] : [.treatAllWarnings(as: .error)]
-  // A separate job for the module's interface would expand the tests' macros a second time.
-  private static let unoptimised = inCheckout("-Onone", "-no-emit-module-separately-wmo")
-  private static let coverage: [SwiftSetting] = tests == "fuzz" ? [.unsafeFlags(["-sanitize=fuzzer"])] : []
-
-  private static func inCheckout(_ flags: String...) -> [SwiftSetting] {
-    tests == nil ? [] : [.unsafeFlags(flags, .when(configuration: .release))]
-  }
-}
-
-func modules(in folder: String, _ targets: Target...) -> [Target] {
-  for target in targets { target.path = folder + "/" + target.name }
-  return targets
-}
-
-func program(_ name: String, on below: Target.Dependency...) -> Target {
-  .executableTarget(name: name, dependencies: below, swiftSettings: Build.cold)
-}
-
-func hot(_ name: String, on below: Target.Dependency..., except files: String...) -> Target {
-  .target(name: name, dependencies: below, exclude: files, swiftSettings: Build.hot)
-}
-
-func cold(_ name: String, on below: Target.Dependency..., except files: String...) -> Target {
-  .target(name: name, dependencies: below, exclude: files, swiftSettings: Build.cold)
-}
-
-/// A cold module that is no part of `rialto`.
-func tool(_ name: String, on below: Target.Dependency...) -> Target {
-  .target(name: name, dependencies: below, swiftSettings: Build.tool)
-}
-
-func tests(_ name: String, on below: Target.Dependency..., except files: String...) -> Target {
-  .testTarget(name: name, dependencies: below, exclude: files, swiftSettings: Build.suite)
-}
-
-/// For loops that run for millions of steps.
-func optimisedTests(_ name: String, on below: Target.Dependency...) -> Target {
-  .testTarget(name: name, dependencies: below, swiftSettings: Build.hot)
-}
-
-func c(_ name: String, links libraries: String..., except files: String...) -> Target {
-  .target(
-    name: name, exclude: files, cSettings: Build.ci == nil ? [] : [.treatAllWarnings(as: .error)],
-    cxxSettings: Build.ci == nil ? [] : [.treatAllWarnings(as: .error)],
-    linkerSettings: libraries.map { .linkedLibrary($0) })
-}
-
-func installed(_ name: String, pkgConfig: String? = nil, apt: String) -> Target {
-  .systemLibrary(name: name, pkgConfig: pkgConfig, providers: [.apt([apt])])
-}
-
-func dependency(named name: String) -> Target.Dependency {
-  switch name {
-  case "ArgumentParser": .product(name: name, package: "swift-argument-parser")
-  case "DequeModule", "HeapModule": .product(name: name, package: "swift-collections")
-  case "Logging": .product(name: name, package: "swift-log")
-  case _ where name.hasPrefix("NIO"): .product(name: name, package: "swift-nio")
-  default: .byName(name: name)
-  }
-}
-
-/// SwiftPM compiles a module again only when a direct dependency has changed. If a struct of an indirect one got
-/// another layout, the program would crash. So all dependencies become direct.
-func addIndirectDependencies(to targets: [Target]) {
-  let direct = Dictionary(uniqueKeysWithValues: targets.map { ($0.name, $0.dependencies) })
-  for target in targets {
-    var names: Set<String> = []
-    func visit(_ module: String) {
-      for case .byNameItem(let name, _) in direct[module] ?? [] where names.insert(name).inserted { visit(name) }
-    }
-    visit(target.name)
-    target.dependencies = names.sorted().map(dependency)
-  }
-}
-
-/// SwiftPM builds every target with the tests. Of the laboratory, the product's tests need only `Histories`.
-func remove(_ laboratory: [Target], from package: Package) {
-  let names = laboratory.map(\.name).filter { $0 != "Histories" } + ["BenchmarkTests", "RialtoEngine"]
-  package.targets.removeAll { names.contains($0.name) }
-  package.products.removeAll { names.contains($0.name) }
-}
-
-func replaceTestsWithFuzzer(in package: Package) {
-  package.targets.removeAll { $0.isTest }
-  // No check runs these, and instrumented code is slow to compile.
-  let unchecked = ["Replica", "Runtime", "Transport", "Gateway", "Reports", "Workloads"]
-  for target in package.targets where unchecked.contains(target.name) { target.swiftSettings = Build.suite }
-  package.targets += [
-    .target(name: "CAllocations", path: "Tests/Suites/FuzzTests/Allocations"),
-    .executableTarget(
-      name: "fuzz", dependencies: ["CAllocations", "Commands", "TestSupport"], path: "Tests/Suites/FuzzTests",
-      exclude: ["Allocations", "dictionary", "Suites"], swiftSettings: Build.warnings,
-      linkerSettings: [.linkedLibrary("stdc++")]),
-  ]
-}

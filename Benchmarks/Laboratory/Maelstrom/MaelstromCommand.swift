@@ -1,7 +1,6 @@
 import ArgumentParser
 import CommandSupport
 import Commands
-import Convergence
 import Formats
 import Glibc
 

@@ -1,6 +1,7 @@
 import ArgumentParser
 import CommandSupport
 import Experiments
+import Measuring
 import PeerSystems
 
 extension BenchCommand {

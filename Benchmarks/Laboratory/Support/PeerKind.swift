@@ -1,4 +1,5 @@
 import ArgumentParser
+import Measuring
 import PeerSystems
 
 /// The other systems that benchmarks measure beside Rialto.

@@ -1,4 +1,3 @@
-import Convergence
 import Foundation
 import Gossip
 import TestSupport

@@ -2,6 +2,7 @@ import Foundation
 import TestSupport
 import Testing
 
+@testable import Measuring
 @testable import PeerSystems
 
 @Suite("Other systems, as they are talked to", .takesTurns)

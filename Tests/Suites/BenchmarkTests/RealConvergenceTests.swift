@@ -8,7 +8,6 @@ import Testing
 @testable import ConvergeBenchmark
 @testable import Experiments
 @testable import Laboratory
-@testable import PeerSystems
 
 @Suite("rialto bench converge --real: the cut, Serf, and an earlier program", .takesTurns)
 struct RealConvergenceTests {

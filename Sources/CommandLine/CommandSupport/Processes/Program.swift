@@ -28,7 +28,7 @@ package enum Program: String {
     guard let path = Self.onPath(rawValue) else {
       throw CommandError(
         "cannot find the program \(rawValue) beside \(own) or on the PATH",
-        advice: "Install the package \(rawValue). In a checkout, build it with: swift build --product \(rawValue)")
+        advice: "Install the package \(rawValue). In a checkout, run: Scripts/build \(rawValue)")
     }
     return path
   }

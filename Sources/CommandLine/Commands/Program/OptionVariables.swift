@@ -10,7 +10,8 @@ struct OptionVariables {
   private static let prefix = "RIALTO_"
   /// Variables of the service's unit, and of the checkout's scripts and tests.
   private static let ofScripts = [
-    "options", "image", "tests", "ci", "ci-inputs", "ci-lacks", "digester", "fuzz-target", "kills", "long", "maelstrom",
+    "options", "image", "unoptimised", "ci", "ci-inputs", "ci-lacks", "digester", "fuzz-target", "kills", "long",
+    "maelstrom",
     "record", "regenerate", "seeds", "url", "view-seeds",
   ]
   /// Variables of clients that are not options. A bot may keep its API key in `RIALTO_KEY`.
@@ -72,7 +73,7 @@ struct OptionVariables {
 
   /// A warning for each variable that is set in vain. It never shows a value, which may be a secret.
   func warnings(about environment: [String: String]) -> [String] {
-    guard !(command is any LaboratoryCommand.Type), !path.isEmpty else { return [] }
+    guard !path.isEmpty else { return [] }
     let own = variables
     return Self.names(in: environment, besides: Self.ofScripts).compactMap { name in
       guard let value = environment[name], !value.isEmpty, !own.contains(name), !Self.isServiceLink(name, value),

@@ -30,11 +30,8 @@ extension AsyncParsableCommand {
         arguments = variables.adding(settings, to: arguments)
       }
       var command = try parseAsRoot(NegativeNumbers.asValues(arguments))
-      // The laboratory takes this process's place, and reads the variables itself.
-      if !(command is any LaboratoryCommand) {
-        OptionReview(of: command, arguments, settings: settings).warnings.forEach(Output.warning)
-        variables?.hideFromChildren(environment)
-      }
+      OptionReview(of: command, arguments, settings: settings).warnings.forEach(Output.warning)
+      variables?.hideFromChildren(environment)
       if var command = command as? any AsyncParsableCommand { try await command.run() } else { try command.run() }
     } catch {
       Output.end(report(error, arguments, settings))

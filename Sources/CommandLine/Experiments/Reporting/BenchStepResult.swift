@@ -1,4 +1,4 @@
-import Commands
+import Server
 import Workloads
 
 /// The result of one benchmark command that `bench all` ran.
@@ -19,7 +19,7 @@ package struct BenchStepResult: Sendable {
   /// The last line that it printed; empty if there is none.
   package var output: String
   /// The version of the program that measured it.
-  package var version = Rialto.configuration.version
+  package var version = NodeConfiguration.version
 
   package init(
     name: String, command: String, began: String? = nil, exitCode: Int? = nil, seconds: Int = 0, loadHundredths: Int,

@@ -1,3 +1,4 @@
+import Convergence
 import EventLog
 import Foundation
 import Gossip
@@ -10,7 +11,7 @@ import Primitives
 ///
 /// All gossip for a peer within one loop iteration is sent as one message. Source:
 /// https://github.com/jepsen-io/maelstrom, doc/protocol.md.
-public struct MaelstromNode {
+struct MaelstromNode {
   /// Maelstrom's error codes.
   private enum Failure {
     static let notSupported = 10
@@ -29,7 +30,7 @@ public struct MaelstromNode {
   private var actions: [GossipAction] = []
   private var answers: [String] = []
 
-  public init(configuration: GossipConfiguration, seed: UInt64) {
+  init(configuration: GossipConfiguration, seed: UInt64) {
     self.configuration = configuration
     self.seed = seed
   }
@@ -37,13 +38,13 @@ public struct MaelstromNode {
   // MARK: Turns
 
   /// Takes lines that came together; gives the lines to write.
-  public mutating func receive(_ lines: [String], wallMilliseconds: UInt64, nowMicroseconds: UInt64) -> [String] {
+  mutating func receive(_ lines: [String], wallMilliseconds: UInt64, nowMicroseconds: UInt64) -> [String] {
     for line in lines { receive(line, wallMilliseconds, nowMicroseconds) }
     return endTurn()
   }
 
   /// Runs the timers that are due.
-  public mutating func tick(nowMicroseconds: UInt64) -> [String] {
+  mutating func tick(nowMicroseconds: UInt64) -> [String] {
     node?.tick(nowMicroseconds: nowMicroseconds, &actions)
     return endTurn()
   }

@@ -2,23 +2,23 @@ import Glibc
 import Measuring
 
 /// The I/O loop that connects a `MaelstromNode` to stdin, stdout and the clock.
-public struct MaelstromLoop {
-  public static let tickMicroseconds: UInt64 = 10_000
-  public static let lineBytesMax = 16 * 1_024 * 1_024
+struct MaelstromLoop {
+  static let tickMicroseconds: UInt64 = 10_000
+  static let lineBytesMax = 16 * 1_024 * 1_024
 
   private var node: MaelstromNode
   private var pending: [UInt8] = []
   private let output: (String) -> Void
 
   /// - Parameter write: writes one or more lines, without the last line's end.
-  public init(node: MaelstromNode, write: @escaping (String) -> Void) {
+  init(node: MaelstromNode, write: @escaping (String) -> Void) {
     self.node = node
     output = write
   }
 
   /// Until stdin ends.
   /// - Throws: `BenchError`.
-  public mutating func run() throws {
+  mutating func run() throws {
     var nextTick = Timing.microseconds()
     var buffer = [UInt8](repeating: 0, count: 65_536)
     while true {

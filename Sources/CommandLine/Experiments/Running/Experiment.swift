@@ -2,7 +2,6 @@ import ClusterCommands
 import CommandSupport
 import Foundation
 import Measuring
-import PeerSystems
 import RialtoClient
 import Storage
 

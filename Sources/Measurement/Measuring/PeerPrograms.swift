@@ -1,5 +1,4 @@
 import Foundation
-import Measuring
 
 /// Locates the binaries of other systems, which `Scripts/peers` downloads.
 public struct PeerPrograms: Sendable {

@@ -2,7 +2,6 @@ import CommandSupport
 import Convergence
 import Experiments
 import Measuring
-import PeerSystems
 import Primitives
 
 /// The propagation times of one system for the entries of a plan: a row of the comparison with Serf.

@@ -6,7 +6,7 @@ import Glibc
 import Gossip
 import Primitives
 
-/// `rialto bench converge`. It has a module of its own, so that a checkout can run it without building the others.
+/// `rialto bench converge`. Unlike the other benchmarks, it is part of `rialto`.
 package struct ConvergeCommand: AsyncParsableCommand {
   package static let configuration = CommandConfiguration(
     commandName: "converge",

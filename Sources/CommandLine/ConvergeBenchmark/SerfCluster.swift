@@ -3,10 +3,10 @@ import Measuring
 import Synchronization
 
 /// Serf agents on loopback, which spread user events by gossip. They store nothing, and agree on no order.
-package final class SerfCluster: PeerServers, @unchecked Sendable {
+final class SerfCluster: PeerServers, @unchecked Sendable {
   /// The values of Serf's default profile, `lan`. An agent has no option for them, and does not report them.
-  package static let gossipMicroseconds: UInt64 = 200_000
-  package static let fanout = 3
+  static let gossipMicroseconds: UInt64 = 200_000
+  static let fanout = 3
   /// Serf refuses an event of more than 512 bytes, with its name and framing.
   private static let payloadBytesMax = 450
   /// Gossip has ended this long after the last event. Only the exchange of whole states, every 30 s, would bring more.
@@ -16,12 +16,12 @@ package final class SerfCluster: PeerServers, @unchecked Sendable {
   private var agents: [BlockingSocket] = []
   private let isCancelled = Atomic(false)
 
-  package init(programs: PeerPrograms, directory: String) throws {
+  init(programs: PeerPrograms, directory: String) throws {
     try super.init("serf", programs, directory: directory)
   }
 
   /// Returns once every agent knows all others, and has finished spreading their joins.
-  package func start(agents count: Int) async throws {
+  func start(agents count: Int) async throws {
     let ports = try PeerPrograms.freePorts(2 * count)
     let addresses = ports.map { "127.0.0.1:\($0)" }
     try launch(count) { index, _ in
@@ -51,7 +51,7 @@ package final class SerfCluster: PeerServers, @unchecked Sendable {
 
   /// Gives each event to its agent when it is due, without waiting for earlier ones.
   /// - Returns: at `event * agents + agent`, the microseconds until that agent reported the event; nil if it did not.
-  package func spread(_ events: [(dueMicroseconds: UInt64, agent: Int)], payloadBytes: Int) async throws -> [UInt64?] {
+  func spread(_ events: [(dueMicroseconds: UInt64, agent: Int)], payloadBytes: Int) async throws -> [UInt64?] {
     let payload = String(repeating: "a", count: min(payloadBytes, Self.payloadBytesMax))
     return try await withTaskCancellationHandler {
       try await onThread { try self.spread(events, payload: payload) }

@@ -1,4 +1,3 @@
-import Commands
 import Convergence
 import Experiments
 import Formats
@@ -7,6 +6,7 @@ import Measuring
 import Plots
 import Primitives
 import RialtoClient
+import Server
 import Workloads
 
 /// The result of `bench converge`.
@@ -289,7 +289,7 @@ package struct ConvergeReport: BenchReport {
         + "\(outcomes.first?.plan.entries.grouped ?? "0") entries per run)",
       footer: [
         command, "seed \(seed)",
-        "rialto \(Rialto.configuration.version), "
+        "rialto \(NodeConfiguration.version), "
           + (isReal
             ? "real time, load average \(DisplayUnit.hundredths.format(load)); on " : "simulated time; computed on ")
           + "\(machine.processor), \(machine.processors) processors, \(machine.kernel)",

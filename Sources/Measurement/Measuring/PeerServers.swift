@@ -1,8 +1,7 @@
 import Foundation
-import Measuring
 
 /// The processes of another system on this machine. Each subclass configures one system and speaks its protocol.
-public class PeerServers: @unchecked Sendable {
+open class PeerServers: @unchecked Sendable {
   public static let memberCount = 3
   /// Every system is given values of this size, unless a figure says otherwise.
   public static let value = [UInt8](repeating: 0x61, count: 100)
@@ -10,12 +9,12 @@ public class PeerServers: @unchecked Sendable {
 
   /// Holds the files of all servers; made if there is none.
   public let directory: String
-  let program: String
-  var version = ""
+  public let program: String
+  public var version = ""
   private var processes: [PeerProcess] = []
 
   /// - Throws: `BenchError` if the program is not installed.
-  init(_ name: String, _ programs: PeerPrograms, directory: String) throws {
+  public init(_ name: String, _ programs: PeerPrograms, directory: String) throws {
     program = try programs.path(of: name)
     self.directory = directory
   }
@@ -31,7 +30,7 @@ public class PeerServers: @unchecked Sendable {
 
   /// Starts the servers `n1`, `n2`…, each in a directory of its name.
   /// - Parameter command: the arguments of `env`: variables, the program, and its arguments.
-  func launch(_ count: Int = memberCount, command: (_ index: Int, _ place: String) throws -> [String]) throws {
+  public func launch(_ count: Int = memberCount, command: (_ index: Int, _ place: String) throws -> [String]) throws {
     for index in 0..<count {
       let place = "\(directory)/n\(index + 1)"
       try FileManager.default.createDirectory(atPath: place, withIntermediateDirectories: true)
@@ -41,7 +40,7 @@ public class PeerServers: @unchecked Sendable {
 
   /// Repeats `body` until the servers are ready for it.
   /// - Throws: `BenchError` with `what` and the last error, or with the log of a server that has ended.
-  func retry<Value>(_ what: String, _ body: () throws -> Value) async throws -> Value {
+  public func retry<Value>(_ what: String, _ body: () throws -> Value) async throws -> Value {
     let deadline = ContinuousClock.now + .seconds(Self.startSeconds)
     while true {
       for process in processes where !process.isRunning { throw BenchError("\(what): it ended: \(process.logTail)") }
