@@ -1,4 +1,4 @@
-"""Run by Scripts/accounts: many_accounts.py RIALTO ACCOUNTS."""
+"""Run by .ci/run accounts: many_accounts.py RIALTO ACCOUNTS."""
 
 import asyncio
 import collections

@@ -1,7 +1,7 @@
 """Starts `rialto demo`, runs its own bot and both others on it, and compares what they say with Rialto's records.
 Then freqtrade trades on a recorded day.
 
-Scripts/bots runs this in a network namespace of its own, so the demo gets its usual port.
+.ci/bots runs this in a network namespace of its own, so the demo gets its usual port.
 """
 
 import contextlib
@@ -148,7 +148,7 @@ def record_a_day(path):
 
 def main():
     routes = Path("/proc/net/route").read_text().splitlines()[1:]
-    assert not routes, "bots default to real exchanges: run this through Scripts/bots, which cuts them off"
+    assert not routes, "bots default to real exchanges: run this through .ci/bots, which cuts them off"
     with (
         demo_with_freqtrade("plain") as (start, check),
         running("bot", "sh", "-c", "exec " + start["commands"]["bot"][0]),

@@ -1,4 +1,4 @@
-"""Run by Scripts/counts, which describes the arguments."""
+"""Run by .ci/counts, which describes the arguments."""
 
 import argparse
 import collections
@@ -93,7 +93,7 @@ class Measurement:
 
 
 def main():
-    parser = argparse.ArgumentParser(prog="Scripts/counts")
+    parser = argparse.ArgumentParser(prog=".ci/counts")
     parser.add_argument("--instructions", action="store_true")
     parser.add_argument("--sites", type=int, default=0, metavar="N")
     parser.add_argument("rialto", nargs="?", type=Path)

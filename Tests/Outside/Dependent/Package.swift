@@ -1,7 +1,7 @@
 // swift-tools-version: 6.2
 import PackageDescription
 
-/// Programs of somebody else's that trade with a node. Scripts/dependent builds and runs them.
+/// Programs of somebody else's that trade with a node. .ci/dependent builds and runs them.
 let package = Package(
   name: "trade",
   dependencies: [.package(url: Context.environment["RIALTO_URL"] ?? "", branch: "main")],

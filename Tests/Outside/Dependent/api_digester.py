@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Stands in for swift-api-digester in Scripts/api, and compares only public declarations.
+"""Stands in for swift-api-digester in .ci/api, and compares only public declarations.
 
 The digester counts `package` declarations as API. It reports their removal, and misses a change from `public` to them.
 """

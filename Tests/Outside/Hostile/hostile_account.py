@@ -1,4 +1,4 @@
-"""Run by Scripts/hostile: hostile_account.py RIALTO [FLOOD...]."""
+"""Run by .ci/hostile: hostile_account.py RIALTO [FLOOD...]."""
 
 import asyncio
 import sys

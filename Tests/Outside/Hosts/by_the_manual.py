@@ -1,4 +1,4 @@
-"""Three servers, set up by the commands in docs/operations.md. Run it with Scripts/hosts, in namespaces of its own."""
+"""Three servers, set up by the commands in docs/operations.md. Run it with .ci/hosts, in namespaces of its own."""
 
 import contextlib
 import json

@@ -60,7 +60,7 @@ def get(url):
 
 @contextlib.contextmanager
 def chromium():
-    path = shutil.which("chromium") or sys.exit("chromium is not on the PATH; run Scripts/bootstrap browser")
+    path = shutil.which("chromium") or sys.exit("chromium is not on the PATH; run .ci/bootstrap browser")
     with sync_playwright() as playwright:
         browser = playwright.chromium.launch(executable_path=path)
         try:

@@ -111,9 +111,9 @@ struct MaelstromTests {
     for node in 0..<5 { #expect(network.values(node) == [0, 1, 2, 3, 4]) }
   }
 
-  @Test("the settings that the help names are those that Scripts/maelstrom judges")
+  @Test("the settings that the help names are those that .ci/maelstrom judges")
   func settings() throws {
-    let script = try Repository.text(of: "Scripts/maelstrom")
+    let script = try Repository.text(of: ".ci/maelstrom")
     let judged = script.matches(of: /(?m)^(?:direct|together)='([^']+)'$/).map { String($0.1) }
     #expect(judged.count == 2)
     let named = MaelstromCommand.configuration.discussion.replacing(/\\\n +/, with: "").split(separator: "\n")

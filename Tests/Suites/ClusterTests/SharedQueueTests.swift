@@ -9,7 +9,7 @@ import Wire
 @testable import Replica
 @testable import Server
 
-/// When an account fills a shared queue, only that account is affected. `Scripts/hostile` shows the same on real nodes.
+/// When an account fills a shared queue, only that account is affected. `.ci/hostile` shows the same on real nodes.
 @Suite(.takesTurns, .endsIfItHangs) struct SharedQueueTests {
   private let hostile = AccountID(66)
   private let honest = AccountID(7)

@@ -2,7 +2,7 @@ import Foundation
 import TestSupport
 import Testing
 
-/// `Scripts/bootstrap` on a machine with a toolchain and nothing else: no apt-get, pkg-config or Python.
+/// `.ci/bootstrap` on a machine with a toolchain and nothing else: no apt-get, pkg-config or Python.
 @Suite(.takesTurns) struct BootstrapScriptTests {
   @Test(arguments: [
     "", "lacks=map", "version='Swift 7'", "rm bin/clang",
@@ -36,6 +36,6 @@ import Testing
       \#(machine)
       PATH=$PWD/bin exec /bin/bash "$2" $purpose
       """#
-    return try await shell(script, [folder.path, Repository.url("Scripts/bootstrap").path])
+    return try await shell(script, [folder.path, Repository.url(".ci/bootstrap").path])
   }
 }

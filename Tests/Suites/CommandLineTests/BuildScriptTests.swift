@@ -2,34 +2,19 @@ import Foundation
 import TestSupport
 import Testing
 
-/// `Scripts/build` in a checkout whose compiler only copies programs.
+/// `Scripts/build` in a checkout with a fake compiler.
 @Suite(.takesTurns) struct BuildScriptTests {
-  @Test func theLaboratoryIsBuiltAtItsFirstUseAndAfterAChange() async throws {
-    let steps = """
-      build 1; rialto bench first
-      build 1; rialto bench second
-      touch -d yesterday bin/rialto-lab broken
-      build optimised; rialto bench stale || echo "exit $?"
-      rm broken; rialto bench third
-      """
-    try await expect(
-      steps, print: ["rialto-lab 1", "bench first", "bench second", "exit 2", "rialto-lab optimised", "bench third"])
-  }
-
-  @Test func convergeBuildsOnlyItsOwnProgramAndOnlyOnce() async throws {
-    let steps = """
-      build 1; rialto bench converge first
-      build 1; rialto bench converge second
-      touch -d yesterday bin/rialto-converge broken
-      build optimised; rialto bench converge stale || echo "exit $?"
-      rm broken; rialto bench converge third
-      rialto bench other
-      """
-    let lines = [
-      "rialto-converge 1", "bench converge first", "bench converge second", "exit 2", "rialto-converge optimised",
-      "bench converge third", "rialto-lab optimised", "bench other",
-    ]
-    try await expect(steps, print: lines)
+  @Test func theScriptsShareOneBuild() async throws {
+    let steps = #"""
+      cp "$2"/test Scripts && mkdir -p Tests/Fixtures/Golden && touch Tests/Fixtures/Golden/decode.py
+      echo "echo 'Test run with 2 tests'" >run
+      for ci in '' 1 optimised; do
+        build "$ci"; RIALTO_CI=$ci Scripts/build rialto-lab >/dev/null; RIALTO_CI=$ci Scripts/test >/dev/null
+        sed -nE 's/^build .*diagnostics (.*) --(product .*|build-tests) (.*)/\1 \3/p' calls | sort -u; rm calls
+      done
+      """#
+    let (plain, strict) = ("-Xswiftc -enable-testing", "-Xswiftc -enable-testing -Xswiftc -warnings-as-errors")
+    try await expect(steps, print: ["\(plain) commands,tests", "\(strict) commands,tests", "\(strict) tests"])
   }
 
   @Test(arguments: [
@@ -61,26 +46,25 @@ import Testing
     try await expect(steps, print: ["build", "test"])
   }
 
-  /// The compiler prints each program of the laboratory that it builds, and those programs print their arguments.
-  /// It lists two tests, and the file `run` stands for them. It appends its own arguments to the file `calls`.
+  /// The compiler lists two tests, and the file `run` stands for them. It appends its own arguments and the manifest's
+  /// switch to the file `calls`.
   private func expect(_ steps: String, print lines: [String]) async throws {
     let folder = try TemporaryDirectory()
     let script = #"""
       set -e
-      mkdir -p "$1/my checkout"/{Scripts,Sources,Benchmarks,Tests/Models/Oracle,bin} && cd "$1/my checkout"
-      cp "$2"/build Scripts && cp "$0" bin/rialto
-      ln -s /bin/true Scripts/bootstrap && touch Package.swift
+      mkdir -p "$1/my checkout"/{Scripts,.ci,bin} && cd "$1/my checkout"
+      cp "$2"/build Scripts
+      ln -s /bin/true .ci/bootstrap
       cat >bin/swift <<'END'
       #!/bin/bash
-      echo "$*" >>calls
+      echo "$* $RIALTO_UNOPTIMISED" >>calls
       case ${!#} in
         list) printf 'A/a()\nB/b()\n' ;;
         --skip-build) source ./run ;;
         --show-bin-path) echo "$3/bin" ;;
-        rialto-*) [[ ! -e broken ]] && cp /bin/echo "bin/${!#}" && echo "${!#} $RIALTO_CI" >&3 ;;
       esac
       END
-      chmod +x bin/swift && PATH=$PWD/bin:$PATH && exec 3>&1
+      chmod +x bin/swift && PATH=$PWD/bin:$PATH
       build() { RIALTO_CI=$1 Scripts/build >/dev/null; }
       \#(steps)
       """#

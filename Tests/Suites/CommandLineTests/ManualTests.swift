@@ -14,7 +14,7 @@ import Testing
   }
 
   @Test(arguments: [
-    "Run `rialto order plcae`.", "Run `rialto status\n--clusters`.", "Run `Scripts/gone`.",
+    "Run `rialto order plcae`.", "Run `rialto status\n--clusters`.", "Run `Scripts/gone`.", "Run `.ci/gone`.",
     "```sh\nsudo rialto restore\n```", "```\n$ sleep 3; rialto book --depth many\n```",
     "```sh\nA=1 rialto status \\\n  --gone\n```", "```sh\necho $(rialto kye n1)\n```",
     "```sh\nkubectl exec rialto-0 -- rialto statu\n```",

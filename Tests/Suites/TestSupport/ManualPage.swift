@@ -20,10 +20,12 @@ public struct ManualPage {
   }
 
   public var missingScripts: [String] {
-    let names = text.components(separatedBy: "Scripts/").dropFirst().compactMap {
-      $0.prefixMatch(of: #/[\w\-]+(?:\.\w+)?/#)?.output
+    let paths = ["Scripts/", ".ci/"].flatMap { folder in
+      text.components(separatedBy: folder).dropFirst().compactMap {
+        $0.prefixMatch(of: #/[\w\-]+(?:\.\w+)?/#).map { folder + $0.output }
+      }
     }
-    return names.map { "Scripts/\($0)" }.filter { !FileManager.default.fileExists(atPath: Repository.url($0).path) }
+    return paths.filter { !FileManager.default.fileExists(atPath: Repository.url($0).path) }
   }
 
   /// The calls of `rialto` in `sh` blocks, after the prompts of other blocks, and between backticks.

@@ -26,7 +26,7 @@ struct CIRunnerTests {
       """
       source .ci/runner
       part a default first; part b default second; part c --all third
-      part_a() { echo ran:a; Scripts/lacks wings; }
+      part_a() { echo ran:a; .ci/lacks wings; }
       part_b() { true; }
       \(inBackground ? "background" : "part")_b() { echo ran:b; \(work); }
       part_c() { echo ran:c; }
@@ -39,7 +39,7 @@ struct CIRunnerTests {
     "only the arguments choose the parts",
     arguments: [
       ("", "ab", 0), ("--all", "abc", 0), ("c b", "cb", 0), ("--list", "", 0), ("b typo", "", 2), ("--all b", "", 2),
-      ("''", "", 2),
+      ("''", "", 2), ("a b", "ab", 2),
     ] as [(String, String, Int32)])
   func chooses(arguments: String, parts: String, code: Int32) throws {
     let result = try run(arguments)
@@ -56,11 +56,11 @@ struct CIRunnerTests {
       ("x=$(false; true)", "FAILED with exit code 1"),
       ("exit 2", "FAILED with exit code 2"),
       ("Scripts/absent", "FAILED with exit code 127"),
-      ("Scripts/lacks ''", "FAILED with exit code 1"),
-      ("Scripts/lacks root; false", "not run; this machine lacks root"),
-      ("Scripts/lacks --continue x; Scripts/lacks --continue y", "passed; this machine lacks x; y"),
-      ("Scripts/lacks --continue x; exit 2", "FAILED with exit code 2; this machine lacks x"),
-      ("Scripts/lacks x || exit 1", "FAILED with exit code 1; this machine lacks x"),
+      (".ci/lacks ''", "FAILED with exit code 1"),
+      (".ci/lacks root; false", "not run; this machine lacks root"),
+      (".ci/lacks --continue x; .ci/lacks --continue y", "passed; this machine lacks x; y"),
+      (".ci/lacks --continue x; exit 2", "FAILED with exit code 2; this machine lacks x"),
+      (".ci/lacks x || exit 1", "FAILED with exit code 1; this machine lacks x"),
     ], [false, true])
   func judges(_ example: (String, String), inBackground: Bool) throws {
     let (work, verdict) = example

@@ -151,13 +151,26 @@ struct Manifest: Sendable {
   let targets: [Target]
 
   init(_ text: String) {
-    let group = /modules\(\s*in: "([\w\/]+)",((?:\s*(?:\/\/.*|\w+\([^()]*\),?))+)\)/
-    targets = text.matches(of: group).flatMap { group in
-      group.2.matches(of: /\(\s*"([\w\-]+)"(?:,\s+on:((?:\s*"\w+",?)+))?/).map { target in
-        Target(
-          name: String(target.1), folder: "\(group.1)/\(target.1)",
-          dependencies: (target.2 ?? "").matches(of: /\w+/).map { String($0.output) })
+    // A named list ends at the next declaration. It may use earlier lists and products.
+    var lists: [Substring: [String]] = [:]
+    func modules(in expression: Substring) -> [String] {
+      expression.matches(of: /"([\w\-]+)"|\w+/).flatMap { word in
+        word.1.map { [String($0)] } ?? lists[word.0] ?? ["unknown list \(word.0)"]
       }
+    }
+    for product in text.matches(of: /let (\w+): Target\.Dependency = \.product\(name: "(\w+)"/) {
+      lists[product.1] = [String(product.2)]
+    }
+    for list in text.matches(of: /let (\w+): \[Target\.Dependency\] =((?:.|\n[ \]])*)/) {
+      lists[list.1] = modules(in: list.2)
+    }
+    let declaration =
+      #/
+      \. (?: target|executableTarget|testTarget|systemLibrary ) \( \s* name: \s "([\w\-]+)",
+      (?: \s* dependencies: ([^:]*) , )? \s* path: \s "([^"]+)"
+      /#
+    targets = text.matches(of: declaration).map {
+      Target(name: String($0.1), folder: String($0.3), dependencies: modules(in: $0.2 ?? ""))
     }
   }
 

@@ -8,6 +8,11 @@ struct TidyRules {
     "Primitives", "OrderBook", "EventLog", "Journal", "ReadModel", "Membership", "Gossip", "Replica", "Runtime",
     "Simulator", "Scenarios", "Flow", "FIX", "Captures",
   ]
+  /// The modules that a pure target may import besides pure targets.
+  static let importsOfPureTargets = [
+    "Primitives": ["CInet", "COpenSSL", "CSodium"], "OrderBook": ["CMemory"], "ReadModel": ["CMemory", "DequeModule"],
+    "Replica": ["DequeModule"], "FIX": ["DequeModule"], "Simulator": ["Oracle", "HeapModule"],
+  ]
   /// What a shell may use of the system, besides its arrows.
   static let systemModules = ["Foundation", "FoundationEssentials", "Dispatch", "Glibc", "Synchronization"]
   /// The modules of the product `RialtoClient`, which programs on other systems import.
@@ -27,7 +32,16 @@ struct TidyRules {
 
   // MARK: Arrows and purity
 
-  /// Pure targets import what their arrows say, and the pure targets below those. Shells import what they can reach,
+  /// Each target lists the dependencies of its dependencies. Otherwise an incremental build can produce a program that
+  /// crashes.
+  func indirectDependencies() -> [String] {
+    tree.manifest.targets.flatMap { target in
+      tree.manifest.reach(of: target.name).filter { !target.dependencies.contains($0) }.sorted()
+        .map { "Package.swift: add \($0) to the dependencies of \(target.name)" }
+    }
+  }
+
+  /// Pure targets import the pure targets below them, and their listed exceptions. Shells import what they can reach,
   /// and the system. The library imports no Glibc.
   func imports() -> [String] {
     let pattern =
@@ -45,7 +59,8 @@ struct TidyRules {
       let isPure = Self.pureTargets.contains(target.name)
       let system = Self.systemModules.filter { $0 != "Glibc" || !Self.libraryTargets.contains(target.name) }
       let reach = tree.manifest.reach(of: target.name)
-      let allowed = isPure ? target.dependencies + reach.filter(Self.pureTargets.contains) : reach + system
+      let pure = Self.pureTargets + Self.importsOfPureTargets[target.name, default: []]
+      let allowed = isPure ? reach.filter(pure.contains) : reach + system
       for index in file.lines(with: ["import"]) {
         guard let match = file.code[index].firstMatch(of: pattern) else { continue }
         if !allowed.contains(String(match.1)) { found.append(file.place(index)) }

@@ -7,6 +7,7 @@ import Testing
 struct TidyTests {
   static let rules: [(name: String, check: @Sendable (TidyRules) -> [String])] = [
     ("imports follow the arrows", { $0.imports() }),
+    ("targets list their indirect dependencies", { $0.indirectDependencies() }),
     ("pure targets are pure", { $0.purity() }),
     ("libsodium is initialised", { $0.sodiumStarts() }),
     ("no forbidden words", { $0.forbiddenWords() }),
@@ -41,17 +42,26 @@ struct TidyTests {
 @Suite("Tidy rules can fail", .takesTurns)
 struct TidyMutationTests {
   static let manifest = """
-    let core = modules(in: "Sources/Core", hot("Primitives", on: "COpenSSL"))
-    let product = modules(
-      in: "Sources",
-      hot(
-        "Replica", on: "Primitives",
-        "DequeModule", except: "Notes"),
+    let deque: Target.Dependency = .product(name: "DequeModule", package: "swift-collections")
+    let primitives: [Target.Dependency] = ["COpenSSL", "Primitives"]
+    let replica: [Target.Dependency] =
+      primitives + [
+        "Replica", deque,
+      ]
+
+    let package = Package(targets: [
+      .target(name: "Primitives", dependencies: ["COpenSSL"], path: "Sources/Core/Primitives"),
+      .target(
+        name: "Replica",
+        dependencies: primitives + [deque],
+        path: "Sources/Replica",
+        exclude: ["Notes"]),
       // A shell.
-      cold("Node", on: "Replica"),
-      hot("Wire", on: "Primitives"))
-    let laboratory = modules(in: "Benchmarks", program("Pipeline", on: "Replica"))
-    let suites = modules(in: "Tests", tests("ReplicaTests"))
+      .target(name: "Node", dependencies: replica, path: "Sources/Node", swiftSettings: commandSettings),
+      .target(name: "Wire", dependencies: primitives, path: "Sources/Wire"),
+      .executableTarget(name: "Pipeline", dependencies: replica, path: "Benchmarks/Pipeline"),
+      .testTarget(name: "ReplicaTests", path: "Tests/ReplicaTests"),
+    ])
     """
 
   /// A tree with one file more than the limits that nothing else uses.
@@ -67,10 +77,20 @@ struct TidyMutationTests {
   func manifest() {
     let manifest = Manifest(Self.manifest)
     #expect(manifest.targets.map(\.name) == ["Primitives", "Replica", "Node", "Wire", "Pipeline", "ReplicaTests"])
-    #expect(manifest["Replica"]?.dependencies == ["Primitives", "DequeModule"])
+    #expect(manifest["Replica"]?.dependencies == ["COpenSSL", "Primitives", "DequeModule"])
     #expect(manifest["Pipeline"]?.folder == "Benchmarks/Pipeline")
     #expect(manifest["ReplicaTests"]?.folder == "Tests/ReplicaTests")
     #expect(manifest.reach(of: "Node").sorted() == ["COpenSSL", "DequeModule", "Primitives", "Replica"])
+  }
+
+  @Test("an indirect dependency that is not listed is found")
+  func indirectDependencies() {
+    func found(_ text: String) -> [String] {
+      TidyRules(tree: SourceTree(root: "/nonexistent", files: [], manifest: Manifest(text))).indirectDependencies()
+    }
+    #expect(found(Self.manifest) == [])
+    let direct = Self.manifest.replacing("dependencies: primitives,", with: #"dependencies: ["Primitives"],"#)
+    #expect(found(direct) == ["Package.swift: add COpenSSL to the dependencies of Wire"])
   }
 
   @Test(
@@ -79,6 +99,7 @@ struct TidyMutationTests {
       ("Sources/Replica/A.swift", "import Foundation", false), ("Sources/Replica/A.swift", "import Glibc", false),
       ("Sources/Replica/A.swift", "import NIOCore", false), ("Sources/Replica/A.swift", "import Node", false),
       ("Sources/Replica/A.swift", "@preconcurrency import Dispatch", false),
+      ("Sources/Replica/A.swift", "import COpenSSL", false),
       ("Sources/Replica/A.swift", "import struct Foundation.Date", false),
       ("Sources/Core/Primitives/A.swift", "import DequeModule", false), ("Sources/Stray/A.swift", "let a = 1", false),
       ("Sources/Replica/A.swift", "import DequeModule\nimport Primitives", true),

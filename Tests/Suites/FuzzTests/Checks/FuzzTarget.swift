@@ -10,7 +10,7 @@ struct Finding: Error, CustomStringConvertible, Sendable {
 ///
 /// A check requires more than the absence of crashes. A decoded value must encode back to the same bytes if its
 /// encoding is canonical, and otherwise to bytes that decode to the same value. Limits must hold, and the decoder may
-/// throw only the errors that it declares. The same checks run under libFuzzer (Scripts/fuzz), and over the stored
+/// throw only the errors that it declares. The same checks run under libFuzzer (.ci/fuzz), and over the stored
 /// corpus in the tests.
 struct FuzzTarget: Sendable {
   let name: String

@@ -1,7 +1,7 @@
 import CAllocations
 import Glibc
 
-/// Runs one target under libFuzzer, or performs a helper task for Scripts/fuzz. See `usage`.
+/// Runs one target under libFuzzer, or performs a helper task for .ci/fuzz. See `usage`.
 @main struct Fuzz {
   private static let usage = """
     usage: fuzz list                              names of the targets

@@ -4,7 +4,7 @@ import Testing
 
 /// Runs each decoder over its stored fuzzing corpus, without a fuzzer.
 ///
-/// The checks are the same as in Scripts/fuzz.
+/// The checks are the same as in .ci/fuzz.
 @Suite("Fuzz corpus", .takesTurns)
 struct FuzzCorpusTests {
   private static let corpus = Repository.fixture("Corpus")
@@ -27,7 +27,7 @@ struct FuzzCorpusTests {
       do throws(Finding) {
         if try target.check(input) { decoded += 1 }
       } catch {
-        Issue.record("\(error): Scripts/fuzz --check \(name) .build/fuzz/kept/\(name)/\(line)")
+        Issue.record("\(error): .ci/fuzz --check \(name) .build/fuzz/kept/\(name)/\(line)")
       }
     }
     #expect(decoded > 0 && decoded < inputs.count, "\(decoded) of \(inputs.count) inputs decode: both kinds are needed")
