@@ -4,7 +4,11 @@
 Usage: image.py ROOT NAME:TAG VERSION ARCHITECTURE ARCHIVE
 
 ROOT holds the program and its libraries; this adds the user and its folders. The same files and SOURCE_DATE_EPOCH give
-the same archive.
+the same archive. Older Docker engines need the second manifest.
+
+The image needs no container engine and no base image. It has no shell, so each step of the Helm chart is one `rialto`
+command. A node's directory must be a subfolder of its volume: a restore ends by renaming a directory into place, which
+cannot replace a mount point. `/var/lib/dpkg/status.d` lists its Debian packages for vulnerability scanners.
 """
 
 import gzip

@@ -28,6 +28,7 @@ struct NodeStart {
     let saved = given.isDemo ? nil : AddressFile.load(from: given.dataDirectory)
     configuration.peers += (saved?.peers ?? []).filter { !given.peers.contains($0) }
     guard !isListenGiven, given.listen.port == 0 else { return try await NodeServer.start(configuration) }
+    // Only the port is reused: a forgotten option must not expose the node to the network.
     configuration.listen = Address(host: given.listen.host, port: saved?.port ?? (isService ? Self.servicePort : 0))
     do {
       return try await NodeServer.start(configuration)
