@@ -41,7 +41,7 @@ final class Listener: @unchecked Sendable {
     ControlGroup.own.fit(16_384, unitBytes: 16_384, parts: 2),
     Listener.filesMax - min(Listener.filesMax / 2, 4_096))
   /// At the limit, a holder with more connections gives way.
-  private static let share = 64
+  private static let quota = 64
   /// The search for that holder passes over all connections, so it makes room for several.
   private static let displacedAtOnce = 32
   /// The limit on bytes queued for all slow clients together. Beyond it the connections with the most are closed.
@@ -96,8 +96,8 @@ final class Listener: @unchecked Sendable {
     if needed <= 0 { return true }
     guard turnedAway[count]?.contains(newcomer) != true,
       let (holder, own) = SharedLimit<ConnectionHolder>.largest(
-        of: connections.values, share: Self.share, by: { $0.connection.holder }),
-      holder != newcomer, own.count - needed >= Self.share
+        of: connections.values, quota: Self.quota, by: { $0.connection.holder }),
+      holder != newcomer, own.count - needed >= Self.quota
     else {
       turnedAway[count, default: []].insert(newcomer)
       return false
@@ -105,7 +105,7 @@ final class Listener: @unchecked Sendable {
     let now = NIODeadline.now()
     let ranked = own.map { (entry: $0, rank: holder.rank(age: now - $0.since, isIdle: $0.connection.isIdle)) }
       .sorted { $0.rank < $1.rank }
-    for (entry, _) in ranked.dropLast(Self.share).prefix(needed + Self.displacedAtOnce) {
+    for (entry, _) in ranked.dropLast(Self.quota).prefix(needed + Self.displacedAtOnce) {
       connections[ObjectIdentifier(entry.channel)] = nil
       entry.channel.close(promise: nil)
     }

@@ -11,7 +11,7 @@ final class ConnectionTable {
   private static let handshakeMilliseconds: Int64 = 1_000
   private static let idleMilliseconds = ClientSessions.silenceMilliseconds / 2
   /// At the limit, an account with more connections gives way to one with fewer.
-  private static let share = 8
+  private static let quota = 8
   private static let warningSeconds: Int64 = 60
 
   private let limits = ConnectionLimits()
@@ -73,8 +73,8 @@ final class ConnectionTable {
     let customers = open.filter {
       $0.confinement != nil || $0.connection.authenticator?.principal == .anonymous && $0.link.lanes.count == 1
     }
-    guard customers.count(where: { $0.holder == account }) < Self.share,
-      let largest = SharedLimit<AccountID>.largest(of: customers, share: Self.share, by: \.holder),
+    guard customers.count(where: { $0.holder == account }) < Self.quota,
+      let largest = SharedLimit<AccountID>.largest(of: customers, quota: Self.quota, by: \.holder),
       let newest = largest.places.max(by: { $0.id < $1.id })
     else { return false }
     newest.drop("this node is full, and account \(largest.holder) has the most connections; use fewer")

@@ -6,7 +6,7 @@ import Primitives
 /// If an account exceeds its quota, the book may forget one of that account's client order ids or cancels. The checkers
 /// tolerate this loss, and no other.
 struct QuotaUsage {
-  private static let share = 100
+  private static let quota = 100
 
   private struct Name: Hashable {
     var account: AccountID
@@ -62,8 +62,8 @@ struct QuotaUsage {
 
   func hasFilledQuota(_ account: AccountID, since: Stamp) -> Bool {
     // One more name for an earlier cancel-after that has fired since.
-    nameStamps[account, default: []].count { $0 >= since } + 1 >= Self.share
-      || cancelStamps[account, default: []].count { $0 >= since } >= Self.share
+    nameStamps[account, default: []].count { $0 >= since } + 1 >= Self.quota
+      || cancelStamps[account, default: []].count { $0 >= since } >= Self.quota
   }
 
   /// Whether the account's own later commands may have pushed out this name, or a cancel of it.
