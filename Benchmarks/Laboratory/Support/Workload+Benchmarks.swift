@@ -3,8 +3,8 @@ import Workloads
 /// The workloads of the benchmarks.
 extension Workload {
   /// `PairedFlow`.
-  static func paired(route: Route = .native, gateways: Int = 0, tables: Tables? = nil) -> Workload {
-    Workload("limit orders, half makers and half takers", route: route, gateways: gateways, tables: tables)
+  static func paired(route: Route = .native, gateways: Int = 0, historyLag: HistoryLag? = nil) -> Workload {
+    Workload("limit orders, half makers and half takers", route: route, gateways: gateways, historyLag: historyLag)
   }
 
   /// `FlowModel`.
