@@ -67,6 +67,6 @@ extension Fields where Subject: BenchReport {
 
 extension Workload {
   package static func limitOrders(_ pace: String, behind: UInt64?, perSecond: Int = 0) -> Workload {
-    Workload("limit orders, \(pace)", tables: behind.map { Tables(behind: $0, operationsPerSecond: perSecond) })
+    Workload("limit orders, \(pace)", historyLag: behind.map { HistoryLag(behind: $0, operationsPerSecond: perSecond) })
   }
 }
