@@ -32,7 +32,7 @@ struct HTTPReport: BenchReport, Sendable {
 
   var workload: Workload {
     let tables = historyBehind.map { Workload.HistoryLag(behind: $0, operationsPerSecond: rate?.perSecond ?? 0) }
-    var workload = Workload.paired(route: .http, gateways: 1, tables: tables)
+    var workload = Workload.paired(route: .http, gateways: 1, historyLag: tables)
     (workload.accounts, workload.hasClientOrderIDs) = (accounts, true)
     return workload
   }
@@ -116,7 +116,7 @@ struct HTTPReport: BenchReport, Sendable {
       fields.add("orders_per_second_with", "orders per second with WebSockets, median") { $0.rounds.map(\.with).median }
       fields.add("cost_per_mille", "throughput lost in the median round, per mille") { $0.costPerMille }
       fields.add("bytes_per_socket_min", "fewest bytes that a reader received") { $0.bytesPerSocketMin }
-      fields.detail("workload") { Workload.paired(gateways: 1, tables: $0.followedTables).json }
+      fields.detail("workload") { Workload.paired(gateways: 1, historyLag: $0.followedTables).json }
     }
     var workload = Table("") { [$0["followers"]["workload"]] }
     workload.show("text", "workload over the native protocol", .text)

@@ -127,13 +127,13 @@ struct ReplicateReport: BenchReport, Sendable {
 
   /// Names the tables of the first run; each run also reports its own.
   var workload: Workload {
-    guard plan.workload != .paired else { return .paired(tables: runs.first?.tables) }
+    guard plan.workload != .paired else { return .paired(historyLag: runs.first?.tables) }
     let distance = plan.delayMs.map { ", nodes \($0) ms apart" } ?? ""
     var workload = Workload(
       (plan.workload.isFunded ? "funded random order flow" : "random order flow")
         + (plan.workload == .terms ? " with bands, caps and rebates" : "") + distance,
       accounts: plan.workload.accounts(nodes: plan.nodes).count,
-      hasClientOrderIDs: true, gateways: plan.nodes, tables: runs.first?.tables)
+      hasClientOrderIDs: true, gateways: plan.nodes, historyLag: runs.first?.tables)
     if plan.ids == .random { workload.randomIDCharacters = LoadIDs.randomBytes }
     if let load = runs.first?.load { workload.count(cancels: load.cancels, amends: load.amends, of: load.sent) }
     return workload
