@@ -64,7 +64,7 @@ import Testing
       beginning: TradeMark(number: readModel.fills, stamp: readModel.position.stamp))
     let copies = [
       fromBook, try ReadModelState(bytes: readModel.bytes),
-      try ReadModelState(tables: whole.store.reader, beginning: nil),
+      try ReadModelState(history: whole.store.reader, beginning: nil),
     ]
     #expect(Self.accounts.allSatisfy { readModel.openOrders(of: $0).allSatisfy { $0.state.status != .pending } })
 

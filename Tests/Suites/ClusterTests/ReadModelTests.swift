@@ -51,7 +51,7 @@ import Testing
     try withStore { store in
       var flow = CommandFlow(seed: seed)
       try store.history.writeHistory(flow.run(400))
-      let readModel = try ReadModelState(tables: store.reader, beginning: nil)
+      let readModel = try ReadModelState(history: store.reader, beginning: nil)
       let (followed, began) = ([AccountID(1), AccountID(3)], readModel.fills)
       for account in followed { readModel.follow(account) }
       var events: [AccountEvent] = []
@@ -95,7 +95,7 @@ import Testing
       try store.history.writeHistory(first)
       try store.history.saveReadModel(whole.bytes)
       let saved = try ReadModelState(bytes: try store.reader.savedReadModel())
-      let derived = try ReadModelState(tables: store.reader, beginning: nil)
+      let derived = try ReadModelState(history: store.reader, beginning: nil)
       let second = flow.run(1_000)
       _ = (whole.apply(second), saved.apply(second), derived.apply(second))
       expectSame(whole, saved)
