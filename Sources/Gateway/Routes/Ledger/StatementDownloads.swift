@@ -4,11 +4,11 @@ import NIOCore
 actor StatementDownloads: LoopActor {
   private static let downloadsMax = 256
   /// The quota of downloads for one account.
-  private static let share = 4
+  private static let quota = 4
 
   private let sessions: AccountSessions
   private let freshness: Freshness
-  private var places = SharedLimit<AccountID>(0, quota: share, reserve: downloadsMax)
+  private var places = SharedLimit<AccountID>(0, quota: quota, reserve: downloadsMax)
   private var tasks: [UInt64: Task<Void, Never>] = [:]
   private var lastNumber: UInt64 = 0
 
