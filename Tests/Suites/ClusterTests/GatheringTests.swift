@@ -20,7 +20,7 @@ import Testing
       var sent: [Task<Acceptance, any Error>] = []
       try await eventually("orders wait although the disk is idle") {
         for client in clients { sent.append(Task { try await client.accepted(.limit(instrument, .buy, 5, 1)) }) }
-        return try await server.loop.submit { server.commands.gathersOrders() }.get()
+        return try await server.loop.submit { server.batcher.gathersOrders() }.get()
       }
       // Every order has reached its node when the stop begins, and the newest ones still wait.
       try await eventually("n1 has them all") { [count = sent.count / 2] in

@@ -95,7 +95,7 @@ import Testing
       }
       let server = try cluster.server("n2")
       try await server.loop.submit {
-        server.finalFeed.collectFinal()
+        server.runtime.publishFinal()
         if !remembers { server.followers.removeAll() }
       }.get()
       follower.addresses.withLock { $0 = [server.address] }

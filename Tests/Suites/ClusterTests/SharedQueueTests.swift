@@ -52,7 +52,7 @@ import Wire
       let clients = [try await cluster.connect("n1", account: 66), try await cluster.connect("n1", account: 7)]
       let server = try cluster.server("n1")
       let (refused, kept) = try await server.loop.submit { () -> ([UInt64], [UInt64]) in
-        let intake = OrderIntake(gatherMicroseconds: 0) { server.sessions[$0]?.holder }
+        let intake = OrderIntake { server.sessions[$0]?.holder }
         func add(_ commands: [EngineCommand], as number: UInt64, _ account: AccountID) {
           for session in server.sessions.all where session.account == account {
             intake.add(commands.indices, of: SubmitRequest(firstRequest: number, commands: commands), from: session)
@@ -78,7 +78,8 @@ import Wire
       let server = try cluster.server("n1")
       let batches = try await server.loop.submit { () -> [[Range<UInt64>]] in
         // As if the sessions had closed.
-        let intake = OrderIntake(gatherMicroseconds: 0) { _ in nil }
+        let intake = OrderIntake { _ in nil }
+        let batcher = server.makeBatcher(of: intake)
         for (account, first, count) in [(hostile, 0, 1_000), (hostile, 1_000, 1), (honest, 5_000, 28)] {
           let commands = Array(repeating: EngineCommand.limit(.none, .buy, 1, 1), count: count)
           for session in server.sessions.all where session.account == account {
@@ -87,11 +88,14 @@ import Wire
         }
         var round = RoundState()
         round.gossipingWriters = 48
-        intake.note(round, AccountActivity(), at: .now())
-        return [intake.takeBatch(at: .now(), dryRun: allPlain), intake.take(of: [honest]), intake.take(of: [hostile])]
-          .map { batch in
-            batch.map { $0.firstRequest..<$0.firstRequest + UInt64($0.commands.count) }
-          }
+        batcher.note(round, AccountActivity(), at: .now())
+        return [
+          batcher.takeBatch(at: .now(), dryRun: allPlain), batcher.takeDelayed(of: [honest]),
+          batcher.takeDelayed(of: [hostile]),
+        ]
+        .map { batch in
+          batch.map { $0.firstRequest..<$0.firstRequest + UInt64($0.commands.count) }
+        }
       }.get()
       let expected: [[Range<UInt64>]] = [[0..<100, 5_000..<5_028], [], [100..<1_000, 1_000..<1_001]]
       #expect(batches == expected)
@@ -104,15 +108,16 @@ import Wire
       try await cluster.startAll()
       let (client, server) = (try await cluster.connect("n1"), try cluster.server("n1"))
       let states = try await server.loop.submit { () -> [Bool] in
-        let intake = OrderIntake(gatherMicroseconds: 0) { _ in nil }
+        let intake = OrderIntake { _ in nil }
+        let batcher = server.makeBatcher(of: intake)
         guard let session = server.sessions.all.first(where: { $0.account == client.account }) else { return [] }
         let filling = [OrderIntake.unpausedCommandsMax, 1].map { count in
           let commands = Array(repeating: EngineCommand.limit(.none, .buy, 1, 1), count: count)
           intake.add(commands.indices, of: SubmitRequest(firstRequest: 1, commands: commands), from: session)
           return session.connection.isPaused
         }
-        _ = intake.takeBatch(at: .now(), dryRun: allPlain)
-        intake.note(RoundState(), AccountActivity(), at: .now())
+        _ = batcher.takeBatch(at: .now(), dryRun: allPlain)
+        batcher.note(RoundState(), AccountActivity(), at: .now())
         return filling + [session.connection.isPaused]
       }.get()
       #expect(states == [false, true, false])
@@ -125,15 +130,16 @@ import Wire
       try await cluster.startAll()
       let (client, server) = (try await cluster.connect("n1"), try cluster.server("n1"))
       let counts = try await server.loop.submit { () -> [Int] in
-        let intake = OrderIntake(gatherMicroseconds: 0) { _ in nil }
+        let intake = OrderIntake { _ in nil }
+        let batcher = server.makeBatcher(of: intake)
         let commands = (0..<100).flatMap { _ in OrderList.protecting(.none).commands }
         for session in server.sessions.all where session.account == client.account {
           intake.add(commands.indices, of: SubmitRequest(firstRequest: 1, commands: commands), from: session)
         }
         var round = RoundState()
         round.gossipingWriters = 48
-        intake.note(round, AccountActivity(), at: .now())
-        return (intake.takeBatch(at: .now(), dryRun: allPlain) + intake.takeAll()).map(\.commands.count)
+        batcher.note(round, AccountActivity(), at: .now())
+        return (batcher.takeBatch(at: .now(), dryRun: allPlain) + intake.takeAll()).map(\.commands.count)
       }.get()
       #expect(counts == [129, 171], "the window has room for 128")
     }
@@ -150,14 +156,15 @@ import Wire
       let flood = Array(
         repeating: EngineCommand.limit(.none, .buy, 1, 1, account: 66), count: FairQueue.loneQuantum + 1)
       let (first, rest) = try await server.loop.submit { () -> ([EngineCommand], [EngineCommand]) in
-        let intake = OrderIntake(gatherMicroseconds: 0) { server.sessions[$0]?.holder }
+        let intake = OrderIntake { server.sessions[$0]?.holder }
+        let batcher = server.makeBatcher(of: intake)
         let sessions = Array(server.sessions.all.filter { $0.account == hostile })
         guard sessions.count == 2 else { return ([], []) }
         intake.add(flood.indices, of: SubmitRequest(firstRequest: 1, commands: flood), from: sessions[0])
         intake.add(
           0..<1, of: SubmitRequest(firstRequest: 100_000, commands: [freeze]), from: sessions[isOwnFlood ? 0 : 1])
         return (
-          intake.takeBatch(at: .now(), dryRun: allPlain).flatMap(\.commands), intake.takeAll().flatMap(\.commands)
+          batcher.takeBatch(at: .now(), dryRun: allPlain).flatMap(\.commands), intake.takeAll().flatMap(\.commands)
         )
       }.get()
       let isInFirstBatch = first.contains(freeze)
@@ -233,5 +240,12 @@ import Wire
       }
     }.get()
     #expect(taken == [65_536, 256])
+  }
+}
+
+extension NodeServer {
+  /// For commands that must stay out of the node's own queue.
+  fileprivate func makeBatcher(of intake: OrderIntake) -> Batcher {
+    Batcher(driver, life, disk, outbox, intake, commands)
   }
 }

@@ -1,7 +1,9 @@
 import Foundation
 import OrderBook
 import Primitives
+import Replica
 import RialtoClient
+import Runtime
 import TestSupport
 import Testing
 
@@ -26,6 +28,35 @@ import Testing
       }
       let order = try #require(try await second?.value)
       try await client.waitUntilFinal(order, timeoutMilliseconds: UInt64(Patience.milliseconds))
+    }
+  }
+
+  /// Here the end of a commit makes the order final, and no turn follows. A heartbeat can do the same.
+  @Test func aReadSeesWhatBecameFinalSinceTheLastTurn() async throws {
+    try await withCluster(1) { cluster in
+      let server = try await cluster.start("n1")
+      let instrument = try await cluster.defineInstrument()
+      let client = try await cluster.connect("n1", account: 7)
+      let order = EngineCommand.limit(instrument, .buy, 5, 1, account: 7)
+      try await eventually("the disk is idle") {
+        try await server.loop.submit { () -> Bool in
+          guard server.runtime.isDiskIdle else { return false }
+          server.driver.callbacks = .init(turn: { server.outbox.flush() }, tickPauseMilliseconds: { 5 })
+          server.disk.syncer.delayMilliseconds = 300
+          let submission = Submission(session: SessionID(.max), firstRequest: 1, commands: [order], wantsReports: false)
+          server.runtime.input(.submit(submission))
+          server.runtime.endTurn()
+          server.disk.syncer.delayMilliseconds = 0
+          if server.runtime.isCommitting, server.disk.finishCommit(waiting: nil) == .durable {
+            server.runtime.commitEnded()
+          }
+          #expect(server.replica.finalRunCount > 0)
+          return true
+        }.get()
+      }
+      let open = try await client.openOrders(level: .final)
+      try await server.loop.submit { server.takeTurns() }.get()
+      #expect(open.count == 1)
     }
   }
 

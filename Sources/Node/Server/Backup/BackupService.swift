@@ -19,7 +19,7 @@ final class BackupService: NodePart {
   /// The newest backup that a client has asked for.
   private var backup: BackupSender?
   /// The content of the node's `LastBackupFile`.
-  private(set) var lastBackupMilliseconds: UInt64
+  private var lastBackupMilliseconds: UInt64
 
   init(_ driver: ReplicaDriver, _ disk: NodeDisk, _ history: HistoryKeeper, _ reads: Gatekeeper, _ keys: KeySharing) {
     (self.driver, self.disk, self.history, self.reads, self.keys) = (driver, disk, history, reads, keys)
@@ -84,5 +84,11 @@ final class BackupService: NodePart {
       backup.end(.storage, "this node's disk has too little room for the orders that arrive during a backup")
     }
     return backup.limit(driver.runtime.storedFinal)
+  }
+}
+
+extension BackupService: StatusSource {
+  func addStatus(to status: inout NodeStatus, _: StatusContext) {
+    status.lastBackupMilliseconds = lastBackupMilliseconds
   }
 }

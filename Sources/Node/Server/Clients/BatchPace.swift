@@ -2,7 +2,7 @@ import NIOCore
 import Primitives
 import Replica
 
-/// The batching policy: decides when the waiting orders become a batch, and when the batch's commit begins.
+/// The timing of the `Batcher`: how long orders wait for their batch, and the batch for its commit.
 ///
 /// The fixed cost of a batch equals that of a hundred orders: a signature, a verification and a commit at each node,
 /// and the messages for them. So a node sends its orders as soon as the previous batches are final, and batches grow

@@ -130,3 +130,9 @@ final class ClientSessions {
     }
   }
 }
+
+extension ClientSessions: StatusSource {
+  func addStatus(to status: inout NodeStatus, _: StatusContext) {
+    status.queues.clientBytes = all.reduce(0) { $0 + UInt64($1.connection.queuedBytes) }
+  }
+}

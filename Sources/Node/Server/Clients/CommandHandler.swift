@@ -4,7 +4,7 @@ import Replica
 import RialtoClient
 import Runtime
 
-/// Checks the commands of clients, decides when they enter the replica, and sends their outcomes.
+/// Decides whether the commands of clients enter the replica, and sends their outcomes. `Batcher` decides when.
 final class CommandHandler: NodePart {
   let driver: ReplicaDriver
   private let life: Lifecycle
@@ -59,20 +59,10 @@ final class CommandHandler: NodePart {
     for run in runs { orders.add(run, of: submit, from: session, author: author) }
   }
 
-  /// Whether the request has only added orders that wait for more. If so, a turn is set for them.
-  func gathers(allOf request: Request, after waitingBefore: Int) -> Bool {
-    guard case .submit(let submit) = request, orders.waitingCommands == waitingBefore + submit.engineCommands.count
-    else {
-      return false
-    }
-    return gathersOrders()
-  }
-
-  func gathersOrders() -> Bool { driver.waits(until: orders.holdOrders(replica.round, at: .now())) }
-
-  /// Gives the replica the submissions whose wait is over. It refuses them if it is not ready.
-  func submitWaiting(now: NIODeadline) {
-    var submissions = replica.isReady ? takeOrders() : takeRefused(now: now)
+  /// Gives the replica submissions whose wait is over. It refuses them if it is not ready.
+  /// - Parameter now: the start of the turn.
+  func submit(_ batch: consuming [Submission], now: NIODeadline) {
+    var submissions = consume batch
     // Checked after the wait, which a lock may have overtaken. A node that is behind may not know the reconciliation.
     if !submissions.isEmpty, replica.isReady, !payouts.openIncidents.isEmpty {
       submissions = submissions.flatMap { payouts.withoutSpending($0, of: sessions[$0.session]) }
@@ -103,9 +93,9 @@ final class CommandHandler: NodePart {
     session.refuse(submission.firstRequest, count: submission.commands.count, .timerFired)
   }
 
-  /// The submissions that a ready node takes now: none while it gathers more, or while a commit is in flight. If a
-  /// commit lasts, it refuses them.
-  private func takeOrders() -> [Submission] {
+  /// Refuses the waiting submissions that a ready node cannot keep: its disk is stalled, too many wait, or their
+  /// account's cancel-after has fired.
+  func refuseOverdue() {
     let isCommitting = driver.runtime.isCommitting && !phase.isStopping
     let stalled = "this node's disk is stalled; retry on another node"
     if isCommitting, disk.syncer.busyMilliseconds >= OrderIntake.holdMillisecondsMax {
@@ -115,9 +105,6 @@ final class CommandHandler: NodePart {
     }
     orders.takeOutlived(at: .now()) { replica.millisecondsSinceCancelAfter(of: $0, driver.now()) }.forEach(
       refuseOutlived)
-    // A second batch could not leave before the commit that has waited for its round.
-    if gathersOrders() || (isCommitting || driver.runtime.isWriteHeld) && !life.isAboutToStop { return [] }
-    return orders.takeBatch(at: .now(), isLast: life.isAboutToStop) { replica.dryRun($0, room: $1) }
   }
 
   private func refuse(_ submissions: [Submission], _ text: String) {
@@ -128,23 +115,11 @@ final class CommandHandler: NodePart {
   }
 
   /// The submissions that a node which is not ready refuses now. It holds the others while it expects to write soon.
-  private func takeRefused(now: NIODeadline) -> [Submission] {
+  func takeRefused(now: NIODeadline) -> [Submission] {
     let staysMember = configuration.wantsMembership && !life.leaving.isInFlight && !life.leaving.isHandingOver
     guard staysMember, !phase.isStopping, readiness.bookState == .whole, replica.hearsMajority || orders.isHolding
     else { return orders.takeUnheld(now: now, mayHold: nil) }
     return orders.takeUnheld(now: now) { [sessions] in sessions[$0.session]?.features.contains(.reroutes) != true }
-  }
-
-  /// Keeps the commands of removed keys out of the book, if they wait or become void.
-  func withdrawRevoked() {
-    guard phase.isActive else { return }
-    let accounts = access.takeRevoked()
-    guard !accounts.isEmpty else { return }
-    driver.input(.keysRemoved(accounts))
-    // A held command does not name its key, and its client may have gone.
-    for held in orders.isHolding ? orders.takeUnheld(now: .now(), mayHold: nil) : orders.take(of: accounts) {
-      refused(held.session, firstRequest: held.firstRequest, count: held.commands.count, .notReady)
-    }
   }
 
   // MARK: Outcomes
@@ -233,5 +208,11 @@ extension EngineCommand {
     case .instrument, .change, .transfer, .rememberIDs, .rememberTransfers, .account, .reconcile: true
     case .tick, .adoptRules, .lockPayouts: false
     }
+  }
+}
+
+extension CommandHandler: StatusSource {
+  func addStatus(to status: inout NodeStatus, _: StatusContext) {
+    status.obstacle = memory.refusal?.text
   }
 }

@@ -2,19 +2,15 @@ import NIOCore
 import Replica
 import RialtoClient
 
-/// Queues the commands of this node's clients until they enter a batch, and measures their latencies.
+/// Queues the commands of this node's clients until the `Batcher` takes them, and measures their latencies.
 final class OrderIntake {
   /// A dropped writer resumes after a second, or after two if it was dropped before. Clients wait ten for an answer.
   static let holdMillisecondsMax: Int64 = 3_000
   static let heldCommandsMax = 16_384
   /// An account's quota of the held commands.
   static let commandsQuota = 256
-  /// With this many commands, the fixed cost of their batch no longer matters.
-  static let gatheredCommandsMax = 2_048
   /// With more waiting commands, an account's own connections are not read. The client library never sends more.
   static let unpausedCommandsMax = Limits.clientRequestsInFlightMax
-  /// How often the node checks whether an account's throttling has ended.
-  private static let throttleCheck = TimeAmount.milliseconds(5)
   /// Clients wait ten seconds for an answer. After that, the commands of a disconnected client are dropped.
   private static let abandonedMicroseconds: UInt64 = 10_000_000
 
@@ -27,16 +23,13 @@ final class OrderIntake {
   private let account: (SessionID) -> AccountID?
   /// Set by the first submission that finds the node not ready. After this time, none is held until it has been ready.
   private var holdDeadline: NIODeadline?
-  private var pace: BatchPace
-  private var window = OrderWindow()
   private var paused: [ClientSession] = []
+  private(set) var lastArrival = NIODeadline.distantPast
   private(set) var accepted: UInt64 = 0
   private(set) var times = CommandTimes()
 
   /// - Parameter account: the holder of a session; nil if it is closed.
-  init(gatherMicroseconds: UInt64, account: @escaping (SessionID) -> AccountID?) {
-    (pace, self.account) = (BatchPace(gathering: .microseconds(Int64(gatherMicroseconds))), account)
-  }
+  init(account: @escaping (SessionID) -> AccountID?) { self.account = account }
 
   private func holder(of submission: Submission) -> CommandHolder { submission.holder(of: account(submission.session)) }
 
@@ -60,7 +53,7 @@ final class OrderIntake {
       wantsReports: session.wantsReports, wantsRejections: session.wantsRejections)
     submission.author = author
     let now = NIODeadline.now()
-    pace.noteArrival(at: now)
+    lastArrival = now
     if overtakes(submission, from: session) { return queues.add(submission, at: now.microseconds) }
     submission.account = session.holder
     queues.add(submission, at: now.microseconds)
@@ -100,44 +93,26 @@ final class OrderIntake {
 
   var isHolding: Bool { heldPlaces.total > 0 }
 
-  private var isBatchFull: Bool { queues.offered >= Self.gatheredCommandsMax }
+  /// The commands that the accounts' quanta let into the next batch.
+  var offered: Int { queues.offered }
 
-  /// Until when the submissions wait for their batch at most; nil if there are none, or they are due.
-  func holdOrders(_ round: RoundState, at now: NIODeadline) -> NIODeadline? {
-    guard queues.commands > 0, !isHolding else { return nil }
-    guard queues.offered > 0 else { return now + Self.throttleCheck }
-    return window.hold(queues.offered, at: now) ?? (isBatchFull ? nil : pace.holdOrders(round, at: now))
-  }
-
-  func roundEnd(at now: NIODeadline) -> NIODeadline? { isBatchFull ? nil : pace.roundEnd(at: now) }
-  func noteCommit(inTurnOf time: TimeAmount) { pace.noteCommit(inTurnOf: time) }
-  func note(isHistoryBehind: Bool) { pace.isHistoryBehind = isHistoryBehind }
-  func note(view: UInt64) { window.note(view: view) }
-
-  func note(_ round: RoundState, _ activity: AccountActivity, at now: NIODeadline) {
-    pace.note(round, at: now)
-    window.note(round, at: now)
-    let fastest = UInt64((window.fastest ?? .zero).nanoseconds / 1_000)
-    let conditions = FairQueue.Conditions(fastestMicroseconds: fastest, isStalled: window.isStalled(at: now))
+  func note(_ round: RoundState, _ activity: AccountActivity, _ conditions: FairQueue.Conditions, at now: NIODeadline) {
     queues.note(round, activity, conditions, at: now.microseconds)
     resumeReading()
   }
 
-  /// Takes the submissions that the window and the accounts' quanta have room for, and ends a hold.
-  /// - Parameter isLast: the node is about to stop, so only the quanta count.
-  func takeBatch(at now: NIODeadline, isLast: Bool = false, dryRun: FairQueue.DryRun) -> [Submission] {
+  /// Ends a hold, and drops the old commands of clients that have gone. Call it before `takeBatch`.
+  func resume(at now: NIODeadline) {
     holdDeadline = nil
     endHold()
-    if now.microseconds > Self.abandonedMicroseconds {
-      let time = now.microseconds - Self.abandonedMicroseconds
-      queues.dropAbandoned(arrivedBy: time, at: now.microseconds) { account($0) != nil }
-    }
-    guard queues.offered > 0 else { return [] }
-    let (room, isFull) = (isLast ? queues.offered : window.room(for: queues.offered, at: now), isBatchFull)
-    let batch = queues.nextBatch(room: room, at: now.microseconds, dryRun: dryRun)
-    if !batch.isEmpty { pace.noteBatch(requests: batch.count, isFull: isFull, at: now) }
-    window.noteTaken(batch.reduce(0) { $0 + $1.commands.count })
-    return batch
+    guard now.microseconds > Self.abandonedMicroseconds else { return }
+    let time = now.microseconds - Self.abandonedMicroseconds
+    queues.dropAbandoned(arrivedBy: time, at: now.microseconds) { account($0) != nil }
+  }
+
+  /// Takes about `room` of the offered commands, from the accounts in turn.
+  func takeBatch(room: Int, at now: NIODeadline, dryRun: FairQueue.DryRun) -> [Submission] {
+    queues.nextBatch(room: room, at: now.microseconds, dryRun: dryRun)
   }
 
   /// Takes the orders that were queued when their account's cancel-after fired, and ends a hold.
@@ -154,12 +129,12 @@ final class OrderIntake {
   }
 
   /// Takes the submissions of these accounts that may wait long. Nil stands for all accounts.
+  /// - Parameter mayAllWait: flow control may delay any submission.
   /// - Precondition: none is held.
-  func take(of accounts: [AccountID?]) -> [Submission] {
-    let (now, meant) = (NIODeadline.now(), Set(accounts))
-    let isLimiting = window.isLimiting(at: now)
-    return queues.remove(at: now.microseconds) { account, mayWait in
-      (isLimiting || mayWait) && (meant.contains(nil) || meant.contains(account))
+  func take(of accounts: [AccountID?], mayAllWait: Bool) -> [Submission] {
+    let meant = Set(accounts)
+    return queues.remove(at: NIODeadline.now().microseconds) { account, mayWait in
+      (mayAllWait || mayWait) && (meant.contains(nil) || meant.contains(account))
     }
   }
 
@@ -220,5 +195,12 @@ extension [Range<Int>] {
   mutating func join(_ run: Range<Int>) {
     let first = last?.upperBound == run.lowerBound ? removeLast().lowerBound : run.lowerBound
     append(first..<run.upperBound)
+  }
+}
+
+extension OrderIntake: StatusSource {
+  func addStatus(to status: inout NodeStatus, _: StatusContext) {
+    status.latencies?.accepted = times.accepted
+    status.latencies?.final = times.final
   }
 }

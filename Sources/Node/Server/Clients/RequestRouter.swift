@@ -9,6 +9,7 @@ final class RequestRouter: NodePart {
   private let sessions: ClientSessions
   private let access: AccessControl
   private let orders: OrderIntake
+  private let batcher: Batcher
   private let followers: FinalSubscriptions
   private let reads: Gatekeeper
   private let hashReads: BookHashReads
@@ -18,12 +19,12 @@ final class RequestRouter: NodePart {
 
   init(
     _ driver: ReplicaDriver, _ sessions: ClientSessions, _ access: AccessControl, _ orders: OrderIntake,
-    _ followers: FinalSubscriptions, _ reads: Gatekeeper, _ hashReads: BookHashReads, _ commands: CommandHandler,
-    _ queries: QueryRouter, _ subscriptions: SubscriptionHandler
+    _ batcher: Batcher, _ followers: FinalSubscriptions, _ reads: Gatekeeper, _ hashReads: BookHashReads,
+    _ commands: CommandHandler, _ queries: QueryRouter, _ subscriptions: SubscriptionHandler
   ) {
     (self.driver, self.sessions, self.access, self.orders) = (driver, sessions, access, orders)
     (self.followers, self.reads, self.hashReads, self.commands) = (followers, reads, hashReads, commands)
-    (self.queries, self.subscriptions) = (queries, subscriptions)
+    (self.batcher, self.queries, self.subscriptions) = (batcher, queries, subscriptions)
   }
 
   func closeSession(_ connection: Connection) {
@@ -48,8 +49,7 @@ final class RequestRouter: NodePart {
     }
     session.dropIfSlow()
     let waitingBefore = orders.waitingCommands
-    // Orders that join others need no turn: one is set for those.
-    defer { if !commands.gathers(allOf: request, after: waitingBefore) { driver.scheduleTurn() } }
+    defer { batcher.scheduleTurn(after: request, waitingBefore: waitingBefore) }
     guard access.permits(request, session) else { return }
     let draft = followers.draft(for: request, of: session.account)
     guard

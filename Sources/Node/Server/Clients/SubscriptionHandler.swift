@@ -7,15 +7,14 @@ final class SubscriptionHandler: NodePart {
   private let sessions: ClientSessions
   private let market: MarketSubscriptions
   private let followers: FinalSubscriptions
-  private let readiness: Readiness
-  private let finalFeed: FinalFeed
+  private let reads: Gatekeeper
 
   init(
     _ driver: ReplicaDriver, _ sessions: ClientSessions, _ market: MarketSubscriptions, _ followers: FinalSubscriptions,
-    _ readiness: Readiness, _ finalFeed: FinalFeed
+    _ reads: Gatekeeper
   ) {
     (self.driver, self.sessions, self.market, self.followers) = (driver, sessions, market, followers)
-    (self.readiness, self.finalFeed) = (readiness, finalFeed)
+    self.reads = reads
   }
 
   func subscribe(
@@ -42,9 +41,9 @@ final class SubscriptionHandler: NodePart {
       return call.refuse(.tooMany, "at most \(ClientSession.accountSubscriptionsMax) subscriptions per account")
     }
     if content.isDisjoint(with: [.levels, .trades]) {
-      if let refusal = readiness.fetchingRefusal { return call.refuse(refusal) }
-      finalFeed.collectFinal()
-      return followers.add(call, content, isResumable: isResumable, after: after, draft: draft)
+      return reads.admit(ReadNeeds(book: .whole), call) { [followers] _ in
+        followers.add(call, content, isResumable: isResumable, after: after, draft: draft)
+      }
     }
     // The snapshot includes all earlier changes, so the new subscriber must not get them again.
     publishMarket()

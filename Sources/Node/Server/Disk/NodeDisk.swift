@@ -6,6 +6,7 @@ import NIOCore
 import Primitives
 import ReadModel
 import Replica
+import RialtoClient
 import Runtime
 import Storage
 import StoredReplica
@@ -488,5 +489,16 @@ extension NodeDisk: Disk {
       let dropped = try store.log.compact(retaining: entries, of: unneeded, batchesMax: Self.compactionBatches)
       if dropped > 0 { logger.debug("log compacted", metadata: ["batches": "\(dropped)"]) }
     }
+  }
+}
+
+extension NodeDisk: StatusSource {
+  func addStatus(to status: inout NodeStatus, _: StatusContext) {
+    (status.journalBytes, status.journalLag) = (journal.writtenBytes, journal.number - history.filed)
+    status.walBytes = history.walBytes
+    status.syncMilliseconds = syncer.busyMilliseconds
+    status.fsyncP50Microseconds = commits.microseconds(perMille: 500)
+    status.fsyncP99Microseconds = commits.microseconds(perMille: 990)
+    status.latencies?.sync = commits.all
   }
 }

@@ -1,6 +1,7 @@
 import NIOCore
 import Replica
 import RialtoClient
+import Runtime
 import Storage
 
 /// A token that proves that the `ReadGate` has admitted a read. Only this file can create one, and `NodeDisk`,
@@ -230,6 +231,8 @@ final class Gatekeeper: NodePart {
   /// - Returns: whether the read has begun.
   @discardableResult
   private func carryOut(_ verdict: Gate.Verdict, _ read: Read, _ stages: ReadStages) -> Bool {
+    // A heartbeat may have made entries final since the last turn.
+    if read.session != nil { driver.runtime.publishFinal() }
     guard read.isWanted else { return false }
     switch verdict {
     case .admitted(let isWhole):
@@ -241,5 +244,11 @@ final class Gatekeeper: NodePart {
       if ReadWorker.onLoop.contains(worker) { driver.scheduleTurn() } else { start(worker) }
     }
     return false
+  }
+}
+
+extension Gatekeeper: StatusSource {
+  func addStatus(to status: inout NodeStatus, _: StatusContext) {
+    status.queues.reads = UInt64(readsAwaitingBook)
   }
 }

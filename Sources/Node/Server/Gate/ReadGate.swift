@@ -24,8 +24,11 @@ enum ReadObstacle: Equatable {
 
 /// Admission control for reads: decides whether a read is admitted, waits or is refused, and queues the waiting reads.
 ///
-/// It does no I/O: the caller supplies the time and the node's progress, and executes the decisions.
-/// - Source: `docs/internals/reads.md`.
+/// An entry becomes final, reaches the journal, the SQLite file and the history tables at different times. A read that
+/// looked too early would be wrong. So every query declares its `needs`, and every answer is either right for the
+/// node's own state, which may be stale, or says what it lacks.
+///
+/// The gate does no I/O: the caller supplies the time and the node's progress, and executes the decisions.
 struct ReadGate<Read> {
   struct Ticket {
     let read: Read

@@ -26,7 +26,7 @@ struct ReadNeeds: Equatable {
 }
 
 extension ReadNeeds {
-  /// The node has every entry that is final on any node now.
+  /// The node has every entry that is final on any node now: the read barrier of `docs/internals/protocol.md`.
   static func majority(book: BookState) -> ReadNeeds {
     ReadNeeds(book: book, steps: [Step(.confirmed)], patience: .milliseconds(Int64(FreshnessAnswer.waitMilliseconds)))
   }

@@ -242,3 +242,24 @@ extension RequestRefusal {
       "this node's book failed verification and is being rebuilt; retry on another node (details: `rialto findings`)")
   }
 }
+
+extension HealthMonitor: StatusSource {
+  func addStatus(to status: inout NodeStatus, _ context: StatusContext) {
+    let runtime = context.driver.runtime
+    // An entry with a timestamp in the future has no age, but it is still waiting.
+    if context.replica.tentative > 0 {
+      status.lagMilliseconds = max(status.lagMilliseconds, Int64(clamping: history.waitingMilliseconds))
+    }
+    status.isFinalityStopped = isFinalityStopped
+    status.viewEnteredAt = history.viewEnteredAt
+    status.pauses = history.pauses
+    status.writerChanges = history.writerChanges.map {
+      WriterChange(member: runtime.replica.names(of: [$0.origin])[0], writes: $0.writes, view: $0.view, at: $0.at)
+    }
+    status.events = history.events.map { event in
+      var event = event
+      event.member = event.origin.flatMap { runtime.replica.registered(OriginIndex($0))?.name }
+      return event
+    }
+  }
+}

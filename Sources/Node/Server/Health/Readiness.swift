@@ -81,3 +81,22 @@ final class Readiness: NodePart {
 extension LogicalTime {
   var monotonicMilliseconds: Int64 { Int64(monotonicMicroseconds / 1_000) }
 }
+
+extension Readiness: StatusSource {
+  func addStatus(to status: inout NodeStatus, _: StatusContext) {
+    status.obstacle = obstacle ?? status.obstacle
+    status.staleness = staleness
+    blameDisk(&status)
+  }
+
+  /// Names a sync that lasts as the obstacle, and a slow one as the likely reason why this node is no writer.
+  private func blameDisk(_ status: inout NodeStatus) {
+    let last = disk.commits.lastMicroseconds
+    if status.isSyncStalled, phase == .running {
+      let seconds = ((status.syncMilliseconds ?? 0) / 1_000).grouped
+      status.obstacle = "this node has waited \(seconds) s for a sync, and acks nothing until it ends; check its disk"
+    } else if status.onlyFollows, last >= configuration.writers.dropAfterMicroseconds {
+      status.obstacle? += " (its last sync took \((last / 1_000).grouped) ms)"
+    }
+  }
+}

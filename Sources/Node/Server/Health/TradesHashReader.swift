@@ -32,6 +32,14 @@ final class TradesHashReader {
   /// The outcome of step `ended`, or for a read that could not wait for it, the hash so far.
   func reading(for admission: Admission) throws -> Reading { admission.isWhole ? try outcome.get() : partial }
 
+  func add(_ reading: Reading, to status: inout NodeStatus) {
+    status.tradesHash = (reading.hash ?? .zero).description
+    // A lag of 0 promises that the hash covers every final fill.
+    if status.auditLag == 0, reading.fills != disk.history.counts.fills {
+      (status.auditLag, status.queues.audit) = (1, 1)
+    }
+  }
+
   /// Takes steps until the hash has every fill of the history tables, and no read waits for it.
   func advance() {
     guard !exchange(&isReading, with: true) else { return }

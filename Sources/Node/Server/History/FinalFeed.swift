@@ -30,8 +30,9 @@ final class FinalFeed: NodePart {
     self.historyRepair = historyRepair
   }
 
-  func collectFinal() {
-    guard replica.finalRunCount > 0 else { return }
+  /// Only `Runtime.publishFinal` leads here: in each turn, and before the `Gatekeeper` lets a client read. So a reader
+  /// finds the read model level with the final book, and never has to ask for that.
+  func publish() {
     let run = replica.takeFinalRun()
     if takeForRepair(run) { return }
     readModel.bounds.isHistoryNear = history.backlog.isKeeping
@@ -51,8 +52,8 @@ final class FinalFeed: NodePart {
   }
 
   /// Saves the read model, and fetches a complete one from a peer if this one began with a snapshot.
+  /// - Precondition: a turn has just ended, so every final entry is published.
   func tendReadModel() {
-    collectFinal()
     if replica.isBookProven, phase.isActive { tendRepair() }
     guard replica.healthState.serves, phase.isActive else { return }
     if readModel.beginAsking(at: .now()) { fetchReadModel() }

@@ -191,3 +191,18 @@ final class HistoryKeeper {
     budget.want(at: .now())
   }
 }
+
+extension HistoryKeeper: StatusSource {
+  func addStatus(to status: inout NodeStatus, _ context: StatusContext) {
+    status.auditLag = lag(context.driver.runtime.replica)
+    status.queues.audit = status.auditLag
+    (status.tablesLock, status.longReader) = (others.lockText, others.longReaderText)
+  }
+
+  func progress(_ replica: borrowing Replica) -> NodeProgress {
+    let status = replica.status
+    return NodeProgress(
+      finalEntries: status.entries - min(status.entries, status.tentative), behindEntries: lag(replica),
+      restingOrders: UInt64(status.restingOrders), isLocked: others.holdsLock)
+  }
+}

@@ -70,14 +70,16 @@ final class HistoryRetention: NodePart {
     case .fills, .orders: fetcher.expectsRows(since: wantedSince)
     }
   }
+}
 
-  func addHistory(to status: inout NodeStatus, _ admission: Admission) {
+extension HistoryRetention: StatusSource {
+  func addStatus(to status: inout NodeStatus, _ context: StatusContext) {
     status.history.keepMilliseconds = configuration.keepMilliseconds
-    status.history.missingTransfers = try? admission.file.missingTransferCount()
-    guard let start = try? admission.file.historyStart() else { return }
+    status.history.missingTransfers = try? context.admission.file.missingTransferCount()
+    guard let start = try? context.admission.file.historyStart() else { return }
     status.history.historySinceMilliseconds = start.mark.stamp.milliseconds
     status.history.wantsHistory = start.lacksRows(since: wantedSince)
-    guard let span = try? admission.file.historySpans().last, !span.isEmpty else { return }
+    guard let span = try? context.admission.file.historySpans().last, !span.isEmpty else { return }
     status.history.historyGapMilliseconds = span.last.stamp.milliseconds
   }
 }

@@ -15,19 +15,15 @@ final class Comparisons: NodePart {
   private let disk: NodeDisk
   private let history: HistoryKeeper
   private let readModel: NodeReadModel
-  private let finalFeed: FinalFeed
   private let reads: Gatekeeper
   private let hashReads: BookHashReads
   private let inspector: NodeInspector
 
   init(
     _ driver: ReplicaDriver, _ disk: NodeDisk, _ history: HistoryKeeper, _ readModel: NodeReadModel,
-    _ finalFeed: FinalFeed,
     _ reads: Gatekeeper, _ hashReads: BookHashReads
   ) {
-    (self.driver, self.disk, self.history, self.readModel, self.finalFeed) = (
-      driver, disk, history, readModel, finalFeed
-    )
+    (self.driver, self.disk, self.history, self.readModel) = (driver, disk, history, readModel)
     (self.reads, self.hashReads) = (reads, hashReads)
     inspector = NodeInspector(name: driver.configuration.name)
   }
@@ -109,7 +105,7 @@ final class Comparisons: NodePart {
       attestedByMajority: replica.isAttestedByMajority(replica.newestAttestedNumber)
         ? replica.newestAttestedNumber : 0,
       logBegins: store.logBegins, fills: status.finalFills, snapshots: disk.snapshots.map(\.number),
-      history: replica.finalKey,
+      tables: replica.finalKey,
       health: replica.healthState.serves ? "" : "\(replica.healthState)")
   }
 
@@ -117,7 +113,6 @@ final class Comparisons: NodePart {
   private func sendVoidEntry(_ dot: Dot, _ call: ClientCall, entries: UInt64? = nil) {
     guard dot.sequence > replica.currentEnd(of: dot.origin) ?? .max else { return call.send(.past(nil)) }
     admit(after: [.init(.entriesInHistory, entries ?? 0), .init(.truncationsFiled)], call) { [self] admission in
-      finalFeed.collectFinal()
       do {
         call.send(.past(try voidEntry(dot, call.session.account, admission)))
       } catch HistoryGap.behind(let wanted, _) {

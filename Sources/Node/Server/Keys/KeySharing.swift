@@ -9,16 +9,14 @@ final class KeySharing: NodePart, @unchecked Sendable {
   let driver: ReplicaDriver
   private let links: PeerLinks
   private let access: AccessControl
-  private let commands: CommandHandler
+  private let batcher: Batcher
   /// Nil unless this node is a secure member.
   private let keyExchange: SharedKeyExchange?
 
-  init(_ driver: ReplicaDriver, _ links: PeerLinks, _ access: AccessControl, _ commands: CommandHandler) {
-    (self.driver, self.links, self.access, self.commands) = (driver, links, access, commands)
+  init(_ driver: ReplicaDriver, _ links: PeerLinks, _ access: AccessControl, _ batcher: Batcher) {
+    (self.driver, self.links, self.access, self.batcher) = (driver, links, access, batcher)
     keyExchange = driver.configuration.sharesKeys ? SharedKeyExchange(driver.configuration, access: access) : nil
   }
-
-  var validKeyCount: Int { access.policy.shared.validKeyCount }
 
   /// Nil unless this member has failed to read or write its file. Anybody may read the text, so it names no path.
   var fileFault: String? {
@@ -45,7 +43,7 @@ final class KeySharing: NodePart, @unchecked Sendable {
 
   /// Called at every tick, and after each message, request or write about keys.
   func share() {
-    commands.withdrawRevoked()
+    if phase.isActive { batcher.withdraw(revoked: access.takeRevoked()) }
     guard let keyExchange else { return }
     if access.policy.awaitsKeys || !keyExchange.file.isIntact, hasComparedKeys(keyExchange) {
       access.noteKeysAreCurrent()
@@ -203,5 +201,12 @@ extension KeyOutcome.Progress {
     case .notIntact: "has no intact file `\(SharedKeyFile.name)`, and waits for the keys of more members"
     case .cannotStore: "cannot write the file `\(SharedKeyFile.name)` in its directory"
     }
+  }
+}
+
+extension KeySharing: StatusSource {
+  func addStatus(to status: inout NodeStatus, _: StatusContext) {
+    if configuration.isSecure { status.keyCount = access.policy.shared.validKeyCount }
+    status.keyFileFault = fileFault
   }
 }

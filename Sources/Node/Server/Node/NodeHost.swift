@@ -89,7 +89,7 @@ final class NodeHost: NodePart, Host {
 
   func becameFinal() {
     outbox.flushPeers()
-    finalFeed.collectFinal()
+    finalFeed.publish()
   }
 
   func mustRecover() { life.reload() }

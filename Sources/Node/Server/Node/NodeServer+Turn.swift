@@ -9,8 +9,6 @@ import Storage
 extension NodeServer {
   /// In a large cluster, where many nodes tick.
   private static let slowTickMilliseconds: Int64 = 10
-  /// Between two slices of a backlog. The loop reads its sockets only while no task is due.
-  private static let backlogPause = TimeAmount.microseconds(50)
   /// Bytes of the stored log that one tick checks against its chain. An idle node reads at most 1.3 MB a second.
   private static let scrubBytesIdle = 64 * 1024
   private static let scrubBytesBusy = 24 * 1024
@@ -42,7 +40,10 @@ extension NodeServer {
     if runtime.isCommitting, disk.finishCommit(waiting: 0) == .durable { runtime.commitEnded() }
     guard phase.isActive else { return }
     // The batches of a round go to the disk and into the book together.
-    if runtime.hasEffects || replica.hasBacklog || !awaitsBatches() { stepReplica(now: started) }
+    if runtime.hasEffects || replica.hasBacklog || !batcher.awaitsRound() {
+      history.anticipate(replica)
+      batcher.step(now: started)
+    }
     meter.commitMicroseconds = disk.commits.lastMicroseconds
     if health.endTurn(replica) {
       backups.end(.rebuilding, RequestRefusal.rebuilding.text)
@@ -54,39 +55,13 @@ extension NodeServer {
     orders.finalize(through: replica.hasBacklog ? replica.viewStamp : replica.finalStamp, now: ended)
     outbox.flush()
     outline?.endTurn(at: ended)
-    if replica.hasBacklog { _ = driver.waits(until: .now() + Self.backlogPause) }
+    if replica.hasBacklog { _ = driver.waits(until: .now() + ReplicaDriver.backlogPause) }
     driver.hastenTick()
   }
 
-  private func stepReplica(now: NIODeadline) {
-    history.anticipate(replica)
-    let before = replica.round
-    orders.note(view: replica.viewValue.number)
-    orders.note(before, replica.takeActivity(), at: now)
-    if before.final >= before.newest { outbox.release() }
-    let commit = disk.journal.number
-    commands.submitWaiting(now: now)
-    runtime.endTurn(mayWrite: !awaitsBatches())
-    let (round, ended) = (replica.round, NIODeadline.now())
-    if disk.journal.number != commit { orders.noteCommit(inTurnOf: ended - now) }
-    orders.note(round, replica.takeActivity(), at: ended)
-    // The step may have ended the wait of orders.
-    if orders.waitingCommands > 0, runtime.isDiskIdle, !commands.gathersOrders() {
-      if replica.mayTry, !life.isAboutToStop {
-        driver.scheduleTurn()
-      } else {
-        _ = driver.waits(until: .now() + Self.backlogPause)
-      }
-    }
-    if round.final >= round.newest || !driver.waits(until: orders.roundEnd(at: ended)) { outbox.release() }
-  }
-
-  /// Whether the next commit waits for the batches of the other writers.
-  private func awaitsBatches() -> Bool {
-    replica.round.awaitsWriters && driver.waits(until: orders.roundEnd(at: .now()))
-  }
-
   private func serveReads() {
+    // Not every turn steps the replica.
+    runtime.publishFinal()
     hashReads.serve()
     reads.wake()
     ledgerReads.lookIfDue()
@@ -165,7 +140,7 @@ extension NodeServer {
     disk.poll()
     if let failure = disk.report.failure { historyThreadFailed(failure) }
     history.noteProgress(at: now)
-    orders.note(isHistoryBehind: history.isFallingBehind(at: now))
+    batcher.note(isHistoryBehind: history.isFallingBehind(at: now))
     guard phase.isServing else { return }
     reads.wake()
     if reads.isDiskAwaited { history.hurry() }

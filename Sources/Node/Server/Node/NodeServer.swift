@@ -47,6 +47,7 @@ public final class NodeServer: NodePart, @unchecked Sendable {
   let sessions: ClientSessions
   let orders: OrderIntake
   let commands: CommandHandler
+  let batcher: Batcher
   let market = MarketSubscriptions()
   let followers: FinalSubscriptions
   let subscriptions: SubscriptionHandler
@@ -70,7 +71,7 @@ public final class NodeServer: NodePart, @unchecked Sendable {
     driver = ReplicaDriver(runtime, life, meter, on: loop, configuration)
     health = HealthMonitor(configuration)
     sessions = ClientSessions(outbox: outbox, logger: logger)
-    orders = OrderIntake(gatherMicroseconds: configuration.gatherMicroseconds) { [sessions] in sessions[$0]?.holder }
+    orders = OrderIntake { [sessions] in sessions[$0]?.holder }
     connections = ConnectionTable(sessions: sessions, logger: logger)
     links = PeerLinks(driver, outbox)
     access = AccessControl(driver, disk, sessions, connections, links, expelled: expelled)
@@ -90,32 +91,37 @@ public final class NodeServer: NodePart, @unchecked Sendable {
     finalFeed = FinalFeed(driver, disk, history, readModel, links, market, followers, reads, peerQueries, historyRepair)
     retention = HistoryRetention(driver, history, links, disk, peerQueries)
 
-    let quorum = QuorumReads(readiness, reads, finalFeed, followers)
+    let quorum = QuorumReads(readiness, reads, followers)
     hashReads = BookHashReads(driver, reads)
     let auditor = FundsAuditor(driver, reads)
     let tradesHash = TradesHashReader(driver, life, disk, reads)
     stages = ReadStages(driver, disk, history, readiness, reads, auditor, tradesHash)
-    let orderReads = OrderReads(driver, disk, history, readModel, links, peerQueries, finalFeed, reads, quorum)
-    let forgotten = ForgottenTransferReads(driver, finalFeed, orderReads, quorum)
-    ledgerReads = LedgerReads(driver, payouts, followers, finalFeed, reads, quorum, hashReads, auditor, forgotten)
-    let statementReads = StatementReads(driver, payouts, finalFeed, retention, quorum, orderReads, forgotten)
-    let exportReads = ExportReads(driver, history, health, payouts, readiness, finalFeed, retention, reads, forgotten)
-    comparisons = Comparisons(driver, disk, history, readModel, finalFeed, reads, hashReads)
+    let orderReads = OrderReads(driver, disk, history, readModel, links, peerQueries, reads, quorum)
+    let forgotten = ForgottenTransferReads(driver, orderReads, quorum)
+    ledgerReads = LedgerReads(driver, payouts, followers, reads, quorum, hashReads, auditor, forgotten)
+    let statementReads = StatementReads(driver, payouts, retention, quorum, orderReads, forgotten)
+    let exportReads = ExportReads(driver, history, health, payouts, readiness, retention, reads, forgotten)
+    comparisons = Comparisons(driver, disk, history, readModel, reads, hashReads)
     let faults = FaultInjection(driver, disk, health, links)
 
     commands = CommandHandler(driver, life, disk, outbox, sessions, orders, access, payouts, lostDisks, readiness)
-    keys = KeySharing(driver, links, access, commands)
+    batcher = Batcher(driver, life, disk, outbox, orders, commands)
+    keys = KeySharing(driver, links, access, batcher)
     backups = BackupService(driver, disk, history, reads, keys)
+    // `readiness` is last: it explains an obstacle with what the others have reported.
     let statusReporter = StatusReporter(
-      driver, disk, history, health, addresses, sessions, links, access, orders, reads, payouts, lostDisks, readiness,
-      retention, backups, hashReads, commands, keys)
-    let readModelReads = ReadModelReads(driver, readModel, readiness, finalFeed, reads, statusReporter)
+      driver, reads: reads, hashReads: hashReads, tradesHash: tradesHash,
+      sources: [
+        disk, history, retention, backups, addresses, links, access, keys, lostDisks, payouts, sessions, orders,
+        commands, reads, health, readiness,
+      ])
+    let readModelReads = ReadModelReads(driver, readModel, readiness, reads)
     let queries = QueryRouter(
-      driver, disk, reads, members, keys, backups, quorum, hashReads, tradesHash, ledgerReads, orderReads,
+      driver, disk, reads, members, keys, backups, quorum, hashReads, links, history, ledgerReads, orderReads,
       statementReads, exportReads, readModelReads, comparisons, faults, statusReporter)
-    subscriptions = SubscriptionHandler(driver, sessions, market, followers, readiness, finalFeed)
+    subscriptions = SubscriptionHandler(driver, sessions, market, followers, reads)
     let requests = RequestRouter(
-      driver, sessions, access, orders, followers, reads, hashReads, commands, queries, subscriptions)
+      driver, sessions, access, orders, batcher, followers, reads, hashReads, commands, queries, subscriptions)
 
     let linkHandler = LinkHandler(
       driver, addresses, links, dials, access, payouts, lostDisks, extents, members, keys, health,

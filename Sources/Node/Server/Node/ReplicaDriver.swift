@@ -9,6 +9,8 @@ final class ReplicaDriver: @unchecked Sendable {
   static let tickMilliseconds: Int64 = 5
   /// An idle cluster should leave the machine alone.
   static let idleTickMilliseconds: Int64 = 25
+  /// Between two slices of a backlog. The loop reads its sockets only while no task is due.
+  static let backlogPause = TimeAmount.microseconds(50)
 
   struct Callbacks {
     var turn: () -> Void = {}

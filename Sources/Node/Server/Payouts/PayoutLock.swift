@@ -198,16 +198,6 @@ final class PayoutLock: NodePart {
     replica.withBook { $0.incidentRecords.contains { $0.incident.covers(incident) } }
   }
 
-  func addIncidents(to status: inout NodeStatus) {
-    let open = openIncidents
-    status.awaitsReconciliation =
-      !open.isEmpty || !replica.healthState.serves && !configuration.genesis.restores.isEmpty
-    status.incidents = open.prefix(Self.incidentsInStatusMax).map(\.bytes)
-    status.payoutLock = advice(on: openSetBacks)
-    guard open.contains(where: \.isRestore) else { return }
-    status.payoutLock? += ". The cluster was also restored: book the withdrawals since its backup too"
-  }
-
   private func advice(on setBacks: [Incident]) -> String? {
     guard let since = setBacks.map(\.since).min(), let through = setBacks.map(\.through).max() else { return nil }
     let survivor = setBacks.last?.survivor.flatMap { replica.registered($0)?.name } ?? "a member"
@@ -253,4 +243,16 @@ extension RequestRefusal {
     .unsupported,
     "the cluster was set back and lacks final entries, so it neither confirms nor denies a withdrawal; pay nothing "
       + "out, and ask again after `rialto funds reconcile`")
+}
+
+extension PayoutLock: StatusSource {
+  func addStatus(to status: inout NodeStatus, _: StatusContext) {
+    let open = openIncidents
+    status.awaitsReconciliation =
+      !open.isEmpty || !replica.healthState.serves && !configuration.genesis.restores.isEmpty
+    status.incidents = open.prefix(Self.incidentsInStatusMax).map(\.bytes)
+    status.payoutLock = advice(on: openSetBacks)
+    guard open.contains(where: \.isRestore) else { return }
+    status.payoutLock? += ". The cluster was also restored: book the withdrawals since its backup too"
+  }
 }

@@ -3,6 +3,7 @@ import Membership
 import NIOCore
 import Primitives
 import Replica
+import RialtoClient
 import Wire
 
 /// Detects that a majority of the members have lost their disks, as opposed to being only down. Waiting helps if nodes
@@ -104,5 +105,12 @@ final class LostDisks: NodePart {
       || lostSince.map { now - $0 >= .seconds(Self.patienceSeconds) } ?? false
     names = isLost && replacement == nil ? lost.map(\.name).sorted() : []
     return isLost && !wasKnown
+  }
+}
+
+extension LostDisks: StatusSource {
+  func addStatus(to status: inout NodeStatus, _: StatusContext) {
+    status.lostDisks = names
+    if !names.isEmpty { status.ready = false }
   }
 }

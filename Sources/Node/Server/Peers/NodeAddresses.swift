@@ -1,6 +1,7 @@
 import Logging
 import Membership
 import Primitives
+import RialtoClient
 import Transport
 import Wire
 
@@ -108,5 +109,11 @@ extension Connection {
   var isOnSameHost: Bool {
     guard let remote = remote.flatMap({ IPAddress($0.host) }) else { return false }
     return remote.isLoopback || remote == local
+  }
+}
+
+extension NodeAddresses: StatusSource {
+  func addStatus(to status: inout NodeStatus, _: StatusContext) {
+    status.exposure = exposure
   }
 }

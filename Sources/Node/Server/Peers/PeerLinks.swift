@@ -97,13 +97,6 @@ final class PeerLinks: NodePart {
     logger.log(level: level, "gossip \(isSent ? "to" : "from") \(name(of: peer)): \(text)")
   }
 
-  func addTraffic(to cluster: inout NodeStatus.Cluster) {
-    let byName = Dictionary(uniqueKeysWithValues: zip(Self.kindNames, sent))
-    (cluster.framesByKind, cluster.bytesByKind) = (byName.mapValues { $0.frames }, byName.mapValues { $0.bytes })
-    cluster.messagesSent = sent.reduce(0) { $0 + $1.frames }
-    cluster.bytesSent = sent.reduce(0) { $0 + $1.bytes }
-  }
-
   // MARK: Adding and removing
 
   /// Why a node is refused during its handshake; nil if it is not.
@@ -204,5 +197,52 @@ final class PeerLinks: NodePart {
     var seen = Set<String>()
     guard !cuts.isEmpty else { return [] }
     return view.origins.filter { cuts[$0.origin.node] != nil && seen.insert($0.name).inserted }.map(\.name)
+  }
+}
+
+extension PeerLinks: StatusSource {
+  func addStatus(to status: inout NodeStatus, _ context: StatusContext) {
+    status.peers = peerStatuses(isOnSameHost: context.isOnSameHost)
+    status.queues.peerBytes = status.peers.reduce(0) { $0 + $1.queuedBytes }
+    status.cutFrom = cutNames(in: replica.viewValue)
+    if context.replica.rules < configuration.rulesMax {
+      status.upgradeAwaits = nodesToUpgrade(to: configuration.rulesMax)
+    }
+    addTraffic(to: &status.cluster)
+  }
+
+  func peerStatuses(isOnSameHost: Bool) -> [PeerStatus] {
+    let me = replica.member
+    let linked = all.map {
+      (peer: $0.peer, origin: replica.origin(of: $0.peer), bytes: $0.link.queuedBytes)
+    }
+    return replica.viewValue.members.map(\.origin).filter { $0 != me }.map { origin in
+      let link = linked.first { $0.origin == origin }
+      var peer = PeerStatus(
+        origin: origin.value, name: replica.registered(origin)?.name ?? "",
+        address: replica.address(of: origin, onSameHost: isOnSameHost) ?? "",
+        connected: link != nil, queuedBytes: UInt64(link?.bytes ?? 0))
+      peer.publicKey = replica.registered(origin)?.publicKey.description
+      if let link { peer.gossips = replica.gossip.gossips(with: link.peer) } else { peer.gossips = false }
+      return peer
+    }
+  }
+
+  /// The members that are away, and the linked nodes that have an older program.
+  private func nodesToUpgrade(to rules: Rules) -> [String] {
+    let linked = all.compactMap { replica.origin(of: $0.peer) }
+    let away = replica.viewValue.members.map(\.origin).filter { $0 != replica.member && !linked.contains($0) }
+    let older = all.map(\.peer).filter { replica.rules(of: $0) ?? .minimum < rules }.map { peer in
+      guard replica.origin(of: peer) == nil, let link = self[peer] else { return name(of: peer) }
+      return "\(name(of: peer)) from \(link.remote?.host ?? "an unknown host")"
+    }
+    return Set(replica.names(of: away) + older).sorted()
+  }
+
+  private func addTraffic(to cluster: inout NodeStatus.Cluster) {
+    let byName = Dictionary(uniqueKeysWithValues: zip(Self.kindNames, sent))
+    (cluster.framesByKind, cluster.bytesByKind) = (byName.mapValues { $0.frames }, byName.mapValues { $0.bytes })
+    cluster.messagesSent = sent.reduce(0) { $0 + $1.frames }
+    cluster.bytesSent = sent.reduce(0) { $0 + $1.bytes }
   }
 }

@@ -15,25 +15,22 @@ final class ExportReads: NodePart {
   private let health: HealthMonitor
   private let payouts: PayoutLock
   private let readiness: Readiness
-  private let finalFeed: FinalFeed
   private let retention: HistoryRetention
   private let reads: Gatekeeper
   private let forgotten: ForgottenTransferReads
 
   init(
     _ driver: ReplicaDriver, _ history: HistoryKeeper, _ health: HealthMonitor, _ payouts: PayoutLock,
-    _ readiness: Readiness, _ finalFeed: FinalFeed, _ retention: HistoryRetention, _ reads: Gatekeeper,
-    _ forgotten: ForgottenTransferReads
+    _ readiness: Readiness, _ retention: HistoryRetention, _ reads: Gatekeeper, _ forgotten: ForgottenTransferReads
   ) {
     (self.driver, self.history, self.health, self.payouts, self.readiness) = (
       driver, history, health, payouts, readiness
     )
-    (self.finalFeed, self.retention, self.reads, self.forgotten) = (finalFeed, retention, reads, forgotten)
+    (self.retention, self.reads, self.forgotten) = (retention, reads, forgotten)
   }
 
   func answer(_ query: ExportQuery, _ read: ClientRead) {
     let call = read.call
-    finalFeed.collectFinal()
     let reader = ExportReader(
       ExportLineage(configuration.genesis, setBacks: payouts.allSetBacks.map(\.since)),
       releasedThrough: exportableThrough, final: (replica.finalEntries, replica.finalKey.stamp))
@@ -79,7 +76,6 @@ final class ExportReads: NodePart {
 
   /// Answers with the admin entries that are final now. It waits for the history tables only if they lack one of them.
   func sendAdminEntries(before: UInt64?, count: Int, _ call: ClientCall, _ admission: Admission) throws {
-    finalFeed.collectFinal()
     let last = min(replica.finalAdminEntries, max(before ?? .max, 1) - 1)
     guard try admission.history.adminCount() < last else { return sendAdminEntries(downFrom: last, count, call) }
     reads.admit(ReadNeeds(book: .fetching, steps: [.init(.entriesInHistory)], toleratesLag: true), call) {

@@ -71,12 +71,11 @@ struct ForgottenTransferSearch: Sendable {
 /// Serves the searches for forgotten transfers: from this node's history tables, or else from another member.
 final class ForgottenTransferReads: NodePart {
   let driver: ReplicaDriver
-  private let finalFeed: FinalFeed
   private let orderReads: OrderReads
   private let quorum: QuorumReads
 
-  init(_ driver: ReplicaDriver, _ finalFeed: FinalFeed, _ orderReads: OrderReads, _ quorum: QuorumReads) {
-    (self.driver, self.finalFeed, self.orderReads, self.quorum) = (driver, finalFeed, orderReads, quorum)
+  init(_ driver: ReplicaDriver, _ orderReads: OrderReads, _ quorum: QuorumReads) {
+    (self.driver, self.orderReads, self.quorum) = (driver, orderReads, quorum)
   }
 
   /// - Parameter then: gets a page that is whole, or that ends at a gap and has a `next`; or else why there is none.
@@ -84,7 +83,6 @@ final class ForgottenTransferReads: NodePart {
     _ search: ForgottenTransferSearch, _ read: ClientRead,
     then: @escaping (Result<TransferPage, RequestRefusal>) -> Void
   ) {
-    finalFeed.collectFinal()
     let (entries, booksPaidOut) = (replica.finalEntries, read.call.session.booksPaidOut)
     let history = HistoryRead(read) {
       .record(MoneyAnswer.transfers(try await search.ask($0, booksPaidOut: booksPaidOut)).bytes)

@@ -15,7 +15,6 @@ final class LedgerReads: NodePart {
   let driver: ReplicaDriver
   private let payouts: PayoutLock
   private let followers: FinalSubscriptions
-  private let finalFeed: FinalFeed
   private let reads: Gatekeeper
   private let quorum: QuorumReads
   private let hashReads: BookHashReads
@@ -26,12 +25,11 @@ final class LedgerReads: NodePart {
   private var queries: [(query: MoneyQuery, call: ClientCall)] = []
 
   init(
-    _ driver: ReplicaDriver, _ payouts: PayoutLock, _ followers: FinalSubscriptions, _ finalFeed: FinalFeed,
-    _ reads: Gatekeeper, _ quorum: QuorumReads, _ hashReads: BookHashReads, _ auditor: FundsAuditor,
-    _ forgotten: ForgottenTransferReads
+    _ driver: ReplicaDriver, _ payouts: PayoutLock, _ followers: FinalSubscriptions, _ reads: Gatekeeper,
+    _ quorum: QuorumReads, _ hashReads: BookHashReads, _ auditor: FundsAuditor, _ forgotten: ForgottenTransferReads
   ) {
     self.forgotten = forgotten
-    (self.driver, self.payouts, self.followers, self.finalFeed) = (driver, payouts, followers, finalFeed)
+    (self.driver, self.payouts, self.followers) = (driver, payouts, followers)
     (self.reads, self.quorum, self.hashReads, self.auditor) = (reads, quorum, hashReads, auditor)
   }
 
@@ -40,7 +38,6 @@ final class LedgerReads: NodePart {
 
   /// Answers the queries and updates the subscribers, all from one read of the final book.
   private func lookAtLedger(_ queries: [(query: MoneyQuery, call: ClientCall)]) {
-    finalFeed.collectFinal()
     guard replica.healthState.serves else {
       for (_, call) in queries { call.refuse(.rebuilding) }
       return

@@ -2,7 +2,7 @@ import RialtoClient
 import Storage
 
 /// Reads one page of an account's movements (changes of its balances) from the history tables. It merges the account's
-/// fills with its lists of transfers.
+/// fills with its lists of transfers. The position at which a page ends is valid at every node.
 struct MovementReader {
   private typealias Movement = AccountStatement.Movement
 

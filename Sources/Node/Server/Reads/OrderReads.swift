@@ -28,16 +28,15 @@ final class OrderReads: NodePart {
   private let readModel: NodeReadModel
   private let links: PeerLinks
   private let peerQueries: PeerQueries
-  private let finalFeed: FinalFeed
   private let reads: Gatekeeper
   private let quorum: QuorumReads
 
   init(
     _ driver: ReplicaDriver, _ disk: NodeDisk, _ history: HistoryKeeper, _ readModel: NodeReadModel, _ links: PeerLinks,
-    _ peerQueries: PeerQueries, _ finalFeed: FinalFeed, _ reads: Gatekeeper, _ quorum: QuorumReads
+    _ peerQueries: PeerQueries, _ reads: Gatekeeper, _ quorum: QuorumReads
   ) {
     (self.driver, self.disk, self.history, self.readModel, self.links) = (driver, disk, history, readModel, links)
-    (self.peerQueries, self.finalFeed, self.reads, self.quorum) = (peerQueries, finalFeed, reads, quorum)
+    (self.peerQueries, self.reads, self.quorum) = (peerQueries, reads, quorum)
   }
 
   func sendOrder(_ reference: OrderReference, isFinal: Bool, _ asked: ClientRead, _ admission: Admission) {
@@ -49,7 +48,6 @@ final class OrderReads: NodePart {
   }
 
   func sendOpenOrders(after: Dot, isFinal: Bool, _ call: ClientCall, _ admission: Admission) {
-    finalFeed.collectFinal()
     let lookup = OrderLookup(account: call.session.account, readModel: readModel, admission: admission)
     call.answer(lookup.openOrders(after: after, isFinal: isFinal, &replica))
   }
@@ -76,7 +74,6 @@ final class OrderReads: NodePart {
     _ read: HistoryRead, _ admission: Admission, mayWait: Bool = true, searched: SearchedRows = SearchedRows(),
     _ plan: @escaping (OrderLookup) throws -> ReadPlan
   ) {
-    finalFeed.collectFinal()
     let lookup = OrderLookup(
       account: read.call.session.account, readModel: readModel, admission: admission, searched: searched)
     do {

@@ -23,7 +23,8 @@ final class QueryRouter: NodePart {
   private let backups: BackupService
   private let quorum: QuorumReads
   private let hashReads: BookHashReads
-  private let tradesHash: TradesHashReader
+  private let links: PeerLinks
+  private let history: HistoryKeeper
   private let ledgerReads: LedgerReads
   private let orderReads: OrderReads
   private let statementReads: StatementReads
@@ -35,16 +36,16 @@ final class QueryRouter: NodePart {
 
   init(
     _ driver: ReplicaDriver, _ disk: NodeDisk, _ reads: Gatekeeper, _ members: MemberChanges, _ keys: KeySharing,
-    _ backups: BackupService, _ quorum: QuorumReads, _ hashReads: BookHashReads, _ tradesHash: TradesHashReader,
-    _ ledgerReads: LedgerReads, _ orderReads: OrderReads, _ statementReads: StatementReads, _ exportReads: ExportReads,
-    _ readModelReads: ReadModelReads, _ comparisons: Comparisons, _ faults: FaultInjection,
+    _ backups: BackupService, _ quorum: QuorumReads, _ hashReads: BookHashReads, _ links: PeerLinks,
+    _ history: HistoryKeeper, _ ledgerReads: LedgerReads, _ orderReads: OrderReads, _ statementReads: StatementReads,
+    _ exportReads: ExportReads, _ readModelReads: ReadModelReads, _ comparisons: Comparisons, _ faults: FaultInjection,
     _ statusReporter: StatusReporter
   ) {
     (self.driver, self.disk, self.reads, self.members, self.keys) = (driver, disk, reads, members, keys)
-    (self.backups, self.quorum, self.hashReads, self.tradesHash) = (backups, quorum, hashReads, tradesHash)
+    (self.backups, self.quorum, self.hashReads, self.links) = (backups, quorum, hashReads, links)
     (self.ledgerReads, self.orderReads, self.statementReads) = (ledgerReads, orderReads, statementReads)
     (self.exportReads, self.readModelReads, self.comparisons) = (exportReads, readModelReads, comparisons)
-    (self.faults, self.statusReporter) = (faults, statusReporter)
+    (self.history, self.faults, self.statusReporter) = (history, faults, statusReporter)
   }
 
   func receive(_ query: Query, _ call: ClientCall) {
@@ -79,14 +80,14 @@ final class QueryRouter: NodePart {
       case .order(let reference, _): orderReads.sendOrder(reference, isFinal: isFinal, read, admission)
       case .openOrders(let after, _): orderReads.sendOpenOrders(after: after, isFinal: isFinal, call, admission)
       case .trades(let symbol, let count, _): orderReads.sendTrades(symbol, count, isFinal: isFinal, read, admission)
-      case .status: statusReporter.send(call, trades: try tradesHash.reading(for: admission))
+      case .status: try statusReporter.send(call, admission)
       case .peers:
-        call.answerIfFits(QueryAnswer.peers(statusReporter.peers(isOnSameHost: call.session.connection.isOnSameHost)))
+        call.answerIfFits(QueryAnswer.peers(links.peerStatuses(isOnSameHost: call.session.connection.isOnSameHost)))
       case .instruments:
         call.answer(.instruments(replica.instruments.map { InstrumentRecord(dot: $0.dot, instrument: $0.instrument) }))
       case .finality: call.answer(.finality(replica.viewStamp))
       case .freshness(let asksMajority): quorum.sendFreshness(asksMajority: asksMajority, call)
-      case .progress: call.answer(.record(statusReporter.progress.bytes))
+      case .progress: call.answer(.record(history.progress(replica).bytes))
       case .adminEntries(let before, let count):
         try exportReads.sendAdminEntries(before: before, count: count, call, admission)
       case .findings: statusReporter.sendFindings(call, admission)
@@ -95,7 +96,7 @@ final class QueryRouter: NodePart {
         let batches = try admission.batches(of: origin, from: from, through: through, for: call.session.features)
         call.answer(.log(batches, held: disk.end(of: origin)))
       case .fault(let fault): call.answer(try faults.inject(fault))
-      case .briefStatus: statusReporter.send(call, trades: nil)
+      case .briefStatus: statusReporter.sendBrief(call)
       case .history(let query): orderReads.answer(query, read, admission)
       case .lists(let query): orderReads.answer(query, read, admission)
       case .preview(let query):

@@ -4,11 +4,10 @@ import RialtoClient
 final class QuorumReads {
   private let readiness: Readiness
   private let reads: Gatekeeper
-  private let finalFeed: FinalFeed
   private let followers: FinalSubscriptions
 
-  init(_ readiness: Readiness, _ reads: Gatekeeper, _ finalFeed: FinalFeed, _ followers: FinalSubscriptions) {
-    (self.readiness, self.reads, self.finalFeed, self.followers) = (readiness, reads, finalFeed, followers)
+  init(_ readiness: Readiness, _ reads: Gatekeeper, _ followers: FinalSubscriptions) {
+    (self.readiness, self.reads, self.followers) = (readiness, reads, followers)
   }
 
   /// The query's needs, and a majority's confirmation if it must not get old data. Gateways and members check that
@@ -56,8 +55,7 @@ final class QuorumReads {
     if let refusal = readiness.readModelRefusal {
       return call.answer(.record(FreshnessAnswer.stale(refusal.text).bytes))
     }
-    // A gateway answers from its copy of an account, so that copy must get the final entries first.
-    finalFeed.collectFinal()
+    // A gateway answers from its copy of an account, so that copy must get the waiting updates first.
     followers.sendWaiting()
     call.answer(.record(FreshnessAnswer.current(forMilliseconds: UInt64(readiness.currentMilliseconds ?? 0)).bytes))
   }

@@ -8,23 +8,16 @@ final class ReadModelReads: NodePart {
   let driver: ReplicaDriver
   private let readModel: NodeReadModel
   private let readiness: Readiness
-  private let finalFeed: FinalFeed
   private let reads: Gatekeeper
-  private let statusReporter: StatusReporter
 
-  init(
-    _ driver: ReplicaDriver, _ readModel: NodeReadModel, _ readiness: Readiness, _ finalFeed: FinalFeed,
-    _ reads: Gatekeeper, _ statusReporter: StatusReporter
-  ) {
-    (self.driver, self.readModel, self.readiness, self.finalFeed) = (driver, readModel, readiness, finalFeed)
-    (self.reads, self.statusReporter) = (reads, statusReporter)
+  init(_ driver: ReplicaDriver, _ readModel: NodeReadModel, _ readiness: Readiness, _ reads: Gatekeeper) {
+    (self.driver, self.readModel, self.readiness, self.reads) = (driver, readModel, readiness, reads)
   }
 
   func answer(_ query: ReadModelQuery, _ call: ClientCall, _ admission: Admission) {
-    finalFeed.collectFinal()
     switch query {
     case .logs(let first):
-      call.answer(.record(statusReporter.logExtents(from: first, replica.status.vector, admission).bytes))
+      call.answer(.record(replica.logExtents(from: first, replica.status.vector, admission).bytes))
     case .candles(let instrument, let length, let period):
       call.answer(.record(readModel.state.candlePage(of: instrument, length, before: period).bytes))
     case .piece(offset: 0):

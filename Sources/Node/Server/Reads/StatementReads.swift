@@ -12,23 +12,21 @@ final class StatementReads: NodePart {
 
   let driver: ReplicaDriver
   private let payouts: PayoutLock
-  private let finalFeed: FinalFeed
   private let retention: HistoryRetention
   private let quorum: QuorumReads
   private let orderReads: OrderReads
   private let forgotten: ForgottenTransferReads
 
   init(
-    _ driver: ReplicaDriver, _ payouts: PayoutLock, _ finalFeed: FinalFeed, _ retention: HistoryRetention,
-    _ quorum: QuorumReads, _ orderReads: OrderReads, _ forgotten: ForgottenTransferReads
+    _ driver: ReplicaDriver, _ payouts: PayoutLock, _ retention: HistoryRetention, _ quorum: QuorumReads,
+    _ orderReads: OrderReads, _ forgotten: ForgottenTransferReads
   ) {
-    (self.driver, self.payouts, self.finalFeed, self.retention) = (driver, payouts, finalFeed, retention)
+    (self.driver, self.payouts, self.retention) = (driver, payouts, retention)
     (self.quorum, self.orderReads, self.forgotten) = (quorum, orderReads, forgotten)
   }
 
   func answer(_ range: MovementRange, _ read: ClientRead) {
     let call = read.call
-    finalFeed.collectFinal()
     orderReads.readHistory(.bulkRows, HistoryRead(.movements(range), read)) {
       try MovementReader(store: $0, range: range).answer()
     } then: { [self] answer in
@@ -69,7 +67,6 @@ final class StatementReads: NodePart {
   func answer(_ search: ExternalTransferSearch, _ read: ClientRead) {
     let call = read.call
     if !search.isDeposit, payouts.withheldSince != nil, !call.session.booksPaidOut { return call.refuse(.withheld) }
-    finalFeed.collectFinal()
     let entries = replica.finalEntries
     let newest = replica.withBook { book -> Stamp in
       let numbers = book.transferNumbers(of: search.account, below: book.rememberedTransfers.upperBound, count: 1)

@@ -266,3 +266,29 @@ final class AccessControl: NodePart {
     }
   }
 }
+
+extension AccessControl: StatusSource {
+  func addStatus(to status: inout NodeStatus, _ context: StatusContext) {
+    status.dropped = absentNodes.prefix(Self.droppedMax).reversed().map { origin, node in
+      MissingNode(name: node.name, address: replica.address(of: origin, onSameHost: context.isOnSameHost) ?? "")
+    }
+    status.refusals = refusals.totals
+    status.isSecure = configuration.isSecure
+    guard configuration.isSecure else { return }
+    status.formerMembers = roster.formerMembers.suffix(256).map { FormerMember(name: $0.name, id: $0.shortID) }
+  }
+
+  /// A status names at most this many dropped nodes.
+  private static let droppedMax = 64
+
+  /// The missing nodes that `peers` does not show as such. A node that is no member need not be linked to every
+  /// member, so it misses only those that do not write either.
+  private var absentNodes: [Roster.Node] {
+    guard replica.member == nil else { return roster.dropped }
+    let linked = links.all.compactMap { replica.origin(of: $0.peer) }
+    let own = configuration.key.publicKey
+    return roster.members.filter { origin, node in
+      !replica.viewValue.isWriter(origin) && !linked.contains(origin) && node.publicKey != own
+    } + roster.dropped
+  }
+}
