@@ -1,4 +1,3 @@
-import DequeModule
 import Measuring
 import OrderBook
 import Primitives
@@ -12,15 +11,8 @@ import Wire
 struct ReplicateLanes {
   /// A node drops a client that has been silent for a minute.
   private static let pingMicroseconds: UInt64 = 25_000_000
-  /// A lane stays open at least this long after its requests are final, to receive their reports.
-  private static let lingerMicroseconds: UInt64 = 500_000
 
   private let followsRejections: Bool
-  /// By connection, its open lanes apart from lane 0. Each is named by the request number at which it began.
-  private var openLanes: [Deque<UInt64>]
-  /// By node, below which number all requests were finished at the last look, and at the one before.
-  private var finished: [(last: UInt64, before: UInt64)]
-  private var lastLook: UInt64 = 0
   private let poller: Poller
   private let reportsOneIn: Int?
   private var sockets: [NodeSocket] = []
@@ -40,8 +32,6 @@ struct ReplicateLanes {
   ) throws {
     self.reportsOneIn = reportsOneIn
     self.followsRejections = followsRejections
-    openLanes = Array(repeating: [], count: accounts.count)
-    finished = Array(repeating: (0, 0), count: addresses.count)
     poller = try Poller()
     nextRequests = Array(repeating: 1, count: addresses.count)
     hasSpoken = Array(repeating: false, count: accounts.count)
@@ -59,28 +49,6 @@ struct ReplicateLanes {
     guard followsRejections else { return }
     let request = takeRequests(1, at: node(of: connection))
     put(.subscribe(SubscribeRequest(request: request, symbol: nil, content: .ownRejections)), on: connection)
-  }
-
-  /// Lets a connection act for another account, as a gateway's does.
-  private mutating func openLane(for account: AccountID, on connection: Int) {
-    let lane = nextRequests[node(of: connection)]
-    while openLanes[connection].count > 1, openLanes[connection][1] <= finished[node(of: connection)].before {
-      let oldest = openLanes[connection].removeFirst()
-      put(.lane(oldest, account), on: connection)
-      put(.closeLane, on: connection)
-    }
-    openLanes[connection].append(lane)
-    put(.lane(lane, account), on: connection)
-    chooseReports(on: connection)
-  }
-
-  /// Learns which lanes may be closed.
-  mutating func look(at ledger: ReplicateLedger, now: UInt64) {
-    guard now >= lastLook + Self.lingerMicroseconds else { return }
-    lastLook = now
-    for node in finished.indices {
-      finished[node] = (ledger.lanes[node].oldestRequest ?? nextRequests[node], finished[node].last)
-    }
   }
 
   var isFlushed: Bool { unflushed.isEmpty }
@@ -117,7 +85,6 @@ struct ReplicateLanes {
         tape.writeNext(to: &writer, nowMilliseconds: Timing.wallMicroseconds() / 1_000)
       }
     }
-    if frame.changesAccount { openLane(for: tape.accounts[frame.connection], on: frame.connection) }
     return first
   }
 

@@ -268,11 +268,6 @@ extension LatencyHistogram {
 }
 
 extension ReplicateLedger.Lane {
-  /// The lowest number among the requests that are unanswered or not final.
-  var oldestRequest: UInt64? {
-    [unanswered.first?.firstRequest, tentative.oldestRequest, queries.min(), reads.keys.min()].compactMap { $0 }.min()
-  }
-
   /// Takes consecutive requests out of those that wait, wherever they stand: a refusal overtakes acceptances, which
   /// wait for the disk.
   fileprivate mutating func answer(_ firstRequest: UInt64, _ count: Int) throws -> [ReplicateFrame] {
@@ -305,8 +300,6 @@ struct StampedOrders {
     let first = stamps[stamps.startIndex]
     runs.insert((stamps, orders), at: runs.partitionPoint { $0.stamps[$0.stamps.startIndex] > first })
   }
-
-  var oldestRequest: UInt64? { runs.lazy.map(\.orders.firstRequest).min() }
 
   func count(dueIn window: Range<UInt64>) -> Int { runs.reduce(0) { $0 + $1.orders.places(dueIn: window).count } }
 

@@ -98,7 +98,6 @@ package struct ReplicateLoad: ~Copyable {
       let nextFrame = submit(now)
       read(now)
       let nextQuery = ask(now)
-      lanes.look(at: ledger, now: now)
       lanes.pingSilent(now: now)
       try lanes.flush()
       let idle = lanes.isFlushed && reads == nil ? Self.idleMicroseconds.long : Self.idleMicroseconds.short
