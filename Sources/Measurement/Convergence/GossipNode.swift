@@ -120,7 +120,7 @@ public struct GossipNode {
   /// - Precondition: it is a member, and the payloads fit a batch.
   /// - Returns: the batch.
   @discardableResult
-  public mutating func publish(
+  package mutating func publish(
     _ payloads: [Payload], wallMilliseconds: UInt64, nowMicroseconds now: UInt64, _ actions: inout [GossipAction]
   ) -> Batch {
     guard let me else { preconditionFailure("only members write") }
