@@ -67,7 +67,7 @@ enum Sickness: String, CaseIterable, ExpressibleByArgument, Sendable {
 extension BenchCluster {
   /// Gives a node a fault, and returns after that many seconds. The fault lasts until `heal`, except for a stutter and
   /// an overload.
-  func inflict(_ fault: Sickness, on victim: String, seconds: Int) async throws {
+  func inflict(_ fault: Sickness, on victim: String, seconds: Int = 0) async throws {
     try await inject(fault, victim, isOn: true)
     try await fault.last(seconds: seconds) { nodes.signal(victim, $0) }
   }

@@ -120,7 +120,7 @@ struct SoakRun: Sendable {
       let second = samples.count + 1
       try await Task.sleep(until: start + .seconds(second))
       try servers.checkProcesses()
-      let sample = SoakSample(second: second, values: SoakSample.measures.map { $0.record(servers) })
+      let sample = SoakSample(second: second, values: SoakSample.measures.map { $0.take(servers) })
       samples.append(sample)
       guard second.isMultiple(of: 60) else { continue }
       let (requests, trades) = recorder.read { ($0.counts["requests"] ?? 0, $0.lastTrade) }
