@@ -76,7 +76,8 @@ struct EngineBenchmarkTests {
       lot: #require(Increment(mantissa: 1, scale: 5)),
       funding: Funding(base: base, quote: quote, makerFee: fee, takerFee: fee))
     var lane = EngineLane(defining: .instrument(instrument))
-    var (tape, reader) = (EventTape(), OutcomeReader())
+    var tape = EventTape()
+    var reader = OutcomeReader()
     for number: UInt64 in 1...2_000 {
       let deposit = Transfer(
         .deposit, Amount(units: 1 << 80), number % 2 == 0 ? base : quote, account: AccountID((number + 1) / 2),
