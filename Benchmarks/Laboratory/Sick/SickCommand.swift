@@ -78,6 +78,8 @@ extension BenchCommand {
     }
 
     var hasEtcd: Bool { skipped.isEmpty && !idle }
+    /// Otherwise each fault lasts until it is detected.
+    var isTimed: Bool { !idle || faults.contains(.overload) }
 
     func validate() throws {
       try require("--nodes", nodes, in: 3...64)
@@ -91,7 +93,7 @@ extension BenchCommand {
 
     func review(_ options: inout OptionReview) {
       options.ignores("peers", if: !hasEtcd, "with --idle or --skip etcd")
-      options.ignores("seconds", if: idle && !faults.contains(.overload), "with --idle, except on an overload")
+      options.ignores("seconds", if: !isTimed, "with --idle, except on an overload")
     }
 
     func run() async throws {

@@ -115,8 +115,11 @@ struct SickReport: BenchReport, Sendable {
 
   var goals: [Goal.Verdict] {
     if plan.idle {
+      // The median round of the fault that takes longest.
       func median(_ time: (Detection) -> UInt64?) -> UInt64? {
-        runs.compactMap(\.detection).compactMap(time).percentile(permille: 500).map { $0 / 1_000 }
+        plan.faults.compactMap { fault in
+          runs.filter { $0.fault == fault }.compactMap(\.detection).compactMap(time).percentile(permille: 500)
+        }.max().map { $0 / 1_000 }
       }
       return Goal.noticed.judge(median(\.noticedMicroseconds)) + Goal.known.judge(median(\.knownMicroseconds))
     }
@@ -130,7 +133,7 @@ struct SickReport: BenchReport, Sendable {
   static func describe(_ fields: inout Fields<Self>) {
     fields.add("nodes", "nodes") { $0.plan.nodes }
     fields.add("rate", "requests per second") { $0.plan.idle ? 0 : BenchCommand.Sick.rate }
-    fields.add("seconds", "seconds of each fault") { $0.plan.seconds }
+    fields.add("seconds", "seconds of each fault") { $0.plan.isTimed ? $0.plan.seconds : nil }
     fields.add("rounds", "rounds") { $0.plan.rounds }
     fields.add("seed", "seed", .text) { $0.plan.seed }
     fields.list("runs", "Runs", of: \.measured, describeRun)

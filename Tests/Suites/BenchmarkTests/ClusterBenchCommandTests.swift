@@ -120,6 +120,9 @@ struct ClusterBenchCommandTests {
     #expect(report.goals.map(\.isMet) == [false, true])
     let result = try #require(JSONTree(report.json.text))
     #expect(result["detections"].items.map { $0["known_ms"].integer } == [1_900, nil] && result["runs"].items.isEmpty)
+    round.knownMicroseconds = 2_100_000
+    report.runs.append(.init(fault: .stop, victim: .rialto, round: 1, detection: round))
+    #expect(report.goals.map(\.value) == [1_600, 2_100], "a quick fault hides no slow one")
     #expect(report.lines.allSatisfy { $0.count <= 120 })
   }
 
