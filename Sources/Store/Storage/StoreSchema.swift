@@ -96,7 +96,7 @@ enum StoreSchema {
     );
     """
 
-  /// The node's saved present.
+  /// The node's saved read model.
   static let readModelSQL =
     "CREATE TABLE IF NOT EXISTS present_pieces (place INTEGER PRIMARY KEY, bytes BLOB NOT NULL);"
 
