@@ -77,7 +77,8 @@ extension BenchCommand {
 
         \(ReplicateReport.fields.help)
 
-        With --single:
+        With --single, the result has other fields.
+
         \(SingleOrderReport.fields.help)
 
         Examples:

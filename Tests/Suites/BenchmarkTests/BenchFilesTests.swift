@@ -119,7 +119,7 @@ struct BenchFilesTests {
     for text in ["The longest gap", "stop", "time, ms", "seed 77", "rialto ", "Linux", "load average"] {
       #expect(unwrapped.contains(text), "\(text)")
     }
-    #expect(!files.svg.contains("etcd leader"), "that was not measured")
+    #expect(!files.svg.contains("A node joins"), "that was not measured")
   }
 
   @Test("what cannot be written fails before the work")

@@ -40,13 +40,12 @@ struct ClusterBenchCommandTests {
     #expect(throws: (any Error).self) { try BenchCommand.Replicate.parse(["--single", "0"]) }
   }
 
-  @Test("single orders are timed, and no option of a load is ignored")
+  @Test("single orders are timed, and an option of a load gets a warning")
   func single() async throws {
-    let outcome = try await rialto("bench", "replicate", "--single", "20", "--secure", "--json")
+    let outcome = try await rialto("bench", "replicate", "--single", "20", "--secure", "--rate", "5", "--json")
     try #require(outcome.code == 0, "\(outcome)")
     #expect(JSONTree(outcome.output)?["rialto"]["final_p50_us"].integer ?? 0 > 0)
-    let refused = try await rialto("bench", "replicate", "--single", "20", "--rate", "5")
-    #expect(refused.code == 2 && refused.errors.contains("--rate"), "\(refused)")
+    #expect(outcome.errors.contains("--rate has no effect with --single"), "\(outcome)")
   }
 
   @Test("the nodes' logs stay after a run that failed")

@@ -82,7 +82,7 @@ struct PeerRateTests {
     let calls = system.calls.withLock { $0 }
     #expect(Set(calls.map(\.window)) == [512, 2_048, 8_192, 32_768])
     #expect(calls.last == Fake.Call(bytes: PeerRate.encodedBytesMin, window: window))
-    #expect(rate.title.contains("\(window) unanswered") && rate.encodedBytes == PeerRate.encodedBytesMin)
+    #expect(rate.title.contains("\(window) in flight") && rate.encodedBytes == PeerRate.encodedBytesMin)
     #expect(rate.writesPerSecond == 8_192_000 && rate.encodedWritesPerSecond == 8_192_000)
     var report = ReplicateReport(plan: try ReplicateTests.plan(), peers: [rate])
     report.runs = [ReplicateReport.Run(rate: 0, microseconds: 1_000_000)]

@@ -227,19 +227,16 @@ import Testing
     try await withCluster(1) { cluster in
       try await cluster.start("n1")
       let instrument = try await cluster.defineInstrument()
-      let client = try await cluster.connect("n1")
-      // Account 7 sells ten times at the start, and account 9 from then on.
-      for first in stride(from: 0, to: 600, by: 100) {
-        let orders = (first..<first + 100).flatMap { number -> [EngineCommand] in
-          let id = ClientOrderID("o\(number)")!
-          return [
-            .limit(instrument, .sell, 5, 1, account: number < 10 ? 7 : 9, id: id),
-            .limit(instrument, .buy, 5, 1, account: 8, id: id),
-          ]
+      // Account 7 sells ten times at the start, and account 9 from then on. Account 8 buys it all.
+      for (account, numbers) in [(7 as UInt64, 0..<10), (9, 10..<600), (8, 0..<600)] {
+        let client = try await cluster.connect("n1", account: account)
+        let orders = numbers.map { number -> EngineCommand in
+          .limit(instrument, account == 8 ? .buy : .sell, 5, 1, account: account, id: ClientOrderID("o\(number)")!)
         }
-        _ = try await client.submit(orders)
+        try await settle(orders[0], at: client)
+        _ = try await client.submit(Array(orders.dropFirst().dropLast()))
+        try await settle(orders[orders.count - 1], at: client)
       }
-      try await settle(.limit(instrument, .buy, 1, 1), at: client)
       try await cluster.withGateway(at: "n1") { http in
         for (account, numbers) in [(7, 0..<10), (8, 100..<600), (6, 0..<0)] {
           let (orders, trades) = try await (http.get("allOrders", as: account), http.get("myTrades", as: account))

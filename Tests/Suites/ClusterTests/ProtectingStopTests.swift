@@ -40,29 +40,30 @@ import Testing
   @Test func oneOrderMakesAllStopsTradeOnEveryNode() async throws {
     try await withCluster(3) { cluster in
       try await cluster.startAll()
-      let client = try await cluster.connect("n1")
+      let (client, seller) = (try await cluster.connect("n1"), try await cluster.connect("n1", account: 2))
       let (instrument, count) = (try await client.openMarket(dollars: 1_000_000), 203)
       func order(_ side: Side, _ ticks: Int64, lots: Int64 = 1) -> Order {
         let account = AccountID(side == .buy ? 1 : 2)
         return Order(instrument: instrument, account: account, side: side, priceTicks: ticks, quantityLots: lots)
       }
-      for side in Side.allCases { try await client.done(.order(order(side, 100))) }
+      try await client.settled(.order(order(.buy, 100)))
+      try await seller.settled(.order(order(.sell, 100)))
       let stops = (0..<count).map { number -> EngineCommand in
         var stop = order(.sell, 0)
         stop.type = .stop
         if number % 2 == 0 { stop.stopPriceTicks = 90 } else { stop.protection.trailingBasisPoints = 500 }
         return .order(stop)
       }
-      _ = try await client.submit(stops)
-      try await client.done(.order(order(.buy, 50, lots: 500)))
-      #expect(try await client.status().fills == 1)
-      try await client.done(.order(order(.sell, 50)))
+      _ = try await seller.submit(stops)
+      try await client.settled(.order(order(.buy, 50, lots: 500)))
+      try await eventually("no stop has traded") { try await client.status().fills == 1 }
+      try await seller.settled(.order(order(.sell, 50)))
       let clients = try await [client, cluster.connect("n2"), cluster.connect("n3")]
       for node in clients {
         try await eventually("all stops have traded") { try await node.status().fills == count + 2 }
       }
       _ = try await clients.expectAgreement()
-      #expect(try await client.funds(of: AccountID(2)).balances.allSatisfy { $0.locked == .zero })
+      #expect(try await seller.funds().balances.allSatisfy { $0.locked == .zero })
       #expect(try await client.auditFunds().isConserved)
     }
   }
