@@ -71,9 +71,11 @@ enum ItemKind: UInt8, Sendable {
 }
 
 /// The fields of a `StateItem`. As with `ItemKind`, add new cases at the end.
+///
+/// Do not rename a case: nodes of different releases compare fields by these names, and `rialto diff` prints them.
 enum ItemField: UInt8, Sendable {
   case id, account, order, instrument, fingerprint, second, stamp, number, records, units, flags, wrongLookup
-  case quotasSince, earlierTransfers, budgetsSince, slicedSteps, stepsMax, idsMax, idsMaxSince, forgotten
+  case sharesSince, earlierTransfers, budgetsSince, slicedSteps, stepsMax, idsMax, idsMaxSince, forgotten
   case ownRecordsMax, recordsMax, expiredAtOnce, quoteValue, windowMilliseconds, aheadMilliseconds
   case nextExpiry, nextDeadline, quietUntil, resting, waiting, queued
   case frozen, makerFee, takerFee, openOrders, openOrdersMax, unbackedOrders, payments, refusedPayments

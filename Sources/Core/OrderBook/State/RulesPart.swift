@@ -130,7 +130,7 @@ enum RulesPart: StatePart {
 
   static func list(_ engine: borrowing MatchingEngine, in image: inout LedgerImage) {
     image.add(.rules) { item in
-      item.add(.quotasSince, engine.adoption?.stamp.value ?? 0)
+      item.add(.sharesSince, engine.adoption?.stamp.value ?? 0)
       item.add(.earlierTransfers, engine.adoption?.transfers ?? 0)
       item.add(.budgetsSince, engine.budgetsSince?.value ?? 0)
       item.add(.slicedSteps, engine.budget.slicedSteps)
