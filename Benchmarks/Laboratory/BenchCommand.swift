@@ -5,7 +5,7 @@ import ConvergeBenchmark
 struct BenchCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "bench",
-    abstract: "Measure parts of Rialto on this machine.",
+    abstract: "Benchmark parts of Rialto on this machine.",
     subcommands: [
       All.self, Engine.self, ConvergeCommand.self, Scale.self, Sick.self, Join.self, Replicate.self, Soak.self,
       HTTP.self, Diff.self,

@@ -101,9 +101,8 @@ extension AllReport {
     table.show("writers_dropped", "writers dropped")
     table.derive("order history lag, entries") { $0["workload"]["tables_behind"].number }
     table.note =
-      "`Scripts/cluster` runs this command. An operation is accepted once one node has it on disk. The client "
-      + "library sends the order flow, with up to 1,000 operations in flight at each node. Convergence is the time "
-      + "until all books are equal."
+      "An operation is accepted once one node has it on disk. The client library sends the order flow, with up to "
+      + "1,000 operations in flight at each node. Convergence is the time until all books are equal."
     return table
   }
 

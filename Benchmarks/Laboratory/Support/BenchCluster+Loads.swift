@@ -28,7 +28,7 @@ extension BenchCluster {
 
   /// Waits until the history tables of each node have all entries.
   func waitForHistory() async throws {
-    try await wait(for: "the tables", seconds: Self.historySecondsMax, everyMilliseconds: 50) {
+    try await wait(for: "order history", seconds: Self.historySecondsMax, everyMilliseconds: 50) {
       for name in names where nodes.process(name)?.isRunning != true { throw BenchFailure("\(name) has ended") }
       return try await all(isBrief: true) { status, _ in status.auditLag + status.tentative == 0 }
     }

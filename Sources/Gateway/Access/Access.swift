@@ -301,7 +301,7 @@ extension APIError {
   fileprivate var reason: String? { self == .tooManyStatements ? Self.statementsReason : Self.reasons[code] }
 
   static let tooManyStatements = APIError(
-    429, -1003, "Too many statements are in flight; wait until one has ended.", retryAfter: 1)
+    429, -1003, "Too many statements are being downloaded; wait until one has ended.", retryAfter: 1)
   static let crowded = unavailable("Too many requests are unanswered; wait for their answers.")
   static let withoutTLS = APIError(400, -1002, "This port speaks TLS: use https:// or wss://.")
 }

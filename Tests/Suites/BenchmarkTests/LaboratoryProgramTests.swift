@@ -15,6 +15,11 @@ import Testing
     #expect(helps.flatMap(\.faults) == [])
   }
 
+  @Test func rialtoKnowsTheNamesOfAllBenchmarks() {
+    let shown = BenchCommand.configuration.subcommands.map { $0.configuration }.filter(\.shouldDisplay)
+    #expect(shown.compactMap(\.commandName).filter { $0 != "converge" } == LaboratoryCommands.Bench.laboratoryNames)
+  }
+
   @Test func theCommandsOfEveryPageExist() throws {
     let commands = try ManualPage.all().flatMap(\.commands).filter(\.needsLaboratory)
     // These pages give whole commands in their sentences and tables too.

@@ -29,6 +29,11 @@ import Testing
     #expect(run.code == 0 && run.output.contains("converge"), "\(run)")
   }
 
+  @Test func aMisspeltBenchmarkAsksForNoBuild() async throws {
+    let run = try await run("bench engin", in: Self.checkout, after: "")
+    #expect(run.code == 2 && run.errors.contains("Similar: `rialto bench engine`"), "\(run)")
+  }
+
   /// - Parameter steps: `lab [VERSION]` creates a laboratory that prints its arguments.
   private func run(_ line: String, in folder: String, after steps: String) async throws -> CommandOutcome {
     let directory = try TemporaryDirectory()

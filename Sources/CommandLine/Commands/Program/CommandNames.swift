@@ -30,8 +30,9 @@ extension ParsableCommand {
       let known = command.configuration.subcommands
       if known.isEmpty, !isWhole { break }
       guard let next = known.first(where: { $0.name == word }) else {
-        if command is any LaboratoryCommand.Type { break }
-        let similar = known.filter { $0.configuration.shouldDisplay }.map { $0.name }.similar(to: word)
+        let elsewhere = (command as? LaboratoryCommands.Bench.Type)?.laboratoryNames ?? []
+        if elsewhere.contains(word) || command is any LaboratoryCommand.Type && known.isEmpty { break }
+        let similar = (known.filter { $0.configuration.shouldDisplay }.map { $0.name } + elsewhere).similar(to: word)
         let meant = similar.isEmpty ? "" : "Similar: \(similar.map { "`\(path) \($0)`" }.joined(separator: ", ")). "
         throw CommandError("there is no command `\(path) \(word)`", advice: "\(meant)See `\(path) --help`.")
       }

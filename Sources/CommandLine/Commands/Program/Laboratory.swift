@@ -8,9 +8,12 @@ protocol LaboratoryCommand: ParsableCommand {}
 
 enum LaboratoryCommands {
   struct Bench: LaboratoryCommand {
+    /// The benchmarks of `rialto-lab`.
+    static let laboratoryNames = ["all", "engine", "scale", "sick", "join", "replicate", "soak", "http", "diff"]
+
     static let configuration = CommandConfiguration(
       commandName: "bench", abstract: "Benchmark parts of Rialto on this machine.",
-      discussion: "All benchmarks but converge need the program rialto-lab. Once it is there, this help lists them.",
+      discussion: "The program rialto-lab adds these benchmarks: \(laboratoryNames.joined(separator: ", ")).",
       subcommands: [ConvergeCommand.self])
   }
 

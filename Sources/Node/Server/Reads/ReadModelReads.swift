@@ -23,7 +23,7 @@ final class ReadModelReads: NodePart {
     case .piece(offset: 0):
       if let imageRefusal { return call.refuse(imageRefusal) }
       let isWaiting = readModel.awaitImage { [weak self] in self?.send($0, to: call) }
-      if !isWaiting { call.refuse(.crowded("for the read model")) }
+      if !isWaiting { call.refuse(.crowded("for open orders and trades")) }
     case .piece(let offset): call.answer(.record(call.session.readModelPiece(at: offset)))
     }
   }
