@@ -11,7 +11,7 @@ public enum SnapshotObstacle: String, CaseIterable, Sendable {
       "snapshots fall due faster than this node encodes them; unless it is catching up, raise --snapshot on all nodes"
     case .scrub: "the only member checks its book for each snapshot, and is not done; raise --snapshot if this persists"
     case .disk: "the disk has not finished writing a snapshot; check the disk, and whether a backup or a lock delays it"
-    case .dispute: "a member attests a different checkpoint, and it is not known yet who is right; see `rialto diff`"
+    case .dispute: "a member has a different hash, and it is not known yet who is right; see `rialto diff`"
     case .repair: "the book is being rebuilt; see `rialto findings`"
     case .size:
       "the state exceeds a snapshot's limit of \(Limits.snapshotBytesMax >> 20) MiB; free transfer ids with "

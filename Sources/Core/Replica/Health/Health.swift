@@ -134,8 +134,7 @@ extension Finding: CustomStringConvertible {
   ///   - place: the location in the book, formatted for people; else the text gives it in ticks.
   ///   - missed: `fill`, formatted for people; else the text gives it in ticks and lots.
   public func text(member: String? = nil, place: String? = nil, missed: String? = nil) -> String {
-    let accused = origin.map { origin in member.map { "\($0) (member \(origin))" } ?? "member \(origin)" }
-    let who = accused ?? "this node"
+    let who = origin.map { origin in member.map { "\($0) (member \(origin))" } ?? "member \(origin)" } ?? "this node"
     var text = "finding \(number): \(what(who))"
     text += place.map { ", \($0)" } ?? placeText
     if orders.count == 1 {
@@ -175,12 +174,12 @@ extension Finding: CustomStringConvertible {
     switch cause {
     case .bookDamage where !item.isEmpty: "the book in memory is damaged (\(item))"
     case .bookDamage: "the book in memory is damaged (\(damage.map { "\($0)" } ?? "location unknown"))"
-    case .contradicted: "a majority attests a different checkpoint \(checkpoint)"
+    case .contradicted: "this node's hash differs from the majority's"
     case .replayDiffers where checkpoint == 0: "replaying the log gives a different book"
-    case .replayDiffers: "replaying the log gives a different checkpoint \(checkpoint)"
-    case .wrongAttestation: "\(who) attests a wrong checkpoint \(checkpoint)"
+    case .replayDiffers: "replaying the log gives a different hash"
+    case .wrongAttestation: "\(who) published a wrong hash"
     case .wrongDigest: "\(who) has a different book for the same entries"
-    case .logDamage: "the stored log is damaged"
+    case .logDamage: entry.isNone ? "the file on disk is damaged" : "the stored log is damaged"
     case .equivocation: "\(who) signed two batches for one sequence"
     }
   }
@@ -197,7 +196,7 @@ extension Finding: CustomStringConvertible {
   private var advice: String {
     switch cause {
     case .bookDamage, .contradicted, .replayDiffers:
-      "the stored log does not match what a majority attests; stop this node, then run `rialto verify DIR "
+      "the stored log does not lead to the majority's hash; stop this node, then run `rialto verify DIR "
         + "--repair --from HOST:PORT`, or start it with an empty directory"
     case .logDamage:
       "no connected node has these entries; start a node that keeps them, or stop this one and run `rialto verify DIR "
@@ -212,12 +211,13 @@ extension Finding: CustomStringConvertible {
     switch state {
     case .noticed: "; noticed"
     case .rebuilding: "; not serving while it rebuilds (attempt \(attempts))"
+    case .repaired where cause == .wrongAttestation: "; repaired"
     case .repaired:
       "; repaired after \(changedMilliseconds &- noticedMilliseconds) ms"
-        + (cause == .logDamage ? ", fetched again from peers" : ", proven equal")
+        + (cause != .logDamage ? ", proven equal" : entry.isNone ? ", rewritten" : ", fetched again from peers")
     case .unreconciled where cause == .logDamage: "; not repaired yet: \(advice)"
     case .unreconciled: "; cannot be reconciled after \(attempts.counted("attempt")): \(advice)"
-    case .accused: "; accused"
+    case .accused: "; nothing to repair here"
     case .outlived: "; no node keeps these entries any more, so the stored log now begins after them"
     }
   }
@@ -249,6 +249,13 @@ public struct FindingLog: Equatable, Sendable {
 
   /// The unfinished repair of the book, if any. Until it ends, the history tables may hold wrong rows.
   package var openOfBook: Finding? { findings.last { $0.state.isOpen && $0.cause.isOfBook } }
+
+  /// Records that the host has rewritten a damaged file. Batches that it has lost get findings of their own.
+  package mutating func addRewrite(fromMilliseconds start: UInt64, to end: UInt64) {
+    var finding = Finding(number: total + 1, cause: .logDamage, state: .repaired, nowMilliseconds: start)
+    finding.changedMilliseconds = max(start, end)
+    add(finding)
+  }
 
   mutating func add(_ finding: Finding) {
     total = finding.number

@@ -20,10 +20,11 @@ extension NodeFinding {
   /// The summary is built from chosen fields, and its text from those alone. So a new field stays private until it
   /// is added here. The original `text` is never shown, whichever version wrote it.
   package var summary: NodeFinding {
-    let about = cause.split(separator: "_").joined(separator: " ") + (member.map { " (\($0))" } ?? "")
+    let words = cause == "wrong_attestation" ? "wrong hash" : cause.split(separator: "_").joined(separator: " ")
+    let about = words + (member.map { " (\($0))" } ?? "")
     var summary = NodeFinding(
       number: number, cause: cause, state: state, noticedAt: noticedAt, changedAt: changedAt,
-      text: "finding \(number): \(about); \(state); \(Audience.withheldNote)")
+      text: "finding \(number): \(about); \(stateText); \(Audience.withheldNote)")
     (summary.origin, summary.member, summary.attempts) = (origin, member, attempts)
     (summary.checkpoint, summary.mine, summary.theirs) = (checkpoint, mine, theirs)
     (summary.differencesTotal, summary.correctedRowsTotal) = (differencesTotal, correctedRowsTotal)

@@ -23,6 +23,9 @@ public struct NodeFinding: Codable, Equatable, Sendable {
     public var price: String
     public var openLots: Int64
     public var filledLots: Int64
+    /// The same quantities as decimal numbers; nil if the node does not report them.
+    package var open: String?
+    package var filled: String?
     /// A description of the order's list, and of its trailing or take-profit terms. Nil for any other order.
     public var protection: String?
     public init(symbol: String, side: String, price: String, openLots: Int64, filledLots: Int64) {
@@ -63,7 +66,8 @@ public struct NodeFinding: Codable, Equatable, Sendable {
   /// `book_damage`, `contradicted`, `replay_differs`, `wrong_attestation`, `wrong_digest`, `log_damage` or
   /// `equivocation`.
   public var cause: String
-  /// `noticed`, `rebuilding`, `repaired`, `unreconciled`, `accused`.
+  /// `noticed`, `rebuilding`, `repaired`, `unreconciled`, `outlived`, or `accused` if another member is at fault. That
+  /// becomes `repaired` once this node sees the member's hash agree again.
   public var state: String
   /// When the finding was noticed, in milliseconds since 1970.
   public var noticedAt: UInt64
@@ -90,6 +94,10 @@ public struct NodeFinding: Codable, Equatable, Sendable {
   public var differencesTotal: UInt64 = 0
   /// A fill that the rebuilt book showed to be missing; nil if none is known.
   public var fill: Fill?
+  /// That fill's quantity, symbol and price, for people; nil if they are not known.
+  package var fillText: String?
+  /// The damaged part of the state, for people, if it is no order: a balance, for example.
+  package var item: String?
   /// The oldest corrected rows of each table.
   public var correctedRows: [Row]?
   /// The total number of corrected rows.
@@ -108,6 +116,9 @@ public struct NodeFinding: Codable, Equatable, Sendable {
     self.changedAt = changedAt
     self.text = text
   }
+
+  /// `state`, for people.
+  package var stateText: String { state == "accused" ? "nothing to repair here" : state }
 
   /// Whether the fault has not been repaired yet.
   public var isOpen: Bool { state == "noticed" || state == "rebuilding" || state == "unreconciled" }

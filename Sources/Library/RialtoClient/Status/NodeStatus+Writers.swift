@@ -15,6 +15,9 @@ extension NodeStatus {
     self.origin != nil && !writes && serves && self.health != Self.diskFull && !self.isFinalityStopped && !isSyncStalled
   }
 
+  /// Whether it has just started, and takes no orders yet.
+  package var isStarting: Bool { self.uptimeSeconds < Self.startSeconds && (notReadyReason != nil || !writes) }
+
   /// Whether it has just started, and is expected to write in a moment.
   package var isAboutToWrite: Bool { onlyFollows && self.uptimeSeconds < Self.startSeconds }
 }
