@@ -47,6 +47,10 @@ package struct Divergence: Sendable {
   package var entry: EntryDifference?
   package var fill: FillDifference?
   package var book: BookDifference?
+  /// Of two running nodes: the first fill that differs after their books did.
+  package var laterFill: FillDifference?
+  /// Of two running nodes with a different fill: how their books differ now.
+  package var bookBesidesFill: BookDifference?
   /// By rising origin: logs that were signed twice, as either side can prove; that alone is no divergence.
   package var forks: [Fork] = []
   /// Which side is at fault, if that can be determined.

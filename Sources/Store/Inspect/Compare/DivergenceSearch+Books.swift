@@ -123,7 +123,7 @@ extension DivergenceSearch {
   private mutating func captureRunning(_ levels: [LevelName]) async throws -> Pair? {
     var point = BookPoint.now
     var lead = options.leadMilliseconds
-    for _ in 0..<options.attemptsMax {
+    for _ in 0..<(options.awaitsBooks ? options.attemptsMax : 1) {
       let (mine, theirs) = try await ask(.book(point, hashing, levels: levels))
       if case .book(let one) = mine, case .book(let other) = theirs {
         if one.finalVector == other.finalVector {
@@ -169,7 +169,7 @@ extension DivergenceSearch {
 
   private mutating func noteNoPoint() {
     divergence.remarks.append(
-      "\(left.label) and \(right.label) never reached the same point in the history: books were not compared")
+      "\(left.label) and \(right.label) are at different points of the history: their books were not compared")
   }
 
   /// A directory's stored book and the one replayed from its log. The replay stands in for the other side, whose log is
@@ -186,7 +186,7 @@ extension DivergenceSearch {
       return nil
     }
     var what = "the tables"
-    if case .snapshot(let number) = stored { what = "snapshot \(number)" }
+    if case .snapshot = stored { what = "a snapshot" }
     let isLeft = side == .left
     return Pair(
       point: stored, left: isLeft ? mine : wanted, right: isLeft ? wanted : mine, sources: (directory, directory),
@@ -259,10 +259,8 @@ extension DivergenceSearch {
 
   private func otherDifference(_ pair: Pair) -> String? {
     if pair.left.books.map(\.instrument) != pair.right.books.map(\.instrument) { return "the instruments" }
-    if let (one, other) = zip(pair.left.books, pair.right.books).first(where: { $0.lastTradeTicks != $1.lastTradeTicks }
-    ) {
-      return
-        "the last trade price of instrument \(one.instrument): \(one.lastTradeTicks) and \(other.lastTradeTicks) ticks"
+    if let (one, _) = zip(pair.left.books, pair.right.books).first(where: { $0.lastTradeTicks != $1.lastTradeTicks }) {
+      return "the last trade price of instrument \(one.instrument)"
     }
     if pair.left.ids != pair.right.ids { return "the remembered client order ids" }
     if pair.left.stones != pair.right.stones { return "the cancels that wait for their orders, or older ids" }

@@ -8,16 +8,19 @@ extension DivergenceSearch {
 
   /// - Returns: whether a difference was found.
   mutating func searchLogs(_ range: Range) async throws -> Bool {
+    if !rehashesLogs, options.rehashedEntriesMax > 0 {
+      divergence.remarks.append("the log is long, so only its stored hashes were compared; --deep reads it")
+    }
     // Where nothing but stored bytes is at hand, an old entry may be another one than that which was applied.
-    var after = isDeep ? .zero : range.after
+    var after = rehashesLogs ? .zero : range.after
     after = max(after, max(divergence.left.logBegins, divergence.right.logBegins))
     // With a difference before the newest checkpoint, what lies beyond it is of no interest.
-    let through = isDeep ? min(divergence.left.finalStamp, divergence.right.finalStamp) : range.through
+    let through = rehashesLogs ? min(divergence.left.finalStamp, divergence.right.finalStamp) : range.through
     guard after < through else { return false }
     var differing: [OriginIndex] = []
     // Logs may change between two queries. A real difference shows in every attempt.
     for _ in 1...options.attemptsMax {
-      let (mine, theirs) = try await ask(.heads(after: after, through: through, isDeep: isDeep))
+      let (mine, theirs) = try await ask(.heads(after: after, through: through, isDeep: rehashesLogs))
       guard case .heads(let one) = mine, case .heads(let other) = theirs else {
         divergence.verdict = .undetermined
         divergence.remarks.append("the logs cannot be compared: \(Self.reasons(mine, theirs))")
@@ -102,7 +105,7 @@ extension DivergenceSearch {
     // Both are the same up to the batch before the first that lies in the range.
     var low = max(starts.min() ?? 1, 1) - 1
     var high = end
-    var chain = isDeep ? Chain.derived : .stored
+    var chain = rehashesLogs ? Chain.derived : .stored
     while low < high {
       let sequences = Self.spread(after: low, through: high)
       let (mine, theirs) = try await ask(.places(origin, after: low, chain, at: sequences))
@@ -113,7 +116,7 @@ extension DivergenceSearch {
       if part > 0 {
         // Both have the same up to here, or both lack it.
         low = max(low, one[part - 1]?.lastSequence ?? sequences[part - 1])
-        if isDeep, let same = one[part - 1] { chain = .derivedAfter(same.hash) }
+        if rehashesLogs, let same = one[part - 1] { chain = .derivedAfter(same.hash) }
       }
       high = sequences[part]
       let begins = [one[part], other[part]].compactMap { $0?.firstSequence }
@@ -141,7 +144,7 @@ extension DivergenceSearch {
     let cluster = divergence.left.cluster
     var left = one.map { Divergence.CheckedBatch(checking: $0, of: origin, cluster: cluster, signatures) }
     var right = other.map { Divergence.CheckedBatch(checking: $0, of: origin, cluster: cluster, signatures) }
-    if isDeep, one?.sealed.bytes == other?.sealed.bytes {
+    if rehashesLogs, one?.sealed.bytes == other?.sealed.bytes {
       // Then it is what stands beside the bytes.
       let (mine, theirs) = try await ask(.rowStamps(origin, sequence: sequence))
       if case .rowStamps(let stamps) = mine { left?.stamps = stamps }

@@ -35,6 +35,10 @@ package struct DivergenceSearch: Sendable {
     /// Recomputes the hashes of logs and books from the data, instead of trusting the stored hashes. This finds at once
     /// the damage that a running node's scrubber would find later. The cost grows with the history.
     package var isDeep = false
+    /// Running nodes with at most this many final entries recompute the hashes of their logs in any case.
+    package var rehashedEntriesMax: UInt64 = 0
+    /// If false, running nodes compare their books only if they are at the same point now.
+    package var awaitsBooks = true
     /// Running nodes compare their books at a future timestamp. The first attempt chooses one this far ahead.
     package var leadMilliseconds: UInt64 = 40
     package var attemptsMax = 6
@@ -44,6 +48,9 @@ package struct DivergenceSearch: Sendable {
   }
 
   var isDeep: Bool { options.isDeep || hasStored }
+  var rehashesLogs: Bool {
+    isDeep || max(divergence.left.finalEntries, divergence.right.finalEntries) < options.rehashedEntriesMax
+  }
   var hasStored: Bool { left.isStored || right.isStored }
 
   /// - Parameter signatures: checks authors' signatures.
@@ -74,8 +81,8 @@ package struct DivergenceSearch: Sendable {
     if try await searchForks() { return }
     if try await searchSuspects() { return }
     if try await searchLogs(range) { return }
-    if try await searchFills(range) { return }
-    if try await searchBooks() { return }
+    if try await searchFills(range) { return try await searchBookBesidesFill() }
+    if try await searchBooks() { return try await searchLaterFill(range) }
     if let differing = divergence.differing {
       // Nothing of what is there now shows what it was.
       divergence.verdict = .divergent
@@ -83,7 +90,7 @@ package struct DivergenceSearch: Sendable {
       divergence.checkpoint = differing.left?.number
       divergence.remarks.append(
         "only the checkpoints differ, in \(differingParts(differing)); the stored data is the same now")
-      return
+      return try await searchLaterFill(range)
     }
     if isBookUnknown {
       divergence.verdict = .undetermined
@@ -93,6 +100,23 @@ package struct DivergenceSearch: Sendable {
       divergence.left.finalVector != divergence.right.finalVector
       || divergence.left.checkpoint?.number != divergence.right.checkpoint?.number
     divergence.cause = isBehind ? .onlyLag : nil
+  }
+
+  /// A different fill is either the fault itself, or the effect of a different book.
+  private mutating func searchBookBesidesFill() async throws {
+    guard !hasStored else { return }
+    var search = self
+    if try await search.searchBooks() { divergence.bookBesidesFill = search.divergence.book }
+    divergence.cost = search.divergence.cost
+  }
+
+  /// The first differing checkpoint may have equal fills, while later ones differ.
+  private mutating func searchLaterFill(_ range: Range) async throws {
+    guard !hasStored, divergence.differing != nil else { return }
+    var search = self
+    search.divergence.differing = nil
+    if try await search.searchFills(range) { divergence.laterFill = search.divergence.fill }
+    divergence.cost = search.divergence.cost
   }
 
   /// Names the parts in which two checkpoints differ.

@@ -128,7 +128,7 @@ package actor DirectorySource: ReplicaSource {
         capture = BookCapture(
           BookImage(&engine, isRaw: true), id: newestCapture, stamp: info.lastStamp, finalVector: info.checkpointHash)
       } catch {
-        throw SearchError("snapshot \(number) at \(label) is damaged: \(error)")
+        throw SearchError("a snapshot at \(label) is damaged: \(error)")
       }
     case .derivedSnapshot(let number):
       let info = try snapshot(number)
