@@ -26,7 +26,7 @@ import Testing
     ("flow random --out -", "--rate 1 --seconds 1 --causal --symbol A-B --account 2 --json"),
     ("replay /", "--format csv --tick 1 --lot 1 --reuse-ids"), ("restore - --data d", "--genesis g"),
     ("funds history --id a", "--count 1"), ("explain 1-1", "--account 8"),
-    ("log a:1", "--genesis g"), ("diff a:1 b:1", "--genesis g"), ("top --to a", "--dir d"),
+    ("log a:1", "--genesis g"), ("diff a:1 b:1", "--genesis g"), ("top --to a:1", "--dir d"),
     ("node --data d --peer a --peer b --keep 30d", "--every 1s --symbol A-B"), ("book --to a", "--to=b"),
     ("node --data d", "--remove-after=3m"), ("order place buy 1 --price 1", "--expire 3m"),
     ("log / --to 1795287243123.4", "--from 1795287243.123"), ("log /", "--to 1795287243.0@1"),

@@ -74,7 +74,7 @@ import Testing
   }
 
   @Test func addressesMayLackAPortAndEndALine() {
-    #expect(AddressList(argument: "a, b:2\r")?.addresses.map(\.description) == ["a:7001", "b:2"])
+    #expect(AddressList(argument: "a, b:2\r")?.words == ["a", "b:2"])
     for text in ["", "a,", "7001", "a:0", "a:"] { #expect(AddressList(argument: text) == nil, "\(text)") }
   }
 

@@ -31,7 +31,7 @@ package struct TopCommand: AsyncParsableCommand, ReviewsOptions {
   private static let frameMilliseconds = 500
 
   @Argument(help: "Instrument to show first. (default: the first)") var symbol: String?
-  @Option(help: ArgumentHelp("Node addresses, separated by commas.", valueName: "host:port"))
+  @Option(help: ArgumentHelp("Node names or host:port, separated by commas.", valueName: "nodes"))
   var to: AddressList?
   @OptionGroup var secret: ClusterSecretOption
   @OptionGroup var place: DirectoryOption
@@ -47,26 +47,27 @@ package struct TopCommand: AsyncParsableCommand, ReviewsOptions {
   package init() {}
 
   package func review(_ options: inout OptionReview) {
-    options.ignores("dir", if: to != nil, "with --to")
+    options.ignores("dir", if: to?.hasNames == false, "with addresses in --to")
     if json, let symbol { options.warn("\(symbol) has no effect with --json, which shows no market") }
   }
 
   package func run() async throws {
     let symbol = try symbol.map(parseSymbol)
-    let survey = try survey()
+    let given = try await to?.addresses(in: place.dir.map(ClusterDirectory.init))
+    let survey = try survey(given)
     // Refuses a list that names two clusters. Nodes that do not answer are shown below.
-    if let to, to.addresses.count > 1 {
+    if let given, given.count > 1 {
       do {
-        _ = try await NodeConnector.connect(toAny: to.addresses, account: NodeConnector.ownAccount)
+        _ = try await NodeConnector.connect(toAny: given, account: NodeConnector.ownAccount)
       } catch {
         if error is CommandError { throw error }
       }
     }
     let picture = await survey.look()
     guard let address = Self.address(of: picture) else {
-      guard let to else { throw try place.directory.nothingRuns }
+      guard let given else { throw try place.directory.nothingRuns }
       throw CommandError(
-        "no node answers at \(to.addresses.map(\.description).joined(separator: ", "))",
+        "no node answers at \(given.map(\.description).joined(separator: ", "))",
         advice: "Give a node's --listen address, not its HTTP address.")
     }
     if let symbol = self.symbol {
@@ -88,8 +89,8 @@ package struct TopCommand: AsyncParsableCommand, ReviewsOptions {
     if !picture.isGood { throw ExitCode.notGood }
   }
 
-  private func survey() throws -> ClusterSurvey {
-    if let to { return ClusterSurvey(seeds: to.addresses, credential: try ClientKey.given()?.credential) }
+  private func survey(_ given: [Address]?) throws -> ClusterSurvey {
+    if let given { return ClusterSurvey(seeds: given, credential: try ClientKey.given()?.credential) }
     if place.dir == nil, let address = try ClusterDirectory.hostNodeInstead() {
       return ClusterSurvey(seeds: [address], credential: try ClientKey.given()?.credential)
     }

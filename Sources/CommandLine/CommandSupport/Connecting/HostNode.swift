@@ -22,12 +22,18 @@ package enum HostNode {
     return hasRun ? "\(variable)=\(directoryDefault)" : nil
   }
 
+  /// Whether this host has such a directory.
+  static var exists: Bool { pathInVariable != nil || FileManager.default.fileExists(atPath: directoryDefault) }
+
+  /// Undoes `choose`.
+  static func forget() { chosen.withLock { $0 = nil } }
+
   /// - Returns: its address; nil if this host has no such directory.
   /// - Throws: `CommandError` if it has, and no node can be found there.
   static func choose() throws -> Address? {
     let given = pathInVariable
     let files = NodeDirectory(path: given ?? directoryDefault)
-    guard given != nil || FileManager.default.fileExists(atPath: files.path) else { return nil }
+    guard exists else { return nil }
     if let address = files.running.flatMap({ Address($0.address) }) {
       chosen.withLock { $0 = files }
       return address

@@ -3,21 +3,6 @@ import Foundation
 import RialtoClient
 import Workloads
 
-/// An argument with one or more node addresses (`host:port`), separated by commas.
-package struct AddressList: ExpressibleByArgument {
-  package let addresses: [Address]
-
-  package init?(argument: String) {
-    var addresses: [Address] = []
-    for part in argument.split(separator: ",", omittingEmptySubsequences: false) {
-      let text = part.trimmingCharacters(in: .whitespacesAndNewlines)
-      guard let address = try? Address.peer(text) else { return nil }
-      addresses.append(address)
-    }
-    self.addresses = addresses
-  }
-}
-
 /// The options that select the nodes that a command connects to, and the account that it acts for.
 package struct NodeOptions<Scope: AccountScope>: ParsableArguments {
   package init() {}
@@ -25,10 +10,10 @@ package struct NodeOptions<Scope: AccountScope>: ParsableArguments {
   @Option(
     help: ArgumentHelp(
       """
-      Node addresses, separated by commas; the port defaults to 7001. (default: what RIALTO_CLUSTER or RIALTO_DATA \
-      names, else the only local cluster, demo or node of this host)
+      Node names or host:port, separated by commas; the port defaults to 7001. (default: what RIALTO_CLUSTER or \
+      RIALTO_DATA names, else the only local cluster, demo or node of this host)
       """,
-      valueName: "host:port"))
+      valueName: "nodes"))
   var to: AddressList?
   @OptionGroup var secret: ClusterSecretOption
   @Option(name: .customLong("account"), help: Scope.help) package var givenAccount: UInt64?
@@ -36,10 +21,10 @@ package struct NodeOptions<Scope: AccountScope>: ParsableArguments {
   package var account: UInt64 { givenAccount ?? NodeConnector.ownAccount.value }
 
   /// The addresses in `--to`, or else those of the running nodes of the local cluster.
-  package func addresses() throws -> [Address] {
+  package func addresses() async throws -> [Address] {
     // A fault of the key's file must not look like a node's refusal.
     _ = try ClientKey.given()
-    return try to?.addresses ?? ClusterDirectory.localAddresses()
+    return try await to.addressesOrLocal()
   }
 
   /// Connects to the first node that is ready, or else to one that answers.

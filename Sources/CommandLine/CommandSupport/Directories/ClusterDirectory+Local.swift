@@ -46,6 +46,12 @@ extension ClusterDirectory {
     }
   }
 
+  /// The names of the nodes of all clusters that `local` could mean.
+  static var localNames: [String] {
+    let clusters = pathInVariable != nil ? [usual] : HostNode.pathInVariable != nil ? [] : unnamed
+    return clusters.flatMap { (try? $0.settings().names) ?? [] }
+  }
+
   /// The clusters that are found without a variable.
   private static var unnamed: [ClusterDirectory] {
     (usual.exists(usual.path) ? [usual] : []) + DemoDirectory.running()

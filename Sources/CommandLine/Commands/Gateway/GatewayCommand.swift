@@ -33,7 +33,7 @@ struct GatewayCommand: AsyncParsableCommand {
   @Option(help: ArgumentHelp("Serve HTTP and WebSocket here; port 0 means any free port.", valueName: "host:port"))
   var http: String?
   @Option(help: .fixPort) var fix: String?
-  @Option(help: ArgumentHelp("Node addresses, separated by commas.", valueName: "host:port"))
+  @Option(help: ArgumentHelp("Node names or host:port, separated by commas.", valueName: "nodes"))
   var to: AddressList
   @Flag(help: "Try the nodes in random order, so that several gateways spread over them.") var shuffle = false
   @OptionGroup var secret: ClusterSecretOption
@@ -63,8 +63,10 @@ struct GatewayCommand: AsyncParsableCommand {
         advice: "Give --cluster-secret. Or run `rialto account add gateway --account 0 --scopes admin --out FILE` at a "
           + "node, and name the file in RIALTO_KEY_FILE." + open)
     }
+    // A gateway may start before its hosts resolve, and never uses the key of this host's node.
+    let nodes = try await to.addresses(asksHostNode: false)
     var configuration = try options.configuration(
-      ports, access, nodes: shuffle ? to.addresses.shuffled() : to.addresses, logger: .standardError(logLevel))
+      ports, access, nodes: shuffle ? nodes.shuffled() : nodes, logger: .standardError(logLevel))
     configuration.credential = key?.credential
     // Demo keys would trade for everybody at nodes that ask for keys.
     if key != nil { configuration.keys = configuration.keys ?? [] }

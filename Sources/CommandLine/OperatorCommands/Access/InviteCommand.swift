@@ -10,8 +10,8 @@ package struct MemberOptions: ParsableArguments, ReviewsOptions {
   package var data: String?
   @Option(
     help: ArgumentHelp(
-      "Address of a member, instead of --data; needs --cluster-secret, or an admin key in RIALTO_KEY_FILE.",
-      valueName: "host:port"))
+      "Name or host:port of a member, instead of --data; needs --cluster-secret, or an admin key in RIALTO_KEY_FILE.",
+      valueName: "node"))
   package var to: AddressList?
   @OptionGroup var secret: ClusterSecretOption
 
@@ -23,7 +23,7 @@ package struct MemberOptions: ParsableArguments, ReviewsOptions {
 
   package func connect(about subject: String? = nil) async throws -> RialtoClient {
     guard let data else {
-      let addresses = try to?.addresses ?? ClusterDirectory.localAddresses()
+      let addresses = try await to.addressesOrLocal()
       return try await NodeConnector.connect(toAny: addresses, account: NodeConnector.ownAccount, about: subject)
     }
     let files = NodeDirectory(path: data)

@@ -65,7 +65,8 @@ package struct ExportCommand: AsyncParsableCommand, ReviewsOptions {
   var data: String?
   @Option(
     help: ArgumentHelp(
-      "Node addresses, separated by commas. (default: the local cluster, or this host's node)", valueName: "host:port"))
+      "Node names or host:port, separated by commas. (default: the local cluster, or this host's node)",
+      valueName: "nodes"))
   var to: AddressList?
   @OptionGroup var secret: ClusterSecretOption
 
@@ -90,7 +91,7 @@ package struct ExportCommand: AsyncParsableCommand, ReviewsOptions {
     let sink = ExportSink(query, writesHeader: format == .csv && !noHeader, addsAccountText: accountText)
     defer { sink.endProgress() }
     if let data { return try DirectoryExport(data, sink).run() }
-    try await NodeExport(to?.addresses ?? ClusterDirectory.localAddresses(), sink, follows: follow).run()
+    try await NodeExport(to.addressesOrLocal(), sink, follows: follow).run()
   }
 }
 

@@ -72,7 +72,7 @@ extension NodeOptions {
     isWhole: Bool, _ body: (RialtoClient, Address) async throws -> (Row, NodeStatus)
   ) async throws -> NodeAnswers<Row> {
     var answers = NodeAnswers<Row>()
-    let given = try addresses()
+    let given = try await addresses()
     var waiting = given
     var asked: Set<Address> = []
     var first: NodeConnector.Reached?

@@ -35,7 +35,7 @@ package struct VerifyCommand: AsyncParsableCommand, ReviewsOptions {
         rialto verify monday.rialto --json
         rialto verify n1 --repair --from 127.0.0.1:7002,127.0.0.1:7003
 
-      Exit codes: 0 intact, printed as `sound` (with --repair: intact now); 1 damaged; 2 undetermined.
+      Exit codes: 0 intact (with --repair: intact now); 1 damaged; 2 undetermined.
       """)
 
   @Argument(help: "Data directory of a node, or a backup.", completion: .file()) var directory: String
@@ -43,8 +43,8 @@ package struct VerifyCommand: AsyncParsableCommand, ReviewsOptions {
   @Flag(help: "Repair the file where possible; the node must be stopped.") var repair = false
   @Option(
     help: ArgumentHelp(
-      "With --repair: running nodes, separated by commas. (default: the nodes of the local cluster that "
-        + "DIR is in)", valueName: "host:port"))
+      "With --repair: names or host:port of running nodes, separated by commas. (default: the nodes of the local "
+        + "cluster that DIR is in)", valueName: "nodes"))
   var from: AddressList?
   @OptionGroup var secret: ClusterSecretOption
   @Option(help: "Maximum number of problems to list per kind; all are counted.") var list = 20
@@ -179,7 +179,8 @@ package struct VerifyCommand: AsyncParsableCommand, ReviewsOptions {
   /// Connects to running nodes of a cluster.
   /// - Throws: `Inconclusive` if there is none: only a node can say that nobody has a batch.
   private func connect(_ cluster: Hash256) async throws -> [(address: Address, client: RialtoClient)] {
-    let addresses = from?.addresses ?? neighbours()
+    let home = ClusterDirectory(path: directory + "/..")
+    let addresses = try await from?.addresses(in: home.exists(home.settingsPath) ? home : nil) ?? neighbours()
     guard !addresses.isEmpty else {
       throw Inconclusive("batches have to be fetched: name running nodes with --from host:port")
     }
@@ -216,7 +217,7 @@ package struct VerifyCommand: AsyncParsableCommand, ReviewsOptions {
     table.add(["signatures", counts.signatures.grouped])
     if counts.setAside > 0 { table.add(["set aside", counts.setAside.counted("batch")]) }
     table.add(["replayed", "\(counts.replayed.counted("entry")), \(counts.fills.counted("fill"))"])
-    table.add(["checkpoints", "\(counts.checkpoints.grouped), \(counts.attestations.counted("attestation"))"])
+    table.add(["checkpoints", "\(counts.checkpoints.grouped), \(counts.attestations.counted("report")) by members"])
     table.add(["snapshots", counts.snapshots.grouped])
     if !report.assets.isEmpty {
       let balances = report.assets.reduce(0) { $0 + $1.accounts }.counted("balance")
@@ -229,7 +230,7 @@ package struct VerifyCommand: AsyncParsableCommand, ReviewsOptions {
     lines += report.damages.map { "DAMAGED \($0.kind.rawValue): \($0.text)" }
     let unlisted = report.damageCount - UInt64(report.damages.count)
     if unlisted > 0 { lines.append("and \(unlisted.grouped) more") }
-    lines.append(report.isSound ? "sound" : "damaged: \(report.damageCount.grouped) found")
+    lines.append(report.isSound ? "intact" : "damaged: \(report.damageCount.grouped) found")
     if !report.isSound, !repair { lines.append(advice(report)) }
     return lines
   }
@@ -243,8 +244,8 @@ package struct VerifyCommand: AsyncParsableCommand, ReviewsOptions {
     }
     if isBackup { return "the node's own file had this damage: verify that node, and take a backup of another one" }
     if report.count(.forgottenTransfers) == report.damageCount {
-      return "--repair cannot derive these rows: if all other members are sound, let this node join again with an "
-        + "empty directory; otherwise restore a sound backup"
+      return "--repair cannot derive these rows: if all other members are intact, let this node join again with an "
+        + "empty directory; otherwise restore an intact backup"
     }
     if report.count(.accountKeys) == report.damageCount {
       return "--repair cannot derive the keys: a running node fetches them from the other members"

@@ -31,8 +31,8 @@ package struct LeaveCommand: AsyncParsableCommand {
   @Argument(help: "Name of a node that is permanently down. (default: the node at --to leaves)") var name: String?
   @Option(
     help: ArgumentHelp(
-      "Address of the leaving node or, with a name, of any member. (default: this host's node)", valueName: "host:port")
-  )
+      "Name or host:port of the leaving node or, with NAME, of any member. (default: this host's node)",
+      valueName: "node"))
   var to: AddressList?
   @Option(
     help: ArgumentHelp(
@@ -73,7 +73,7 @@ package struct LeaveCommand: AsyncParsableCommand {
   }
 
   private func connect() async throws -> RialtoClient {
-    let addresses = try to?.addresses ?? ClusterDirectory.localAddresses()
+    let addresses = try await to.addressesOrLocal()
     if name == nil, from == nil, try await leadToSeveralNodes(addresses) {
       throw CommandError("it is not clear which node should leave", advice: "Give --to the address of that node only.")
     }

@@ -52,7 +52,7 @@ package struct FlowCommand: AsyncParsableCommand, ReviewsOptions {
 
   @Argument(help: ArgumentHelp("'random', or a CSV file of operations; - for stdin.", valueName: "flow"))
   var flow: String
-  @Option(help: ArgumentHelp("Nodes to send to, separated by commas.", valueName: "host:port,…"))
+  @Option(help: ArgumentHelp("Names or host:port of the nodes to send to, separated by commas.", valueName: "nodes"))
   var to: AddressList?
   @OptionGroup var secret: ClusterSecretOption
   @Option(help: "Operations per second, over all nodes together; by default, as fast as the nodes answer.")
@@ -203,7 +203,8 @@ package struct FlowCommand: AsyncParsableCommand, ReviewsOptions {
 
   private func send() async throws {
     _ = try symbol.map(parseSymbol)
-    guard let addresses = to else { throw CommandError("no address was given", advice: "--to host:port") }
+    guard let to else { throw CommandError("no address was given", advice: "--to host:port") }
+    let addresses = try await to.addresses()
     let account = AccountID(account)
     let content = isRandom ? nil : try flowFile.readToSend(flow, account: account, run: .random(in: 0 ... .max))
     let units = try content?.units ?? (funded ? .funded(symbol) : FlowUnits())
@@ -214,15 +215,15 @@ package struct FlowCommand: AsyncParsableCommand, ReviewsOptions {
     let accounts = try NodeConnector.checked(source.accounts(besides: account))
     var nodes: [FlowNode] = []
     for account in accounts {
-      let clients = try await NodeConnector.connect(toAll: addresses.addresses, account: account)
-      nodes += zip(clients, addresses.addresses).map { client, address in
+      let clients = try await NodeConnector.connect(toAll: addresses, account: account)
+      nodes += zip(clients, addresses).map { client, address in
         FlowNode(name: client.welcome.nodeName, account: account, client: client) {
           [cluster = client.clusterID] in
           try await NodeConnector.connect(to: address, account: account, cluster: cluster)
         }
       }
     }
-    let clients = nodes.prefix(addresses.addresses.count).map(\.client)
+    let clients = nodes.prefix(addresses.count).map(\.client)
     var settings = FlowDriver.Settings(instrument: .none, account: account)
     let rows = content?.operations.prefix(count ?? .max) ?? []
     try await checkAccount(for: rows, hasMoney: units.funding != nil, at: clients[0])
@@ -253,7 +254,7 @@ package struct FlowCommand: AsyncParsableCommand, ReviewsOptions {
     signals.cancel()
     Output.progress("")
     let report = await driver.verdicts(on: taken, waitMilliseconds: wait.time()?.milliseconds ?? 0)
-    await noteTerms(of: settings.instrument, after: report, at: addresses.addresses)
+    await noteTerms(of: settings.instrument, after: report, at: addresses)
     report.show(file: flow, json: json)
     if !report.hasVerdicts, report.total.accepted > 0, wait.time() != nil {
       throw ExitCode.notGood(
