@@ -161,7 +161,7 @@ let package = Package(
     // A node's files
     .target(
       name: "Inspect",
-      dependencies: orderBook + replica + storage + ["Captures", "StoredReplica", deque],
+      dependencies: orderBook + replica + storage + ["Captures", "Formats", "StoredReplica", deque],
       path: "Sources/Store/Inspect",
       swiftSettings: commandSettings),
     .target(

@@ -72,7 +72,7 @@ import Testing
     #expect(again.code == 2 && again.errors.contains("--force"), "\(again)")
     #expect(try await rialto("backup", node + "/node.sqlite", "--data", node, "--force").code == 2)
     let piped = try await shell(#"set -o pipefail; "$0" backup - --data "$1" | "$0" verify -"#, [node])
-    #expect(piped.code == 0 && piped.output.hasSuffix("sound\n"), "\(piped)")
+    #expect(piped.code == 0 && piped.output.hasSuffix("intact\n"), "\(piped)")
     let cut = try await shell(#"head -c -1 "$1" | "$0" verify - --json"#, [file])
     #expect(cut.code == 1 && cut.output.contains("cut short"), "\(cut)")
     #expect(try await rialto("backup", file, "--data", node, "--force", "--verify").code == 0)

@@ -124,7 +124,7 @@ import Wire
       let report = try Verification.run(try NodeFile(cluster.directory("n1"), genesis: cluster.genesis))
       #expect(report.isSound, "\(report.damages.map(\.text))")
       // How many there are changes every second.
-      #expect(report.counts.snapshots > 0 && report.notes.contains { $0.contains("older than snapshot") })
+      #expect(report.counts.snapshots > 0 && report.notes.contains { $0.contains("older than the snapshot of 20") })
     }
   }
 }

@@ -64,7 +64,7 @@ struct ProtectionCommandTests {
       try await market.expect("order amend \(legs[0]) --quantity 0.5", says: "other leg \(legs[1])")
 
       try await cluster.command("order place buy 0.1 --price 65000 --account 8 --wait-final 60s")
-      try await market.expect("order show \(legs[1])", says: "cancelled (otherLeg)", "partiallyFilled, filled 0.100")
+      try await market.expect("order show \(legs[1])", says: "cancelled (otherLeg)", "partially filled, filled 0.100")
       try await market.expect("explain \(legs[1])", says: "its other leg \(legs[0]) traded")
       try await market.expect("explain pair", says: "entry \(list)   oco list", "placed; 1 of its 2 orders is open")
       try await market.expect("order cancel --client-id pair --wait-final 60s", says: "\(list)  cancel done")

@@ -98,6 +98,11 @@ extension EntryText {
   }
 }
 
+extension OrderStatus {
+  /// For people; JSON has the name of the case.
+  package var words: String { self == .partiallyFilled ? "partially filled" : "\(self)" }
+}
+
 extension Side {
   /// The name of the extreme that a trailing stop of this side follows.
   package var extremeWords: String { self == .sell ? "highest trade" : "lowest trade" }

@@ -120,13 +120,13 @@ struct RestoreCommand: ParsableCommand, ReviewsOptions {
     }
     guard unverified else { throw refusal(damage.text, " and --unverified") }
     guard let snapshot = try file.dropLogBeforeSnapshot(in: work) else {
-      throw refusal("\(damage.text); it has no sound snapshot to start from")
+      throw refusal("\(damage.text); it has no intact snapshot to start from")
     }
     let time = EntryText.time(snapshot.lastStamp)
     let rest = try NodeFile(work, genesis: genesis)
     defer { rest.store.close() }
     if let later = try Verification.runShowingProgress(rest, options).damages.first(where: isFatal) {
-      throw refusal("\(later.text); its newest sound snapshot, of \(time), does not cover that")
+      throw refusal("\(later.text); its newest intact snapshot, of \(time), does not cover that")
     }
     return "warning: \(source) is damaged: \(damage.text). The log before its snapshot of \(time) is left out; the "
       + "orders and fills until then are kept, unverified"

@@ -15,7 +15,7 @@ package struct ExplainCommand: AsyncParsableCommand, ReviewsOptions {
       the time at which it received the order. Nodes remember this for an hour, and forget it at a restart. In a \
       funded instrument, the report shows the order's locked funds, fees and rebates. If a freeze, cap, step or band \
       stopped the order, the report names the change that set it. The entry id of a transfer or another command works \
-      as ORDER too.
+      as ORDER too. More than five fills are summed up.
 
       For an order list (such as an OCO), or one of its orders, the report shows all the list's orders, and why a leg \
       was closed.
@@ -295,25 +295,8 @@ package struct ExplainCommand: AsyncParsableCommand, ReviewsOptions {
 
   private static func lines(_ outcome: OrderOutcome, _ lifecycle: Lifecycle, _ text: EntryText) -> [String] {
     let changed = "last changed by \(outcome.changedBy), \(EntryText.time(outcome.changedStamp))"
-    var lines = ["now            \(outcome.statusText); \(changed)"]
-    lines += lifecycle.reasonLines + lifecycle.moneyLines + lifecycle.waitLines(text)
-    for (index, attested) in outcome.fills.enumerated() {
-      lines.append("fill \("\(attested.fill.number)".padded(9)) \(text.text(attested.fill))")
-      if let fee = lifecycle.fee(of: attested.fill, at: index) {
-        let role = attested.fill.maker == lifecycle.dot ? "maker" : "taker"
-        let rebate = lifecycle.rebate(of: attested.fill, at: fee.rate)
-        let money = rebate.map { "rebate \($0.amount) \($0.asset)" } ?? "fee \(fee.amount) \(fee.asset)"
-        lines.append("               \(money), at the \(role) rate of \(fee.rate)")
-      }
-      lines.append(
-        "               "
-          + (attested.attestation.map { "published as \($0), \(EntryText.time(attested.attestedStamp))" }
-            ?? "not published yet, or no longer kept"))
-    }
-    if outcome.fillsTotal > UInt64(outcome.fills.count) {
-      lines.append("               and \((outcome.fillsTotal - UInt64(outcome.fills.count)).grouped) more")
-    }
-    return lines
+    let lines = ["now            \(outcome.statusText); \(changed)"] + lifecycle.reasonLines + lifecycle.moneyLines
+    return lines + lifecycle.waitLines(text) + lifecycle.fillLines(text)
   }
 
   private static func json(_ lifecycle: Lifecycle, _ text: EntryText) -> JSONLine {
@@ -369,8 +352,7 @@ package struct ExplainCommand: AsyncParsableCommand, ReviewsOptions {
 extension OrderOutcome {
   var statusText: String {
     switch status {
-    case .pending, .open, .filled, .expired: "\(status)"
-    case .partiallyFilled: "partially filled"
+    case .pending, .open, .partiallyFilled, .filled, .expired: status.words
     case .cancelled: "cancelled\(CancelCause(known: reason).map { " (\($0))" } ?? "")"
     case .rejected: "rejected\(RejectCause(known: reason).map { " (\($0))" } ?? "")"
     }

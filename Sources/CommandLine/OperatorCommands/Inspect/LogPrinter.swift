@@ -18,6 +18,7 @@ struct LogPrinter {
   var instrument: (Dot) -> Dot? = { _ in nil }
   let out = LineStream()
   var merge = EntryMerge()
+  var recent = RecentOrders()
 
   /// - Returns: false when nothing more is wanted.
   mutating func add(_ batch: Batch, wholeBatches: Bool) throws -> Bool {
@@ -39,6 +40,7 @@ struct LogPrinter {
   private mutating func drain(below limit: OrderKey?) throws -> Bool {
     while let item = merge.next(below: limit) {
       text.learn(item.dot, item.entry)
+      if case .command(.order(let order)) = item.entry.payload { recent.add(order, at: item.dot) }
       if let to, item.key > to { return false }
       if let from, item.key < from { continue }
       try write(item)
@@ -88,10 +90,13 @@ struct LogPrinter {
 
   private func named(_ payload: Payload) -> Dot? {
     switch payload {
-    case .fill(let fill): return instrument(fill.maker) ?? instrument(fill.taker)
+    case .fill(let fill):
+      return recent[.dot(fill.taker)] ?? recent[.dot(fill.maker)] ?? instrument(fill.maker) ?? instrument(fill.taker)
     case .command(.amend(let amend)):
-      if case .dot(let dot) = amend.target { return instrument(dot) }
-      return nil
+      switch amend.target {
+      case .dot(let dot): return recent[.dot(dot)] ?? instrument(dot)
+      case .client(let id): return recent[.client(amend.account, id)]
+      }
     default: return nil
     }
   }
@@ -193,6 +198,27 @@ struct LogPrinter {
     case .client(let id): ["account": account, "client_order_id": id.description]
     }
   }
+}
+
+/// The instruments of the newest orders in a log. A fill or an amend names only its order, but needs the instrument's
+/// decimals.
+struct RecentOrders {
+  enum Name: Hashable {
+    case dot(Dot)
+    case client(AccountID, ClientOrderID)
+  }
+
+  private static let generationNamesMax = 200_000
+  private var newer: [Name: Dot] = [:]
+  private var older: [Name: Dot] = [:]
+
+  mutating func add(_ order: Order, at dot: Dot) {
+    if newer.count >= Self.generationNamesMax { (older, newer) = (newer, [:]) }
+    newer[.dot(dot)] = order.instrument
+    if !order.clientOrderID.isNone { newer[.client(order.account, order.clientOrderID)] = order.instrument }
+  }
+
+  subscript(name: Name) -> Dot? { newer[name] ?? older[name] }
 }
 
 extension JSONLine {

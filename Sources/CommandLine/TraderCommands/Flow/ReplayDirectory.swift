@@ -53,7 +53,7 @@ struct ReplayDirectory {
     let start = try file.start()
     if let start, key.stamp < start.info.lastStamp {
       throw CommandError(
-        "the log is kept only from timestamp \(Checkpoint.boundary(start.info.number)) on",
+        "the log is kept only from \(EntryText.time(seconds: start.info.number)) on",
         advice: "give a later position, or a node that keeps more (--retain)")
     }
     let began = ContinuousClock.now
@@ -137,7 +137,7 @@ struct ReplayDirectory {
     table.add([
       "until", "\(replay.lastKey)\(result.entry.map { ", entry \($0)" } ?? ""), \(isFinal ? "final" : "tentative")",
     ])
-    if let start = result.start { table.add(["from", "snapshot \(start)"]) }
+    if let start = result.start { table.add(["from", SnapshotInfo.name(start)]) }
     table.add(["entries", replay.entries.grouped])
     table.add(["orders", replay.orders.grouped])
     table.add(["fills", replay.fills.grouped])
@@ -145,9 +145,9 @@ struct ReplayDirectory {
     if replay.waitingStops > 0 { table.add(["waiting stops", replay.waitingStops.grouped]) }
     table.add(["book hash", result.bookHash.description])
     let newest = replay.checkpoints.newest
-    if let newest { table.add(["checkpoint", "\(newest.number) \(newest.hash)"]) }
+    if let newest { table.add(["checkpoint", "\(EntryText.time(seconds: newest.number)) \(newest.hash)"]) }
     if let next = next(result, after: newest?.number ?? 0) {
-      table.add(["next one", "\(next.number) \(next.hash)"])
+      table.add(["next one", "\(EntryText.time(seconds: next.number)) \(next.hash)"])
     }
     table.add(["time", result.duration.short])
     var lines = table.lines

@@ -30,7 +30,7 @@ struct ShownOrder {
   }
 
   private var reason: String? { detail.rejectCause.map { "\($0)" } ?? detail.cancelCause.map { "\($0)" } }
-  var status: String { "\(detail.status)" + (reason.map { " (\($0))" } ?? "") }
+  var status: String { detail.status.words + (reason.map { " (\($0))" } ?? "") }
   private var stop: String? { detail.stopPriceTicks == 0 ? nil : instrument.price(detail.stopPriceTicks) }
 
   // MARK: Waiting

@@ -199,7 +199,8 @@ struct SubmissionResult {
       guard let first, first.status == .rejected else { return "repeats \(repeated), which stands" }
       return "repeats \(repeated), which was rejected" + (first.rejectCause.map { " (\($0))" } ?? "")
     }
-    let state = update.map { "\($0.state)" } ?? "\(EntryState.pending)"
+    let entry = update?.state ?? .pending
+    let state = entry.orderStatus?.words ?? "\(entry)"
     return reasonWord.map { "\(state) (\($0))" } ?? state
   }
 

@@ -71,7 +71,7 @@ package struct EntryText: Sendable {
       "fill \(quantity(fill.quantityLots, of: instrument)) at \(price(fill.priceTicks, of: instrument)), maker "
         + "\(fill.maker), taker \(fill.taker)"
     case .checkpoint(let attestation):
-      "checkpoint \(attestation.number) is \(attestation.checkpointHash.prefix(16)), book "
+      "\(Checkpoint.name(attestation.number)) is \(attestation.checkpointHash.prefix(16)), book "
         + "\(attestation.bookHash.prefix(16)), \(attestation.fills.counted("fill"))"
     }
   }

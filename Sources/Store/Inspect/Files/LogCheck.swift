@@ -103,7 +103,7 @@ struct LogCheck {
         Damage(
           kind: .batchMissing, origin: origin, first: end + 1, last: last, number: info.number,
           text:
-            "log of \(file.name(origin)): sequences \(end + 1)–\(last), which snapshot \(info.number) covers, are "
+            "log of \(file.name(origin)): sequences \(end + 1)–\(last), which the \(info.name) covers, are "
             + "missing"))
       cursor.isSound = false
     }
@@ -235,7 +235,7 @@ struct LogCheck {
     }
     let index = cursor.origin.int
     for (info, bases) in snapshots where index < bases.count {
-      compare(bases[index].head, .snapshotBase, number: info.number, "snapshot \(info.number) covers")
+      compare(bases[index].head, .snapshotBase, number: info.number, "the \(info.name) covers")
     }
     guard let value = file.decision?.value, index < value.base.count else { return }
     compare(value.base[index], .decidedBase, number: nil, "view \(value.number) is based on")

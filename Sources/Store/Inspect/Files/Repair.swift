@@ -123,11 +123,11 @@ package struct Repair {
         guard let info = store.reader.snapshots.first(where: { $0.number == damage.number }) else { continue }
         guard store.reader.logBase.isEmpty || store.reader.snapshots.count > 1 else {
           done.append(
-            "snapshot \(info.number): not repaired: it is the only one; the node will fetch one from its peers")
+            "\(info.name): not repaired: it is the only one; the node will fetch one from its peers")
           continue
         }
         try store.log.drop(info)
-        done.append("snapshot \(info.number): dropped")
+        done.append("\(info.name): dropped")
       }
       let isLogSound = !report.damages.contains { Self.isOfLog($0.kind) }
       if isLogSound, report.entriesLost > 0 {
@@ -175,7 +175,7 @@ package struct Repair {
     guard isLogSound else { return done.append("checkpoints: not repaired: repair the log first") }
     guard report.isAttested else {
       return done.append(
-        "checkpoints: not repaired: a majority attests checkpoints that this log does not lead to; an author may have "
+        "checkpoints: not repaired: a majority reports hashes that this log does not lead to; an author may have "
           + "signed two versions of its log: keep this file, and compare it with another node using `rialto diff`")
     }
     guard let checkpoints = report.derivedCheckpoints, checkpoints.newest != nil else { return }

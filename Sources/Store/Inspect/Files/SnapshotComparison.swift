@@ -11,15 +11,19 @@ package enum SnapshotComparison {
     let offset = zip(mine, right).enumerated().first { $1.0 != $1.1 }?.offset ?? min(mine.count, right.count)
     var text =
       isWhole
-      ? "snapshot \(number) is not what the log leads to"
-      : "snapshot \(number): its bytes are corrupted"
+      ? "\(stored.info.name) is not what the log leads to"
+      : "\(stored.info.name): its bytes are corrupted"
     var order: Dot?
     var (found, expected): (String?, String?) = (nil, nil)
     if let orders = Self.orders(mine), let wanted = Self.orders(right), let first = firstDifference(orders, wanted) {
       order = first.dot
-      found = first.found.map(describe) ?? "not there"
-      expected = first.expected.map(describe) ?? "not there"
-      text += "; order \(first.dot) is \(found ?? "") and should be \(expected ?? "")"
+      func describe(_ text: EntryText) -> [String] {
+        [first.found, first.expected].map { $0.map { Self.describe($0, text) } ?? "not there" }
+      }
+      // The values for programs are in ticks and lots.
+      let (values, words) = (describe(EntryText(names: [])), describe(Self.text(right)))
+      (found, expected) = (values[0], values[1])
+      text += "; order \(first.dot) is \(words[0]) and should be \(words[1])"
     } else if let balances = Self.balances(mine), let wanted = Self.balances(right),
       let difference = LedgerCheck.firstDifference(balances, wanted)
     {
@@ -50,9 +54,14 @@ package enum SnapshotComparison {
     return index < found.count ? (found[index].dot, found[index], nil) : nil
   }
 
-  private static func describe(_ order: RestingOrder) -> String {
-    "\(order.side) \(order.openLots) lots at \(order.priceTicks) ticks, filled \(order.filledLots), account "
-      + "\(order.account)"
+  private static func text(_ bytes: [UInt8]) -> EntryText {
+    EntryText(names: [], instruments: (try? MatchingEngine(inSnapshot: bytes).instruments) ?? [])
+  }
+
+  private static func describe(_ order: RestingOrder, _ text: EntryText) -> String {
+    let filled = text.quantity(order.filledLots, of: order.instrument).prefix { $0 != " " }
+    return "\(order.side) \(text.quantity(order.openLots, of: order.instrument)) at "
+      + "\(text.price(order.priceTicks, of: order.instrument)), filled \(filled), account \(order.account)"
   }
 }
 

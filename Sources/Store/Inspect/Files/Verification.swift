@@ -93,7 +93,7 @@ package struct Verification {
         Damage(
           kind: .checkpointRow, number: row.number, found: row.hash?.description ?? "no hash",
           expected: row.checkpoint?.hash.description,
-          text: "checkpoint \(row.number): the row's hash does not match its columns"))
+          text: "\(Checkpoint.name(row.number)): the row's hash does not match its columns"))
     }
     guard let bytes = try file.store.record(RecordKey.checkpoint) else { return }
     guard let newest = try? bytes.withReader({ (reader) throws(CodecError) in try Checkpoint(from: &reader, SHA256()) })
@@ -106,7 +106,7 @@ package struct Verification {
         Damage(
           kind: .checkpointRecord, number: newest.number, found: newest.hash.description,
           expected: last.hash?.description,
-          text: "the record of checkpoint \(newest.number) differs from the table"))
+          text: "the record of the \(Checkpoint.name(newest.number)) differs from the table"))
     }
   }
 
@@ -140,7 +140,7 @@ package struct Verification {
       observer.begin(read)
       state = consume read
       report.notes.append(
-        "entries older than snapshot \(start.info.number) are no longer in the log: derived tables were compared "
+        "entries older than the \(start.info.name) are no longer in the log: derived tables were compared "
           + "from there on"
       )
     }
@@ -177,7 +177,7 @@ package struct Verification {
         guard state.bases == snapshot.bases else { throw .invalid(field: "bases") }
       } catch {
         report.add(
-          Damage(kind: .snapshot, number: info.number, text: "snapshot \(info.number) cannot be used: \(error)"))
+          Damage(kind: .snapshot, number: info.number, text: "\(info.name) cannot be used: \(error)"))
         continue
       }
       if !file.store.logBase.isEmpty, start == nil, file.store.isCovered(by: snapshot) { start = snapshot }
@@ -194,11 +194,11 @@ package struct Verification {
           report.add(
             Damage(
               kind: .snapshot, number: info.number, found: SHA256().hash(stored.bytes).description,
-              expected: info.hash.description, text: "snapshot \(info.number): its bytes do not match its hash"))
+              expected: info.hash.description, text: "\(info.name): its bytes do not match its hash"))
         } else if info.lastStamp <= through, info.number > start?.number ?? 0 {
           report.add(
             Damage(
-              kind: .snapshot, number: info.number, text: "snapshot \(info.number) belongs to no checkpoint of this log"
+              kind: .snapshot, number: info.number, text: "\(info.name) belongs to no checkpoint of this log"
             ))
         }
         continue

@@ -111,7 +111,7 @@ struct VerificationObserver: HistoryObserver {
       report.add(
         Damage(
           kind: .checkpointExtra, number: number,
-          text: "checkpoint \(number) is in the table, but the log has no entry in its second"))
+          text: "\(Checkpoint.name(number)) is in the table, but the log has no entry in its second"))
     }
   }
 
@@ -135,9 +135,11 @@ struct VerificationObserver: HistoryObserver {
     switch difference {
     case .fill(let entry, let fill):
       guard fillDifferences.count < 3 else { return }
-      fillDifferences.append(
-        "entry \(entry) publishes a fill that did not happen: \(fill.maker) with \(fill.taker), \(fill.quantityLots) "
-          + "lots at \(fill.priceTicks) ticks")
+      var text = EntryText(names: [])
+      for defined in (try? file.store.instruments()) ?? [] { text.learn(defined.dot, defined.entry) }
+      let order = try? file.store.order(fill.maker) ?? file.store.order(fill.taker)
+      let words = text.describe(.fill(fill), instrument: order?.order.instrument)
+      fillDifferences.append("entry \(entry) publishes a fill that did not happen: \(words)")
     case .attestation: attestationDifferences += 1
     }
   }
@@ -153,20 +155,20 @@ struct VerificationObserver: HistoryObserver {
         report.add(
           Damage(
             kind: .checkpointMissing, number: checkpoint.number,
-            text: "checkpoint \(checkpoint.number) is not in the table"))
+            text: "\(Checkpoint.name(checkpoint.number)) is not in the table"))
       }
     }
     if let (derived, found) = firstDifferent { describe(derived, found) }
     report.derivedCheckpoints = kept
     if uncheckedAttestations > 0 {
       report.notes.append(
-        "not checked: \(uncheckedAttestations.counted("attestation")) of checkpoints that are no longer kept")
+        "not checked: \(uncheckedAttestations.counted("report")) of checkpoints that are no longer kept")
     }
     compareAttested()
     guard firstDifferent == nil else { return }
     if attestationDifferences > 0 {
       let who = Set(attested.map { file.name($0.origin) }).sorted().joined(separator: ", ")
-      let count = attestationDifferences.counted("attestation")
+      let count = attestationDifferences.counted("checkpoint report")
       report.notes.append("\(count) in the log \(attestationDifferences.are) not what it leads to, from \(who)")
     }
     report.notes += fillDifferences
@@ -203,7 +205,7 @@ struct VerificationObserver: HistoryObserver {
     report.add(
       Damage(
         kind: .checkpoint, number: first.number, expected: first.hash.description,
-        text: "checkpoint \(first.number): a majority (\(names(members(first.origins)))) attests "
+        text: "\(Checkpoint.name(first.number)): a majority (\(names(members(first.origins)))) reports "
           + "\(first.hash.prefix(12)), which is not what this log leads to"))
   }
 
@@ -214,12 +216,12 @@ struct VerificationObserver: HistoryObserver {
     ]
     let different = parts.filter { $0.1 != $0.2 }
     let names = different.map(\.0).joined(separator: ", ")
-    let after = agreed.map { "after checkpoint \($0.number), the last that agrees" } ?? "from the beginning"
+    let after = agreed.map { "after the \(Checkpoint.name($0.number)), the last that agrees" } ?? "from the beginning"
     let isNext = found.previous == derived.previous
     let withTable = attested.filter { $0.number >= found.number }.map(\.origin)
     let withLog = agreement.filter { $0.value >= found.number }.keys.sorted()
     var text =
-      "checkpoint \(found.number): the table has \(found.hash.prefix(12)) and the log leads to "
+      "\(Checkpoint.name(found.number)): the table has \(found.hash.prefix(12)) and the log leads to "
       + "\(derived.hash.prefix(12)); different: \(names)\(isNext ? "" : "; the first difference lies \(after)")"
     if laterDifferent > 0 { text += "; \(laterDifferent) later ones differ too" }
     text += "; " + judgement(members(withTable), members(withLog))
@@ -231,12 +233,12 @@ struct VerificationObserver: HistoryObserver {
 
   private func judgement(_ withTable: [OriginIndex], _ withLog: [OriginIndex]) -> String {
     let majority = file.decision?.value.view.majority ?? .max
-    if withLog.count >= majority { return "a majority (\(names(withLog))) attests what the log leads to" }
+    if withLog.count >= majority { return "a majority (\(names(withLog))) reports what the log leads to" }
     if withTable.count >= majority {
       return "a majority (\(names(withTable))) disagrees with this log: it is not the log that became final"
     }
     let log = withLog.isEmpty ? "nobody" : names(withLog)
     let table = withTable.isEmpty ? "nobody" : names(withTable)
-    return "\(log) attests what the log leads to, \(table) something else: no majority"
+    return "\(log) reports what the log leads to, \(table) something else: no majority"
   }
 }
