@@ -93,7 +93,7 @@ import Testing
       #expect(Dot(origin: fork.log.origin, sequence: fork.log.sequence).description == finding.entry)
       #expect(fork.entries.left != fork.entries.right && fork.entries.left != nil && fork.entries.right != nil)
       let text = report.lines.joined(separator: "\n")
-      for part in ["equivocation", "has signed two versions of", "n1 (member", "what was done", "find out why n1"] {
+      for part in ["equivocation", "n1 has signed two versions of", "a view", "in the log of"] {
         #expect(text.contains(part))
       }
       #expect(report.json.text.contains("\"forks\":[{\"author\":\"n1\""))
@@ -128,7 +128,7 @@ import Testing
       let place = try #require(done.firstMatch(of: #/entry (\d+-\d+) in/#)?.1)
       _ = try await Self.finding(cluster, "n2", "log_damage", "repaired")
       let report = try await Self.compare(cluster, "n2", "n3")
-      let lines = report.lines
+      let lines = report.repairLines(of: ["n2"])
       #expect(lines.contains { $0.contains("entry \(place) was") && $0.contains("not what was signed by") }, "\(lines)")
       #expect(lines.contains { $0.contains("entry \(place) is") && $0.contains(": signed by") }, "\(lines)")
     }

@@ -78,7 +78,7 @@ import Testing
       let verdicts = try rest.output.jsonLines().map { "\($0["right"] ?? "") \($0["verdict"] ?? "")" }
       #expect(Set(verdicts) == ["n2 equal", "n3 undetermined", "n4 undetermined"])
       let text = try await rialto("diff", address, "--cluster")
-      #expect(text.code == 2 && text.errors.contains("n3 was not compared") && text.errors.contains("n4 was not"))
+      #expect(text.code == 2 && text.output.contains("n3 and n4 are down"), "\(text)")
       let unreached = try await rialto("hash", "--cluster", "--to", address)
       #expect(unreached.code == 1 && unreached.output.split(separator: "\n").count { $0.hasSuffix("✓") } == 2)
       #expect(unreached.output.contains(" not reached") && !unreached.output.contains("✓ all agree"))

@@ -1,6 +1,7 @@
 import EventLog
 import OrderBook
 import Primitives
+import Reports
 import RialtoClient
 import TestSupport
 import Testing
@@ -29,41 +30,45 @@ import Testing
       takerSide: .buy, stamp: .zero)
   }
 
-  private static func advice(_ divergence: Divergence) -> String {
-    report(divergence).lines.drop { !$0.hasPrefix("what to do") }.joined()
+  /// The log is equal, so it needs no repair. A running node repairs its fills by itself.
+  @Test(arguments: [false, true]) func aMissingFillIsNamed(isRunning: Bool) {
+    var divergence = Self.divergence(isRunning: isRunning)
+    (divergence.verdict, divergence.cause, divergence.culprit) = (.divergent, .missing, .right)
+    divergence.fill = Divergence.FillDifference(number: 3, fills: Divergence.Pair(Self.fill(5), nil))
+    let found = Self.report(divergence).inspection()
+    #expect(found.reason == (isRunning ? .fill : .book) && found.impact == .fills)
+    #expect(found.effect?.contains("maker 0-2, taker 1-3") == true)
+    #expect(found.next == (isRunning ? nil : "run `rialto verify n2 --repair`"))
   }
 
-  /// The log is alike: it needs no repair. A running node repairs its table by itself.
-  @Test(arguments: [Divergence.Cause.missing, .sameLog], [true, false])
-  func aWrongTableOfFillsIsNamed(_ cause: Divergence.Cause, _ isRunning: Bool) {
-    var divergence = Self.divergence(isRunning: isRunning)
-    divergence.verdict = .divergent
-    divergence.cause = cause
-    divergence.culprit = cause == .missing ? .right : nil
-    divergence.fill = Divergence.FillDifference(
-      number: 3, fills: Divergence.Pair(Self.fill(5), cause == .missing ? nil : Self.fill(6)))
-    let advice = Self.advice(divergence)
-    #expect(advice.contains("the fills table of \(cause == .missing ? "n2" : "one of the two") is wrong"))
-    #expect(!advice.contains("the log of") && advice.contains("rialto verify DIR --repair") == !isRunning)
-    #expect(advice.contains("within seconds") == isRunning)
+  @Test func aDifferenceWithoutACulpritSaysWhyAndWhatToDo() {
+    var divergence = Self.divergence()
+    (divergence.verdict, divergence.cause) = (.divergent, .sameLog)
+    divergence.fill = Divergence.FillDifference(number: 3, fills: Divergence.Pair(Self.fill(5), Self.fill(6)))
+    let found = Self.report(divergence).inspection(doubt: "their logs cannot be replayed")
+    #expect(found.reason == .book && found.step == .compare && found.cause?.contains("logs are equal") == true)
+    #expect(found.next?.hasPrefix("their logs cannot be replayed; compare them with a third node") == true)
+  }
+
+  /// Fills can differ long after the books did.
+  @Test(arguments: [false, true]) func laterFillsCountAsAnEffect(doFillsDiffer: Bool) {
+    var divergence = Self.divergence()
+    (divergence.verdict, divergence.cause, divergence.culprit) = (.divergent, .sameLog, .left)
+    let fill = Divergence.FillDifference(number: 3, fills: Divergence.Pair(Self.fill(5), Self.fill(6)))
+    divergence.laterFill = doFillsDiffer ? fill : nil
+    let found = Self.report(divergence).inspection()
+    #expect(found.reason == .memory && (found.impact == .fills) == doFillsDiffer)
+    #expect(found.effect?.hasPrefix(doFillsDiffer ? "fills differ, starting with 6" : "no fill differs") == true)
   }
 
   /// No repair puts back the end of a log; the node itself has it sent again.
   @Test func aStoppedNodeThatLacksAnEntryIsToBeStarted() {
     var divergence = Self.divergence(isRunning: false)
-    divergence.verdict = .divergent
-    divergence.cause = .missing
-    divergence.culprit = .right
-    #expect(Self.advice(divergence).contains("the log of n2 is wrong. Start its node"))
-  }
-
-  /// To compare them again would say the same.
-  @Test func replicasOfTwoClustersAreNotToBeComparedAgain() {
-    var divergence = Self.divergence()
-    divergence.right.cluster = SHA256().hash([1])
-    divergence.verdict = .undetermined
-    let advice = Self.advice(divergence)
-    #expect(advice.contains("of one cluster") && !advice.contains("compare again"))
+    (divergence.verdict, divergence.cause, divergence.culprit) = (.divergent, .missing, .right)
+    divergence.entry = Divergence.EntryDifference(
+      dot: Dot("0-3")!, author: "n1", entries: Divergence.Pair(nil, nil), batches: Divergence.Pair(nil, nil))
+    let found = Self.report(divergence).inspection()
+    #expect(found.cause?.hasSuffix("entry 0-3 is missing") == true && found.next?.hasPrefix("start its node") == true)
   }
 
   /// Not all that an entry has is in its text.
@@ -93,7 +98,7 @@ import Testing
     var report = Self.report(Self.divergence())
     report.note([("n2", Self.finding("book_damage", "repaired"))])
     #expect(report.divergence.verdict == .equal)
-    #expect(report.lines.contains { $0.hasPrefix("at n2") && $0.contains("finding 4: a sum; repaired") })
+    #expect(report.json.text.contains("finding 4: a sum; repaired"))
     report.note([("n2", Self.finding("book_damage", "rebuilding"))])
     #expect(report.divergence.verdict == .divergent && report.divergence.cause == .sameLog)
     #expect(report.divergence.culprit == .right)
@@ -104,16 +109,6 @@ import Testing
     finding.member = "n3"
     report.note([("n2", finding)])
     #expect(report.divergence.verdict == .divergent && report.divergence.culprit == .author)
-    #expect(report.lines.contains { $0.contains("n3 has signed two histories") })
-  }
-
-  /// An earlier repair has nothing to do with the present difference.
-  @Test(arguments: [false, true]) func whatIsPastIsNotToldOfADifference(isPast: Bool) {
-    var divergence = Self.divergence()
-    divergence.verdict = .divergent
-    var report = Self.report(divergence)
-    let found = [(node: "n2", finding: Self.finding("book_damage", "repaired"))]
-    report.note(found, before: isPast ? found : [("n2", Self.finding("book_damage", "rebuilding"))])
-    #expect(report.lines.contains { $0.contains("finding 4") } == !isPast)
+    #expect(report.culprit == "n3" && report.reporting.isEmpty)
   }
 }

@@ -37,9 +37,8 @@ extension ClusterCommand {
         --run sets how much is corrupted: consecutive batches of one log for bitflip-log, drop-entry and alter-entry, \
         rows for bad-sector, pages for lost-page.
 
-        The command prints what it did. The node detects the corruption by itself; see `rialto findings`. --keep \
-        delays the repair, so that you can look first with `rialto diff`, or with `rialto diff --deep` for corruption \
-        in the file (bitflip-log, drop-entry, alter-entry). Only nodes of a demo cluster accept this command.
+        The command prints what it did. The node detects and repairs the corruption by itself, and `rialto diff` \
+        explains it. --keep delays the repair, so that you can look first. Only nodes of a demo cluster accept this command.
 
         Examples:
           rialto cluster corrupt n2 --kind bitflip-book --seed 7

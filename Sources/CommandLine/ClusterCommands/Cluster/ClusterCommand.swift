@@ -43,7 +43,7 @@ extension ClusterCommand {
           partition  isolates a minority for the middle third of the flow; the flow
                      (6 s by default) continues until the partition has healed
           corrupt    after the flow (2 s by default), flips a bit in the book of
-                     n2, shows what `rialto diff` finds, and awaits the repair
+                     n2, awaits the repair, and shows what `rialto diff` says
         The last two send 500 operations per second, unless you give --rate, --pace tables or --causal.
 
         Examples:

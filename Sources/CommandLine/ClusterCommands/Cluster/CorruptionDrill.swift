@@ -2,9 +2,10 @@ import CommandSupport
 import Formats
 import Inspect
 import OperatorCommands
+import Reports
 import RialtoClient
 
-/// `cluster run --chaos corrupt`: flips a bit in one node's book, lets `diff` find the order, and awaits the repair.
+/// `cluster run --chaos corrupt`: flips a bit in one node's book, awaits the repair, and shows `diff`'s verdict.
 ///
 /// It runs after the flow, where the damaged order cannot trade or be cancelled before `diff` looks.
 struct CorruptionDrill {
@@ -13,16 +14,17 @@ struct CorruptionDrill {
   private static let secondsMax = 60
 
   private let flip: String
-  private let command: String
+  /// While the book was wrong.
   private let diff: DiffReport
-  private let isRepaired: Bool
+  /// After the repair; nil if there was none in time.
+  private let repaired: ClusterDiff?
 
-  var isGood: Bool { diff.divergence.order != nil && isRepaired }
+  var isGood: Bool { diff.divergence.order != nil && repaired != nil }
 
   /// Damages the second node, and compares it with the first.
   static func run(_ cluster: LocalCluster) async throws -> CorruptionDrill {
     let waitMilliseconds = UInt64(secondsMax) * 1_000
-    let (flip, command, diff) = try await withPair(cluster) { sound, victim in
+    let (flip, request, diff) = try await withPair(cluster) { sound, victim in
       // The node would repair itself before `diff` has looked.
       try await victim.client.inject(.pause(milliseconds: waitMilliseconds))
       let flip = try await victim.client.inject(.corrupt(.bitflipBook, seed: seed))
@@ -41,17 +43,14 @@ struct CorruptionDrill {
       for node in [sound, victim] { try await node.client.waitUntilFinal(entry, timeoutMilliseconds: waitMilliseconds) }
       let diff = try await comparison.report()
       try await victim.client.inject(.pause(milliseconds: 0))
-      return (flip, "rialto diff \(sound.address) \(victim.address)", diff)
+      return (flip, ClusterDiff.Request(places: [.node(sound.address)], isWhole: true), diff)
     }
     // A node that rebuilds its book refuses queries, and may end its connections.
-    let isRepaired = try await poll(seconds: secondsMax, everyMilliseconds: 100) { () -> Bool? in
-      let isEqual = try? await withPair(cluster) { sound, victim -> Bool in
-        guard try await victim.client.findings().contains(where: { $0.state == "repaired" }) else { return false }
-        return try await Comparison(sound, victim).report().divergence.verdict == .equal
-      }
-      return isEqual == true ? true : nil
+    let repaired = try await poll(seconds: secondsMax, everyMilliseconds: 100) { () -> ClusterDiff? in
+      let found = try? await ClusterDiff.run(request)
+      return found?.verdict.kind == .repaired ? found : nil
     }
-    return CorruptionDrill(flip: flip, command: command, diff: diff, isRepaired: isRepaired ?? false)
+    return CorruptionDrill(flip: flip, diff: diff, repaired: repaired)
   }
 
   private static func withPair<Value>(
@@ -67,15 +66,16 @@ struct CorruptionDrill {
   }
 
   var lines: [String] {
-    let cause = [
-      "then a bit flipped in the memory of \(diff.right), and an amend carried it into the hash:", "  " + flip,
-    ]
-    let end =
-      isRepaired
-      ? "\(diff.right) noticed it and rebuilt its book from its log; diff now finds both equal"
-      : "\(diff.right) has NOT repaired its book in \(Self.secondsMax) s; keep the files with --dir, and read its log"
-    return cause + ["", "$ " + command] + diff.lines + ["", end]
+    let failure =
+      "\(diff.right) has NOT repaired its book in \(Self.secondsMax) s; keep the files with --dir, and read its log"
+    return ["then a bit flipped in the memory of \(diff.right):", ""] + diff.lines + [""]
+      + (repaired.map { ["$ rialto diff"] + $0.lines } ?? [failure])
   }
 
-  var json: JSONLine { JSONLine(["node": diff.right, "done": flip, "diff": diff.json, "repaired": isRepaired]) }
+  var json: JSONLine {
+    JSONLine([
+      "node": diff.right, "done": flip, "diff": diff.json, "repaired": repaired != nil,
+      "cluster_verdict": repaired?.verdict.json,
+    ])
+  }
 }

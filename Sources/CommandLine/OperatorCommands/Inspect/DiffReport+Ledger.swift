@@ -14,13 +14,34 @@ extension DiffReport {
     return book.state.filter { $0.part != .orders || !isOrderShown }
   }
 
-  func ledgerLines(_ difference: Divergence.LedgerDifference) -> [String] {
+  func ledgerLines(_ difference: Divergence.LedgerDifference, in book: Divergence.BookDifference) -> [String] {
     let (title, items) = (Self.word(difference.part), difference.items)
     guard let item = Self.naming(items) else { return section(title, "differs; the first one was not found") }
-    var lines = section(title, name(item)) + pair(items.left.map(content), items.right.map(content))
-    if let fields = differingFields(items) { lines += section("", "differs in: \(fields.joined(separator: ", "))") }
+    let fields = shownFields(items, in: book)
+    func words(_ item: LedgerFact?, _ value: (ShownField) -> String) -> String? {
+      fields.isEmpty ? item.map(content) : fields.map { "\($0.name) \(value($0))" }.joined(separator: ", ")
+    }
+    var lines = section(title, name(item)) + pair(words(items.left, \.left), words(items.right, \.right))
     if difference.others > 0 { lines += section("", "also different: at least \(difference.others.grouped) more") }
     return lines
+  }
+
+  func contrast(_ difference: Divergence.LedgerDifference, in book: Divergence.BookDifference) -> Contrast? {
+    let items = difference.items
+    guard let item = Self.naming(items) else { return nil }
+    if case (.balance(let one)?, .balance(let other)?) = (items.left, items.right) {
+      let (amounts, unit) =
+        one.free == other.free ? ((one.locked, other.locked), "locked") : ((one.free, other.free), "free")
+      return Contrast(
+        subject: "account \(one.account) has", left: "\(amounts.0)", right: "\(amounts.1)",
+        unit: " \(one.asset) \(unit)")
+    }
+    let subject = difference.part.group == nil ? "\(Self.word(difference.part)) \(name(item))" : name(item)
+    if let field = shownFields(items, in: book).first {
+      return Contrast(subject: "in \(subject), \(field.name) is", left: field.left, right: field.right)
+    }
+    let values = [items.left, items.right].map { $0.map { "\"\(content($0))\"" } ?? "missing" }
+    return Contrast(subject: "\(subject) is", left: values[0], right: values[1])
   }
 
   func json(_ difference: Divergence.LedgerDifference) -> JSONLine {
@@ -97,20 +118,45 @@ extension DiffReport {
   /// A term by its name in SQL and JSON. The value is nil if the term is not set.
   private typealias Field = (name: String, value: String?)
 
+  private typealias ShownField = (name: String, left: String, right: String)
+
   /// Nil unless they have named fields. An account that one side lacks has the default terms there.
-  private func differingFields(_ items: Divergence.Pair<LedgerFact>) -> [String]? {
+  private func fields(of items: Divergence.Pair<LedgerFact>) -> [(name: String, left: String?, right: String?)]? {
     let sides: ([Field], [Field])
     switch (items.left, items.right) {
     case (.listing(let one)?, .listing(let other)?): sides = (Self.fields(of: one), Self.fields(of: other))
     case (.account(_, let one)?, .account(_, let other)?): sides = (Self.fields(of: one), Self.fields(of: other))
-    case (.account(_, let terms)?, nil), (nil, .account(_, let terms)?):
-      sides = (Self.fields(of: terms), Self.fields(of: AccountTerms()))
+    case (.account(_, let terms)?, nil): sides = (Self.fields(of: terms), Self.fields(of: AccountTerms()))
+    case (nil, .account(_, let terms)?): sides = (Self.fields(of: AccountTerms()), Self.fields(of: terms))
     case (.item(let one)?, .item(let other)?):
-      return Set(Set(one.state.fields).symmetricDifference(other.state.fields).map(\.name.printable)).sorted()
+      let names = Set(Set(one.state.fields).symmetricDifference(other.state.fields).map(\.name)).sorted()
+      return names.map { name in
+        let values = [one, other].map { $0.state.fields.first { $0.name == name }?.value.printable }
+        return (name.printable, values[0], values[1])
+      }
     default: return nil
     }
-    let names = zip(sides.0, sides.1).filter { $0.value != $1.value }.map(\.0.name)
-    return names.isEmpty ? nil : names
+    let differing = zip(sides.0, sides.1).filter { $0.value != $1.value }
+    return differing.isEmpty ? nil : differing.map { ($0.name, $0.value, $1.value) }
+  }
+
+  private func differingFields(_ items: Divergence.Pair<LedgerFact>) -> [String]? { fields(of: items)?.map(\.name) }
+
+  /// The fields that differ, with decimals instead of lots and ticks.
+  private func shownFields(_ items: Divergence.Pair<LedgerFact>, in book: Divergence.BookDifference) -> [ShownField] {
+    var instrument = book.level?.queue.instrument
+    if case .item(let item)? = items.left, let match = item.state.name.firstMatch(of: #/instrument (\d+-\d+)/#) {
+      instrument = Dot(String(match.1))
+    }
+    return (fields(of: items) ?? []).map { field in
+      var words = field.name.split(separator: "_")
+      let unit = words.last == "lots" || words.last == "ticks" ? words.removeLast() : nil
+      let values = [field.left, field.right].map { value -> String in
+        guard let unit, let number = Int64(value ?? "0") else { return value ?? "none" }
+        return unit == "lots" ? text.quantity(number, of: instrument) : text.price(number, of: instrument)
+      }
+      return (words.joined(separator: " "), values[0], values[1])
+    }
   }
 
   private static func words(_ fields: [Field]) -> [String] {

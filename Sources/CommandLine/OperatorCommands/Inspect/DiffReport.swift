@@ -2,16 +2,14 @@ import CommandSupport
 import EventLog
 import Formats
 import Inspect
+import Reports
 import RialtoClient
 
+/// The comparison of two replicas, for people and for scripts.
 package struct DiffReport {
-  /// How many of each node's newest findings are shown.
-  static let findingsMax = 3
-
   /// A batch that a node found damaged in its log and fetched again, in its damaged and its repaired version.
   struct Damaged {
     var node: String
-    var finding: UInt64
     var dot: Dot
     /// As it was found; nil if its row was gone.
     var was: Divergence.CheckedBatch?
@@ -31,9 +29,22 @@ package struct DiffReport {
   package let milliseconds: Int
   package private(set) var findings: [(node: String, finding: NodeFinding)] = []
   private(set) var damaged: [Damaged] = []
-  /// Findings that were repaired before the comparison, and so cannot explain a present difference.
-  private(set) var past: [(node: String, number: UInt64)] = []
+  /// Whether only a node's open finding makes the two divergent.
+  private var isOnlyReported = false
   private(set) var tables: [HistoryComparison.Difference] = []
+
+  /// The result of the comparison itself, without the nodes' findings.
+  var searchVerdict: Divergence.Verdict { isOnlyReported ? .equal : divergence.verdict }
+
+  /// Whether a signature, a sum or a replay shows the culprit. Between running nodes, a missing fill does not.
+  var isCulpritProven: Bool {
+    divergence.culprit != nil && (divergence.fill == nil || !divergence.left.isRunning || !divergence.right.isRunning)
+  }
+
+  /// The nodes that report an unrepaired fault of their own.
+  var reporting: [String] { findings.filter { $0.finding.isOpen && $0.finding.cause != "equivocation" }.map(\.node) }
+
+  mutating func blame(_ side: Divergence.Culprit?) { divergence.culprit = side }
 
   mutating func note(_ comparison: HistoryComparison) {
     tables = comparison.differences
@@ -47,16 +58,10 @@ package struct DiffReport {
   }
 
   /// Adds the nodes' own findings. A node with an open finding never counts as equal.
-  /// - Parameter before: the same, from before they were compared.
-  mutating func note(
-    _ found: [(node: String, finding: NodeFinding)], _ damaged: [Damaged] = [],
-    before: [(node: String, finding: NodeFinding)] = []
-  ) {
-    findings = found
-    self.damaged = damaged
-    past = before.filter { $0.finding.state == "repaired" }.map { ($0.node, $0.finding.number) }
+  mutating func note(_ found: [(node: String, finding: NodeFinding)], _ damaged: [Damaged] = []) {
+    (findings, self.damaged) = (found, damaged)
     guard divergence.verdict == .equal, let open = found.first(where: { $0.finding.isOpen }) else { return }
-    divergence.verdict = .divergent
+    (divergence.verdict, isOnlyReported) = (.divergent, true)
     divergence.culprit = open.node == left ? .left : .right
     divergence.checkpoint = open.finding.checkpoint > 0 ? open.finding.checkpoint : divergence.checkpoint
     switch open.finding.cause {
@@ -68,42 +73,23 @@ package struct DiffReport {
     divergence.remarks.append("\(open.node) has noticed it and is at it; the difference itself is in what it says")
   }
 
+  /// The first difference, as each side has it.
   package var lines: [String] {
-    var lines = [side(left, divergence.left), side(right, divergence.right), ""]
-    lines += section("equal up to", agreedText)
+    var lines = divergence.agreed.map { section("equal up to", Self.time(ofCheckpoint: $0.number)) } ?? []
     if let differing = divergence.differing { lines += section("differs at", checkpointText(differing)) }
     if let entry = divergence.entry { lines += entryLines(entry) }
-    if let fill = divergence.fill { lines += fillLines(fill) }
-    if let book = divergence.book {
-      lines += bookLines(book) + (book.ledger + unshownState(of: book)).flatMap(ledgerLines)
+    if let book = divergence.book ?? divergence.bookBesidesFill {
+      lines += bookLines(book) + (book.ledger + unshownState(of: book)).flatMap { ledgerLines($0, in: book) }
     }
-    lines += tables.flatMap(tableLines)
-    lines += section("cause", causeText)
-    for remark in divergence.remarks { lines += section("", remark) }
-    for fork in divergence.forks { lines += forkLines(fork) }
-    for health in [(left, divergence.left.health), (right, divergence.right.health)] where !health.1.isEmpty {
-      lines += section("at \(health.0)", health.1)
-    }
-    for node in [left, right] {
-      let reported = findings.filter { found in
-        found.node == node
-          && (divergence.verdict != .divergent || !past.contains { $0 == (node, found.finding.number) })
-      }
-      for (index, found) in reported.suffix(Self.findingsMax).enumerated() {
-        lines += section(index == 0 ? "at \(node)" : "", found.finding.text)
-        lines += found.finding.differenceLines.flatMap { section("", "  " + $0) }
-        for one in damaged where one.node == node && one.finding == found.finding.number {
-          lines += damagedLines(one).flatMap { section("", "  " + $0) }
-        }
-      }
-    }
-    for (index, line) in (advice?.split(separator: "\n") ?? []).enumerated() {
-      lines += section(index == 0 ? "what to do" : "", String(line))
-    }
-    lines.append("")
-    let cost = divergence.cost
-    lines.append("\(cost.exchanges.counted("request")), \(cost.bytes.byteText), \(milliseconds) ms")
-    return lines
+    if let fill = divergence.fill ?? divergence.laterFill { lines += fillLines(fill) }
+    lines += tables.flatMap(tableLines) + divergence.remarks.flatMap { section("note", $0) }
+    return lines + divergence.forks.flatMap(forkLines)
+  }
+
+  /// The entries that these nodes had damaged or signed twice, in both versions.
+  func repairLines(of nodes: [String]) -> [String] {
+    damaged.filter { nodes.contains($0.node) }.flatMap { one in damagedLines(one).map { "at \(one.node), " + $0 } }
+      + divergence.forks.filter { nodes.contains($0.first.batch.name) }.suffix(1).flatMap(forkLines)
   }
 
   package var json: JSONLine {
@@ -141,7 +127,9 @@ package struct DiffReport {
 
   private static let titleColumns = 13
 
-  func section(_ title: String, _ value: String) -> [String] { [title.padded(Self.titleColumns) + value] }
+  func section(_ title: String, _ value: String) -> [String] {
+    [value.isEmpty ? title : title.padded(Self.titleColumns) + value]
+  }
 
   func pair(_ one: String?, _ other: String?) -> [String] {
     let columns = max(left.count, right.count) + 2
@@ -150,35 +138,20 @@ package struct DiffReport {
     }
   }
 
-  private func side(_ name: String, _ overview: Overview) -> String {
-    var parts = [name.padded(max(left.count, right.count) + 2)]
-    parts.append(overview.isRunning ? "running," : "directory,")
-    parts.append("view \(overview.view), \(overview.finalEntries.counted("final entry")) up to")
-    parts.append(EntryText.time(overview.finalStamp) + ",")
-    parts.append("checkpoint \(overview.checkpoint.map { "\($0.number)" } ?? "none")")
-    return parts.joined(separator: " ")
-  }
-
-  private var agreedText: String {
-    guard let agreed = divergence.agreed else {
-      let isBefore = divergence.entry != nil || divergence.fill != nil
-      return "no checkpoint \(isBefore ? "before it " : "")that both have stored"
-    }
-    return
-      "checkpoint \(agreed.number) (\(EntryText.time(Checkpoint.boundary(agreed.number)))), "
-      + "\(agreed.hash.description.prefix(16))"
+  private static func time(ofCheckpoint number: UInt64) -> String {
+    ClusterVerdict.time(Checkpoint.boundary(number).milliseconds) + " UTC"
   }
 
   private func checkpointText(_ pair: Divergence.Pair<Checkpoint>) -> String {
     guard let one = pair.left, let other = pair.right else {
-      return "checkpoint \((pair.left ?? pair.right)?.number ?? 0), which only one of them has"
+      return "\(Self.time(ofCheckpoint: (pair.left ?? pair.right)?.number ?? 0)), when only one of them has entries"
     }
     var parts: [String] = []
     if one.logHash != other.logHash { parts.append(divergence.cause == .sameLog ? "outcomes" : "log") }
     if one.fillsHash != other.fillsHash || one.fills != other.fills { parts.append("fills") }
     if one.bookHash != other.bookHash { parts.append("book") }
     let what = parts.isEmpty ? "the history before it" : parts.joined(separator: ", ")
-    return "checkpoint \(one.number) (\(EntryText.time(Checkpoint.boundary(one.number)))): \(what)"
+    return "\(Self.time(ofCheckpoint: one.number)): \(what)"
   }
 
   private func entryLines(_ difference: Divergence.EntryDifference) -> [String] {
@@ -216,7 +189,7 @@ package struct DiffReport {
   /// Both versions of a log that was signed twice, who has which, and what was done about it.
   private func forkLines(_ fork: Divergence.Fork) -> [String] {
     let author = fork.first.batch.name
-    var lines = section("equivocation", "\(author) (member \(fork.log.origin)) has signed two versions of \(fork.dot):")
+    var lines = section("equivocation", "\(author) has signed two versions of \(fork.dot):")
     let texts = text.texts(fork.entries.left, fork.entries.right)
     for ((kept, batch), text) in zip(fork.versions, [texts.one, texts.other]) {
       lines += section("", "\(batch.batch.hash.description.prefix(12))  \(text ?? "nothing")")
@@ -227,14 +200,8 @@ package struct DiffReport {
         ? "a view ended that log earlier, at \(fork.log.origin)-\(end): neither version counts"
         : "a view has ended that log at \(fork.log.origin)-\(end): one version counts, the other is void"
     }
-    lines += section(
-      "what was done",
-      end ?? "no later entry of that log is acknowledged; a view without \(author) will end it")
-    if divergence.verdict == .equal {
-      lines += section(
-        "what to do", "find out why \(author) signed twice (two processes with one key, or a restored disk)")
-    }
     return lines
+      + section("its log", end ?? "no later entry of that log is acknowledged; a view without \(author) will end it")
   }
 
   private func holders(of kept: Divergence.Fork.Kept, _ fork: Divergence.Fork) -> String {
@@ -264,14 +231,12 @@ package struct DiffReport {
   }
 
   private func bookLines(_ difference: Divergence.BookDifference) -> [String] {
-    var lines = section("book", "")
-    lines += pair(
-      difference.roots.left.map { "\($0.description.prefix(16))" },
-      difference.roots.right.map { "\($0.description.prefix(16))" })
-    if difference.roots.left == difference.roots.right, difference.point != .tables {
-      lines += section("", "equal so far, because the damaged value has not been hashed")
+    var lines: [String] = []
+    if difference.roots.left != difference.roots.right {
+      lines += section("book hash", "")
+      lines += pair(difference.roots.left.map { $0.prefix(16) }, difference.roots.right.map { $0.prefix(16) })
     }
-    if let other = difference.other { return lines + section("", "what differs: \(other)") }
+    if let other = difference.other { return lines + section("differs in", other) }
     guard let level = difference.level else { return lines }
     lines += section("level", text.text(level))
     if difference.orders.left != nil || difference.orders.right != nil {
@@ -292,7 +257,7 @@ package struct DiffReport {
     return lines
   }
 
-  private var culprit: String? {
+  var culprit: String? {
     switch divergence.culprit {
     case .left: left
     case .right: right
@@ -301,83 +266,6 @@ package struct DiffReport {
         ?? findings.last { $0.finding.isOpen && $0.finding.cause == "equivocation" }?.finding.member?.printable
     case nil: nil
     }
-  }
-
-  /// If the culprit is unknown: whether both replicas are running.
-  private var isCulpritRunning: Bool {
-    switch divergence.culprit {
-    case .left: divergence.left.isRunning
-    case .right: divergence.right.isRunning
-    case .author, nil: divergence.left.isRunning && divergence.right.isRunning
-    }
-  }
-
-  private var causeText: String {
-    divergence.cause?.rawValue ?? (divergence.verdict == .equal ? "none: they are equal" : "unknown")
-  }
-
-  private var advice: String? {
-    switch divergence.verdict {
-    case .equal: return nil
-    case .undetermined:
-      guard divergence.left.cluster == divergence.right.cluster else { return "name two replicas of one cluster" }
-      return divergence.left.isRunning && divergence.right.isRunning
-        ? "compare again when rialto status shows both connected to a majority"
-        : "compare again with both running or both stopped; rialto verify DIR checks one directory"
-    case .divergent: break
-    }
-    if !tables.isEmpty, divergence.culprit == nil {
-      return """
-        logs and books are equal, but a table is wrong. `rialto verify DIR` or a third node shows whose. Stop that
-        node, and repair it with: rialto verify DIR --repair
-        """
-    }
-    // The fill table follows from the log: it can be rebuilt.
-    if divergence.fill != nil, divergence.entry == nil { return fillAdvice }
-    // Line feeds in advice start lines, so names must not bring their own.
-    let culprit = culprit?.printable
-    let whose = culprit ?? ""
-    switch divergence.cause {
-    case .missing where culprit != nil && !isCulpritRunning:
-      // No repair restores the end of a log: the file cannot say what else the node had acknowledged there.
-      return """
-        the log of \(whose) is wrong. Start its node: it fetches what it lacks. Entries that are missing before the
-        end of a log can also be restored while the node is stopped:
-        rialto verify DIR --repair --from HOST:PORT
-        """
-    case .missing, .altered, .extra:
-      guard culprit != nil else { return nil }
-      return """
-        the log of \(whose) is wrong. A running node fetches the correct entries; repair a stopped one with:
-        rialto verify DIR --repair --from HOST:PORT
-        """
-    case .equivocation:
-      let author = culprit ?? "the author"
-      return """
-        \(author) has signed two histories. Running nodes pick one of them and continue without \(author)
-        under that name: compare again in a few seconds. Find out why it signed twice (two processes with one key,
-        or a disk that was restored from a backup). For stopped nodes, keep both files and give \(author) a new key
-        """
-    case .sameLog where culprit == nil:
-      return """
-        compare both with a third node (rialto diff --cluster). The one that differs from the majority rebuilds its
-        book by itself while it runs; repair a stopped one with: rialto verify DIR --repair
-        """
-    case .sameLog:
-      return isCulpritRunning
-        ? "\(whose) detects it within seconds, stops serving and rebuilds its book"
-        : "the log of \(whose) is right, but its book or tables are not. Repair them with:\nrialto verify DIR --repair"
-    case .onlyLag, nil: return nil
-    }
-  }
-
-  private var fillAdvice: String {
-    let culprit = culprit?.printable
-    let whose = "the fills table of \(culprit ?? "one of the two") is wrong; the logs are equal."
-    return isCulpritRunning
-      ? "\(whose) \(culprit ?? "That one") detects it\nwithin seconds, "
-        + "stops serving and rebuilds it"
-      : "\(whose) Rebuild it with:\nrialto verify DIR --repair"
   }
 }
 

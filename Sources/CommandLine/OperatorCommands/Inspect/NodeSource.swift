@@ -1,6 +1,5 @@
 import CommandSupport
 import EventLog
-import Foundation
 import Inspect
 import RialtoClient
 
@@ -57,7 +56,7 @@ package struct NodeSource: ReplicaSource {
       try await client.eachBatch(of: origin, from: held[origin] + 1, through: last) { batch in
         bytes += batch.bytes.count
         guard bytes <= Self.laterBytesMax else {
-          throw CommandError("it is over \(Self.laterBytesMax >> 20) MiB", advice: "compare with a newer copy")
+          throw CommandError("more than \(Self.laterBytesMax >> 20) MiB of the log would have to be fetched")
         }
         batches.append(batch)
       }
@@ -88,20 +87,6 @@ package struct NodeSource: ReplicaSource {
       error
     }
   }
-}
-
-/// Opens a running node or a data directory. An address has a port; everything else is a path.
-/// - Parameter genesis: the member list for a directory of view 0; nil looks for it there and beside it.
-func openReplica(_ name: String, genesis: String?) async throws -> any ReplicaSource {
-  if let address = Address(name), address.port > 0, !name.contains("/") {
-    return try await NodeSource(connectingTo: address)
-  }
-  guard access(name, F_OK) == 0 || errno != ENOENT else {
-    throw CommandError(
-      "there is no directory \(name)",
-      advice: "name a running node by its address (host:port), or a stopped one by its data directory")
-  }
-  return try DirectorySource(try NodeFile(name, genesis: try DataDirectory.genesis(genesis, near: name)), label: name)
 }
 
 extension RialtoClient {

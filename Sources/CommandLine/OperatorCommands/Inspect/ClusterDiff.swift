@@ -1,0 +1,233 @@
+import CommandSupport
+import Formats
+import Inspect
+import Reports
+import RialtoClient
+
+/// Compares any number of replicas, and gives the evidence to the cluster's verdict.
+package struct ClusterDiff {
+  package enum Place {
+    case node(Address)
+    case directory(String)
+  }
+
+  package struct Request {
+    var places: [Place]
+    /// Whether the other nodes of the cluster are compared too.
+    var isWhole: Bool
+    /// Nodes that lead to the cluster, if no place is a node.
+    var contacts: [Address] = []
+    var isDeep = false
+    var genesis: String?
+
+    package init(places: [Place], isWhole: Bool) { (self.places, self.isWhole) = (places, isWhole) }
+
+    var addresses: [Address] { places.compactMap { if case .node(let address) = $0 { address } else { nil } } }
+  }
+
+  struct Participant {
+    var name: String
+    /// Nil if it cannot be compared.
+    var source: (any ReplicaSource)?
+    var obstacle = ""
+  }
+
+  struct Pair {
+    /// Indexes of participants.
+    var left: Int
+    var right: Int
+    /// Nil if they were not compared.
+    var report: DiffReport?
+    var obstacle = ""
+  }
+
+  /// A node that repairs itself during a comparison ends its connections, and changes its findings.
+  private static let attemptsMax = 4
+  private static let retryPause = Duration.milliseconds(200)
+  /// A node whose tentative entries are older is unlikely to reach a future timestamp soon.
+  private static let lagMillisecondsMax: Int64 = 1_000
+
+  private let request: Request
+  /// Nil if all replicas are directories.
+  private let cluster: ClusterReport?
+  private(set) var participants: [Participant] = []
+  var pairs: [Pair] = []
+  private var wasInterrupted = false
+  package private(set) var verdict: ClusterVerdict
+
+  package static func run(_ request: Request) async throws -> ClusterDiff {
+    var attempts = 1
+    while true {
+      var diff = try await ClusterDiff(gathering: request)
+      try await diff.connect()
+      try await diff.comparePairs()
+      let isLast = attempts == attemptsMax || !diff.wasInterrupted && !diff.hasNewerFindings
+      if isLast {
+        let inspection = await diff.inspect()
+        diff.verdict = diff.cluster?.verdict(after: inspection) ?? ClusterVerdict([], inspection: inspection)
+      }
+      for case let node as NodeSource in diff.participants.compactMap(\.source) { await node.client.close() }
+      if isLast { return diff }
+      try await Task.sleep(for: retryPause * attempts)
+      attempts += 1
+    }
+  }
+
+  private init(gathering request: Request) async throws {
+    let addresses = request.addresses + request.contacts
+    self.request = request
+    cluster = addresses.isEmpty ? nil : try await ClusterReport.gather(addresses, isWhole: request.isWhole)
+    verdict = cluster?.verdict ?? ClusterVerdict([])
+  }
+
+  // MARK: Connecting
+
+  private mutating func connect() async throws {
+    var rest = cluster?.nodes ?? []
+    for place in request.places {
+      switch place {
+      case .directory(let path):
+        let file = try NodeFile(path, genesis: try DataDirectory.genesis(request.genesis, near: path))
+        participants.append(Participant(name: path, source: try DirectorySource(file, label: path)))
+      case .node(let address):
+        let one = await connect(to: address, cluster?.nodes.first { $0.address == address })
+        // The cluster may know the node by another address.
+        let index = rest.firstIndex { $0.address == address } ?? rest.firstIndex { $0.name == one.name }
+        if let index { rest.remove(at: index) }
+        participants.append(one)
+      }
+    }
+    guard request.isWhole else { return }
+    var others: [Participant] = []
+    for node in rest { others.append(await connect(to: node.address, node)) }
+    participants += others.filter { $0.source != nil } + others.filter { $0.source == nil }
+  }
+
+  private mutating func connect(to address: Address?, _ node: ClusterReport.Node?) async -> Participant {
+    let name = node?.name ?? address?.description ?? ""
+    guard let address, node == nil || node?.state == .up else {
+      return Participant(name: name, obstacle: node?.failure ?? "it is down or cut off")
+    }
+    // It would answer only once it has caught up.
+    if let node, node.verdict == .behind || node.reading?.status.isSyncStalled == true {
+      return Participant(name: name, obstacle: "it is behind")
+    }
+    do {
+      let source = try await NodeSource(connectingTo: address)
+      return Participant(name: source.label, source: source)
+    } catch {
+      wasInterrupted = true
+      return Participant(name: name, obstacle: "\(error)")
+    }
+  }
+
+  // MARK: Comparing
+
+  /// Compares the first replica with all others, and then likewise those that have not turned out equal to it.
+  private mutating func comparePairs() async throws {
+    var open = Array(participants.indices)
+    while let head = open.first {
+      let others = open.dropFirst()
+      open = []
+      for other in others {
+        let pair = try await compare(head, other)
+        pairs.append(pair)
+        // A directory says nothing about the entries after its end.
+        let isAhead = pair.report.map { !$0.divergence.left.isRunning && $0.divergence.cause == .onlyLag } ?? false
+        if pair.report?.searchVerdict != .equal || isAhead, participants[other].source != nil { open.append(other) }
+      }
+    }
+  }
+
+  private mutating func compare(_ one: Int, _ other: Int) async throws -> Pair {
+    guard let left = participants[one].source, let right = participants[other].source else {
+      let absent = participants[participants[other].source == nil ? other : one]
+      return Pair(left: one, right: other, obstacle: "\(absent.name) was not compared: \(absent.obstacle)")
+    }
+    let report: DiffReport
+    do {
+      let awaitsBooks = await isAdvancing(left) ? await isAdvancing(right) : false
+      report = try await Comparison(left, right, isDeep: request.isDeep, awaitsBooks: awaitsBooks).report()
+    } catch let error where !left.isStored && !right.isStored {
+      wasInterrupted = true
+      return Pair(left: one, right: other, obstacle: "\(left.label) and \(right.label) were not compared: \(error)")
+    }
+    guard report.divergence.left.cluster == report.divergence.right.cluster else {
+      return Pair(left: one, right: other, report: report)
+    }
+    guard clusterID(left) == clusterID(right) else {
+      throw CommandError(
+        "\(left.label) and \(right.label) belong to two clusters, because of a restore; neither needs a repair",
+        advice: "To see what the restore has lost, compare the last rows of `rialto export` from both.")
+    }
+    return Pair(left: one, right: other, report: report)
+  }
+
+  private func clusterID(_ source: any ReplicaSource) -> Hash256? {
+    (source as? NodeSource)?.client.clusterID ?? (source as? DirectorySource)?.clusterID
+  }
+
+  /// Whether a node still makes entries final.
+  private func isAdvancing(_ source: any ReplicaSource) async -> Bool {
+    guard !verdict.isGood, let node = source as? NodeSource else { return true }
+    if verdict.kind == .partitioned, verdict.nodes.contains(node.label) { return false }
+    guard let status = try? await node.client.briefStatus() else { return false }
+    return status.serves && !status.isFinalityStopped && status.lagMilliseconds < Self.lagMillisecondsMax
+  }
+
+  /// Whether a node has found or repaired something since the cluster's state was gathered.
+  private var hasNewerFindings: Bool {
+    pairs.flatMap { $0.report?.findings ?? [] }.contains { name, finding in
+      guard let known = cluster?.nodes.first(where: { $0.name == name })?.reading?.findings else { return false }
+      return finding.changedAt > known.map(\.changedAt).max() ?? 0
+    }
+  }
+
+  // MARK: Results
+
+  /// The comparisons of the first replica with the others.
+  package var reports: [DiffReport] { pairs.filter { $0.left == 0 }.compactMap(\.report) }
+
+  func has(_ result: Divergence.Verdict) -> Bool {
+    pairs.isEmpty
+      ? result == .undetermined : pairs.contains { $0.report?.divergence.verdict ?? .undetermined == result }
+  }
+
+  /// The evidence, and then the verdict.
+  package var lines: [String] {
+    let all = pairs.compactMap(\.report)
+    var shown: [DiffReport] = []
+    for report in all
+    where report.searchVerdict == .divergent && !shown.contains(where: { $0.culprit == report.culprit }) {
+      shown.append(report)
+    }
+    var blocks = shown.map(\.lines)
+    if shown.isEmpty, verdict.reason == .log || verdict.reason == .equivocation {
+      blocks += all.lazy.map { $0.repairLines(of: verdict.nodes) }.filter { !$0.isEmpty }.prefix(1)
+    }
+    // The verdict names the nodes that did not answer.
+    let failed = pairs.filter { participants[$0.left].source != nil && participants[$0.right].source != nil }
+    let remarks = all.filter { $0.divergence.verdict != .divergent }.flatMap(\.divergence.remarks)
+    var seen: Set<String> = [""]
+    blocks.append((remarks + failed.map(\.obstacle)).filter { seen.insert($0).inserted })
+    return blocks.filter { !$0.isEmpty }.flatMap { $0 + [""] } + verdict.lines
+  }
+
+  /// A line for each pair of the first replica and another one. Each has the verdict.
+  package var json: [JSONLine] {
+    func undetermined(_ right: String?, _ remark: String) -> JSONLine {
+      JSONLine([
+        "left": participants.first?.name, "right": right, "verdict": Divergence.Verdict.undetermined.rawValue,
+        "remarks": [remark],
+      ])
+    }
+    let lines = pairs.filter { $0.left == 0 }.map {
+      $0.report?.json ?? undetermined(participants[$0.right].name, $0.obstacle)
+    }
+    return (lines.isEmpty ? [undetermined(nil, "there is no other replica")] : lines).map { line in
+      var line = line
+      line.add("cluster_verdict", verdict.json)
+      return line
+    }
+  }
+}
