@@ -25,12 +25,11 @@ extension BenchCommand {
         cases: equal histories, an altered entry, and a missing fill with its consequences. The nodes answer from \
         stored hashes, so the time does not grow with the history. A missed goal is then a failure.
 
-        With --live, a cluster of --nodes processes trades for each kind of `rialto cluster corrupt`, and each run \
-        corrupts one node. While the corruption exists, `diff` must identify it and its cause. (Two versions of one \
-        log are repaired too soon for that.) The nodes must then detect the corruption, repair it and prove that they \
-        are equal. They must detect a flipped bit in the book within the scrubber's interval of 10 s. The node's \
-        finding must name the corruption and its position, and all other nodes must keep accepting orders. An \
-        injection is repeated only if the node reports that the corrupted order has left the book.
+        With --live, the benchmark scores the verdict of the command `rialto diff` on real clusters. Each seed gives \
+        two runs, each on a new cluster. One run has a fault: a partition, paused or dead nodes, a node that is \
+        behind, or a kind of `rialto cluster corrupt`. Its verdict must name the right nodes, cause, effect and next \
+        step. The other run is healthy, with a join, a pause and a restart, and no verdict may call a node wrong. \
+        \(2 * LiveFault.allCases.count) seeds give each fault to three nodes and to five.
 
         \(DiffBenchReport.fields.help)
 
@@ -40,20 +39,20 @@ extension BenchCommand {
           rialto bench diff --entries 1000000 --runs 100 --json
           rialto bench diff --entries 20000 --runs 3 --scale 10000,100000
           rialto bench diff --running --runs 5 --scale 10000,100000
-          rialto bench diff --live --runs 5
+          rialto bench diff --live --runs 10
 
         Exit codes: 0 every diagnosis was right; 1 a diagnosis was wrong, or the run was interrupted; 2 the benchmark \
         could not run.
         """)
 
     @Option(help: "Approximate number of entries in the history.") var entries = 1_000_000
-    @Option(help: "Copies to damage for each kind; 100, with --live or --running 5.") var runs: Int?
+    @Option(help: "Copies to damage for each kind, or seeds of --live; 100, with --running 5.") var runs: Int?
     @Flag(help: "Compare nodes that run on such histories, instead of directories.") var running = false
-    @Flag(help: "Corrupt running nodes, instead of copies of a history.") var live = false
-    @Option(help: "With --live: nodes of a cluster.") var nodes = 3
+    @Flag(help: "Score the verdicts on real clusters with faults, and on healthy ones.") var live = false
+    @Option(help: "With --live: nodes of a cluster. (default: 3 and 5 in turn)") var nodes: Int?
     @Option(help: ArgumentHelp("Also measure with histories of this many entries.", valueName: "n,n…"))
     var scale: String?
-    @Option(help: "Seed of the positions to corrupt.") var seed: UInt64 = 1
+    @Option(help: "Seed of the faults; with --live, the first seed.") var seed: UInt64 = 1
     @OptionGroup var output: BenchOutput
 
     private var scales: [Int] { (scale ?? "").split(separator: ",").compactMap { Int($0) } }
@@ -74,7 +73,9 @@ extension BenchCommand {
     }
 
     func run() async throws {
-      if live { return try await output.report(seed: seed, measureLive) }
+      if live {
+        return try await output.report(seed: seed, LiveDiffPlan(nodes: nodes, runs: runs ?? 100, seed: seed).run)
+      }
       try await output.report(seed: seed) {
         try await Scratch.using { scratch in
           try await running
@@ -82,18 +83,6 @@ extension BenchCommand {
             : DiffMeasurement(scratch: scratch, seed: seed).run(entries: entries, runs: runs ?? 100, scales: scales)
         }
       }
-    }
-
-    /// Each kind of damage gets a cluster of its own.
-    private func measureLive() async throws -> LiveDiffReport {
-      let plan = LiveDiffPlan(nodes: nodes, runs: runs ?? 5, seed: seed)
-      var report = LiveDiffReport(plan: plan)
-      let experiment = Experiment(nodes: nodes, seed: seed, hasFaults: true)
-      for kind in LiveDamage.allCases {
-        report.rows.append(
-          try await experiment.run { try await LiveDiffRun(kind: kind, plan: plan, cluster: $0).run() })
-      }
-      return report
     }
   }
 }

@@ -2,324 +2,246 @@ import ClusterCommands
 import CommandSupport
 import Experiments
 import Foundation
-import Inspect
 import Load
 import Measuring
-import OperatorCommands
-import OrderBook
-import Primitives
 import RialtoClient
 
-struct LiveDiffPlan: Hashable, Sendable {
-  var nodes: Int
-  var runs: Int
-  var seed: UInt64
-}
+/// One run of `bench diff --live`, on a cluster of its own.
+///
+/// It asks `rialto diff` once in each state of the cluster, and never repeats a question.
+final class LiveDiffRun {
+  /// Orders per second, in a cluster that is not idle.
+  static let rate = 50
+  /// The scrubber is as fast as in `cluster up`. The load of the other clusters must not drop a writer.
+  private static let nodeOptions = ["--scrub-interval", "400ms", "--drop-after", "1s"]
+  private static let patienceSeconds = 30
+  private static let laggingMilliseconds: UInt64 = 2_000
 
-/// Repeatedly injects one kind of corruption into trading nodes, and checks that they detect and repair it.
-struct LiveDiffRun {
-  /// Orders a second to all nodes together, all the while.
-  static let rate = 300
-  /// Orders that rest where nobody trades, so that there is something to damage that stays.
-  static let restingOrders = 300
-  /// Trading before the first damage, so that there is a log to damage, and between two.
-  static let settleMilliseconds = 1_500
-  static let pollMilliseconds = 10
-  static let patienceSeconds = 30
-  /// The default of `--scrub-interval`: a flipped bit of the book must be found in this time.
-  static let scrubMilliseconds: UInt64 = 10_000
-  /// While others look at it, damage is left as it is for this long at most.
-  static let keepMilliseconds: UInt64 = 60_000
-  /// Comparisons that may name something else before that is wrong.
-  static let comparisonsMax = 3
-  /// Injections to try. Damage has no effect if its order has left the book, which only reading it back shows.
-  static let injectionsMax = 5
+  private let cluster: BenchCluster
+  private var result: LiveDiffReport.Run
+  private var random: SeededGenerator
 
-  typealias Run = LiveDiffReport.Run
-
-  let kind: LiveDamage
-  let plan: LiveDiffPlan
-  let cluster: BenchCluster
-
-  func run() async throws -> LiveDiffReport.Row {
-    var row = LiveDiffReport.Row(kind: kind)
-    try await cluster.waitForMembers()
-    let instrument = try await cluster.instrument().dot
-    try await cluster.askAll { try await rest(instrument, $0) }
-    var generator = SeededGenerator(seed: plan.seed &+ kind.number)
-    for number in 1...plan.runs {
-      let victim = cluster.names[Int(generator.below(UInt64(cluster.names.count)))]
-      let run = try await run(victim, &generator)
-      row.runs.append(run)
-      Output.note("\(kind.name), run \(number) of \(plan.runs): \(run.text)")
-      if !run.canContinue { break }
-    }
-    row.historyBehind = cluster.historyBehind
-    return row
-  }
-
-  /// Orders far from where others trade.
-  private func rest(_ instrument: Dot, _ clients: [RialtoClient]) async throws {
-    for number in 0..<Self.restingOrders {
-      let isBuy = number % 2 == 0
-      let distance = Int64(1_000 + 10 * number)
-      let order = Order(
-        instrument: instrument, account: BenchCluster.account, side: isBuy ? .buy : .sell, type: .limit,
-        timeInForce: .goodTillCancel, priceTicks: 6_000_000 + (isBuy ? -distance : distance), quantityLots: 50_000)
-      clients[number % clients.count].submit([.order(order)]) { _, _ in }
-    }
-    try await wait(for: "\(Self.restingOrders) orders on every book") {
-      try await cluster.all { status, _ in status.restingOrders >= Self.restingOrders }
-    }
-  }
-
-  // MARK: One run
-
-  private func run(_ victim: String, _ generator: inout SeededGenerator) async throws -> Run {
-    let others = cluster.names.filter { $0 != victim }
-    let (rate, ownRate) = (Self.rate * others.count / plan.nodes, Self.rate / plan.nodes)
-    var run = Run(kind: kind, victim: victim)
-    // Two loads, because only the victim may refuse orders.
-    let load = try await cluster.trade(rate, through: others, seed: generator.next(), awaited: .accepted) { load in
-      try await cluster.trade(ownRate, through: [victim], seed: generator.next(), awaited: nil) { _ in
-        try await Task.sleep(for: .milliseconds(Self.settleMilliseconds))
-        try await measure(&run, others, load, &generator)
-      }
-    }
-    let counts = load.counts
-    if counts.unanswered > 0 {
-      run.wrong.append("other nodes refused or did not answer \(counts.unanswered) of \(counts.orders) orders")
-    }
-    guard run.canContinue else { return run }
-    let disagreement = try await cluster.disagreement { $0.serves }
-    run.wrong += disagreement
-    run.canContinue = disagreement.isEmpty
-    return run
-  }
-
-  private func measure(
-    _ run: inout Run, _ others: [String], _ load: SteadyLoad, _ generator: inout SeededGenerator
-  ) async throws {
-    let known = try await newestFindings()
-    run.origin = try await cluster.status(run.victim)?.origin
-    let logEnd = logText(run.victim).utf8.count
-    let start = Timing.wallMicroseconds()
-    for _ in 0..<Self.injectionsMax where run.finding == nil {
-      run.seed = generator.next() % 1_000_000 + 1
-      run.injections += 1
-      // Pause healing, so that the damage is still there when `diff` looks.
-      if kind.staysForAWhile { try await pause(run.victim, Self.keepMilliseconds) }
-      run.start = Timing.wallMicroseconds()
-      guard let done = try await inject(run.victim, run.seed) else { continue }
-      run.done = done
-      var isThere = true
-      if kind.staysForAWhile {
-        isThere = try await compareDamaged(&run, others, logEnd)
-        run.start = Timing.wallMicroseconds()
-        try await pause(run.victim, 0)
-      }
-      guard isThere else { continue }
-      guard let (node, finding) = try await awaitFinding(&run, others, known) else {
-        // The order may have left the book after the others looked.
-        if try await isWithoutEffect(run, logEnd) { continue }
-        run.wrong.append("nobody found it in \(Self.patienceSeconds) s")
-        run.canContinue = false
-        return
-      }
-      run.finder = node
-      run.finding = finding
-    }
-    guard let finding = run.finding else {
-      run.wrong.append("\(run.injections) injections, and none had an effect")
-      return
-    }
-    let found = max(finding.noticedAt, run.start / 1_000) - run.start / 1_000
-    run.foundMilliseconds = found
-    if kind.like == .bitflipBook, found > Self.scrubMilliseconds {
-      run.wrong.append("found only after \(found) ms; the scrubber's interval is \(Self.scrubMilliseconds) ms")
-    }
-    run.truth = truth(run, logEnd)
-    try await awaitHealth(&run, run.finder, finding.number)
-    run.pauseMilliseconds = load.worst(since: start).accepted / 1_000
-    guard run.canContinue else { return }
-    try await compare(&run, others)
-  }
-
-  /// Reads the node's log too, since some injections take effect later.
-  private func truth(_ run: Run, _ logEnd: Int) -> LiveDiffTruth {
-    let reported = String(decoding: logText(run.victim).utf8.dropFirst(logEnd), as: UTF8.self)
-    return LiveDiffTruth(
-      kind.like, done: run.done, log: reported, origin: run.origin, isPlaceKnown: kind.kind != .neighbours(.lostPage))
-  }
-
-  /// Whether a flipped bit was of an order that is not open any more, as the victim itself says.
-  private func isWithoutEffect(_ run: Run, _ logEnd: Int) async throws -> Bool {
-    guard kind.like == .bitflipBook, let dot = truth(run, logEnd).flipped.flatMap({ Dot($0) }) else { return false }
+  /// A run that cannot be completed counts as wrong.
+  static func perform(_ trial: LiveDiffPlan.Trial, in scratch: String) async throws -> LiveDiffReport.Run {
+    let nodes = LocalCluster(directory: ClusterDirectory(path: "\(scratch)/\(trial.name)-\(trial.seed)"))
+    let run = LiveDiffRun(trial, BenchCluster(nodes))
     do {
-      let status = try await cluster.ask(run.victim) { try await $0.order(.dot(dot), level: .final).status }
-      return ![.pending, .open, .partiallyFilled].contains(status)
-    } catch ClientError.requestRefused(let refusal) where refusal.cause == .notFound {
-      return true
+      try nodes.directory.create(.init(nodes: trial.nodes, fanout: 3, seed: trial.seed, logLevel: "info"))
+      try await nodes.startAll(trial.nodes) { _ in nodeOptions }
+      try await run.perform()
+    } catch {
+      run.result.mistakes.append("the run was not completed: \(error)")
+    }
+    for name in nodes.names { nodes.signal(name, SIGKILL) }
+    await nodes.end(removing: false)
+    if !run.result.mistakes.isEmpty { NodeLogs.collect(of: nodes, as: "\(trial.name)-\(trial.seed)") }
+    try? FileManager.default.removeItem(atPath: nodes.directory.path)
+    try Task.checkCancellation()
+    return run.result
+  }
+
+  private init(_ trial: LiveDiffPlan.Trial, _ cluster: BenchCluster) {
+    (self.cluster, result, random) = (cluster, .init(trial: trial), SeededGenerator(seed: trial.seed))
+  }
+
+  private func perform() async throws {
+    try await cluster.waitForMembers(everyMilliseconds: 100)
+    let market = try await LiveDiffMarket(on: cluster)
+    let names = cluster.names.shuffled(using: &random)
+    switch result.trial.fault {
+    case nil: try await disturb(market)
+    case .corruption(let kind): try await corrupt(names[0], kind, Array(names.dropFirst()), market)
+    case let fault?:
+      let most = fault == .behind ? 1 : fault == .partition ? (names.count - 1) / 2 : 2
+      let count = random.pick(1...most)
+      try await inflict(fault, on: Array(names.prefix(count)), Array(names.dropFirst(count)), market)
     }
   }
 
-  private func pause(_ name: String, _ milliseconds: UInt64) async throws {
+  // MARK: Healthy runs
+
+  private enum Disturbance: CaseIterable { case join, pause, restart }
+
+  /// Asks right after each disturbance, without waiting for the cluster to recover from the one before.
+  private func disturb(_ market: LiveDiffMarket) async throws {
+    let founders = cluster.names
+    try await trading(market.instrument.dot, through: founders) {
+      for disturbance in Disturbance.allCases.shuffled(using: &random) {
+        let name = disturbance == .join ? "n\(founders.count + 1)" : founders[random.pick(0...founders.count - 1)]
+        result.done.append("\(disturbance) of \(name)")
+        switch disturbance {
+        case .join: try await cluster.nodes.add(name, further: Self.nodeOptions)
+        case .pause:
+          cluster.nodes.signal(name, SIGSTOP)
+          try await waitAMoment()
+          cluster.nodes.signal(name, SIGCONT)
+        case .restart:
+          cluster.nodes.signal(name, random.chance(1, of: 2) ? SIGKILL : SIGTERM)
+          try await cluster.waitForEnd(of: name)
+          try await cluster.nodes.restart(name, further: Self.nodeOptions)
+        }
+        try await ask(\.accusations)
+      }
+      try await cluster.waitForMembers()
+      try await finalize(.order(market.order(.buy, -1_000)), at: cluster.names)
+      try await ask(LiveDiffTruth.good.mistakes)
+    }
+  }
+
+  // MARK: Faults
+
+  private func inflict(
+    _ fault: LiveFault, on victims: [String], _ others: [String], _ market: LiveDiffMarket
+  )
+    async throws
+  {
+    result.done.append("\(fault.name): \(victims.joined(separator: ", "))")
+    try await trading(market.instrument.dot, through: others) {
+      switch fault {
+      case .partition:
+        let sides = [victims, others].map { $0.joined(separator: ",") }.joined(separator: "/")
+        try await start(["cluster", "partition", sides]).finish(seconds: Self.patienceSeconds)
+      case .behind: try await leaveBehind(victims[0], others[0], market)
+      default: for name in victims { cluster.nodes.signal(name, fault == .paused ? SIGSTOP : SIGKILL) }
+      }
+      try await waitAMoment()
+      try await ask(LiveDiffTruth.outage(fault, of: victims, members: cluster.names.count).mistakes)
+    }
+  }
+
+  /// Stalls a node's disk, and returns once an order that is final elsewhere has failed to become final there.
+  private func leaveBehind(_ victim: String, _ witness: String, _ market: LiveDiffMarket) async throws {
+    try await cluster.ask(victim) { client in
+      try await client.slowSyncs(milliseconds: UInt64(Self.patienceSeconds) * 1_000)
+      try await wait(for: "\(victim) to fall behind", seconds: Self.patienceSeconds / 2) {
+        let order = try await finalize(.order(market.order(.buy, -1_000)), at: [witness])
+        return (try? await client.waitUntilFinal(order, timeoutMilliseconds: Self.laggingMilliseconds)) == nil
+      }
+    }
+  }
+
+  private func corrupt(
+    _ victim: String, _ kind: CorruptionKind, _ others: [String], _ market: LiveDiffMarket
+  )
+    async throws
+  {
+    // A node cannot delay the repair of these two.
+    let isHeld = ![.one(.equivocate), .neighbours(.lostPage)].contains(kind)
+    let origin = try await cluster.status(victim)?.origin
+    if isHeld { try await delayRepairs(at: victim, milliseconds: 600_000) }
+    let place = try await inject(kind, into: victim, others[0], market)
+    let fillsDiffer = isHeld ? try await market.fills(at: victim) != market.fills(at: others[0]) : false
+    let truth = LiveDiffTruth.corruption(kind, of: victim, at: place, fillsDiffer: fillsDiffer)
+    // Further orders go to a new instrument, so that they neither spread the damage nor remove it.
+    try await trading(nil, through: others) {
+      if isHeld {
+        try await waitAMoment()
+        try await ask(truth.mistakes)
+        try await delayRepairs(at: victim, milliseconds: 0)
+      }
+      try await wait(for: "the repair", seconds: Self.patienceSeconds) {
+        let isOver =
+          kind == .one(.equivocate)
+          ? try await cluster.status(victim)?.origin != origin : await hasRepaired(victim, place)
+        return isOver ? try await cluster.areMembers() : false
+      }
+      try await finalize(.order(market.order(.buy, -3_000)), at: others + [victim])
+      try await ask(truth.repaired.mistakes)
+    }
+  }
+
+  /// Injects the corruption, and sends the order that it needs to take effect, if any.
+  private func inject(
+    _ kind: CorruptionKind, into victim: String, _ witness: String, _ market: LiveDiffMarket
+  )
+    async throws -> LiveDiffTruth.Place
+  {
+    let (seed, isWorse) = (random.below(1_000_000), random.chance(1, of: 2))
+    let run = isWorse && kind.ofNeighbours != nil && kind != .neighbours(.lostPage) ? 8 : nil
+    var done = try await cluster.ask(victim) { try await kind.inject(into: $0, run: run, seed: seed) }
+    let isOfOrder = kind == .one(.bitflipBook) && done.contains("quantity of order")
+    if kind == .one(.equivocate) {
+      _ = try? await cluster.ask(victim) { try await $0.submitAll([.order(market.order(.buy, -1_000))]) }
+      let log = cluster.nodes.directory.node(victim)
+      let sent = try await poll(seconds: Self.patienceSeconds) {
+        log.logTail(lines: 100).first { $0.contains("sent two versions") }
+      }
+      done = sent ?? done
+    } else if kind == .one(.skipFill) || isWorse && (kind == .state(.instrument) || done.contains("open quantity")) {
+      try await finalize(.order(market.sweep(reaching: done)), at: [witness, victim])
+      try await cluster.waitForHistory()
+      done += "; then a sweep"
+    }
+    result.done.append("\(victim): \(done)")
+    // The description of a lost page names only one of its rows.
+    guard kind != .neighbours(.lostPage) else { return LiveDiffTruth.Place() }
+    var place = LiveDiffTruth.Place(done)
+    place.isRequired = isOfOrder || !place.batches.isEmpty
+    return place
+  }
+
+  private func delayRepairs(at name: String, milliseconds: UInt64) async throws {
     _ = try await cluster.ask(name) { try await $0.inject(.pause(milliseconds: milliseconds)) }
   }
 
-  /// Lets `diff` look while the difference is there: it must name what was done, and why the two differ.
-  /// - Returns: false if there is none, since the damaged order has left the book.
-  private func compareDamaged(_ run: inout Run, _ others: [String], _ logEnd: Int) async throws -> Bool {
-    var wrong = "diff found nothing while it was there"
-    var differences = 0
-    let deadline = ContinuousClock.now + .seconds(Self.patienceSeconds)
-    while ContinuousClock.now < deadline {
-      // The node logs a skipped fill when it happens, and the next checkpoint shows it.
-      let truth = truth(run, logEnd)
-      if truth.isKnown {
-        let report = try await report([run.victim, others[0]], isDeep: kind.isOfStoredLog)
-        guard let found = truth.disagreement(during: report, victim: run.victim) else {
-          run.seenMilliseconds = UInt64(max(0, report.milliseconds))
-          return true
-        }
-        wrong = found
-        // Where others trade a level may have changed before its orders were compared.
-        if report.divergence.verdict == .divergent { differences += 1 }
-        if differences == Self.comparisonsMax { break }
-        if try await isWithoutEffect(run, logEnd) { return false }
+  /// Findings decide only when to ask. Each damaged log gets one, perhaps after another has been repaired.
+  private func hasRepaired(_ name: String, _ place: LiveDiffTruth.Place) async -> Bool {
+    let findings = (try? await cluster.ask(name) { try await $0.findings() }) ?? []
+    return !findings.isEmpty && !findings.contains(where: \.isOpen)
+      && place.batches.allSatisfy { batch in findings.contains { Dot($0.entry)?.origin == batch.first.origin } }
+  }
+
+  // MARK: Steps
+
+  /// Lets orders arrive during `work`, in every second run on average.
+  /// - Parameter instrument: nil for a new one.
+  private func trading(_ instrument: Dot?, through names: [String], during work: () async throws -> Void) async throws {
+    guard random.chance(1, of: 2) else { return try await work() }
+    result.done.append("orders arrive")
+    let other = EngineCommand.instrument(Instrument(symbol: try parseSymbol("OTHER")))
+    let dot = if let instrument { instrument } else { try await finalize(other, at: names).dot }
+    try await SteadyLoad().run(
+      names.map(cluster.address), dot, Self.rate, seed: random.next(), awaited: nil, during: work)
+  }
+
+  /// Sends a command to the first of these nodes, and waits until it is final at each.
+  @discardableResult private func finalize(_ command: EngineCommand, at names: [String]) async throws -> Acceptance {
+    let acceptance = try await poll(seconds: Self.patienceSeconds, everyMilliseconds: 50) { () -> Acceptance? in
+      let outcome = try await cluster.ask(names[0]) { try await $0.submit([command])[0] }
+      return if case .accepted(let acceptance) = outcome { acceptance } else { nil }
+    }
+    guard let acceptance else { throw BenchFailure("\(names[0]) accepts no command") }
+    for name in names {
+      _ = try await cluster.ask(name) {
+        try await $0.waitUntilFinal(acceptance, timeoutMilliseconds: UInt64(Self.patienceSeconds) * 1_000)
       }
-      try await Task.sleep(for: .milliseconds(100))
     }
-    run.wrong.append(wrong)
-    return true
+    return acceptance
   }
 
-  /// - Returns: what was done; nil if there was nothing to damage.
-  private func inject(_ name: String, _ seed: UInt64) async throws -> String? {
-    do {
-      return try await cluster.ask(name) { try await kind.kind.inject(into: $0, run: kind.run, seed: seed) }
-    } catch ClientError.requestRefused(let refusal) where [.notFound, .busy].contains(refusal.cause) {
-      try await Task.sleep(for: .milliseconds(500))
-      return nil
-    }
+  /// Long enough, in some runs, for the next checkpoint and for the others to drop a writer.
+  private func waitAMoment() async throws { try await Task.sleep(for: .milliseconds(random.pick(50...1_500))) }
+
+  private var outputPath: String { cluster.nodes.directory.path + "/output" }
+
+  /// Starts `rialto` for this cluster, without the user's own `RIALTO_` variables.
+  private func start(_ arguments: [String]) throws -> RunningCommand {
+    var environment = ProcessInfo.processInfo.environment.filter { !$0.key.hasPrefix("RIALTO_") }
+    environment[ClusterDirectory.variable] = cluster.nodes.directory.path
+    return try RunningCommand(
+      Program.rialto.path(), arguments, environment: environment, outputPath: outputPath,
+      messagesPath: outputPath + ".messages")
   }
 
-  private func logText(_ name: String) -> String {
-    (try? String(contentsOfFile: cluster.nodes.directory.node(name).logPath, encoding: .utf8)) ?? ""
+  private func ask(_ judge: (LiveDiffAnswer) -> [String]) async throws {
+    let began = ContinuousClock.now
+    let command = try start(["diff", "--json"])
+    let exitCode = try await command.exitCode(seconds: Self.patienceSeconds)
+    result.milliseconds.append(UInt64(began.duration(to: .now) / .milliseconds(1)))
+    let answer = LiveDiffAnswer(output: try String(contentsOfFile: outputPath, encoding: .utf8), exitCode: exitCode)
+    let mistakes = judge(answer)
+    guard !mistakes.isEmpty else { return }
+    result.mistakes.append("answer \(result.milliseconds.count): " + mistakes.joined(separator: ", "))
+    result.verdicts += answer.verdict["lines"].items.compactMap(\.text) + [command.lastMessages].filter { !$0.isEmpty }
   }
-
-  private func findings(_ name: String) async -> [NodeFinding]? {
-    try? await cluster.ask(name) { try await $0.findings() }
-  }
-
-  private func newestFindings() async throws -> [String: UInt64] {
-    var newest: [String: UInt64] = [:]
-    for name in cluster.names { newest[name] = await findings(name)?.last?.number ?? 0 }
-    return newest
-  }
-
-  /// Waits for the first finding, at the victim, or at another node if only others can see the damage.
-  private func awaitFinding(
-    _ run: inout Run, _ others: [String], _ known: [String: UInt64]
-  ) async throws -> (node: String, finding: NodeFinding)? {
-    try await poll(seconds: Self.patienceSeconds, everyMilliseconds: Self.pollMilliseconds) {
-      for name in kind.like == .equivocate ? others : [run.victim] {
-        if let new = await findings(name)?.first(where: { $0.number > known[name] ?? 0 }) { return (name, new) }
-      }
-      return nil
-    }
-  }
-
-  /// Waits until the victim serves again, proven equal. An expelled victim must be a member again.
-  private func awaitHealth(_ run: inout Run, _ node: String, _ number: UInt64) async throws {
-    let deadline = ContinuousClock.now + .seconds(Self.patienceSeconds)
-    while ContinuousClock.now < deadline {
-      let finding = await findings(node)?.first { $0.number == number }
-      if let finding {
-        run.finding = finding
-        let isHealed: Bool
-        if kind.like == .equivocate {
-          // Under another name: it has been expelled.
-          let origin = try await cluster.status(run.victim)?.origin
-          let isMember = try await cluster.areMembers()
-          run.healedMilliseconds = (Timing.wallMicroseconds() - run.start) / 1_000
-          isHealed = isMember && origin != nil && origin != run.origin
-        } else {
-          run.healedMilliseconds = max(finding.changedAt, run.start / 1_000) - run.start / 1_000
-          // Damage in several logs yields several findings, and one may be repaired before the next appears.
-          let all = await findings(node) ?? []
-          isHealed =
-            finding.state == "repaired" && all.allSatisfy { !["noticed", "rebuilding"].contains($0.state) }
-            && run.truth?.isFoundEverywhere(by: all.filter { $0.number >= number }) != false
-        }
-        if isHealed { return }
-      }
-      for status in try await cluster.statuses() where status.name != run.victim && !status.serves {
-        run.wrong.append("\(status.name) stopped serving: it is \(status.health)")
-        run.canContinue = false
-        return
-      }
-      try await Task.sleep(for: .milliseconds(Self.pollMilliseconds))
-    }
-    run.wrong.append("not healed after \(Self.patienceSeconds) s: \(run.finding?.text ?? "")")
-    run.canContinue = false
-  }
-
-  // MARK: Comparisons
-
-  private func report(_ pair: [String], isDeep: Bool = false) async throws -> DiffReport {
-    try await cluster.compare(pair[0], with: pair[1], of: cluster, isDeep: isDeep)[0]
-  }
-
-  private func compare(_ run: inout Run, _ others: [String]) async throws {
-    try await cluster.waitForMembers()
-    let report = try await report(
-      kind.like == .equivocate && others.count > 1 ? [others[0], others[1]] : [run.victim, others[0]])
-    if report.divergence.verdict != .equal {
-      let cause = report.divergence.cause?.rawValue ?? "no cause"
-      run.wrong.append(
-        "after it, diff says \(report.divergence.verdict.rawValue) (\(cause)): "
-          + report.divergence.remarks.joined(separator: "; "))
-    }
-    if let wrong = run.truth?.disagreement(with: run.finding, report, victim: run.victim) { run.wrong.append(wrong) }
-  }
-}
-
-/// A kind of corruption that `bench diff --live` injects: one of `rialto cluster corrupt`, at one position or at
-/// several adjacent ones.
-struct LiveDamage: Hashable, Sendable, CaseIterable {
-  let kind: CorruptionKind
-  var run: Int?
-
-  /// The benchmark's flow has no money, so only its orders and logs are damaged.
-  static let allCases =
-    CorruptionKind.allCases.filter { if case .state = $0 { false } else { $0 != .one(.bitflipBalance) } }.map {
-      LiveDamage(kind: $0)
-    } + [
-      LiveDamage(kind: .one(.bitflipLog), run: 8), LiveDamage(kind: .one(.dropEntry), run: 8),
-    ]
-
-  var name: String { kind.name + (run.map { ", \($0) in a row" } ?? "") }
-  /// From 1; seeds differ by it.
-  var number: UInt64 { UInt64(Self.allCases.firstIndex(of: self) ?? 0) + 1 }
-
-  /// The damage to one thing that looks like it.
-  var like: Corruption {
-    switch kind {
-    case .one(let kind): kind
-    case .neighbours(.lostPage), .neighbours(.dropEntry): .dropEntry
-    case .state: .bitflipBook
-    case .neighbours(.alterEntry): .alterEntry
-    case .neighbours(.bitflipLog), .neighbours(.badSector): .bitflipLog
-    }
-  }
-
-  /// Whether a node can delay the repair of this fault, so that others can inspect it. Two versions of a log spread at
-  /// once; for a damaged sector or page, the first difference is unpredictable.
-  fileprivate var staysForAWhile: Bool {
-    if case .neighbours = kind { false } else { like != .equivocate }
-  }
-
-  /// Damage to the file, which only recomputed hashes show.
-  fileprivate var isOfStoredLog: Bool { kind.ofNeighbours != nil }
 }

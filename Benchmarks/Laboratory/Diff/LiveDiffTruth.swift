@@ -1,149 +1,118 @@
-import EventLog
-import Inspect
-import OperatorCommands
-import OrderBook
+import ClusterCommands
+import Experiments
 import Primitives
-import RialtoClient
 
-/// The ground truth about an injected corruption, as far as the node's response and its log describe it.
+/// One answer of `rialto diff --json`.
+struct LiveDiffAnswer {
+  /// Null if the command printed none.
+  let verdict: JSONTree
+  let exitCode: Int32
+
+  init(output: String, exitCode: Int32) {
+    verdict = (output.split(separator: "\n").last.flatMap { JSONTree(String($0)) } ?? .null)["cluster_verdict"]
+    self.exitCode = exitCode
+  }
+
+  /// The mistakes of an answer about healthy nodes that may still be starting or catching up.
+  var accusations: [String] {
+    guard let state = verdict["kind"].text else { return ["no verdict, exit code \(exitCode)"] }
+    return ["wrong", "repaired"].contains(state) ? ["an accusation: \(state)"] : []
+  }
+}
+
+/// The verdict that `rialto diff` must give, in the words of its JSON.
+///
+/// It follows from the injected fault and from what the benchmark saw as a client, never from a node's findings.
 struct LiveDiffTruth {
-  private let kind: Corruption
-  private let isPlaceKnown: Bool
-  /// Orders or entries that it names.
-  private(set) var dots: [String] = []
-  private var price: Int64?
-  private var lots: Int64?
-  /// The victim's, before.
-  private var origin: UInt32?
-  /// Damaged parts of logs.
-  private var parts: [(first: Dot, last: UInt64)] = []
-  /// The order whose bit was flipped, or the first one of the level whose sum it is.
-  private(set) var flipped: String?
+  /// The place of an injected corruption, from the injector's description of it.
+  struct Place {
+    private(set) var order: String?
+    /// The damaged ranges of logs.
+    private(set) var batches: [(first: Dot, last: UInt64)] = []
+    /// Whether the verdict must name the order or an entry. If it names one, that must be the damaged one in any case.
+    var isRequired = false
 
-  /// Whether it has happened, and where is known.
-  var isKnown: Bool { !dots.isEmpty || price != nil }
+    init(_ description: String = "") {
+      order = description.firstMatch(of: #/order (\d+-\d+)/#).map { String($0.1) }
+      // An altered entry is followed by its batch, which is the damaged range.
+      batches = description.matches(of: #/entr(?:y|ies) (\d+-\d+)(?: to (\d+))?(?!\d| in the stored)/#).compactMap {
+        match in Dot(String(match.1)).map { ($0, match.2.flatMap { UInt64($0) } ?? $0.sequence) }
+      }
+    }
 
-  /// - Parameters:
-  ///   - done: what the node said when it was asked to damage itself.
-  ///   - log: what it has written into its log since.
-  ///   - isPlaceKnown: false if `done` names only a part of what is damaged.
-  init(_ kind: Corruption, done: String, log: String, origin: UInt32?, isPlaceKnown: Bool = true) {
-    self.kind = kind
-    self.isPlaceKnown = isPlaceKnown
-    self.origin = origin
-    let text = kind == .skipFill || kind == .equivocate ? log : done
-    switch kind {
-    case .bitflipBook, .bitflipBalance:
-      // For a sum, only the level can be named.
-      let isSum = text.contains("sum of the level")
-      if let match = text.firstMatch(of: #/order (\d+-\d+)/#) { flipped = String(match.1) }
-      if !isSum, let flipped { dots = [flipped] }
-      if let match = text.firstMatch(of: #/at (\d+) ticks/#) { price = Int64(match.1) }
-    case .bitflipLog, .dropEntry, .alterEntry:
-      // Batches, of one entry or of several; not the entry that was altered in one.
-      parts = text.matches(of: #/entr(?:y|ies) (\d+-\d+)(?: to (\d+))?(?!\d| in the stored)/#).compactMap { match in
-        Dot(String(match.1)).map { first in (first, match.2.flatMap { UInt64($0) } ?? first.sequence) }
-      }
-      dots = parts.map(\.first.description)
-    case .equivocate:
-      if let match = text.firstMatch(of: #/sent two versions of entries (\d+-\d+) to (\d+)/#) {
-        dots = [String(match.1)]
-      }
-    case .skipFill:
-      let pattern = #/left out the fill of (\d+) lots at (\d+) ticks, maker (\d+-\d+), taker (\d+-\d+)/#
-      if let match = text.firstMatch(of: pattern) {
-        lots = Int64(match.1)
-        price = Int64(match.2)
-        dots = [String(match.3), String(match.4)]
-      }
+    fileprivate func mistakes(in cause: String) -> [String] {
+      let named = cause.matches(of: #/\d+-\d+/#).compactMap { Dot(String($0.0)) }
+      let isChecked = isRequired || !named.isEmpty && (order != nil || !batches.isEmpty)
+      return isChecked && !named.contains(where: isDamaged) ? ["the cause does not name the damaged place"] : []
+    }
+
+    private func isDamaged(_ dot: Dot) -> Bool {
+      dot.description == order
+        || batches.contains { dot.origin == $0.first.origin && ($0.first.sequence...$0.last).contains(dot.sequence) }
     }
   }
 
-  /// Describes how the finding, or `diff`, differs from the injected damage; nil if both match.
-  func disagreement(with finding: NodeFinding?, _ report: DiffReport, victim: String) -> String? {
-    guard let finding else { return "there is no finding" }
-    guard isKnown else { return "what was done is not known: \(kind.name)" }
-    let causes =
+  var state: String
+  var nodes: [String] = []
+  var cause: String?
+  var effect: String?
+  var nextStep = "none"
+  var place = Place()
+
+  static var good: LiveDiffTruth { LiveDiffTruth(state: "good") }
+
+  /// - Parameter members: the size of the cluster. A partition cuts off a minority of it.
+  static func outage(_ fault: LiveFault, of nodes: [String], members: Int) -> LiveDiffTruth {
+    let rest = 2 * (members - nodes.count) > members ? "none" : "no_quorum"
+    let (state, cause, effect, step) =
+      switch fault {
+      case .partition: ("partitioned", "injected", "tentative", "reconnect")
+      case .paused: ("unreachable", "paused", rest, "resume")
+      case .dead: ("unreachable", "down", rest, "restart")
+      case .behind: ("behind", "lagging", "stale_reads", "wait")
+      case .corruption: preconditionFailure("a corruption is no outage")
+      }
+    return LiveDiffTruth(state: state, nodes: nodes, cause: cause, effect: effect, nextStep: step)
+  }
+
+  /// The verdict before the repair.
+  /// - Parameter fillsDiffer: the node has shown other final fills than a healthy node.
+  static func corruption(_ kind: CorruptionKind, of node: String, at place: Place, fillsDiffer: Bool) -> LiveDiffTruth {
+    let (cause, effect) =
       switch kind {
-      // Where others trade, what comes of it may be noticed before the damage itself.
-      case .bitflipBook, .bitflipBalance: ["book_damage", "contradicted", "replay_differs"]
-      case .bitflipLog, .dropEntry, .alterEntry: ["log_damage"]
-      case .equivocate: ["equivocation"]
-      case .skipFill: ["contradicted", "replay_differs"]
+      case .one(.skipFill): ("fill", "fills")
+      case .one(.equivocate): ("equivocation", "void_orders")
+      case .one(.bitflipBook), .one(.bitflipBalance), .state: ("memory", fillsDiffer ? "fills" : "none")
+      case .one(.bitflipLog), .one(.dropEntry), .one(.alterEntry), .neighbours: ("log", "none")
       }
-    guard causes.contains(finding.cause) else { return "cause \(finding.cause): \(finding.text)" }
-    guard report.findings.contains(where: { $0.finding.cause == finding.cause && $0.finding.entry == finding.entry })
-    else { return "diff does not tell the finding" }
-    let place = dots.isEmpty ? "\(price ?? 0) ticks" : dots.joined(separator: ", ")
-    return isRightPlace(finding, report, victim) ? nil : "another place than \(place): \(finding.text)"
+    return LiveDiffTruth(state: "wrong", nodes: [node], cause: cause, effect: effect, nextStep: "wait", place: place)
   }
 
-  /// Describes how a comparison differs from the damage while that is there; nil if it matches.
-  func disagreement(during report: DiffReport, victim: String) -> String? {
-    let found = report.divergence
-    guard found.verdict == .divergent else { return "while it was there, diff says \(found.verdict.rawValue)" }
-    let cause = found.cause?.rawValue ?? "no cause"
-    let expected: Divergence.Cause =
-      switch kind {
-      case .bitflipBook, .bitflipBalance: .sameLog
-      case .bitflipLog, .alterEntry: .altered
-      case .dropEntry, .skipFill: .missing
-      case .equivocate: .equivocation
-      }
-    // An order that trades with a flipped quantity leads to other fills: then these come first.
-    let isOfFlipped = kind == .bitflipBook && found.fill != nil
-    guard found.cause == expected || isOfFlipped else { return "while it was there, diff says \(cause)" }
-    let culprit = found.culprit.map { $0 == .left ? report.left : report.right }
-    guard culprit == nil && kind == .bitflipBook || culprit == victim else {
-      return "while it was there, diff blames \(culprit ?? "nobody")"
+  /// The verdict after the repair. Wrong fills were in the history tables, so an export may contain them.
+  var repaired: LiveDiffTruth {
+    var truth = self
+    (truth.state, truth.nextStep) = ("repaired", effect == "fills" ? "export_again" : "none")
+    return truth
+  }
+
+  /// Each way in which the answer differs from the truth.
+  func mistakes(in answer: LiveDiffAnswer) -> [String] {
+    let said = answer.verdict
+    guard said["kind"].text != nil else { return answer.accusations }
+    let named = said["nodes"].items.compactMap(\.text).sorted()
+    let expected: KeyValuePairs<String, String?> = ["kind": state, "reason": cause, "impact": effect, "step": nextStep]
+    var mistakes = expected.filter { said[$0.key].text != $0.value }.map {
+      "\($0.key) \(said[$0.key].text ?? "null") instead of \($0.value ?? "null")"
     }
-    return isNamed(by: found) ? nil : "while it was there, diff names another place: \(report.json.text)"
-  }
-
-  /// Whether each log that was damaged has a finding.
-  func isFoundEverywhere(by findings: [NodeFinding]) -> Bool {
-    !isPlaceKnown || parts.allSatisfy { part in findings.contains { Dot($0.entry)?.origin == part.first.origin } }
-  }
-
-  private func isDamaged(_ dot: Dot) -> Bool {
-    parts.contains { $0.first.origin == dot.origin && ($0.first.sequence...$0.last).contains(dot.sequence) }
-  }
-
-  private func isNamed(by found: Divergence) -> Bool {
-    let fill = found.fill?.fills.left ?? found.fill?.fills.right
-    switch kind {
-    case .bitflipBook, .bitflipBalance:
-      let named = [found.book?.orders.left ?? found.book?.orders.right].compactMap { $0?.resting.dot }
-      let filled = [fill?.maker, fill?.taker].compactMap { $0 }
-      if let flipped, (named + filled).contains(where: { $0.description == flipped }) { return true }
-      return dots.isEmpty && found.book?.level?.priceTicks == price && found.book?.levels.left != nil
-    case .bitflipLog, .dropEntry, .alterEntry:
-      return found.entry.map { isDamaged($0.dot) } ?? false
-    case .skipFill:
-      guard let fill else { return false }
-      return [fill.maker.description, fill.taker.description] == dots && fill.priceTicks == price
-        && fill.quantityLots == lots
-    case .equivocate: return !found.forks.isEmpty
+    if named != nodes.sorted() { mistakes.append("nodes \(named) instead of \(nodes.sorted())") }
+    if state == "repaired", said["since_ms"].number ?? .infinity > said["until_ms"].number ?? 0 {
+      mistakes.append("the incident has no period")
     }
-  }
-
-  private func isRightPlace(_ finding: NodeFinding, _ report: DiffReport, _ victim: String) -> Bool {
-    switch kind {
-    case .bitflipBook, .bitflipBalance:
-      let named = finding.orders + finding.differences.map(\.order)
-      if dots.contains(where: { named.contains($0) }) { return true }
-      return dots.isEmpty && finding.price.filter(\.isNumber) == price.map { "\($0)" }
-    case .bitflipLog, .dropEntry, .alterEntry:
-      return Dot(finding.entry).map { isDamaged($0) || !isPlaceKnown } ?? false
-    case .equivocate:
-      guard finding.entry == dots[0], finding.member == victim, finding.origin == origin else { return false }
-      return report.divergence.forks.contains { fork in
-        Dot(origin: fork.log.origin, sequence: fork.log.sequence).description == dots[0] && fork.isProven
-          && fork.entries.left != fork.entries.right
-      }
-    case .skipFill:
-      guard let fill = finding.fill else { return false }
-      return [fill.maker, fill.taker] == dots && fill.priceTicks == price && fill.quantityLots == lots
+    // The exit code for a node that is behind depends on whether it could be compared.
+    let codes: [String: Int32] = ["good": 0, "repaired": 0, "wrong": 1, "partitioned": 2, "unreachable": 2]
+    if let code = codes[state], code != answer.exitCode {
+      mistakes.append("exit code \(answer.exitCode) instead of \(code)")
     }
+    return mistakes + place.mistakes(in: said["cause"].literal)
   }
 }

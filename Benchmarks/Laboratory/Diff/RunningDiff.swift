@@ -79,14 +79,14 @@ struct RunningDiff {
 extension BenchCluster {
   /// Compares one of its nodes with a node of this or another cluster, as `rialto diff` does.
   func compare(
-    _ name: String, with other: String, of cluster: BenchCluster, isDeep: Bool = false, times: Int = 1
+    _ name: String, with other: String, of cluster: BenchCluster, times: Int = 1
   ) async throws -> [DiffReport] {
     try await ask(name) { client in
       let left = NodeSource(client: client, address: try address(name))
       return try await cluster.ask(other) { client in
         let right = NodeSource(client: client, address: try cluster.address(other))
         var reports: [DiffReport] = []
-        for _ in 0..<times { reports.append(try await Comparison(left, right, isDeep: isDeep).report()) }
+        for _ in 0..<times { reports.append(try await Comparison(left, right).report()) }
         return reports
       }
     }

@@ -10,14 +10,20 @@ final class RunningCommand: Sendable {
   private let process = Process()
   private let messagesPath: String
 
-  /// - Parameter outputPath: nil keeps the output with the messages.
-  init(_ program: String, _ arguments: [String], outputPath: String?, messagesPath: String) throws {
+  /// - Parameters:
+  ///   - environment: nil for that of this process.
+  ///   - outputPath: nil keeps the output with the messages.
+  init(
+    _ program: String, _ arguments: [String], environment: [String: String]? = nil, outputPath: String?,
+    messagesPath: String
+  ) throws {
     self.messagesPath = messagesPath
     let messages = try Self.emptyFile(messagesPath)
     let output = try outputPath.map(Self.emptyFile)
     defer { for file in [messages, output] { try? file?.close() } }
     process.executableURL = URL(fileURLWithPath: program)
     process.arguments = arguments
+    if let environment { process.environment = environment }
     (process.standardOutput, process.standardError) = (output ?? messages, messages)
     try process.run()
   }
@@ -29,12 +35,17 @@ final class RunningCommand: Sendable {
 
   func stop() { if process.isRunning { kill(process.processIdentifier, SIGKILL) } }
 
+  /// - Throws: `BenchFailure` unless it ends in time.
+  func exitCode(seconds: Int) async throws -> Int32 {
+    try await wait(for: "its end", seconds: seconds, everyMilliseconds: 10) { !process.isRunning }
+    return process.terminationStatus
+  }
+
   /// - Throws: `BenchFailure` with its last messages, unless it exits with 0 in time.
   func finish(seconds: Int) async throws {
-    try await wait(for: "its end", seconds: seconds, everyMilliseconds: 10) { !process.isRunning }
-    guard process.terminationStatus == 0 else {
-      throw BenchFailure(
-        ["exit code \(process.terminationStatus)", lastMessages].filter { !$0.isEmpty }.joined(separator: ": "))
+    let code = try await exitCode(seconds: seconds)
+    guard code == 0 else {
+      throw BenchFailure(["exit code \(code)", lastMessages].filter { !$0.isEmpty }.joined(separator: ": "))
     }
   }
 

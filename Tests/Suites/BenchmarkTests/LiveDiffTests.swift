@@ -1,14 +1,9 @@
+import ClusterCommands
+import Experiments
 import Foundation
-import OrderBook
-import Primitives
-import RialtoClient
-import TestSupport
 import Testing
 
-@testable import CommandSupport
-@testable import Inspect
 @testable import Laboratory
-@testable import OperatorCommands
 
 @Suite("rialto bench diff --live", .takesTurns)
 struct LiveDiffTests {
@@ -22,139 +17,92 @@ struct LiveDiffTests {
     }
   }
 
-  private static func finding(_ cause: String, _ change: (inout NodeFinding) -> Void = { _ in }) -> NodeFinding {
-    var finding = NodeFinding(number: 1, cause: cause, state: "repaired", noticedAt: 1, changedAt: 2, text: "")
-    change(&finding)
-    return finding
+  @Test("each fault meets three and five nodes, and a seed alone repeats its runs")
+  func plan() {
+    let trials = LiveDiffPlan(runs: 2 * LiveFault.allCases.count, seed: 7).trials
+    for fault in LiveFault.allCases { #expect(trials.filter { $0.fault == fault }.map(\.nodes).sorted() == [3, 5]) }
+    #expect(trials.count { $0.fault == nil } == 2 * LiveFault.allCases.count)
+    #expect(LiveDiffPlan(runs: 1, seed: 20).trials == trials.filter { $0.seed == 20 })
   }
 
-  /// Of two that are equal, and one of which has found this.
-  private static func report(_ finding: NodeFinding) -> DiffReport {
-    let overview = Overview(
-      name: "n1", node: NodeID(.zero), cluster: .zero, isRunning: true, view: 0, members: 3, finalStamp: .zero,
-      finalEntries: 0, finalVector: .zero, checkpoint: nil, attestedByMajority: 0, logBegins: .zero, fills: 0,
-      snapshots: [], tables: OrderKey(stamp: .zero, origin: OriginIndex(0)), health: "")
-    var report = DiffReport(
-      divergence: Divergence(left: overview, right: overview), left: "n1", right: "n2", text: EntryText([]),
-      milliseconds: 1)
-    report.note([("n1", finding)])
-    return report
+  /// The right answer about a flipped bit in order 0-7 at n2, with these changes.
+  private static func answer(_ changes: [String: Any] = [:], exitCode: Int32 = 1) throws -> LiveDiffAnswer {
+    let right: [String: Any] = [
+      "kind": "wrong", "nodes": ["n2"], "reason": "memory", "impact": "none", "step": "wait",
+      "cause": "its memory changed: order 0-7 had 3 open instead of 1",
+    ]
+    let line = try JSONSerialization.data(withJSONObject: ["cluster_verdict": right.merging(changes) { $1 }])
+    return LiveDiffAnswer(output: "{}\n" + String(decoding: line, as: UTF8.self) + "\n", exitCode: exitCode)
   }
 
-  /// What a node has found has to be told by `diff` as well.
-  @Test("a finding that diff does not tell is wrong")
-  func untold() {
-    let done = "bit 1 of the open quantity of order 0-7, sell at 100 ticks: 1 is now 3 lots"
-    let truth = LiveDiffTruth(.bitflipBook, done: done, log: "", origin: 0)
-    let finding = Self.finding("book_damage") { $0.orders = ["0-7"] }
-    let other = Self.report(Self.finding("log_damage"))
-    #expect(truth.disagreement(with: finding, other, victim: "n1") == "diff does not tell the finding")
-    #expect(truth.disagreement(with: nil, other, victim: "n1") != nil)
+  private static func truth(_ kind: CorruptionKind, _ done: String, fillsDiffer: Bool = false) -> LiveDiffTruth {
+    var place = LiveDiffTruth.Place(done)
+    place.isRequired = true
+    return .corruption(kind, of: "n2", at: place, fillsDiffer: fillsDiffer)
   }
 
-  /// While it is there, the comparison itself has to name the place and the cause.
-  @Test("what diff says of damage that is there is held against what was done")
-  func during() throws {
-    let done = "the row of entries 1-30 to 35 is deleted"
-    let truth = LiveDiffTruth(.dropEntry, done: done, log: "", origin: 0)
-    func said(_ change: (inout Divergence) -> Void) -> String? {
-      var report = Self.report(Self.finding("log_damage"))
-      var divergence = report.divergence
-      divergence.verdict = .divergent
-      divergence.cause = .missing
-      divergence.culprit = .left
-      divergence.entry = Divergence.EntryDifference(
-        dot: Dot("1-30")!, author: "n2", entries: Divergence.Pair(nil, nil), batches: Divergence.Pair(nil, nil))
-      change(&divergence)
-      report = DiffReport(divergence: divergence, left: "n1", right: "n2", text: EntryText([]), milliseconds: 1)
-      return truth.disagreement(during: report, victim: "n1")
-    }
-    #expect(said { _ in } == nil)
-    #expect(said { $0.verdict = .equal }?.contains("equal") == true)
-    #expect(said { $0.cause = .altered }?.contains("altered") == true)
-    #expect(said { $0.culprit = .right }?.contains("blames n2") == true)
-    #expect(said { $0.entry?.dot = Dot("1-36")! }?.contains("another place") == true)
+  private static let flip = "bit 1 of the open quantity of order 0-7, sell at 100 ticks: 1 is now 3 lots"
+
+  @Test("one wrong part makes a verdict wrong")
+  func parts() throws {
+    let truth = Self.truth(.one(.bitflipBook), Self.flip)
+    #expect(truth.mistakes(in: try Self.answer()) == [])
+    let changes: [(String, Any)] = [
+      ("kind", "good"), ("nodes", ["n1"]), ("nodes", [String]()), ("nodes", ["n1", "n2"]), ("reason", "log"),
+      ("impact", "fills"), ("step", "none"), ("cause", "order 0-77"), ("cause", "its memory changed"),
+    ]
+    for (key, value) in changes { #expect(truth.mistakes(in: try Self.answer([key: value])).count == 1, "\(key)") }
+    #expect(truth.mistakes(in: try Self.answer(exitCode: 0)) == ["exit code 0 instead of 1"])
+    #expect(truth.mistakes(in: LiveDiffAnswer(output: "", exitCode: 2)) == ["no verdict, exit code 2"])
+  }
+
+  @Test("a repair has a period, and wrong fills must be exported again")
+  func repair() throws {
+    let truth = Self.truth(.one(.bitflipBook), Self.flip, fillsDiffer: true).repaired
+    var said: [String: Any] = ["kind": "repaired", "impact": "fills", "step": "export_again", "since_ms": 5]
+    #expect(truth.mistakes(in: try Self.answer(said, exitCode: 0)) == ["the incident has no period"])
+    said["until_ms"] = 6
+    #expect(truth.mistakes(in: try Self.answer(said, exitCode: 0)) == [])
   }
 
   @Test(arguments: [
-    "the row of entry 2-254 is deleted from the table log", "the row of entries 2-254 to 260 is deleted",
-    "entry 2-255 in the stored batch with entries 2-254 to 260 was", "entry 2-254 in the stored batch with entry 2-254",
+    "the row of entries 2-254 to 260 is deleted", "entry 2-255 in the stored batch with entries 2-254 to 260 was",
+    "damaged: 8 neighbouring rows, within entries 0-3 to 4, entries 2-254 to 260",
   ])
-  func aBatchIsKnownByItsFirstEntry(_ done: String) {
-    #expect(LiveDiffTruth(.dropEntry, done: done, log: "", origin: 0).dots == ["2-254"])
-  }
-
-  private static func disagreement(_ truth: LiveDiffTruth, _ finding: NodeFinding) -> String? {
-    truth.disagreement(with: finding, report(finding), victim: "n1")
-  }
-
-  @Test("a flipped bit is right where its order, or of a sum its level, is named")
-  func flips() {
-    let done = "bit 18 of the open quantity of order 0-1076, sell at 6000015 ticks: 1350000 is now 1087856 lots"
-    let truth = LiveDiffTruth(.bitflipBook, done: done, log: "", origin: 0)
-    #expect(Self.disagreement(truth, Self.finding("book_damage") { $0.orders = ["0-1076"] }) == nil)
-    #expect(Self.disagreement(truth, Self.finding("book_damage") { $0.orders = ["0-1077"] }) != nil)
-    #expect(Self.disagreement(truth, Self.finding("log_damage") { $0.orders = ["0-1076"] }) != nil)
-    let sum = LiveDiffTruth(
-      .bitflipBook, done: "bit 3 of the sum of the level of order 0-7, buy at 5999 ticks: 1 is now 9 lots", log: "",
-      origin: 0)
-    #expect(Self.disagreement(sum, Self.finding("book_damage") { $0.price = "59.99" }) == nil)
-    #expect(Self.disagreement(sum, Self.finding("book_damage") { $0.price = "59.98" }) != nil)
-  }
-
-  @Test("damage of the log is right within its batch")
-  func logs() {
-    for kind in [Corruption.bitflipLog, .dropEntry, .alterEntry] {
-      let truth = LiveDiffTruth(kind, done: "the row of entries 1-30 to 35 is deleted", log: "", origin: 0)
-      #expect(Self.disagreement(truth, Self.finding("log_damage") { $0.entry = "1-30" }) == nil)
-      #expect(Self.disagreement(truth, Self.finding("log_damage") { $0.entry = "1-35" }) == nil)
-      for wrong in ["1-29", "1-36", "2-30", ""] {
-        #expect(Self.disagreement(truth, Self.finding("log_damage") { $0.entry = wrong }) != nil)
-      }
+  func damageOfALogIsRightWithinItsBatch(_ done: String) throws {
+    let truth = Self.truth(.one(.dropEntry), done)
+    for (entry, isRight) in ["2-254": true, "2-260": true, "2-253": false, "2-261": false, "1-254": false, "": false] {
+      #expect(
+        truth.mistakes(in: try Self.answer(["reason": "log", "cause": "entry \(entry)"])).isEmpty == isRight, "\(entry)"
+      )
     }
   }
 
-  @Test("what the injection could not say is in the node's log")
-  func fills() {
-    let log = "warning injected fault: left out the fill of 5 lots at 100 ticks, maker 0-3, taker 1-4"
-    let truth = LiveDiffTruth(.skipFill, done: "the next", log: log, origin: 0)
-    func found(_ maker: String, _ lots: Int64) -> NodeFinding {
-      Self.finding("contradicted") {
-        $0.fill = NodeFinding.Fill(maker: maker, taker: "1-4", priceTicks: 100, quantityLots: lots)
-      }
+  @Test("two dead nodes leave a quorum of five, but not of three")
+  func quorum() {
+    #expect(
+      [5, 3].map { LiveDiffTruth.outage(.dead, of: ["n1", "n2"], members: $0).effect } == ["none", "no_quorum"])
+  }
+
+  @Test("a healthy node may be behind, but not wrong or repaired")
+  func accusations() throws {
+    for (state, count) in ["good": 0, "behind": 0, "wrong": 1, "repaired": 1] {
+      #expect(try Self.answer(["kind": state]).accusations.count == count, "\(state)")
     }
-    #expect(Self.disagreement(truth, found("0-3", 5)) == nil)
-    #expect(Self.disagreement(truth, found("0-2", 5)) != nil && Self.disagreement(truth, found("0-3", 6)) != nil)
-    #expect(Self.disagreement(truth, Self.finding("contradicted")) != nil)
-    let unknown = LiveDiffTruth(.skipFill, done: "the next", log: "", origin: 0)
-    #expect(Self.disagreement(unknown, found("0-3", 5)) != nil)
-    // Without both versions, who signed twice is not shown.
-    let twice = LiveDiffTruth(
-      .equivocate, done: "", log: "injected fault: sent two versions of entries 0-5 to 6", origin: 0)
-    let finding = Self.finding("equivocation") {
-      $0.entry = "0-5"
-      $0.member = "n1"
-      $0.origin = 0
-    }
-    #expect(Self.disagreement(twice, finding) != nil)
   }
 
   @Test("a run that is missing or wrong is no good result")
-  func verdict() throws {
-    var report = LiveDiffReport(plan: LiveDiffPlan(nodes: 3, runs: 1, seed: 1))
-    #expect(!report.isGood)
-    for kind in LiveDamage.allCases {
-      var row = LiveDiffReport.Row(kind: kind)
-      row.runs.append(LiveDiffReport.Run(kind: kind, victim: "n1"))
-      report.rows.append(row)
-    }
-    #expect(report.isGood && report.json.text.contains("\"good\":true"))
-    report.rows[2].runs[0].wrong = ["another place"]
-    #expect(!report.isGood && report.failures.contains { $0.contains("another place") })
-    let json = try #require(
-      try JSONSerialization.jsonObject(with: Data(report.json.text.utf8)) as? [String: Any])
-    #expect(json["good"] as? Bool == false && (json["wrong"] as? [Any])?.count == 1)
-    report.rows[2].runs = []
+  func report() throws {
+    let plan = LiveDiffPlan(runs: 2, seed: 1)
+    var report = LiveDiffReport(
+      plan: plan, runs: plan.trials.map { LiveDiffReport.Run(trial: $0, milliseconds: [1_500]) })
+    // The second fault is a paused node, which may take longer.
+    #expect(report.isGood && report.goals.map(\.isMet) == [false, true])
+    report.runs[2].mistakes = ["another node"]
+    #expect(!report.isGood && report.failures.contains { $0.contains("another node") && $0.contains("--seed 2") })
+    let json = try #require(JSONTree(report.json.text))
+    #expect(json["right"].integer == 1 && json["healthy_right"].integer == 2 && json["wrong"].items.count == 1)
+    report.runs.remove(at: 2)
     #expect(!report.isGood)
   }
 }

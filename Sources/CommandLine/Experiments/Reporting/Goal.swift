@@ -8,7 +8,7 @@ package enum Goal: CaseIterable, Sendable {
   case noticed, known, termGap, killGap, gap, longGaps, sickMedian, joined, acceptedDuringJoin, leaseDelay
   case deadJoinerPause
   case roundsOf25, roundsOf100, roundsOfMore, copies, wireBytes, loss, realMedian, realSlowest
-  case diffExchanges, diffBytes, diffTime
+  case diffExchanges, diffBytes, diffTime, verdictTime, silentVerdictTime
   case levelling
 
   private enum Limit {
@@ -62,6 +62,8 @@ package enum Goal: CaseIterable, Sendable {
     case .diffExchanges: ("exchanges", .fixed(40))
     case .diffBytes: ("bytes", .fixed(65_536))
     case .diffTime: ("milliseconds", .fixed(200))
+    case .verdictTime: ("diff_ms_max if all nodes answer", .fixed(1_000))
+    case .silentVerdictTime: ("diff_ms_max if a node does not answer", .fixed(3_000))
 
     // The soak test
     case .levelling: ("*, % more at the end", .fixed(10))

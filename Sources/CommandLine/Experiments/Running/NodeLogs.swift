@@ -14,7 +14,8 @@ package enum NodeLogs {
   package static func noteDrop() { state.withLock { $0.hasDrop = true } }
 
   /// Copies the logs of a cluster that has ended.
-  package static func collect(of cluster: LocalCluster) {
+  /// - Parameter label: begins the names of the copies; nil numbers the clusters.
+  package static func collect(of cluster: LocalCluster, as label: String? = nil) {
     guard !cluster.names.isEmpty else { return }
     let number = state.withLock { state in
       state.clusters += 1
@@ -24,7 +25,7 @@ package enum NodeLogs {
       atPath: copies, withIntermediateDirectories: true, attributes: [.posixPermissions: 0o700])
     for name in cluster.names {
       let log = cluster.directory.node(name).logPath
-      try? FileManager.default.copyItem(atPath: log, toPath: "\(copies)/cluster\(number)-\(name).log")
+      try? FileManager.default.copyItem(atPath: log, toPath: "\(copies)/\(label ?? "cluster\(number)")-\(name).log")
     }
   }
 
