@@ -78,8 +78,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} is {{ $labels.state }} and serves no requests"
           action: >-
-            Read `rialto findings`. If the node is unreconciled, stop it and run `rialto verify DIR --repair --from
-            HOST:PORT`, or start it in a directory that is empty except for its key.
+            Run `rialto diff`. It names the cause and the next step.
 
       - alert: RialtoDiskFull
         expr: rialto_health{state="disk full"} == 1
@@ -94,8 +93,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has detected corruption, or a node that disagrees with it"
           action: >-
-            Read `rialto findings --cluster`. Nodes repair most problems within seconds. If findings recur on one
-            machine, check its memory and its disk.
+            Run `rialto diff`. If faults recur on one machine, check its memory and its disk.
 
       - alert: RialtoMembersFlapping
         expr: increase(rialto_view_changes_total[10m]) > 6

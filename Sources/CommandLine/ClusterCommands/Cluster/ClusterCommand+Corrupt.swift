@@ -38,7 +38,8 @@ extension ClusterCommand {
         rows for bad-sector, pages for lost-page.
 
         The command prints what it did. The node detects and repairs the corruption by itself, and `rialto diff` \
-        explains it. --keep delays the repair, so that you can look first. Only nodes of a demo cluster accept this command.
+        explains it. --keep delays the repair, so that you can look first. Only nodes of a demo cluster accept this \
+        command.
 
         Examples:
           rialto cluster corrupt n2 --kind bitflip-book --seed 7
