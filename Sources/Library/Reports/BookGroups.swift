@@ -7,21 +7,28 @@ extension Agreement {
   /// Neither hash alone suffices. Current book hashes differ whenever orders arrive between two readings. Checkpoints
   /// stay equal across a partition that leaves no majority.
   var bookGroups: [Int?] {
-    var rest = nodes.indices.filter { nodes[$0].bookHash != nil }
+    let trusted = nodes.indices.filter { nodes[$0].bookHash != nil }
+    let groups = trusted.groups { nodes[$0].followsSameBook(as: nodes[$1]) }
+    return nodes.indices.map { index in groups.firstIndex { $0.contains { trusted[$0] == index } } }
+  }
+}
+
+extension Array {
+  /// The indices of the elements that are linked, directly or through others. The largest group comes first.
+  func groups(linkedBy areLinked: (Element, Element) -> Bool) -> [[Int]] {
+    var rest = [Int](indices)
     var groups: [[Int]] = []
     while !rest.isEmpty {
       var (group, visited) = ([rest.removeFirst()], 0)
       while visited < group.count {
-        let node = nodes[group[visited]]
-        let alike = rest.filter { node.followsSameBook(as: nodes[$0]) }
-        rest.removeAll { alike.contains($0) }
-        group += alike
+        let linked = rest.filter { areLinked(self[group[visited]], self[$0]) }
+        rest.removeAll { linked.contains($0) }
+        group += linked
         visited += 1
       }
       groups.append(group)
     }
-    groups.sort { $0.count > $1.count }
-    return nodes.indices.map { place in groups.firstIndex { $0.contains(place) } }
+    return groups.sorted { $0.count > $1.count }
   }
 }
 
@@ -41,8 +48,14 @@ extension Agreement.Node {
 
 extension NodeStatus {
   /// An injected cut counts at once, also at the end that has not noticed it.
-  fileprivate func isConnected(to other: NodeStatus) -> Bool {
+  func isConnected(to other: NodeStatus) -> Bool {
     !cluster.cutFrom.contains(other.identity.name) && !other.cluster.cutFrom.contains(identity.name)
-      && cluster.peers.contains { $0.connected && $0.name == other.identity.name }
+      && cluster.peers.contains {
+        $0.connected && ($0.nodeID.map { $0 == other.identity.nodeID } ?? ($0.name == other.identity.name))
+      }
   }
+}
+
+extension PeerStatus {
+  var nodeID: String? { publicKey.flatMap { PublicKey(hex: $0)?.nodeID.description } }
 }

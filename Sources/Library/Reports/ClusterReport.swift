@@ -1,7 +1,7 @@
 import Formats
 import RialtoClient
 
-/// The state of all nodes of a cluster at one point in time, and whether they agree.
+/// The state of all nodes of a cluster at one point in time, and the verdict on it.
 package struct ClusterReport: Sendable {
   package enum State: String, Sendable {
     case up, unreachable
@@ -27,70 +27,84 @@ package struct ClusterReport: Sendable {
     package internal(set) var bookHash: String?
     /// See `Agreement.bookGroups`.
     var bookGroup: Int?
+    /// The node id that others report, for a node without a reading.
+    var id: String?
+    /// Why it has no reading, as far as the attempt to ask it shows; nil if it was not asked.
+    package internal(set) var absence: ClusterVerdict.Reason?
+    package internal(set) var error: ClientError?
+    /// Whether it is a process of a local cluster.
+    var isLocal = false
+    /// See `Agreement.Node`.
+    package internal(set) var checkpoint: CheckpointHashes?
+    var isOutvoted = false
   }
 
-  package let nodes: [Node]
+  package private(set) var nodes: [Node]
   /// The node whose events are shown; nil if none answers.
   package let home: NodeStatus?
   let isDemo: Bool
+  /// Whether every member was asked.
+  let isWhole: Bool
   /// The newest view that any node is in.
   package let view: UInt64?
   package let writers: WriterSummary?
   package let agreement: Agreement
+  /// The nodes that the other nodes lack.
+  package let missing: [MissingNode]
+  package private(set) var verdict = ClusterVerdict(.good)
 
   /// - Parameter home: name of the node whose events are wanted.
-  init(_ nodes: [Node], home: String?, isDemo: Bool) {
-    let statuses = nodes.compactMap(\.reading?.status)
+  package init(_ asked: [Node], home: String?, isDemo: Bool, isWhole: Bool = true) {
+    let statuses = asked.compactMap(\.reading?.status)
     self.home = statuses.first { $0.name == home } ?? statuses.first
-    self.isDemo = isDemo
+    (self.isDemo, self.isWhole) = (isDemo, isWhole)
     let newest = statuses.max { $0.view < $1.view }
-    view = newest?.view
-    writers = WriterSummary(statuses)
-    let missing = MissingNode.among(statuses)
-    let unlisted = missing.filter { node in !nodes.contains { $0.name == node.name } }
-    let absent = unlisted.map { Node(name: $0.name, address: Address($0.address), state: .unreachable) }
-    var nodes = (nodes + absent).sorted(byName: \.name)
-    agreement = Agreement(nodes.compactMap(\.reading), unreached: nodes.count - statuses.count)
+    (view, writers) = (newest?.view, WriterSummary(statuses))
+    missing = MissingNode.among(statuses).sorted(byName: \.name)
+    let peers = newest?.peers ?? []
+    let lacking = missing.map { node in
+      let id = peers.first { $0.name == node.name && !$0.connected }?.nodeID
+      return Node(name: node.name, address: Address(node.address), state: .unreachable, id: id)
+    }
+    let members = peers.map { Node(name: $0.name, address: Address($0.address), state: .unreachable, id: $0.nodeID) }
+    var nodes = asked
+    for node in lacking + (isWhole ? members : []) where !nodes.contains(where: node.isSame(as:)) { nodes.append(node) }
+    nodes = nodes.sorted(byName: \.name)
+    agreement = Agreement(nodes.compactMap(\.reading))
     var judged = Array(zip(agreement.nodes, agreement.bookGroups))[...]
     for (index, node) in nodes.enumerated() {
-      nodes[index].isMember = newest?.members.contains(node.name) == true
-      nodes[index].isWriter = writers?.writers.contains(node.name) == true
+      let namesakes = members.filter { $0.name == node.name }
+      let hasKey = namesakes.isEmpty || namesakes.contains(where: node.isSame(as:)) || node.nodeID == newest?.nodeID
+      nodes[index].isMember = hasKey && newest?.members.contains(node.name) == true
+      nodes[index].isWriter = hasKey && writers?.writers.contains(node.name) == true
       nodes[index].holdsUpFinality = writers?.holdingUp.contains(node.name) == true
-      nodes[index].isMissing = missing.contains { $0.name == node.name }
+      nodes[index].isMissing = lacking.contains(where: node.isSame(as:))
       guard node.reading != nil, let (own, group) = judged.popFirst() else { continue }
-      (nodes[index].verdict, nodes[index].bookHash) = (own.verdict, own.bookHash)
-      nodes[index].bookGroup = group
+      (nodes[index].verdict, nodes[index].bookHash, nodes[index].bookGroup) = (own.verdict, own.bookHash, group)
+      (nodes[index].checkpoint, nodes[index].isOutvoted) = (own.checkpoint, own.isOutvoted)
     }
     self.nodes = nodes
+    for index in nodes.indices {
+      let findings = nodes[index].reading?.findings ?? []
+      nodes[index].reading?.findings = findings.map { finding in end(of: finding).map(finding.ended(at:)) ?? finding }
+    }
+    self.nodes = nodes
+    verdict = verdict(after: ClusterVerdict.Inspection())
   }
+
+  /// The verdict, given what a closer look has found.
+  package func verdict(after inspection: ClusterVerdict.Inspection) -> ClusterVerdict {
+    Judge(self, inspection).verdict
+  }
+
+  package var isGood: Bool { verdict.isGood }
 
   /// The report as an audience may see it. A cluster that is becoming secure, node by node, counts as secure.
   package func shown(to audience: Audience) -> ClusterReport {
     if audience.seesDetails(isSecure: nodes.contains { $0.reading?.status.isSecure == true }) { return self }
     var nodes = nodes
     for index in nodes.indices { nodes[index].reading = nodes[index].reading?.summary }
-    return ClusterReport(nodes, home: home?.name, isDemo: isDemo)
-  }
-
-  package var judgement: String { agreement.sentence(isAllWell: isGood) }
-
-  /// Whether all nodes answer, none differs or is missing, every member writes and makes orders final, and origins
-  /// are left.
-  package var isGood: Bool {
-    !agreement.hasFault && writers?.isGood == true
-      && nodes.allSatisfy { !$0.isMissing && $0.reading?.status.isOutOfService == false }
-  }
-
-  /// Problems and their remedies, a sentence each; the worst first.
-  package var remarks: [String] {
-    let statuses = nodes.compactMap(\.reading?.status)
-    let down = nodes.filter { $0.isMissing && $0.reading?.status.isObserver != false }.flatMap { node in
-      ["\(node.name) is down or cut off: start it, or, if it is gone for good, see `rialto leave --help`"]
-        + [writers?.outlook(ofMissing: node.name)].compactMap(\.self)
-    }
-    let unready = statuses.filter { $0.isOutOfService && !$0.isAboutToWrite }
-    let warnings = NodeStatus.warnings(of: statuses)
-    return down + unready.map { "\($0.name): \($0.notReadyReason ?? "")" } + (writers?.remarks ?? []) + warnings
+    return ClusterReport(nodes, home: home?.name, isDemo: isDemo, isWhole: isWhole)
   }
 
   /// The newest changes of writers and the other events of the home node, oldest first.
@@ -104,7 +118,7 @@ package struct ClusterReport: Sendable {
     }
   }
 
-  var holdsSameEntries: Bool {
+  package var holdsSameEntries: Bool {
     home != nil && nodes.allSatisfy { $0.reading.map { home?.holdsSameEntries(as: $0.status) == true } ?? true }
   }
 
@@ -127,11 +141,12 @@ extension ClusterReport {
           "node": node, "number": finding.number, "cause": finding.cause, "state": finding.state,
           "noticed_ms": finding.noticedAt, "changed_ms": finding.changedAt, "text": finding.text,
           "details": finding.differenceLines, "details_withheld": finding.areDetailsWithheld == true,
+          "ended_ms": finding.endedAt, "state_text": finding.stateText,
         ])
       },
       "writers": writers?.writers, "holding_up": writers?.holdingUp, "rules": writers?.rules,
       "origins": writers?.origins.used, "origins_max": writers?.origins.max, "compared": agreement.compared,
-      "judgement": judgement, "join_mutex": joinMutex,
+      "judgement": verdict.summary, "join_mutex": joinMutex, "verdict": verdict.json,
     ])
   }
 
@@ -156,6 +171,29 @@ extension ClusterReport {
 }
 
 extension ClusterReport.Node {
+  /// - Parameter reading: nil if the node has not answered.
+  package init(_ name: String, at address: Address?, _ reading: NodeReading?) {
+    self.init(name: name, address: address, state: reading == nil ? .unreachable : .up, reading: reading)
+  }
+
+  /// Why the attempt to ask it failed.
+  package var failure: String? { error?.cause }
+
+  /// Whether it has refused the connection only for now: it starts, stops or has no room.
+  package var isBusy: Bool {
+    if case .refused(let refusal) = error { refusal.code == .notReady || refusal.code == .busy } else { false }
+  }
+
+  var nodeID: String? { (reading?.status.identity.nodeID ?? id).flatMap { $0.isEmpty ? nil : $0 } }
+
+  /// Two nodes may have one name. So a name decides only if a key is not known.
+  func isSame(name: String, id: String?) -> Bool {
+    guard let id, !id.isEmpty, let nodeID else { return name == self.name }
+    return id == nodeID
+  }
+
+  func isSame(as other: Self) -> Bool { isSame(name: other.name, id: other.nodeID) }
+
   fileprivate var json: JSONLine {
     let status = reading?.status
     let currentHash: String? = bookHash == nil ? nil : status?.history.bookHash
@@ -168,7 +206,8 @@ extension ClusterReport.Node {
       "not_ready": status?.notReadyReason, "stale": status?.staleness, "writer": isWriter,
       "holding_up": holdsUpFinality,
       "starting": status?.isAboutToWrite ?? false, "origin": status?.identity.origin, "book_group": bookGroup,
-      "present_book_hash": currentHash, "gossips_to": gossipPeers,
+      "present_book_hash": currentHash, "gossips_to": gossipPeers, "failure": failure, "condition": condition.words,
+      "tone": condition.tone.rawValue,
     ])
   }
 

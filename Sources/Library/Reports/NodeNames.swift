@@ -10,3 +10,11 @@ extension Sequence {
     }
   }
 }
+
+extension String {
+  /// The string, quoted as one shell argument.
+  package var quotedForShell: String {
+    let isPlain = !isEmpty && allSatisfy { $0.isLetter || $0.isNumber || "/._-+:@%,=".contains($0) }
+    return isPlain ? self : "'" + replacingOccurrences(of: "'", with: "'\\''") + "'"
+  }
+}

@@ -12,9 +12,14 @@ package struct NodeReading: Sendable {
   }
 
   /// Asks a node; nil if it does not answer.
-  /// - Parameter hashesTrades: whether the status needs `tradesHash`, which can take seconds.
   package init?(of client: RialtoClient, hashesTrades: Bool = false) async {
-    guard let status = try? await hashesTrades ? client.status() : client.briefStatus() else { return nil }
+    guard let reading = try? await NodeReading(asking: client, hashesTrades: hashesTrades) else { return nil }
+    self = reading
+  }
+
+  /// - Parameter hashesTrades: whether the status needs `tradesHash`, which can take seconds.
+  init(asking client: RialtoClient, hashesTrades: Bool) async throws(ClientError) {
+    let status = try await hashesTrades ? client.status() : client.briefStatus()
     // A node that rebuilds its book refuses this.
     self.init(status: status, checkpoints: try? await client.checkpoints())
     if status.findingsTotal > 0 { findings = (try? await client.findings()) ?? [] }

@@ -216,23 +216,6 @@ extension NodeStatus {
 }
 
 extension NodeFinding {
-  package var differenceLines: [String] {
-    guard areDetailsWithheld != true else { return [] }
-    var lines = differences.map { difference in
-      "order \(difference.order): \(Self.words(difference.here)) here, "
-        + "\(Self.words(difference.rebuilt)) in the rebuilt book"
-    }
-    let more = differencesTotal - min(differencesTotal, UInt64(differences.count))
-    if more > 0 { lines.append("and \(more.counted("more order"))") }
-    return lines
-  }
-
-  private static func words(_ side: Side?) -> String {
-    guard let side else { return "not there" }
-    return "\(side.symbol) \(side.side) \(side.price), open \(side.openLots) lots, filled \(side.filledLots) lots"
-      + (side.protection.map { " (\($0))" } ?? "")
-  }
-
   package var json: JSONLine {
     let rows: [JSONLine] = (correctedRows ?? []).map {
       JSONLine(["table": $0.table, "id": $0.id, "change": $0.change])
@@ -246,7 +229,7 @@ extension NodeFinding {
       "symbol": symbol, "side": side, "price": price, "orders": orders, "entry": entry, "fill": fill,
       "attempts": attempts, "differences": differences.map(\.json), "differences_total": differencesTotal,
       "text": text, "corrected_rows": rows, "corrected_rows_total": correctedRowsTotal,
-      "details_withheld": areDetailsWithheld == true,
+      "details_withheld": areDetailsWithheld == true, "ended_ms": endedAt, "state_text": stateText,
     ])
   }
 }

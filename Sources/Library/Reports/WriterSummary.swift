@@ -31,19 +31,12 @@ package struct WriterSummary: Sendable {
   }
 
   package var hasOriginsLeft: Bool { origins.used < origins.max }
-  package var isGood: Bool { notWriting.isEmpty && hasOriginsLeft }
 
   /// Names the members and the writers.
   package var line: String {
     let all = members.count == 1 ? "it writes" : "all write"
     return "members: \(members.joined(separator: ", ")); "
       + (writers == members ? all : "writers: \(writers.joined(separator: ", "))")
-  }
-
-  /// Tells the operator that a missing member can return; nil unless the others have dropped it.
-  package func outlook(ofMissing name: String) -> String? {
-    guard members.contains(name), !writers.contains(name) else { return nil }
-    return "\(name) stays a member, and writes again when it is back"
   }
 
   /// Problems and their remedies, a sentence each; the worst first.

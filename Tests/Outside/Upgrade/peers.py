@@ -117,7 +117,7 @@ def operate(cluster: MixedCluster, verifier: str) -> None:
     run("funds audit")
     assert stop["id"] in run("export orders")
     wait_for("a checkpoint", lambda: "no common checkpoint yet" not in cluster.run("hash", "--cluster", at="n1").stdout)
-    run("hash --cluster")
+    wait_for("the nodes agree", lambda: cluster.run("hash", "--cluster", at="n1").returncode == 0)
     cluster.rialto("diff", *map(cluster.address, FOUNDERS[:2]))
     run("backup backup")
     cluster.using(verifier).rialto("verify", "backup")

@@ -29,7 +29,7 @@ import Testing
       }
       try await eventually("top names it") {
         let top = try await rialto("top", "--to", to)
-        return top.code == 1 && top.output.contains("MISSING: n3")
+        return top.code == 1 && top.output.contains("n3 is down")
       }
 
       // Nodes that start later know it from the view.

@@ -82,7 +82,7 @@ import Testing
       empty.append(try await start(name + "-empty", more).process)
     }
     try await eventually("the status names the restore") {
-      try await run("status", to: old[0].address).output.contains("A MAJORITY OF THE DISKS IS GONE (n2, n3)")
+      try await run("status", to: old[0].address).output.contains("a majority of the disks is gone (n2, n3)")
     }
     for process in empty + [old[0].process] {
       process.signal(SIGKILL)

@@ -78,7 +78,7 @@ import Testing
     func expectLock(at name: String) async throws {
       try await eventually("\(name) is locked") {
         let status = try await run("status", at: name)
-        return status.code == 1 && status.output.contains("FINAL ENTRIES ARE LOST")
+        return status.code == 1 && status.output.contains("final entries are lost")
       }
       let refused = try await run("funds withdraw 1 USD --account 7 --id refused", at: name)
       #expect(refused.code == 1 && refused.errors.contains("rialto funds reconcile"), "\(refused)")

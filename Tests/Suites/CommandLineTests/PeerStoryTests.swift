@@ -4,6 +4,7 @@ import TestSupport
 import Testing
 
 @testable import Commands
+@testable import Reports
 @testable import Server
 
 /// The messages and decisions of `rialto peer`, given the status outlines of its node.
@@ -42,13 +43,26 @@ import Testing
     var story = PeerStory(found: ["n2", "n3"])
     func lines(_ books: (UInt64, Int)...) -> [String] { story.lines(for: outline(["n2", "n3"], books: books)) }
     func line(_ checkpoint: UInt64, _ count: Int) -> String {
-      "book \(Self.hash(checkpoint).prefix(8)): \(count) of 3 peers agree"
+      "book \(Self.hash(checkpoint).prefix(8)): \(count) of 3 peers agree" + (count < 3 ? ", 1 not compared" : "")
     }
     _ = lines()
     #expect(lines((6, 2), (11, 2)) == [])
     #expect(lines((6, 3), (11, 3), (12, 3)) == [line(11, 3)])
     #expect(lines((11, 3), (12, 3), (14, 3), (15, 1)) == [])
     #expect(lines((14, 3), (15, 2), (19, 2), (20, 1)) == [line(15, 2)])
+    for (checkpoint, count): (UInt64, Int) in [(20, 1), (25, 0)] {
+      #expect(
+        lines((checkpoint, count), (checkpoint + 5, 0)) == ["book \(Self.hash(checkpoint).prefix(8)): not compared"])
+    }
+  }
+
+  @Test func aVerdictIsShownOnceAndAPartitionOnlyIfItLasts() {
+    var watch = VerdictWatch()
+    let kinds: [ClusterVerdict.Kind] = [
+      .good, .partitioned, .good, .partitioned, .partitioned, .behind, .good, .wrong, .wrong, .repaired, .good,
+    ]
+    let shown = kinds.indices.filter { !watch.lines(for: ClusterVerdict(kinds[$0])).isEmpty }
+    #expect(shown == [4, 6, 7, 9])
   }
 
   @Test func aPeerLeavesOnlyIfTheOthersKeepAQuorum() {

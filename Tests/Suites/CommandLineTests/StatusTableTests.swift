@@ -23,7 +23,8 @@ import Wire
   func threeNodesFitAHundredColumns(_ count: UInt64) throws {
     let address = try #require(Address("127.0.0.1:65535"))
     for health in ["sound", "unreconciled", "disk full"] {
-      let table = StatusCommand.table(["n1", "n2", "n10"].map { (address, status($0, count, health: health)) })
+      let table = StatusCommand.table(
+        ["n1", "n2", "n10"].map { (address, status($0, count, health: health), "abababab") })
       for line in table.lines { #expect(line.count <= 100, "\(line.count) columns: \(line)") }
     }
   }
@@ -34,7 +35,7 @@ import Wire
       (99_999, "99,999"), (100_000, "100 k"), (1_234_567, "1.23 M"), (12_099_999, "12.0 M"),
     ]
     for (count, text) in texts {
-      let line = StatusCommand.table([(address, status("n1", count, health: "sound"))]).lines[1]
+      let line = StatusCommand.table([(address, status("n1", count, health: "sound"), nil)]).lines[1]
       #expect(line.contains("  \(text)  "), "\(line)")
     }
   }

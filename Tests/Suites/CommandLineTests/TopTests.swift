@@ -47,7 +47,7 @@ import Testing
     #expect(text.contains("<script>") && !text.unicodeScalars.contains { $0.properties.generalCategory == .control })
   }
 
-  /// `top` gives up if no node answers within 1.5 s.
+  /// `top` gives up if no node answers in time.
   private func answered(_ arguments: String...) async throws -> CommandOutcome {
     try await eventually("a node answers") { () -> CommandOutcome? in
       let run = try await rialto(["top"] + arguments)

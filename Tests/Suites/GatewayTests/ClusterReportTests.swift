@@ -74,7 +74,9 @@ import Testing
       var status = Self.status(name)
       (status.writers, status.rules, status.dropped) = (["n1", "n2"], 2, [])
       (status.isWriter, status.ready, status.uptimeSeconds) = (name != "n3", name != "n3", 60)
-      status.peers = [PeerStatus(origin: 2, name: "n3", address: "", connected: answering == 3)]
+      status.peers = status.members.filter { $0 != name }.map {
+        PeerStatus(origin: 2, name: $0, address: "", connected: $0 != "n3" || answering == 3)
+      }
       change(&status)
       return ClusterReport.Node(name: name, state: .up, reading: .init(status: status))
     }
@@ -84,12 +86,12 @@ import Testing
   @Test func aMemberThatIsDownOrDoesNotWriteIsNeverGood() {
     let idle = report()
     #expect(!idle.isGood && idle.nodes.map(\.isWriter) == [true, true, false] && !idle.nodes[2].isMissing)
-    #expect(idle.writers?.notWriting == ["n3"] && idle.remarks.count == 1)
+    #expect(idle.writers?.notWriting == ["n3"] && idle.verdict.reason == .notWriting)
     let down = report(answering: 2)
     #expect(!down.isGood && down.nodes[2].isMissing && down.nodes[2].isMember && down.writers?.notWriting == [])
-    #expect(down.remarks.last == "n3 stays a member, and writes again when it is back")
+    #expect(down.verdict.kind == .unreachable && down.verdict.nodes == ["n3"])
     let starting = report { $0.uptimeSeconds = 0 }
-    #expect(!starting.isGood && starting.remarks.isEmpty)
+    #expect(starting.verdict.reason == .starting && starting.remarks.isEmpty)
   }
 
   @Test func theLastOriginIsAFaultAndOldRulesAreARemark() {

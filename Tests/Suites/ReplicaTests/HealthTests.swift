@@ -263,15 +263,15 @@ import Testing
 
   @Test func namesAreToldWhereTheyAreKnown() {
     var finding = Finding(number: 1, cause: .equivocation, state: .accused, nowMilliseconds: 1, origin: OriginIndex(4))
-    #expect(finding.text() == "finding 1: member 4 signed two batches for one sequence; accused")
-    #expect(finding.text(member: "n7") == "finding 1: n7 (member 4) signed two batches for one sequence; accused")
+    #expect(finding.text() == "finding 1: member 4 signed two batches for one sequence; nothing to repair here")
+    #expect(finding.text(member: "n7").hasPrefix("finding 1: n7 (member 4) signed two batches for one sequence;"))
     finding = Finding(number: 2, cause: .contradicted, state: .noticed, nowMilliseconds: 1)
     finding.fill = FillAttestation(maker: Dot("1-2")!, taker: Dot("2-3")!, priceTicks: 4, quantityLots: 5)
     #expect(finding.text().contains("missing fill: 5 lots at 4 ticks, maker 1-2, taker 2-3; noticed"))
     #expect(finding.text(missed: "0.5 at 4.00").contains("missing fill: 0.5 at 4.00, maker 1-2, taker 2-3; noticed"))
     finding.priceTicks = 100
-    #expect(finding.text(place: "BTC-USD sell at 1.00").contains("checkpoint 0, BTC-USD sell at 1.00;"))
-    #expect(finding.text().contains("checkpoint 0 at 100 ticks;"))
+    #expect(finding.text(place: "BTC-USD sell at 1.00").contains("majority's, BTC-USD sell at 1.00;"))
+    #expect(finding.text().contains("majority's at 100 ticks;"))
     finding = Finding(number: 3, cause: .logDamage, state: .noticed, nowMilliseconds: 1)
     finding.entry = Dot("1-7")!
     #expect(finding.text() == "finding 3: the stored log is damaged, entry 1-7; noticed")

@@ -115,19 +115,13 @@ extension ClusterCommand {
 
   struct Status: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-      commandName: "status", abstract: "Show the nodes of a background cluster, and whether they agree.")
+      commandName: "status", abstract: "Show the nodes of a background cluster, and its verdict.")
     @OptionGroup var place: DirectoryOption
     @Flag(help: "Print the result as one JSON object on one line.") var json = false
 
     func run() async throws {
-      let running = try place.directory.running()
-      let names = try place.directory.settings().names
-      let down = names.filter { name in !running.contains { $0.name == name } }.sorted(byName: \.self)
-      if !down.isEmpty { Output.note("not running: \(down.joined(separator: ", "))") }
-      if running.isEmpty { throw try place.directory.nothingRuns }
-      var arguments = ["--to", running.map(\.address).joined(separator: ",")]
-      if json { arguments.append("--json") }
-      try await StatusCommand.parse(arguments).show(running)
+      if try place.directory.running().isEmpty { throw try place.directory.nothingRuns }
+      try await StatusCommand.show(place.directory, asJSON: json)
     }
   }
 

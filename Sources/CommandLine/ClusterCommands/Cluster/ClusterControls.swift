@@ -13,14 +13,7 @@ package struct ClusterControls: DemoCluster {
 
   private var directory: ClusterDirectory { ClusterDirectory(path: path) }
 
-  package func nodes() -> [DemoNode] {
-    ((try? directory.settings().names) ?? []).map { name in
-      let running = directory.node(name).running
-      return DemoNode(
-        name: name, address: running.flatMap { Address($0.address) }, http: running?.http,
-        isPaused: running.map { ProcessTable.isStopped($0.pid) } ?? false)
-    }
-  }
+  package func nodes() -> [DemoNode] { directory.demoNodes }
 
   package func perform(_ action: DemoAction) async throws -> String {
     switch action {

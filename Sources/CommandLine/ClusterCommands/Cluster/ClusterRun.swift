@@ -236,7 +236,7 @@ struct ClusterRun {
       statuses = try await Self.statuses(clients, hashesTrades: true)
     }
     var summary = ClusterSummary(
-      statuses: statuses, agreement: try await Agreement(asking: clients, statuses), convergence: convergence,
+      statuses: statuses, cluster: try await ClusterReport(asking: clients), convergence: convergence,
       checkpoint: checkpoint, report: report)
     if statuses.contains(where: { $0.assets ?? 0 > 0 }) {
       summary.audits = try await clients.mapAtOnce { try await Self.answer(of: $0) { try await $0.auditFunds() } }
@@ -258,8 +258,9 @@ struct ClusterRun {
     try await poll(seconds: Self.checkpointSecondsMax, everyMilliseconds: 50) {
       // The second of the last order has ended by then.
       guard last.duration(to: .now) >= .milliseconds(Self.closedMilliseconds) else { return nil }
-      let agreement = try await Agreement(asking: clients, Self.statuses(clients))
-      guard agreement.isUnanimous, let checkpoint = agreement.nodes[0].checkpoint, checkpoint.fills == fills,
+      let agreement = try await ClusterReport(asking: clients).agreement
+      guard agreement.isUnanimous, agreement.nodes.count == clients.count,
+        let checkpoint = agreement.nodes[0].checkpoint, checkpoint.fills == fills,
         agreement.nodes.allSatisfy({ $0.reading.newestCheckpoint == checkpoint.number })
       else { return nil }
       return checkpoint

@@ -8,7 +8,7 @@ import Workloads
 /// The result of `cluster run`, as text and as JSON.
 struct ClusterSummary {
   var statuses: [NodeStatus]
-  var agreement: Agreement
+  var cluster: ClusterReport
   /// From the last acceptance until all books were final and the same; nil if they never were.
   var convergence: Duration?
   /// The checkpoint that all nodes share, and that covers all fills; nil if the history tables were compared instead.
@@ -35,15 +35,13 @@ struct ClusterSummary {
 
   /// More than agreement: all nodes have the same book and fills after the last order.
   var isConverged: Bool {
-    convergence != nil && !agreement.hasFault && Set(statuses.map(\.bookHash)).count == 1
+    convergence != nil && !cluster.agreement.hasFault && Set(statuses.map(\.bookHash)).count == 1
       && (checkpoint != nil || Set(statuses.map(\.tradesHash)).count == 1)
       && statuses.allSatisfy { $0.tentative == 0 && $0.bookMismatches == 0 }
   }
   var isGood: Bool {
     isConverged && missing == 0 && report.isGood && audit?.isConserved != false && corruption?.isGood != false
   }
-
-  private var judgement: String { agreement.sentence(isAllWell: isConverged) }
 
   /// A failed audit if there is one, otherwise the first.
   private var audit: FundsAudit? { audits.first { !$0.isConserved } ?? audits.first }
@@ -64,9 +62,9 @@ struct ClusterSummary {
       "latency_us_p99": total.latency.percentile(permille: 990).microseconds, "seed": seed, "kills": kills,
       "acknowledged_missing": missing, "acknowledged_void": void, "acknowledged_compared": lookedUp,
       "writers_dropped": writersDropped, "writers_dropped_before": droppedBefore, "workload": report.workload.json,
-      "audit": audit?.assets.map(\.json), "conserved": audit?.isConserved, "judgement": judgement,
+      "audit": audit?.assets.map(\.json), "conserved": audit?.isConserved, "judgement": cluster.verdict.summary,
       "final_us_p50": total.finality.value(permille: 500), "final_us_p99": total.finality.value(permille: 990),
-      "partition": partition?.json, "corruption": corruption?.json,
+      "partition": partition?.json, "corruption": corruption?.json, "verdict": cluster.verdict.json,
     ])
   }
 
@@ -105,8 +103,9 @@ struct ClusterSummary {
     }
     if report.isCutShort { Output.result("the flow stopped early; not sent: \(report.unsent.grouped)") }
     if let audit { LedgerText.lines(audit.assets).forEach(Output.result) }
-    Output.result(judgement)
-    if !isConverged, convergence != nil, !agreement.hasFault, auditLag > 0 {
+    // Nodes can agree at an old checkpoint, and yet not converge.
+    if isConverged || !cluster.isGood { cluster.verdict.lines.forEach(Output.result) }
+    if !isConverged, convergence != nil, !cluster.agreement.hasFault, auditLag > 0 {
       Output.result(
         "all hold the same book, but \(auditLag.grouped) entries are missing from the stalled history tables: "
           + "keep the files with --dir and look at `rialto status`")

@@ -43,7 +43,8 @@ struct ClusterTable: Sendable {
       }
       let status = node.reading.status
       // The two sides of a partition still agree at their last common checkpoint, although their current books differ.
-      let verdict = node.verdict.rawValue + (node.checkpoint.map { " at checkpoint \($0.number)" } ?? "")
+      let verdict =
+        node.verdict.rawValue + (node.checkpoint.map { " as of \(ClusterVerdict.time($0.number * 1_000))" } ?? "")
       table.add([
         name, status.entries.grouped, status.orders.grouped, status.fills.grouped, status.lagMilliseconds.grouped,
         String(node.bookHash?.prefix(8) ?? "-"), node.verdict == .unknown ? "" : verdict,

@@ -1,6 +1,7 @@
 import ArgumentParser
 import CommandSupport
 import Foundation
+import OperatorCommands
 import Reports
 import RialtoClient
 import Synchronization
@@ -11,10 +12,10 @@ package struct TopCommand: AsyncParsableCommand, ReviewsOptions {
   package static let configuration = CommandConfiguration(
     commandName: "top", abstract: "Watch a cluster and its market live in the terminal.",
     discussion: """
-      Shows every node with its finality lag (the age of its oldest entry that is not final) and a colour for its book \
-      hash: nodes with equal books have the same colour. It also shows the book and trades of one instrument, and \
-      recent cluster events. Without --to it watches the local cluster of `rialto cluster up`. If a node fails, the \
-      display continues with the other nodes.
+      Shows the verdict of `rialto status`, and every node with its finality lag (the age of its oldest entry that is \
+      not final) and a colour for its book hash: nodes with equal books have the same colour. It also shows the book \
+      and trades of one instrument, and recent cluster events. Without --to it watches the local cluster of `rialto \
+      cluster up`. If a node fails, the display continues with the other nodes.
 
       Keys: q quits; Tab and the arrow keys change the instrument. NO_COLOR turns colours off. Without a terminal it \
       prints one screen, as with --once.
@@ -24,7 +25,7 @@ package struct TopCommand: AsyncParsableCommand, ReviewsOptions {
         rialto top ETH-USD --to 10.0.0.1:7001
         rialto top --once
 
-      Exit codes: 0 you quit; with --once or --json, 0 if all nodes answer, accept orders and agree, and 1 if not; 2 \
+      Exit codes: 0 you quit; with --once or --json, 0 if the verdict is good or repaired, and 1 if not; 2 \
       no node answered at the start, or the nodes belong to two clusters.
       """)
 
@@ -55,22 +56,9 @@ package struct TopCommand: AsyncParsableCommand, ReviewsOptions {
     let symbol = try symbol.map(parseSymbol)
     let given = try await to?.addresses(in: place.dir.map(ClusterDirectory.init))
     let survey = try survey(given)
-    // Refuses a list that names two clusters. Nodes that do not answer are shown below.
-    if let given, given.count > 1 {
-      do {
-        _ = try await NodeConnector.connect(toAny: given, account: NodeConnector.ownAccount)
-      } catch {
-        if error is CommandError { throw error }
-      }
-    }
-    let picture = await survey.look()
-    guard let address = Self.address(of: picture) else {
-      guard let given else { throw try place.directory.nothingRuns }
-      throw CommandError(
-        "no node answers at \(given.map(\.description).joined(separator: ", "))",
-        advice: "Give a node's --listen address, not its HTTP address.")
-    }
-    if let symbol = self.symbol {
+    let picture = try await ClusterReport.gather(given, isWhole: true, in: place.dir.map(ClusterDirectory.init))
+    let address = Self.address(of: picture)
+    if let symbol = self.symbol, let address {
       _ = try await Instruments.find(symbol, at: try await NodeConnector.connect(to: address))
     }
     guard once || json || !Terminal.isThere else { return await watch(survey, symbol) }
@@ -78,11 +66,15 @@ package struct TopCommand: AsyncParsableCommand, ReviewsOptions {
       Output.result(picture.json.text)
     } else {
       let market = TopMarket()
-      _ = await market.look(at: address, symbol: symbol, steps: 0)
-      // The newest trades are on their way.
-      try await Task.sleep(for: .milliseconds(200))
-      let screen = TopScreen(cluster: picture, market: await market.look(at: address, symbol: symbol, steps: 0))
-      for line in screen.lines(columns: Terminal.size?.columns ?? 100, rows: picture.nodes.count + 28) {
+      var shown: TopMarket.Picture?
+      if let address {
+        _ = await market.look(at: address, symbol: symbol, steps: 0)
+        // The newest trades are on their way.
+        try await Task.sleep(for: .milliseconds(200))
+        shown = await market.look(at: address, symbol: symbol, steps: 0)
+      }
+      let screen = TopScreen(cluster: picture, market: shown)
+      for line in screen.lines(columns: Terminal.size?.columns ?? 100, rows: picture.nodes.count + 32) {
         Output.verbatim(line.text(hasColours: Terminal.hasColours))
       }
     }

@@ -18,7 +18,7 @@ struct TopScreen {
 
   /// At most `rows` lines, none of them wider than `columns`.
   func lines(columns: Int, rows: Int) -> [StyledText] {
-    let top = [title(columns)] + [verdict, ""] + members + remarks(columns)
+    let top = [[title(columns)], verdict(columns), [StyledText("")], members, remarks(columns)].flatMap(\.self)
     let footer = keys.map { [StyledText($0, .dim)] } ?? []
     let free = max(0, rows - top.count - footer.count)
     let history = history(rows: min(Self.historyRowsMax, free / 3))
@@ -42,28 +42,15 @@ struct TopScreen {
     return StyledText(text + String(repeating: " ", count: max(0, columns - text.count)), .inverse)
   }
 
-  private var verdict: StyledText {
-    func names(_ isMeant: (ClusterReport.Node) -> Bool) -> String? {
-      let names = cluster.nodes.filter(isMeant).map(\.name)
-      return names.isEmpty ? nil : names.joined(separator: ", ")
-    }
-    guard cluster.home != nil else { return StyledText(" NO NODE ANSWERS; trying again ", .alarm) }
-    if cluster.agreement.hasFault { return StyledText(" \(cluster.judgement) ", .alarm) }
-    if let names = names({ $0.reading?.status.isFinalityStopped == true }) {
-      return StyledText(" FINALITY HAS STOPPED at \(names) ", .alarm)
-    }
-    if let names = names(\.isMissing) { return StyledText(" MISSING: \(names) ", .alarm) }
-    if cluster.writers?.hasOriginsLeft == false { return StyledText(" NO ORIGINS LEFT ", .alarm) }
-    if let names = names({ $0.reading.map { $0.status.isOutOfService && !$0.status.onlyFollows } == true }) {
-      return StyledText(" NOT READY: \(names) ", .alarm)
-    }
-    if let names = names({ $0.isMember && !$0.isWriter && $0.reading?.status.isAboutToWrite != true }) {
-      return StyledText("NOT WRITING: \(names)", .yellow)
-    }
-    if let names = names({ $0.reading?.status.onlyFollows == true }) {
-      return StyledText("starting: \(names)", .yellow)
-    }
-    return StyledText(cluster.judgement, cluster.agreement.isUnanimous ? .green : .yellow)
+  private func verdict(_ columns: Int) -> [StyledText] {
+    let verdict = cluster.verdict
+    let summary =
+      verdict.tone == .bad ? StyledText(" \(verdict.summary) ", .alarm) : Self.text(verdict.summary, verdict.tone)
+    return [summary] + Self.wrapped([String](verdict.lines.dropFirst()), columns).map { StyledText($0) }
+  }
+
+  private static func text(_ words: String, _ tone: ClusterVerdict.Tone) -> StyledText {
+    StyledText(words, tone == .good ? .green : tone == .warn ? .yellow : .red)
   }
 
   private var members: [StyledText] {
@@ -77,40 +64,29 @@ struct TopScreen {
         return [status.view.grouped, status.entries.grouped, status.tentative.grouped, status.lagMilliseconds.grouped]
       }
       let role: StyledText = node.isWriter ? "writer" : node.isMember ? "member" : ""
-      return [StyledText(node.name, .bold), book, role, Self.state(node)]
+      return [StyledText(node.name, .bold), book, role, Self.text(node.condition.words, node.condition.tone)]
         + (figures ?? ["", "", "", ""]).map { StyledText($0) }
     }
     return StyledText.table([headings] + rows, [.left, .left, .left, .left, .right, .right, .right, .right])
   }
 
-  /// Wrapped, since the advice comes last.
   private func remarks(_ columns: Int) -> [StyledText] {
-    var lines: [String] = []
-    for remark in cluster.remarks {
-      var line = ""
-      for word in remark.split(separator: " ") {
-        if !line.isEmpty, line.count + word.count >= columns { lines.append(exchange(&line, with: " ")) }
-        line += (line.isEmpty ? "" : " ") + word
-      }
-      lines.append(line)
-    }
-    return lines.prefix(Self.remarkRowsMax).map { StyledText($0, .yellow) }
+    Self.wrapped(cluster.remarks, columns).prefix(Self.remarkRowsMax).map { StyledText($0, .yellow) }
   }
 
-  /// The worst that can be said of it.
-  private static func state(_ node: ClusterReport.Node) -> StyledText {
-    guard let status = node.reading?.status else { return StyledText(node.state.rawValue, .red) }
-    if node.verdict == .differs { return StyledText("DIFFERS", .alarm) }
-    if status.health != "sound" { return StyledText(status.health, status.serves ? .yellow : .alarm) }
-    if !status.cutFrom.isEmpty, status.isFinalityStopped || !node.isWriter { return StyledText("cut off", .red) }
-    if status.isFinalityStopped { return StyledText("no finality", .red) }
-    if status.isAboutToWrite { return StyledText("starting", .yellow) }
-    if status.isOutOfService, !status.onlyFollows { return StyledText("not ready", .red) }
-    if status.onlyFollows || node.isMember && !node.isWriter { return StyledText("not writing", .yellow) }
-    if node.holdsUpFinality { return StyledText("holds up", .yellow) }
-    if node.verdict == .behind { return StyledText("behind", .yellow) }
-    if !node.isMember { return StyledText("not a member", .yellow) }
-    return StyledText(node.verdict == .agrees ? "agrees" : "up", .green)
+  /// The advice comes last, so a long line must not be cut.
+  private static func wrapped(_ texts: [String], _ columns: Int) -> [String] {
+    texts.flatMap { text in
+      var lines: [String] = []
+      for word in text.split(separator: " ", omittingEmptySubsequences: false) {
+        if let last = lines.last, last.count + word.count < columns {
+          lines[lines.count - 1] += " " + word
+        } else {
+          lines.append((lines.isEmpty ? "" : "  ") + word)
+        }
+      }
+      return lines
+    }
   }
 
   /// Findings and changes of members, newest first, below a heading.
@@ -127,7 +103,8 @@ struct TopScreen {
     }
     guard !all.isEmpty, rows > 2 else { return [] }
     let newest = all.sorted { $0.at < $1.at }.suffix(rows - 2).reversed()
-    return ["", StyledText("events", .dim)] + newest.map { StyledText(Self.time($0.at) + "  ", .dim) + $0.text }
+    return ["", StyledText("events", .dim)]
+      + newest.map { StyledText(ClusterVerdict.time($0.at) + "  ", .dim) + $0.text }
   }
 
   /// Nil for an event that the next event describes better.
@@ -198,19 +175,12 @@ struct TopScreen {
     let cells = market.trades.prefix(rows - 1).map { trade -> [StyledText] in
       let style: StyledText.Style = trade.takerSide == .buy ? .green : .red
       return [
-        StyledText(time(trade.stamp.milliseconds), .dim), StyledText(trade.takerSide.word, style),
+        StyledText(ClusterVerdict.time(trade.stamp.milliseconds), .dim), StyledText(trade.takerSide.word, style),
         StyledText(market.instrument.tick.decimal(trade.priceTicks), style),
         StyledText(market.instrument.lot.decimal(trade.quantityLots)),
       ]
     }
     let headings = ["trades", "", "price", "quantity"].map { StyledText($0, .dim) }
     return StyledText.table([headings] + cells, [.left, .left, .right, .right])
-  }
-
-  /// Time of day in UTC.
-  private static func time(_ milliseconds: UInt64) -> String {
-    let seconds = milliseconds / 1_000
-    return [seconds / 3_600 % 24, seconds / 60 % 60, seconds % 60].map { "\(100 + $0)".dropFirst() }.joined(
-      separator: ":")
   }
 }

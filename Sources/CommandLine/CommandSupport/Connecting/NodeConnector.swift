@@ -18,6 +18,7 @@ package struct NodeOptions<Scope: AccountScope>: ParsableArguments {
   @OptionGroup var secret: ClusterSecretOption
   @Option(name: .customLong("account"), help: Scope.help) package var givenAccount: UInt64?
 
+  package var namesNodes: Bool { to != nil }
   package var account: UInt64 { givenAccount ?? NodeConnector.ownAccount.value }
 
   /// The addresses in `--to`, or else those of the running nodes of the local cluster.

@@ -1,4 +1,5 @@
 import Foundation
+import Reports
 import RialtoClient
 
 /// The cluster that a command means when it is given neither `--dir` nor `--to`.
@@ -80,6 +81,16 @@ extension ClusterDirectory {
     guard !running.isEmpty else { throw directory.nothingRuns }
     let awake = running.filter { !ProcessTable.isStopped($0.pid) }
     return (awake.isEmpty ? running : awake).compactMap { Address($0.address) }
+  }
+
+  /// Every node of this cluster, whether its process runs, is paused or has ended.
+  package var demoNodes: [DemoNode] {
+    ((try? settings().names) ?? []).map { name in
+      let running = node(name).running
+      return DemoNode(
+        name: name, address: running.flatMap { Address($0.address) }, http: running?.http,
+        isPaused: running.map { ProcessTable.isStopped($0.pid) } ?? false)
+    }
   }
 
   private static var pathInVariable: String? {

@@ -249,11 +249,3 @@ package struct ClusterDirectory {
     try settings().names.compactMap { node($0).running }.sorted(byName: \.name)
   }
 }
-
-extension String {
-  /// The string, quoted as one shell argument.
-  package var quotedForShell: String {
-    let isPlain = !isEmpty && allSatisfy { $0.isLetter || $0.isNumber || "/._-+:@%,=".contains($0) }
-    return isPlain ? self : "'" + replacingOccurrences(of: "'", with: "'\\''") + "'"
-  }
-}

@@ -4,6 +4,7 @@ import CommandSupport
 import Foundation
 import Logging
 import Provisioning
+import Reports
 import Server
 import Synchronization
 import TraderCommands
@@ -78,7 +79,9 @@ final class PeerProcess: Sendable {
     let trader = try SelfTrader(
       at: node.server, outline, symbol: Instruments.defaultSymbol, every: every, seed: .random(in: 0 ... .max)
     ) { Output.result($0) }
-    let tasks: [Task<Void, Never>?] = [Task { await narrate() }, Task { await watchQuorum() }, trader.start()]
+    let tasks: [Task<Void, Never>?] = [
+      Task { await narrate() }, Task { await watchQuorum() }, Task { await watchVerdict() }, trader.start(),
+    ]
     let isToLeave = await waitForEnd()
     await tasks.end()
     defer { signals.cancel() }
@@ -121,6 +124,16 @@ final class PeerProcess: Sendable {
         Output.result(line)
       }
     } while (try? await Task.sleep(for: QuorumWatch.interval)) != nil
+  }
+
+  private func watchVerdict() async {
+    let survey = ClusterSurvey(seeds: [], demo: ClusterControls(path: directory.path))
+    var watch = VerdictWatch()
+    while (try? await Task.sleep(for: VerdictWatch.interval)) != nil {
+      let verdict = await survey.look().verdict
+      if !Task.isCancelled { watch.lines(for: verdict).forEach(Output.result) }
+    }
+    await survey.close()
   }
 
   /// The cluster's lock stays taken until the process ends, so that the next peer does not count on this one.

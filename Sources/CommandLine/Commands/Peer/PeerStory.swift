@@ -85,11 +85,15 @@ struct PeerStory {
     let overdue = shownCheckpoint == 0 ? nil : due.dropLast().last
     guard let book = newest.attestations >= expected ? newest : overdue else { return nil }
     shownCheckpoint = book.checkpoint
-    let missing = outline.others.count { !$0.isConnected }
-    let verdict =
-      "\(book.attestations) of \(outline.others.count + 1) peers agree"
-      + (missing > 0 ? ", \(missing) unreachable" : "")
-    let line = "book \(book.hash.prefix(8)): " + (outline.others.isEmpty ? "no other peer" : verdict)
+    // A missing attestation is no disagreement. `VerdictWatch` reports a real one.
+    let (peers, missing) = (outline.others.count + 1, outline.others.count { !$0.isConnected })
+    let late = peers - missing - book.attestations
+    let parts = [
+      book.attestations > 1 ? "\(book.attestations) of \(peers) peers agree" : "not compared",
+      missing > 0 ? "\(missing) unreachable" : nil, late > 0 && book.attestations > 1 ? "\(late) not compared" : nil,
+    ]
+    let words = outline.others.isEmpty ? "no other peer" : parts.compactMap(\.self).joined(separator: ", ")
+    let line = "book \(book.hash.prefix(8)): \(words)"
     return exchange(&shownBook, with: line) == line ? nil : line
   }
 }

@@ -9,13 +9,14 @@ package struct FindingsCommand: AsyncParsableCommand {
     commandName: "findings", abstract: "Show the corruption that nodes have detected, and whether it is repaired.",
     discussion: """
       A finding is a node's record of damage or disagreement that it has detected. With --cluster, all peers of the \
-      given nodes are queried too.
+      given nodes are queried too. The output ends with the verdict of `rialto status`.
 
       Examples:
         rialto findings --to 127.0.0.1:7001
         rialto findings --cluster --to 127.0.0.1:7001 --json
 
-      Exit codes: 0 no finding is open; 1 a finding is open, or a node was unreachable; 2 error (no node answered).
+      Exit codes: 0 the verdict is good or repaired; 1 any other verdict, as with an open finding or an unreachable \
+      node; 2 error (no node answered).
       """)
 
   @Flag(help: "Query every node of the cluster.") var cluster = false
@@ -24,39 +25,26 @@ package struct FindingsCommand: AsyncParsableCommand {
 
   package init() {}
 
-  private struct Row {
-    var name: String
-    var health: String
-    var findings: [NodeFinding]
-
-    var lines: [String] {
-      guard !findings.isEmpty else { return ["\(name) is \(health): nothing was found"] }
-      return ["\(name) is \(health)"]
-        + findings.flatMap { ["  " + $0.text] + $0.differenceLines.map { "    " + $0 } }
+  package func run() async throws {
+    let report = try await nodes.gather(isWhole: cluster)
+    let readings = report.answers.map(\.reading)
+    let rows: [JSONLine] = readings.map {
+      JSONLine(["node": $0.status.name, "health": $0.status.health, "findings": $0.findings.map(\.json)])
     }
-
-    var json: JSONLine { JSONLine(["node": name, "health": health, "findings": findings.map(\.json)]) }
+    let line = JSONLine([
+      "nodes": rows, "unreachable": report.unreachableAddresses, "missing_nodes": report.missing.map(\.json),
+      "verdict": report.verdict.json,
+    ])
+    Output.result(asJSON: json, line, readings.flatMap(Self.lines) + report.verdict.lines)
+    if !report.isGood { throw ExitCode.notGood }
   }
 
-  package func run() async throws {
-    let answers = try await nodes.ask(isWhole: cluster) { client, _ in
-      let status = try await client.briefStatus()
-      let findings = try await client.findings()
-      await client.close()
-      return (Row(name: status.name, health: status.health, findings: findings), status)
+  private static func lines(_ reading: NodeReading) -> [String] {
+    let heading = "\(reading.status.name) is \(reading.status.healthText)"
+    guard !reading.findings.isEmpty else {
+      return [heading + (reading.status.findingsTotal == 0 ? ": nothing was found" : ": it has not sent its findings")]
     }
-    try answers.reportFailures()
-    let (rows, missing) = (answers.rows.sorted(byName: \.name), cluster ? answers.missing : [])
-    if cluster { answers.missingLines.forEach(Output.note) }
-    let line = JSONLine([
-      "nodes": rows.map(\.json), "unreachable": answers.unreachable, "missing_nodes": missing.map(\.json),
-    ])
-    Output.result(asJSON: json, line, rows.flatMap(\.lines))
-    // Nobody knows what an unreachable node has found.
-    if !answers.failures.isEmpty || !missing.isEmpty || rows.contains(where: { $0.findings.contains(where: \.isOpen) })
-    {
-      throw ExitCode.notGood
-    }
+    return [heading] + reading.findings.flatMap { ["  " + $0.line] + $0.differenceLines.map { "    " + $0 } }
   }
 }
 

@@ -1,7 +1,7 @@
 import ArgumentParser
 import CommandSupport
 import Formats
-import Inspect
+import Reports
 import RialtoClient
 
 package struct HashCommand: AsyncParsableCommand {
@@ -12,15 +12,15 @@ package struct HashCommand: AsyncParsableCommand {
       A checkpoint is a hash over the final history up to a whole second. The hashes shown come from the newest \
       checkpoint that all queried nodes have closed, so they are comparable under load. `chain` covers this checkpoint \
       and all earlier ones, `log` and `fills` cover only the checkpoint's second, and `book` is the book at the end of \
-      that second. ✗ marks a node that differs from the majority, and - a node that lacks the checkpoint. Before the \
-      first checkpoint, the current books are compared. `rialto diff` locates a difference.
+      that second. ✗ marks a node that differs from the majority, and - a node that was not compared. Before the \
+      first checkpoint, the current books are compared. The output ends with the verdict of `rialto status`.
 
       Examples:
         rialto hash --cluster --to 127.0.0.1:7001
         rialto hash --to 127.0.0.1:7001,127.0.0.1:7002 --json
 
-      Exit codes: 0 all nodes answered and agree; 1 otherwise; 2 error (no node answered, or the nodes belong to two \
-      clusters).
+      Exit codes: 0 the verdict is good or repaired; 1 any other verdict; 2 error (no node answered, or the nodes \
+      belong to two clusters).
       """)
 
   @Flag(help: "Query every node of the cluster.") var cluster = false
@@ -30,55 +30,35 @@ package struct HashCommand: AsyncParsableCommand {
   package init() {}
 
   private struct Row {
-    var source: NodeSource
-    var overview: Overview
-    var status: NodeStatus
+    let address: Address
+    let reading: NodeReading
+    let checkpoint: CheckpointHashes?
+    let verdict: Agreement.Verdict
+
+    var status: NodeStatus { reading.status }
     var lagMilliseconds: UInt64 { UInt64(max(0, status.lagMilliseconds)) }
-    var checkpoint: CheckpointHashes?
-    var newest: UInt64 = 0
-    var hasFault = false
+    var hasFault: Bool { verdict == .differs || !status.serves }
     /// A new cluster has closed no checkpoint, so the current books are compared instead.
-    var agreesNow = false
-    var isGood: Bool { (checkpoint != nil || agreesNow) && !hasFault }
-    var mark: String { isGood ? "✓" : hasFault ? "✗" : "-" }
+    var agrees: Bool {
+      !hasFault && verdict != .unknown && (checkpoint != nil || verdict == .agrees && reading.checkpoints == [])
+    }
   }
 
   package func run() async throws {
-    let answers = try await nodes.ask(isWhole: cluster, ask)
-    try answers.reportFailures()
-    let (unreachable, missing) = (answers.unreachable, cluster ? answers.missing : [])
-    var rows = answers.rows
-    let agreement = try await nodes.judge(answers, rows.map(\.source.client), isWhole: cluster)
+    let report = try await nodes.gather(isWhole: cluster)
     // The table shows a checkpoint that even the nodes which are behind have closed.
-    let common = agreement.nodes.prefix(rows.count).map { $0.reading.newestCheckpoint ?? 0 }.min() ?? 0
-    for (index, node) in agreement.nodes.prefix(rows.count).enumerated() {
-      rows[index].checkpoint = node.reading[common]
-      rows[index].newest = node.reading.newestCheckpoint ?? 0
-      rows[index].hasFault = node.hasFault
-      rows[index].agreesNow = node.verdict == .agrees && node.reading.checkpoints?.isEmpty == true
+    let common = report.answers.filter(\.reading.status.serves).map { $0.reading.newestCheckpoint ?? 0 }.min() ?? 0
+    let rows = report.answers.map { node, address, reading in
+      Row(address: address, reading: reading, checkpoint: reading[common], verdict: node.verdict)
     }
-    rows = rows.sorted(byName: \.overview.name)
-    let isGood = unreachable.isEmpty && missing.isEmpty && rows.allSatisfy(\.isGood)
-    let judgement = agreement.sentence(isAllWell: missing.isEmpty)
     let line = JSONLine([
-      "checkpoint": common, "nodes": rows.map(Self.json), "unreachable": unreachable,
-      "agreement": rows.allSatisfy(\.isGood) && !agreement.hasFault, "missing_nodes": missing.map(\.json),
-      "compared": agreement.compared,
-      "judgement": judgement,
+      "checkpoint": common, "nodes": rows.map(Self.json), "unreachable": report.unreachableAddresses,
+      "agreement": rows.allSatisfy(\.agrees), "missing_nodes": report.missing.map(\.json),
+      "compared": report.agreement.compared, "judgement": report.verdict.summary, "verdict": report.verdict.json,
     ])
-    let remarks = (cluster ? answers.missingLines : []) + (common == 0 ? ["no common checkpoint yet"] : [])
-    let mark = agreement.hasFault ? "✗ " : isGood ? "✓ " : ""
-    Output.result(asJSON: json, line, Self.table(rows).lines + remarks + [mark + judgement])
-    if !isGood { throw ExitCode.notGood }
-  }
-
-  private func ask(_ client: RialtoClient, _ address: Address) async throws -> (Row, NodeStatus) {
-    let source = NodeSource(client: client, address: address)
-    guard case .overview(let overview) = try await source.ask(.overview) else {
-      throw CommandError("\(address) does not answer queries about its history", advice: "ask another node")
-    }
-    let status = try await client.briefStatus()
-    return (Row(source: source, overview: overview, status: status), status)
+    let remarks = common == 0 ? ["no common checkpoint yet"] : []
+    Output.result(asJSON: json, line, Self.table(rows).lines + remarks + report.verdict.lines)
+    if !report.isGood { throw ExitCode.notGood }
   }
 
   /// At most 100 columns with names of up to nine characters: so hashes are short, and times without a fraction.
@@ -89,24 +69,27 @@ package struct HashCommand: AsyncParsableCommand {
     ])
     for row in rows {
       let short = { (hash: Hash256?) in hash.map { String($0.description.prefix(8)) } ?? "-" }
-      let checkpoint = row.checkpoint
+      let (status, checkpoint) = (row.status, row.checkpoint)
       table.add([
-        row.overview.name, "\(row.overview.view)", EntryText.time(row.overview.finalStamp).prefix(19) + "Z",
-        checkpoint.map { "\($0.number)" } ?? "-", short(checkpoint?.hash), short(checkpoint?.logHash),
-        short(checkpoint?.bookHash), short(checkpoint?.fillsHash), row.lagMilliseconds.grouped, row.mark,
+        status.name, "\(status.view)", UTCTime.text(seconds: Stamp(status.finalStamp).second),
+        checkpoint.map { ClusterVerdict.time($0.number * 1_000) } ?? "-", short(checkpoint?.hash),
+        short(checkpoint?.logHash), short(checkpoint?.bookHash), short(checkpoint?.fillsHash),
+        row.lagMilliseconds.grouped, row.agrees ? "✓" : row.hasFault ? "✗" : "-",
       ])
     }
     return table
   }
 
   private static func json(_ row: Row) -> JSONLine {
-    let (overview, checkpoint) = (row.overview, row.checkpoint)
+    let (status, checkpoint) = (row.status, row.checkpoint)
+    let finalEntries: UInt64 = status.entries - min(status.tentative, status.entries)
+    let newest: UInt64 = row.reading.newestCheckpoint ?? 0
     return JSONLine([
-      "name": overview.name, "address": row.source.address.description, "view": overview.view,
-      "final_stamp": overview.finalStamp.description, "final_entries": overview.finalEntries,
-      "newest_checkpoint": row.newest, "checkpoint_hash": checkpoint?.hash.description,
+      "name": status.identity.name, "address": row.address.description, "view": status.cluster.view,
+      "final_stamp": Stamp(status.finalStamp).description, "final_entries": finalEntries,
+      "newest_checkpoint": newest, "checkpoint_hash": checkpoint?.hash.description,
       "log_hash": checkpoint?.logHash.description, "book_hash": checkpoint?.bookHash.description,
-      "fills_hash": checkpoint?.fillsHash.description, "lag_ms": row.lagMilliseconds, "agrees": row.isGood,
+      "fills_hash": checkpoint?.fillsHash.description, "lag_ms": row.lagMilliseconds, "agrees": row.agrees,
     ])
   }
 }

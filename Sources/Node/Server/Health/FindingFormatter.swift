@@ -7,16 +7,28 @@ struct FindingFormatter {
   private let instruments: [(dot: Dot, instrument: Instrument)]
   private let register: Register
   private let admission: Server.Admission
+  /// The findings that blame a member whose hash agrees again. A checkpoint covers all earlier ones.
+  private var ended: [UInt64] = []
 
   init(_ replica: borrowing Replica, _ admission: Server.Admission) {
     (instruments, register, self.admission) = (
       replica.listings.map { ($0.dot, $0.instrument) }, replica.viewValue.register, admission
     )
+    for finding in replica.findings.findings where finding.cause == .wrongAttestation {
+      guard let origin = finding.origin, replica.attesters(of: finding.checkpoint).contains(origin) else { continue }
+      ended.append(finding.number)
+    }
+  }
+
+  private func current(_ finding: Finding) -> Finding {
+    var finding = finding
+    if ended.contains(finding.number) { finding.state = .repaired }
+    return finding
   }
 
   func report(_ finding: Finding) -> NodeFinding {
     var report = NodeFinding(
-      number: finding.number, cause: finding.cause.word, state: "\(finding.state)",
+      number: finding.number, cause: finding.cause.word, state: "\(current(finding).state)",
       noticedAt: finding.noticedMilliseconds, changedAt: finding.changedMilliseconds, text: text(of: finding))
     report.origin = finding.origin?.value
     report.checkpoint = finding.checkpoint
@@ -48,6 +60,13 @@ struct FindingFormatter {
         maker: fill.maker.description, taker: fill.taker.description, priceTicks: fill.priceTicks,
         quantityLots: fill.quantityLots)
     }
+    report.fillText = missedFill(of: finding)
+    report.item = finding.balances.first.map { balance in
+      let (here, rebuilt) = (balance.here, balance.other)
+      return "\(here.asset) of account \(here.account) had \(here.free) free and \(here.locked) locked instead of "
+        + "\(rebuilt.free) and \(rebuilt.locked)"
+    }
+    if report.item == nil, !finding.item.isEmpty { report.item = finding.item }
     return report
   }
 
@@ -58,13 +77,21 @@ struct FindingFormatter {
       if let side = finding.side { place? += side == .buy ? " buy" : " sell" }
       if finding.priceTicks > 0 { place? += " at \(price(finding.priceTicks, of: instrument))" }
     }
-    let missed = finding.fill.flatMap { fill in
-      instrument(ofOrder: fill.maker).map {
-        "\($0.lot.decimal(fill.quantityLots)) \($0.symbol) at \($0.tick.decimal(fill.priceTicks))"
-      }
-    }
-    return finding.text(
-      member: finding.origin.flatMap { register[$0]?.name }, place: place, missed: missed)
+    return current(finding).text(
+      member: finding.origin.flatMap { register[$0]?.name }, place: place, missed: missedFill(of: finding))
+  }
+
+  private func missedFill(of finding: Finding) -> String? {
+    guard let fill = finding.fill, let instrument = instrument(ofOrder: fill.maker) else { return nil }
+    let size = quantity(fill.quantityLots, of: instrument)
+    return "\(size) \(instrument.symbol) at \(instrument.tick.decimal(fill.priceTicks))"
+  }
+
+  /// A quantity in decimals, without trailing zeros.
+  private func quantity(_ lots: Int64, of instrument: Instrument) -> String {
+    var text = instrument.lot.decimal(lots)
+    while text.contains("."), text.last == "0" || text.last == "." { text.removeLast() }
+    return text
   }
 
   /// Reads the history tables, because the order may be gone from the book.
@@ -78,6 +105,8 @@ struct FindingFormatter {
     var side = NodeFinding.Side(
       symbol: instrument?.symbol.description ?? "", side: "\(order.side)", price: price(ticks, of: instrument),
       openLots: order.openLots, filledLots: order.filledLots)
+    side.open = instrument.map { quantity(order.openLots, of: $0) }
+    side.filled = instrument.map { quantity(order.filledLots, of: $0) }
     guard !order.protection.isNone else { return side }
     let protection = order.protection
     let words: [String?] = [

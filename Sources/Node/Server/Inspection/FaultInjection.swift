@@ -16,7 +16,7 @@ final class FaultInjection: NodePart {
   private func checkDemo(needsSoundBook: Bool) throws(RequestRefusal) {
     guard configuration.isDemo else { throw RequestRefusal(.notADemo, "fault injection needs `--demo`") }
     guard needsSoundBook, replica.healthState != .sound else { return }
-    throw RequestRefusal(.busy, "this node is \(replica.healthState): wait until it is sound")
+    throw RequestRefusal(.busy, "this node is \(replica.healthState): wait until it is repaired")
   }
 
   func inject(_ fault: InjectedFault) throws(RequestRefusal) -> QueryAnswer {

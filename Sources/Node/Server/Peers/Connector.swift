@@ -137,6 +137,9 @@ final class Connector: NodePart, ConnectionOwner, @unchecked Sendable {
       dials.meet(configuration.key.publicKey, at: connection.remote)
     } else if [Denial.plainNode.refusal, Denial.plainNodeAtNewcomer.refusal].contains(connection.ownRefusal) {
       metOpenNode(at: dialed)
+    } else if connection.ownRefusal?.code == .notAMember, links.hasCuts {
+      // The handshake's own words would send the operator to the member list.
+      dials.warn("no handshake", PeerLinks.cutReason, about: dialed)
     } else if !renewal.isRenewing || connection.refusal.map(Denial.isCuredByInvitation) != true {
       dials.warn("no handshake", reason, about: dialed)
     }

@@ -187,6 +187,8 @@ final class PeerLinks: NodePart {
     }
   }
 
+  var hasCuts: Bool { !cuts.isEmpty }
+
   func isCut(from key: @autoclosure () -> PublicKey?) -> Bool {
     guard !cuts.isEmpty, let key = key() else { return false }
     return cuts[key.nodeID] != nil

@@ -98,6 +98,7 @@ struct DiskLoader {
     let damaged = if case .damagedJournal = error { "the journal is damaged" } else { "pages of the file are damaged" }
     logger.error("\(damaged); rewriting the file from its readable parts: \(error)")
     let directory = configuration.dataDirectory
+    let start = configuration.wallClock()
     let salvage: Salvage
     do {
       salvage = try FileSalvage.run(directory, identity: identity, genesis: configuration.genesis, after: error)
@@ -114,6 +115,10 @@ struct DiskLoader {
         "emptied": "\(salvage.emptied.joined(separator: " "))",
         "damaged file": "\(directory)/\(Salvager.damagedFileName)",
       ])
-    return try Store.open(directory: directory, identity: identity)
+    let store = try Store.open(directory: directory, identity: identity)
+    var findings = try store.reader.record(RecordKey.findings).map(FindingLog.init(bytes:)) ?? FindingLog()
+    findings.addRewrite(fromMilliseconds: start, to: configuration.wallClock())
+    try store.log.commit(batches: [], records: [(RecordKey.findings, findings.bytes)])
+    return store
   }
 }

@@ -168,8 +168,8 @@ import Wire
   }
 
   private func checkAdmin(_ cluster: TestCluster, _ http: HTTPTrader) async throws {
-    for path in ["findings", "cluster"] {
-      #expect(try await secrets(http, "GET /rialto/v1/\(path)", as: Self.admin) == Self.quoted, "\(path)")
+    for (path, quoted) in [("findings", Self.quoted), ("cluster", Self.quoted.union([Planted.lockWords]))] {
+      #expect(try await secrets(http, "GET /rialto/v1/\(path)", as: Self.admin) == quoted, "\(path)")
     }
     let status = try await response(http, "GET /rialto/v1/status", "", as: Self.admin)
     #expect(Planted.secrets(in: status.utf8) == ["\(Planted.number)", Planted.lockWords])

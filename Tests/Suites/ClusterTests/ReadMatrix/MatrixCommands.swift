@@ -93,7 +93,7 @@ extension CommandOutcome {
     } else {
       let notes = errors.components(separatedBy: "\n")
       reported.caveat =
-        ["more fill", "rebuilding"].contains(where: output.contains)
+        ["more fill", "rebuilding", #""checkpoint_hash":null"#].contains(where: output.contains)
         ? output : notes.first { !$0.contains(stale) && Self.gaps.contains(where: $0.contains) }
     }
     reported.isStale = errors.contains(stale) || output.contains(#""stale":""#)

@@ -1,0 +1,152 @@
+import Formats
+import RialtoClient
+
+/// The state of a cluster in one statement: what is wrong, where, since when, why, and what to do next.
+///
+/// Every command, route and page that judges a cluster shows this value, and decides nothing itself.
+package struct ClusterVerdict: Equatable, Sendable {
+  package enum Kind: String, Sendable, CaseIterable {
+    case good, repaired, behind, unreachable, partitioned, locked, wrong
+  }
+
+  /// The cause, for programs.
+  package enum Reason: String, Sendable {
+    /// Of a node that is or was wrong. `book` is another book from the same log, for no known reason.
+    case memory, fill, book, log, equivocation
+    case attestation = "false_hash"
+    /// Of an unreachable node. A paused one accepts connections, and a silent one does not even refuse them.
+    case down, paused, silent, refused
+    case noAddress = "no_address"
+    /// Of a partition.
+    case injected, network
+    /// Of a node that is behind.
+    case lagging, starting
+    case notWriting = "not_writing"
+    case notReady = "not_ready"
+    case diskFull = "disk_full"
+    case notCompared = "not_compared"
+    /// Of a locked cluster.
+    case payouts, replaced, origins
+    case lostDisks = "lost_disks"
+  }
+
+  /// The effect, for programs.
+  package enum Impact: String, Sendable {
+    case none, fills, tentative, locked
+    case voidOrders = "void_orders"
+    case noQuorum = "no_quorum"
+    case staleReads = "stale_reads"
+  }
+
+  /// The next step, for programs.
+  package enum Step: String, Sendable {
+    case none, wait, repair, restart, reconnect, resume, reconcile, restore, compare, check
+    case exportAgain = "export_again"
+  }
+
+  package enum Tone: String, Sendable { case good, warn, bad }
+
+  /// A finding on which a verdict rests.
+  package struct Source: Equatable, Sendable {
+    package var node: String
+    package var number: UInt64
+  }
+
+  /// What `diff` has found by reading more than statuses: books, logs and stopped directories.
+  package struct Inspection: Sendable {
+    package var agreeing: [String]
+    package var wrong: [String]
+    /// Replicas that differ, while nothing shows which one is wrong.
+    package var undecided: [String]
+    package var notCompared: [String]
+    /// Each of the following replaces the verdict's own, unless it is nil.
+    package var reason: Reason?
+    package var since: UInt64?
+    package var cause: String?
+    package var effect: String?
+    package var next: String?
+    package var impact: Impact?
+    package var step: Step?
+
+    package init(
+      agreeing: [String] = [], wrong: [String] = [], undecided: [String] = [], notCompared: [String] = [],
+      reason: Reason? = nil, since: UInt64? = nil, cause: String? = nil, effect: String? = nil, next: String? = nil,
+      impact: Impact? = nil, step: Step? = nil
+    ) {
+      (self.agreeing, self.wrong, self.undecided, self.notCompared) = (agreeing, wrong, undecided, notCompared)
+      (self.reason, self.since, self.cause, self.effect, self.next) = (reason, since, cause, effect, next)
+      (self.impact, self.step) = (impact, step)
+    }
+  }
+
+  package var kind: Kind
+  package var reason: Reason?
+  /// The nodes concerned. A `wrong` verdict has none if nothing shows which of the differing nodes is wrong.
+  package var nodes: [String] = []
+  package var agreeing: [String] = []
+  package var notCompared: [String] = []
+  /// Milliseconds since 1970; nil if they are not known, or if the state lasts.
+  package var since: UInt64?
+  package var until: UInt64?
+  package var summary = ""
+  package var cause: String?
+  package var effect: String?
+  package var next: String?
+  package var impact: Impact?
+  package var step = Step.none
+  /// The finding that says most about it.
+  package var finding: NodeFinding?
+  package var findings: [Source] = []
+
+  init(_ kind: Kind, _ reason: Reason? = nil, nodes: [String] = []) {
+    (self.kind, self.reason, self.nodes) = (kind, reason, nodes)
+  }
+
+  /// Judges a cluster by what its nodes have answered. It reads no clock, and asks no node.
+  /// - Parameters:
+  ///   - nodes: empty if only directories were inspected.
+  ///   - isWhole: whether all members were asked.
+  package init(_ nodes: [ClusterReport.Node], isWhole: Bool = true, inspection: Inspection? = nil) {
+    self = ClusterReport(nodes, home: nil, isDemo: false, isWhole: isWhole).verdict(after: inspection ?? Inspection())
+  }
+
+  /// Whether commands exit with code 0.
+  package var isGood: Bool { kind == .good || kind == .repaired }
+
+  package var tone: Tone {
+    switch kind {
+    case .good, .repaired: .good
+    case .behind: reason == .diskFull ? .bad : .warn
+    case .unreachable, .partitioned, .locked, .wrong: .bad
+    }
+  }
+
+  package var lines: [String] {
+    let step = kind == .wrong || kind == .repaired ? "repair   " : "next     "
+    return [summary, cause.map { "cause    " + $0 }, effect.map { "effect   " + $0 }, next.map { step + $0 }]
+      .compactMap(\.self)
+  }
+
+  package var json: JSONLine {
+    let sources: [JSONLine] = findings.map { JSONLine(["node": $0.node, "number": $0.number]) }
+    return JSONLine([
+      "kind": kind.rawValue, "good": isGood, "reason": reason?.rawValue, "impact": impact?.rawValue,
+      "step": step.rawValue, "nodes": nodes, "agreeing": agreeing, "not_compared": notCompared, "since_ms": since,
+      "until_ms": until, "summary": summary, "cause": cause, "effect": effect, "next": next, "lines": lines,
+      "tone": tone.rawValue, "findings": sources,
+    ])
+  }
+
+  /// The time of day in UTC.
+  package static func time(_ milliseconds: UInt64) -> String { UTCTime(milliseconds: milliseconds).text("%H:%M:%S") }
+}
+
+extension [String] {
+  /// `n1, n2 and n3`.
+  var listed: String {
+    count < 2 ? joined() : dropLast().joined(separator: ", ") + " and " + self[count - 1]
+  }
+
+  /// `n1 is` or `n1 and n2 are`.
+  func subject(_ singular: String, _ plural: String) -> String { listed + " " + (count == 1 ? singular : plural) }
+}

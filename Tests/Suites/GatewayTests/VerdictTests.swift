@@ -1,0 +1,194 @@
+import RialtoClient
+import TestSupport
+import Testing
+
+@testable import Reports
+
+/// The verdict that follows from the nodes' answers, and its wording.
+@Suite(.takesTurns) struct VerdictTests {
+  private typealias Node = ClusterReport.Node
+
+  private static func key(_ number: Int) -> PublicKey {
+    Ed25519(seed: [UInt8](repeating: UInt8(number), count: 32))!.publicKey
+  }
+
+  /// Connected writers under load: no two have the same entries or the same current book.
+  /// - Parameter newest: the newest checkpoint of each node.
+  private func busy(_ newest: UInt64?..., wrong: Int? = nil) -> [Node] {
+    let numbers = Array(1...newest.count)
+    return numbers.map { number in
+      var node = ClusterReportTests.node("n\(number)", newest[number - 1], history: number == wrong ? 1 : 0)
+      var status = ClusterReportTests.status(node.name, members: numbers.map { "n\($0)" })
+      (status.nodeID, status.origin) = (Self.key(number).nodeID.description, UInt32(number))
+      (status.vector, status.tentative, status.bookHash) = ([UInt64(number)], 1, "book \(number)")
+      (status.ready, status.uptimeSeconds, status.clockMilliseconds) = (true, 60, 30_000)
+      status.peers = numbers.filter { $0 != number }.map {
+        var peer = PeerStatus(origin: UInt32($0), name: "n\($0)", address: "", connected: true)
+        peer.publicKey = Self.key($0).description
+        return peer
+      }
+      node.reading?.status = status
+      return node
+    }
+  }
+
+  private func changed(_ nodes: [Node], _ change: (inout NodeStatus) -> Void) -> [Node] {
+    nodes.map { node in
+      guard var reading = node.reading else { return node }
+      change(&reading.status)
+      return Node(reading.status.name, at: nil, reading)
+    }
+  }
+
+  private func idle(_ nodes: [Node], other: String? = nil) -> [Node] {
+    changed(nodes) { ($0.vector, $0.tentative, $0.bookHash) = ([], 0, $0.name == other ? "other" : "same") }
+  }
+
+  private func cutting(_ name: String, _ nodes: [Node]) -> [Node] {
+    changed(nodes) { status in
+      for index in status.peers.indices where status.name == name || status.peers[index].name == name {
+        status.peers[index].connected = false
+      }
+    }
+  }
+
+  private func finding(_ cause: String, _ state: String, of member: String? = nil) -> NodeFinding {
+    var finding = NodeFinding(
+      number: 1, cause: cause, state: state, noticedAt: 13_100, changedAt: 13_400, text: "finding 1: words; \(state)")
+    (finding.member, finding.origin) = (member, member.flatMap { UInt32($0.dropFirst()) })
+    finding.checkpoint = cause == "wrong_attestation" ? 13 : 0
+    return finding
+  }
+
+  // MARK: Comparing
+
+  @Test func busyNodesAreComparedAtACheckpoint() {
+    #expect(ClusterVerdict(busy(21, 20)).lines == ["all agree as of 00:00:20 UTC."])
+    #expect(ClusterVerdict(busy(20)).lines == ["one node, nothing to compare."])
+    let wrong = ClusterVerdict(busy(21, 20, 21, wrong: 3))
+    #expect(!wrong.isGood && wrong.summary == "n3's book is wrong since 00:00:19 UTC; n1 and n2 agree.")
+    let two = ClusterVerdict(busy(21, 20, wrong: 2))
+    #expect(two.kind == .wrong && two.nodes == [] && two.step == .compare)
+  }
+
+  @Test func notComparedIsNeitherAgreementNorDifference() {
+    let fresh = ClusterReport(busy(nil, nil), home: nil, isDemo: false)
+    #expect(!fresh.agreement.holds && !fresh.agreement.hasFault && fresh.agreement.compared == 0)
+    #expect(fresh.verdict.kind == .behind && fresh.verdict.summary == "n1 and n2 were not compared.")
+    #expect(ClusterVerdict(busy(30, 9)).agreeing == [] && !ClusterVerdict([]).isGood)
+    var some = busy(20, 20, 20)
+    some[2].reading?.checkpoints = nil
+    #expect(ClusterVerdict(some).summary == "n3 was not compared; n1 and n2 agree.")
+  }
+
+  @Test func idleNodesMustHaveTheSameBookNow() {
+    #expect(ClusterVerdict(idle(busy(nil, nil))).summary == "all agree.")
+    #expect(ClusterVerdict(idle(busy(20, 20, 20), other: "n2")).summary == "n2's book is wrong; n1 and n3 agree.")
+  }
+
+  @Test func aTwinOfAWrongNodeIsNotBlamed() {
+    let nodes = busy(20, 20, 20, wrong: 2)
+    #expect(ClusterVerdict([nodes[0]] + idle([nodes[1], nodes[2]], other: "n2")).nodes == ["n2"])
+    // Only two nodes have the same entries, and no checkpoint has the difference yet.
+    let five = busy(20, 20, 20, 20, 20)
+    let verdict = ClusterVerdict(idle([five[0], five[1]], other: "n2") + five[2...])
+    #expect(verdict.kind == .wrong && verdict.nodes == [])
+  }
+
+  @Test(arguments: [nil, 3]) func aNodeThatIsFarBehindIsComparedWhereItEnds(_ wrong: Int?) async throws {
+    var nodes = busy(30, 30, 9, wrong: wrong)
+    let last = try #require(nodes[2].reading)
+    for index in 0..<2 {
+      let reading = await nodes[index].reading?.reachingBack(to: [last]) { [ClusterReportTests.checkpoint($0)] }
+      nodes[index].reading = reading
+    }
+    let report = ClusterReport(nodes, home: nil, isDemo: false)
+    #expect(report.verdict.kind == (wrong == nil ? .behind : .wrong) && report.verdict.nodes == ["n3"])
+    #expect(report.agreement.compared == 3)
+  }
+
+  @Test func aNodeThatClosesACheckpointAMomentLaterIsNotBehind() {
+    var nodes = changed(busy(100, 100, 20)) { $0.finalStamp = Stamp(milliseconds: 99_500).value }
+    for index in 0..<2 { nodes[index].reading?.checkpoints = [20, 100].map { ClusterReportTests.checkpoint($0) } }
+    let report = ClusterReport(nodes, home: nil, isDemo: false)
+    #expect(report.verdict.kind == .good && Set(report.nodes.map(\.bookHash)).count == 1)
+  }
+
+  // MARK: Absent nodes
+
+  @Test func membersAreToldApartByTheirKeys() {
+    let nodes = changed(busy(20, 20)) { ($0.name, $0.members, $0.peers[0].name) = ("host", ["host", "host"], "host") }
+    #expect(ClusterVerdict(nodes).agreeing.count == 2)
+    let verdict = ClusterVerdict([nodes[0]])
+    #expect(verdict.reason == .noAddress && verdict.nodes == ["host (\(Self.key(2).nodeID.description.prefix(8)))"])
+    #expect(ClusterVerdict([nodes[0]], isWhole: false).isGood)
+  }
+
+  @Test(arguments: [.down, .paused, .silent, .refused] as [ClusterVerdict.Reason])
+  func anAbsenceHasItsOwnWords(_ reason: ClusterVerdict.Reason) {
+    let absent = Node(name: "n3", state: .unreachable, absence: reason)
+    let verdict = ClusterVerdict(cutting("n3", busy(20, 20, 20)).prefix(2) + [absent])
+    #expect(verdict.kind == .unreachable && verdict.reason == reason && verdict.nodes == ["n3"])
+    #expect(verdict.summary.contains("down") == [.down, .silent].contains(reason), "\(verdict.lines)")
+  }
+
+  @Test func aNodeThatAnswersWithoutLinksIsPartitioned() {
+    let three = ClusterVerdict(cutting("n1", busy(20, 20, 20)))
+    #expect(three.reason == .network && three.nodes == ["n1"] && three.impact == .tentative)
+    #expect(ClusterVerdict(cutting("n1", busy(20, 20))).impact == .noQuorum)
+  }
+
+  @Test func theSurvivorOfASetBackIsNotCalledWrong() {
+    let nodes = changed(busy(20, 20, 20, wrong: 1)) { $0.payoutLock = $0.name == "n1" ? nil : "entries are lost" }
+    #expect(ClusterVerdict(nodes).reason == .payouts)
+  }
+
+  // MARK: Incidents
+
+  @Test func aRepairHasTimesAndEndsTheBlame() {
+    var (nodes, own) = (busy(20, 20, 20), finding("book_damage", "repaired"))
+    var (here, rebuilt) = (Self.side(141), Self.side(115))
+    (here.open, rebuilt.open) = ("0.0141", "0.0115")
+    (own.differences, own.differencesTotal) = ([.init(order: "1-195", here: here, rebuilt: rebuilt)], 1)
+    nodes[0].reading?.findings = [finding("wrong_attestation", "accused", of: "n2")]
+    nodes[1].reading?.findings = [own]
+    let report = ClusterReport(nodes, home: nil, isDemo: false)
+    #expect(
+      report.verdict.lines == [
+        "n2's book was wrong from 00:00:13 to 00:00:14 UTC; n1 and n3 agree.",
+        "cause    its memory changed: order 1-195 had 0.0141 open instead of 0.0115", "effect   no fill differs",
+        "repair   n2 rebuilt its book from its log; nothing to do",
+      ])
+    #expect(report.isGood && report.findings.allSatisfy { $0.finding.text.hasSuffix("; repaired") })
+    let secure = ClusterReport(changed(nodes) { $0.isSecure = true }, home: nil, isDemo: false).shown(to: .anybody)
+    #expect(secure.verdict.kind == .repaired && !secure.json.text.contains("1-195"))
+    #expect(ClusterVerdict(changed(nodes) { $0.clockMilliseconds = 3_620_000 }).kind == .good)
+  }
+
+  private static func side(_ lots: Int64) -> NodeFinding.Side {
+    NodeFinding.Side(symbol: "BTC-USD", side: "buy", price: "1.00", openLots: lots, filledLots: 0)
+  }
+
+  @Test func blameLastsWhileTheNodeDiffersAndDecidesBetweenTwo() {
+    var nodes = busy(20, 20, wrong: 2)
+    nodes[0].reading?.findings = [finding("wrong_attestation", "accused", of: "n2")]
+    let report = ClusterReport(nodes, home: nil, isDemo: false)
+    #expect(report.verdict.kind == .wrong && report.verdict.nodes == ["n2"] && report.verdict.since == 12_000)
+    #expect(report.findings.map(\.finding.state) == ["accused"])
+  }
+
+  @Test func aForkEndsWhenItsAuthorHasANewOrigin() {
+    var nodes = busy(20, 20, 20)
+    nodes[0].reading?.findings = [finding("equivocation", "accused", of: "n2")]
+    #expect(ClusterVerdict(nodes).kind == .wrong)
+    nodes[0].reading?.findings[0].origin = 0
+    let verdict = ClusterVerdict(nodes)
+    #expect(verdict.kind == .repaired && verdict.reason == .equivocation && verdict.nodes == ["n2"])
+  }
+
+  @Test func anInspectionNamesWhatStatusesCannotShow() {
+    let verdict = ClusterVerdict(busy(20, 20, 20), inspection: .init(wrong: ["n2"], reason: .log, cause: "a bit"))
+    #expect(verdict.lines.prefix(2) == ["n2's log is wrong; n1 and n3 agree.", "cause    a bit"])
+    #expect(ClusterVerdict([], inspection: .init(agreeing: ["a", "b"])).lines == ["all agree."])
+  }
+}
