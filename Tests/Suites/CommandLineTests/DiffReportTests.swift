@@ -38,7 +38,7 @@ import Testing
     let found = Self.report(divergence).inspection()
     #expect(found.reason == (isRunning ? .fill : .book) && found.impact == .fills)
     #expect(found.effect?.contains("maker 0-2, taker 1-3") == true)
-    #expect(found.next == (isRunning ? nil : "run `rialto verify n2 --repair`"))
+    #expect(found.next?.hasPrefix(isRunning ? "n2 rebuilds its book" : "run `rialto verify n2 --repair`") == true)
   }
 
   @Test func aDifferenceWithoutACulpritSaysWhyAndWhatToDo() {

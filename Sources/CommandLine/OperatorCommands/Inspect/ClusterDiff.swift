@@ -15,8 +15,8 @@ package struct ClusterDiff {
     var places: [Place]
     /// Whether the other nodes of the cluster are compared too.
     var isWhole: Bool
-    /// Nodes that lead to the cluster, if no place is a node.
-    var contacts: [Address] = []
+    /// Nodes that lead to the cluster, if no place is a node. Nil finds it as `status` does.
+    var contacts: [Address]?
     var isDeep = false
     var genesis: String?
 
@@ -74,9 +74,10 @@ package struct ClusterDiff {
   }
 
   private init(gathering request: Request) async throws {
-    let addresses = request.addresses + request.contacts
+    let addresses = request.addresses.isEmpty ? request.contacts : request.addresses
+    let hasNodes = request.isWhole || addresses != nil
     self.request = request
-    cluster = addresses.isEmpty ? nil : try await ClusterReport.gather(addresses, isWhole: request.isWhole)
+    cluster = hasNodes ? try await ClusterReport.gather(addresses, isWhole: request.isWhole) : nil
     verdict = cluster?.verdict ?? ClusterVerdict([])
   }
 

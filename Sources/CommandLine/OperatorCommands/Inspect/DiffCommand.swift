@@ -55,7 +55,7 @@ package struct DiffCommand: AsyncParsableCommand, ReviewsOptions {
   package func run() async throws {
     var request = ClusterDiff.Request(places: try await places(), isWhole: isWhole)
     (request.isDeep, request.genesis) = (deep, genesis)
-    if isWhole, request.addresses.isEmpty { request.contacts = try await nodes.addresses() }
+    if isWhole, request.addresses.isEmpty, nodes.namesNodes { request.contacts = try await nodes.addresses() }
     let diff = try await ClusterDiff.run(request)
     (json ? diff.json.map(\.text) : diff.lines).forEach(Output.result)
     if diff.verdict.kind == .wrong || diff.has(.divergent) { throw ExitCode.notGood }

@@ -14,12 +14,19 @@ extension DiffReport {
     var unit = ""
   }
 
-  /// The cause, the effect and, unless the node repairs itself, the next step. It names no replica as right or wrong.
+  /// The cause, the effect and the next step. It names no replica as right or wrong.
   /// - Parameter doubt: why the wrong side is unknown.
   func inspection(doubt: String? = nil) -> ClusterVerdict.Inspection {
     var inspection = ClusterVerdict.Inspection(reason: reason)
-    // The verdict has the words for an equivocation.
-    guard reason != .equivocation else { return inspection }
+    if reason == .equivocation {
+      // Running nodes have findings, which say more.
+      guard findings.isEmpty else { return inspection }
+      let name = culprit?.printable ?? "the author"
+      inspection.cause = "it signed two versions of entry \(divergence.entry?.dot ?? .none)"
+      (inspection.impact, inspection.effect) = (.voidOrders, "the orders of one version become void")
+      (inspection.step, inspection.next) = (.check, "keep both files, and find out who else has the key of \(name)")
+      return inspection
+    }
     let fill = divergence.fill ?? divergence.laterFill
     let doFillsDiffer = fill != nil || tables.contains { $0.table == .fills } || doCheckpointFillsDiffer
     let checkpoint = divergence.differing?.left.map { Checkpoint.boundary($0.number) }
@@ -132,14 +139,17 @@ extension DiffReport {
     return reason == .fill ? "a fill is missing: \(words)" : "fills differ, starting with \(words)"
   }
 
-  /// Nil if the wrong node repairs itself.
+  /// Nil if the wrong node has noticed the fault, and reports its repair.
   private func advice(_ doubt: String?) -> (ClusterVerdict.Step, String)? {
     guard let name = culprit?.printable else {
       let check = "compare them with a third node, or stop each in turn and run `rialto verify DIR`"
       return (.compare, doubt.map { "\($0); \(check)" } ?? check)
     }
     if isCulpritRunning {
-      return tables.isEmpty ? nil : (.repair, "stop \(name), and run `rialto verify DIR --repair` on its directory")
+      if !tables.isEmpty { return (.repair, "stop \(name), and run `rialto verify DIR --repair` on its directory") }
+      if reporting.contains(name) { return nil }
+      let work = divergence.entry == nil ? "rebuilds its book from its log" : "fetches the entries from its peers"
+      return (.wait, "\(name) \(work) as soon as it notices; wait")
     }
     let repair = "rialto verify \(name.quotedForShell) --repair"
     guard divergence.entry != nil else { return (.repair, "run `\(repair)`") }
