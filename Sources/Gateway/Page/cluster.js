@@ -3,7 +3,7 @@
 const historyShown = 100;
 const timelineMillisecondsMin = 60_000;
 const timelineMillisecondsMax = 15 * 60_000;
-const findingTones = { repaired: "good", outlived: "good", noticed: "warn", rebuilding: "warn" };
+const openFindingTones = { noticed: "warn", rebuilding: "warn" };
 const eventSentences = {
   suspected: ({ member }) => `${member} is not responding and is suspected`,
   heard_again: ({ member }) => `${member} is responding again`,
@@ -29,8 +29,8 @@ const pageOf = member => `http://${member.http}/`;
 
 /** Changes with the state of the cluster, but not with its counters. */
 const outline = () => JSON.stringify([
-  cluster?.members.map(member => [conditionOf(member), member.book_group]), cluster?.findings, cluster?.good,
-  cluster?.join_mutex,
+  cluster?.members.map(member => [conditionOf(member), member.book_group]), cluster?.findings, cluster?.join_mutex,
+  cluster?.verdict.kind, cluster?.verdict.nodes,
 ]);
 
 function takeCluster(next) {
@@ -43,28 +43,8 @@ function takeCluster(next) {
 
 // Members
 
-/** The most important fact about a member, as [word, tone]. */
-function conditionOf(member) {
-  if (member.state !== "up") return [member.state, member.state === "paused" ? "warn" : "bad"];
-  if (member.health !== "sound") return [member.health, member.health === "rebuilding" ? "warn" : "bad"];
-  if (member.verdict === "differs") return ["differs", "bad"];
-  if (isCutOff(member)) return ["isolated", "bad"];
-  if (!member.member) return ["not a member", "warn"];
-  if (member.finality_stopped) return ["finality stopped", "warn"];
-  if (member.starting) return ["starting", "warn"];
-  if (!member.writer) return ["not writing", "warn"];
-  if (member.not_ready) return ["not ready", "warn"];
-  if (member.holding_up) return ["delays finality", "warn"];
-  return member.verdict === "behind" ? ["behind", "warn"] : ["up", "good"];
-}
-
-/** Both ends list a cut link. A node is cut off when it has lost at least half of the running nodes. */
-function isCutOff({ cut_from }) {
-  const up = cluster.members.filter(({ state }) => state === "up");
-  return up.filter(({ name }) => cut_from.includes(name)).length * 2 >= up.length;
-}
-
-const idleWord = members => members.every(member => member.starting) ? "starting" : "not writing";
+/** The gateway's word for a member, as [word, tone]. The column of hashes says that it agrees. */
+const conditionOf = ({ condition, tone }) => [condition === "agrees" ? "up" : condition, tone];
 
 function roleOf({ writer, member, state }) {
   return writer ? "writer" : member ? "member, not a writer" : state === "up" ? "" : "not in the view";
@@ -72,23 +52,8 @@ function roleOf({ writer, member, state }) {
 
 function drawMembers() {
   const up = cluster.members.filter(member => member.state === "up");
-  // Screen readers announce the badge, so it leaves out the checkpoint, which changes every second.
-  const judgement = cluster.judgement.split(/ at checkpoint | on the present |: the |: it |;/)[0];
-  // A node without a hash cannot trust its book.
-  const hasFault = up.some(member => member.verdict === "differs" || !member.book_hash);
-  const missing = cluster.members.filter(member => member.missing).map(member => member.name);
-  const unready = up.filter(member => member.writer && member.not_ready && !member.starting).map(({ name }) => name);
-  const idle = cluster.members.filter(member => member.member && !member.writer);
-  const [verdict, tone] = hasFault ? [judgement, "bad"]
-    : up.some(isCutOff) ? [`${up.filter(isCutOff).length} of ${cluster.members.length} isolated`, "warn"]
-    : missing.length ? [`${missing.join(", ")} missing`, "bad"]
-    : cluster.origins >= cluster.origins_max ? ["no origins left", "bad"]
-    : unready.length ? [`${unready.join(", ")} not ready`, "bad"]
-    : idle.length ? [`${idle.map(({ name }) => name).join(", ")} ${idleWord(idle)}`, "warn"]
-    : [judgement, cluster.members.every(member => member.verdict === "agrees") ? "good" : "warn"];
-  show(byId("agreement"), verdict, `badge live ${tone}`);
   const counts = `${up.length} of ${cluster.members.length} up · ${cluster.writers?.length ?? 0} writing`;
-  show(byId("cluster-facts"), `view ${cluster.view} · ${counts} · ${cluster.judgement}`);
+  show(byId("cluster-facts"), `view ${cluster.view} · ${counts} · ${cluster.verdict.summary}`);
   showList(byId("remarks"), cluster.remarks, text => text, text => element("p", "note warn", text));
   set(byId("demo"), "hidden", !cluster.demo);
   set(byId("split"), "hidden", up.length < 2);
@@ -178,8 +143,8 @@ function drawHistory() {
   const findings = newest(cluster.findings).map(detailed);
   showList(byId("findings"), findings, finding => [finding.node, finding.number, finding.noticed_ms],
     finding => element("li", "", time(finding.noticed_ms), element("span"), element("span")),
-    (row, { node, state, text, details }) => {
-      show(row.children[1], state, `badge ${findingTones[state] ?? "bad"}`);
+    (row, { node, state, state_text, ended_ms, text, details }) => {
+      show(row.children[1], state_text, `badge ${ended_ms ? "good" : openFindingTones[state] ?? "bad"}`);
       show(row.children[2], [`${node}: ${text}`, ...details].join("; "));
     });
   // The time line also moves with the clock; see `onHeartbeat`.

@@ -3,7 +3,7 @@
 const changesShown = 50;
 
 const emptyOperator = () =>
-  ({ troubles: {}, isAdmin: false, refusal: "", subject: null, changes: [], keys: [], findings: [] });
+  ({ troubles: {}, isAdmin: false, refusal: "", subject: null, changes: [], keys: [], findings: [], verdict: null });
 /** Replaced when the key changes. `subject` is the account that was looked up. */
 let operator = emptyOperator();
 
@@ -59,11 +59,14 @@ async function refreshOperator(state = operator) {
   if (state.isStale) refreshOperator();
 }
 
-/** The page's stream is not signed, so a secure cluster sends it only the summaries of findings. */
+/** The page's stream is not signed, so a secure cluster sends it only the summaries of findings and verdict. */
 async function loadFindings(state) {
-  if (!cluster?.findings.some(finding => detailed(finding).details_withheld)) return;
+  if (!cluster?.findings.some(finding => finding.details_withheld)) return;
+  const isLoaded = !cluster.findings.some(finding => detailed(finding).details_withheld);
+  if (isLoaded && detailedVerdict() === state.verdict) return;
   // The summaries stay until a later refresh succeeds.
-  state.findings = (await adminRequest("GET", "cluster").catch(() => state)).findings;
+  const { findings, verdict } = await adminRequest("GET", "cluster").catch(() => state);
+  Object.assign(state, { findings, verdict });
   drawFindings();
 }
 
@@ -72,7 +75,7 @@ const detailed = finding => isOperating() && operator.findings.find(whole =>
   ["node", "number", "state", "changed_ms"].every(field => whole[field] === finding[field])) || finding;
 
 function drawFindings() {
-  if (cluster) drawNow(drawHistory, drawDamage);
+  if (cluster) drawNow(drawHistory, drawDamage, drawVerdict);
 }
 
 function drawOperator() {

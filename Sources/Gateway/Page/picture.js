@@ -7,7 +7,6 @@ const namedNodesMax = 32;
 /** A repair takes a moment. Its finding stays in the picture long enough to be read. */
 const damageShownMilliseconds = 60_000;
 const bookHues = [255, 55, 160, 325, 100, 205];
-const shortConditions = { up: "", "delays finality": "slow", "finality stopped": "no finality" };
 
 const namesOf = members => members.map(({ name }) => name).join(", ");
 const letterOf = group => group === null ? "?" : group < 26 ? String.fromCharCode(65 + group) : String(group + 1);
@@ -97,7 +96,7 @@ function drawNode(node, member, { x, y, outX, outY, radius }) {
   }
 
   const count = cluster.members.length, arrival = tone !== "bad" && arrivalAt(member)?.arrived_ms;
-  const text = count > remarkedNodesMax ? "" : arrival ? sinceFirstArrival(arrival) : shortConditions[word] ?? word;
+  const text = count > remarkedNodesMax ? "" : arrival ? sinceFirstArrival(arrival) : word === "up" ? "" : word;
   const place = {
     x: outX * (radius + 9), y: outY * (radius + (text ? 22 : 13)),
     "text-anchor": Math.abs(outX) < 0.3 ? "middle" : outX > 0 ? "start" : "end",
@@ -133,8 +132,8 @@ function drawMutex() {
 function drawDamage() {
   const create = () => element("div", "", element("h3", "bad"), element("p"), element("p"));
   showList(byId("damage"), cluster.members.map(damageOf).filter(Boolean).map(detailed), ({ node }) => node, create,
-    ({ children: [title, finding, orders] }, { node, state, text, details }) => {
-      show(title, `◆ Corruption at ${node}: ${state}`);
+    ({ children: [title, finding, orders] }, { node, state_text, text, details }) => {
+      show(title, `◆ Corruption at ${node}: ${state_text}`);
       show(finding, text);
       show(orders, details.join("\n"));
     });

@@ -89,6 +89,7 @@ function drawConnection() {
   show(byId("connection"), cluster ? `${node} · ${word}` : word, `badge ${tone}`);
   set(document, "title", cluster ? `Rialto · ${node}${isGone ? " is unreachable" : ""}` : "Rialto");
   set(document.body, "className", isGone ? "gone" : "");
+  drawVerdict();
 
   let parts = [];
   if (isGone) {

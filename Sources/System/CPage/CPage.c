@@ -22,6 +22,7 @@ static const unsigned char script[] = {
 #embed "../../Gateway/Page/account.js" suffix(,)
 #embed "../../Gateway/Page/funds.js" suffix(,)
 #embed "../../Gateway/Page/cluster.js" suffix(,)
+#embed "../../Gateway/Page/verdict.js" suffix(,)
 #embed "../../Gateway/Page/picture.js" suffix(,)
 #embed "../../Gateway/Page/trace.js" suffix(,)
 #embed "../../Gateway/Page/plot.js" suffix(,)

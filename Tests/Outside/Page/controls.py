@@ -12,6 +12,7 @@ from playwright.sync_api import Locator, Route, expect
 from support import RIALTO, Screen
 
 PHONES = [(390, 664), (360, 640)]
+PRIVATE_VALUES = re.compile(r"123456\.78|account 4711")
 
 # The browser tells of a closed dialog in a later task. Here the next question is open by then.
 CANCEL_AND_ASK_AGAIN = """() => new Promise(resolve => {
@@ -253,11 +254,18 @@ def private_findings(screen: Screen) -> None:
         cluster.rialto("cluster", "corrupt", "n1", "--kind", "bitflip-balance")
         other = Screen(screen.page.context.browser, http=node["http"])
         expect(other("#findings")).to_contain_text("repaired; details need an admin key")
+        expect(other("#verdict-kind")).to_have_text("repaired")
+        other("#verdict summary").click()
+        expect(other("#verdict-withheld")).to_be_visible()
+        expect(other("body")).not_to_contain_text(PRIVATE_VALUES)
         view(other, "Operator")
         enter_key(other, json.loads(admin))
+        expect(other("#verdict")).to_contain_text("123456.78")
+        expect(other("#verdict-withheld")).to_be_hidden()
         expect(other("#findings")).to_contain_text("free 123456.78 and locked 0 in the rebuilt book")
         view(other, "Trade")
         expect(other("body")).not_to_contain_text("rebuilt book")
+        expect(other("#verdict")).not_to_contain_text(PRIVATE_VALUES)
         other.expect_no_errors(allowed=REFUSED)
         other.page.close()
 

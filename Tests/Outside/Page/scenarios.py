@@ -9,6 +9,7 @@ import controls
 import money
 import picture
 import tickets
+import verdict
 from playwright.sync_api import expect
 from support import Screen, chromium, flow, get, node, rialto, running
 
@@ -61,7 +62,7 @@ def empty_cluster(screen):
     expect(screen("#no-market")).to_contain_text(f"rialto flow random --to {node('n1')['address']} --rate 50")
 
 
-scenarios += [picture.watch_a_demo, *money.SCENARIOS, *controls.SCENARIOS, *tickets.SCENARIOS]
+scenarios += [verdict.every_verdict, picture.watch_a_demo, *money.SCENARIOS, *controls.SCENARIOS, *tickets.SCENARIOS]
 
 
 @scenario
@@ -204,9 +205,10 @@ def kill(screen):
     expect(screen("#events")).to_contain_text("n2 stopped being a writer")
     expect(screen.member("n2")).to_contain_text("member, not a writer")
     expect(screen("#cluster-facts")).to_contain_text("2 of 3 up · 2 writing")
-    expect(screen("#agreement")).to_have_text("n2 missing")
-    expect(screen("#remarks")).to_contain_text("n2 is down or cut off")
+    verdict.expect_verdict(screen, "unreachable", "n2")
+    expect(screen("#verdict-summary")).to_contain_text("n2 is down")
     expect(other("#banner")).to_contain_text("n2 is unreachable")
+    expect(other("#verdict-kind")).to_have_text("unknown")
     expect(other("#members")).to_have_css("filter", "grayscale(1)")
     expect(other("#banner a", has_text="n1")).to_have_attribute("href", screen.url)
     screen.demo("Heal all")
@@ -229,8 +231,9 @@ def kill(screen):
 def cut_off(screen):
     """A node that is cut off stands out until it is healed."""
     screen.demo("Isolate n3")
-    expect(screen.state("n3")).to_have_text("isolated")
+    expect(screen.state("n3")).to_have_text("cut off")
     expect(screen.member("n3")).to_contain_text("no link to n1, n2")
+    verdict.expect_verdict(screen, "partitioned", "n3")
     screen.place("Buy", "1", "60", "apart").click()
     screen.expect_books("AAB")
     expect(screen("#arrivals .hop").last).to_contain_text("n3–not yet")
@@ -258,6 +261,8 @@ def corrupt(screen):
     screen.demo("Corrupt n2")
     expect(screen("#findings li", has_text="n2:").first.locator(".badge")).to_have_text("repaired")
     screen.expect_healthy()
+    verdict.expect_verdict(screen, "repaired", "n2")
+    verdict.expect_differing_order(screen, "n2")
     expect(screen("[data-name=n2] .damage")).to_be_visible()
     expect(screen("#damage")).to_contain_text(re.compile("Corruption at n2: repaired.*(BTC|ETH)-USD", re.DOTALL))
     screen.until("one hash", lambda: len(set(screen(".hash").all_text_contents())) == 1)

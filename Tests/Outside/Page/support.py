@@ -144,7 +144,7 @@ class Screen:
 
     def expect_healthy(self, count=3):
         expect(self("#members .badge")).to_have_text(["up"] * count)
-        expect(self("#agreement")).to_have_text("all agree")
+        expect(self("#verdict-kind")).to_have_text(re.compile("^(good|repaired)$"))
         expect(self("#nodes .letter")).to_have_text(["A"] * count)
 
     def expect_books(self, letters: str) -> None:
