@@ -15,7 +15,12 @@ extension ClusterDiff {
     }
     var doubt: String?
     for index in differing where isUnexplained(pairs[index]) {
-      do { pairs[index].report?.blame(try await culprit(in: pairs[index])) } catch { doubt = "\(error)" }
+      do {
+        let side = try await culprit(in: pairs[index])
+        pairs[index].report?.blame(side)
+      } catch {
+        doubt = "\(error)"
+      }
     }
     let undecided = differing.map { pairs[$0] }.filter(isUnexplained)
     let blamed = differing.compactMap { pairs[$0].report }.first { $0.culprit != nil }

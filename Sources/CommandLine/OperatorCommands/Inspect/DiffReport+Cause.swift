@@ -1,3 +1,4 @@
+import Captures
 import CommandSupport
 import EventLog
 import Inspect

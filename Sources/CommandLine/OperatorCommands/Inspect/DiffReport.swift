@@ -30,7 +30,7 @@ package struct DiffReport {
   package private(set) var findings: [(node: String, finding: NodeFinding)] = []
   private(set) var damaged: [Damaged] = []
   /// Whether only a node's open finding makes the two divergent.
-  private var isOnlyReported = false
+  private(set) var isOnlyReported = false
   private(set) var tables: [HistoryComparison.Difference] = []
 
   /// The result of the comparison itself, without the nodes' findings.
