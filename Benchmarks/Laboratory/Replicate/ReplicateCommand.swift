@@ -250,12 +250,13 @@ extension BenchCommand {
     func run() async throws {
       guard let dot = Dot(instrument) else { throw CommandError("'\(instrument)' is no dot") }
       ConnectionLimits.raiseFilesMax()
+      let addresses = try await to.addresses()
       let pacer = paced ? HistoryPacer() : nil
-      let clients = paced ? try await NodeConnector.connect(toAll: to.addresses, account: BenchCluster.account) : []
+      let clients = paced ? try await NodeConnector.connect(toAll: addresses, account: BenchCluster.account) : []
       let pacing = Task { await pacer?.watch(nodes: clients.count) { clients[$0] } }
       let outcome = try await onThread {
         var load = try ReplicateLoad(
-          to.addresses, credential: ClientKey.given()?.credential, flow: workload, instrument: dot,
+          addresses, credential: ClientKey.given()?.credential, flow: workload, instrument: dot,
           symbol: parseSymbol(Instruments.defaultSymbol), rate: rate > 0 ? rate : nil, window: window,
           warmUpSeconds: warmUp, seconds: seconds, readsPerSecond: reads, seed: seed, ids: ids, pacer: pacer)
         return try load.run(Output.result)
