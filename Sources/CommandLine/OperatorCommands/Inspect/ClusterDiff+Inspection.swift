@@ -30,7 +30,8 @@ extension ClusterDiff {
     let reporting = pairs.flatMap { $0.report?.reporting ?? [] }
     let faulty = inspection.wrong + inspection.undecided + reporting
     inspection.agreeing = names(where: isCompared).filter { !faulty.contains($0) }
-    inspection.notCompared = pairs.isEmpty ? [] : names { !isCompared($0) }
+    let available = participants.count { $0.source != nil }
+    inspection.notCompared = names { participants[$0].source == nil || available > 1 && !isCompared($0) }
     if pairs.contains(where: { $0.report?.divergence.left.cluster != $0.report?.divergence.right.cluster }) {
       inspection.next = "name replicas of one cluster"
     }

@@ -5,13 +5,13 @@ import Reports
 import RialtoClient
 
 /// Compares any number of replicas, and gives the evidence to the cluster's verdict.
-package struct ClusterDiff {
-  package enum Place {
+package struct ClusterDiff: Sendable {
+  package enum Place: Sendable {
     case node(Address)
     case directory(String)
   }
 
-  package struct Request {
+  package struct Request: Sendable {
     var places: [Place]
     /// Whether the other nodes of the cluster are compared too.
     var isWhole: Bool
@@ -39,6 +39,7 @@ package struct ClusterDiff {
     /// Nil if they were not compared.
     var report: DiffReport?
     var obstacle = ""
+    var wasInterrupted = false
   }
 
   /// A node that repairs itself during a comparison ends its connections, and changes its findings.
@@ -46,6 +47,9 @@ package struct ClusterDiff {
   private static let retryPause = Duration.milliseconds(200)
   /// A node whose tentative entries are older is unlikely to reach a future timestamp soon.
   private static let lagMillisecondsMax: Int64 = 1_000
+  /// A node holds eight copies of its book for comparisons, and copies a large book slowly.
+  private static let concurrentPairsMax = 4
+  private static let concurrentOrdersMax = 20_000
 
   private let request: Request
   /// Nil if all replicas are directories.
@@ -128,11 +132,12 @@ package struct ClusterDiff {
   private mutating func comparePairs() async throws {
     var open = Array(participants.indices)
     while let head = open.first {
-      let others = open.dropFirst()
+      let found = try await compare(head, withEach: Array(open.dropFirst()))
+      pairs += found
       open = []
-      for other in others {
-        let pair = try await compare(head, other)
-        pairs.append(pair)
+      for pair in found {
+        let other = pair.right
+        if pair.wasInterrupted { wasInterrupted = true }
         // A directory says nothing about the entries after its end.
         let isAhead = pair.report.map { !$0.divergence.left.isRunning && $0.divergence.cause == .onlyLag } ?? false
         if pair.report?.searchVerdict != .equal || isAhead, participants[other].source != nil { open.append(other) }
@@ -140,7 +145,23 @@ package struct ClusterDiff {
     }
   }
 
-  private mutating func compare(_ one: Int, _ other: Int) async throws -> Pair {
+  private func compare(_ head: Int, withEach others: [Int]) async throws -> [Pair] {
+    let isLight =
+      !request.isDeep && !participants.contains { $0.source?.isStored == true }
+      && cluster?.nodes.allSatisfy { $0.reading?.status.restingOrders ?? 0 <= Self.concurrentOrdersMax } == true
+    let width = isLight ? Self.concurrentPairsMax : 1
+    var found: [Pair] = []
+    for start in stride(from: 0, to: others.count, by: width) {
+      for pair in try await Array(others[start...].prefix(width)).mapAtOnce({ try await compare(head, $0) }) {
+        // The copies for the other pairs may have displaced this one's.
+        let wasDisplaced = pair.report?.divergence.remarks.contains { $0.contains("no longer held") } == true
+        found.append(wasDisplaced ? try await compare(head, pair.right) : pair)
+      }
+    }
+    return found
+  }
+
+  private func compare(_ one: Int, _ other: Int) async throws -> Pair {
     guard let left = participants[one].source, let right = participants[other].source else {
       let absent = participants[participants[other].source == nil ? other : one]
       return Pair(left: one, right: other, obstacle: "\(absent.name) was not compared: \(absent.obstacle)")
@@ -150,8 +171,8 @@ package struct ClusterDiff {
       let awaitsBooks = await isAdvancing(left) ? await isAdvancing(right) : false
       report = try await Comparison(left, right, isDeep: request.isDeep, awaitsBooks: awaitsBooks).report()
     } catch let error where !left.isStored && !right.isStored {
-      wasInterrupted = true
-      return Pair(left: one, right: other, obstacle: "\(left.label) and \(right.label) were not compared: \(error)")
+      let obstacle = "\(left.label) and \(right.label) were not compared: \(error)"
+      return Pair(left: one, right: other, obstacle: obstacle, wasInterrupted: true)
     }
     guard report.divergence.left.cluster == report.divergence.right.cluster else {
       return Pair(left: one, right: other, report: report)

@@ -6,7 +6,7 @@ import Reports
 import RialtoClient
 
 /// The comparison of two replicas, for people and for scripts.
-package struct DiffReport {
+package struct DiffReport: Sendable {
   /// A batch that a node found damaged in its log and fetched again, in its damaged and its repaired version.
   struct Damaged {
     var node: String
