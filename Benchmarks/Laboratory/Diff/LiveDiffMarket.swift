@@ -37,7 +37,8 @@ struct LiveDiffMarket {
 
   /// An order that trades with all orders up to the described one, or else with the best offers.
   func sweep(reaching description: String) -> Order {
-    let price = description.firstMatch(of: #/at (\d+) ticks/#).flatMap { Int64($0.1) }
+    let digits = description.firstMatch(of: #/(?:buy|sell) at ([\d.]+):/#).flatMap { Int64($0.1.filter(\.isNumber)) }
+    let price = digits.map { $0 / Int64(instrument.instrument.tick.mantissa) }
     let distance = price.map { $0 - Self.middleTicks } ?? 1_005
     var sweep = order(distance > 0 ? .buy : .sell, distance)
     (sweep.timeInForce, sweep.quantityLots) = (.immediateOrCancel, Self.sweepLots)

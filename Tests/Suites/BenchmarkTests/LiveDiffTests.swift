@@ -41,7 +41,7 @@ struct LiveDiffTests {
     return .corruption(kind, of: "n2", at: place, fillsDiffer: fillsDiffer)
   }
 
-  private static let flip = "bit 1 of the open quantity of order 0-7, sell at 100 ticks: 1 is now 3 lots"
+  private static let flip = "bit 1 of the open quantity of order 0-7, sell at 1.00: 0.01 is now 0.03"
 
   @Test("one wrong part makes a verdict wrong")
   func parts() throws {

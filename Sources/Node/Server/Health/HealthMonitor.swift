@@ -29,7 +29,7 @@ final class HealthMonitor {
   /// Since when the node is between two views.
   private var wedgedSince: NIODeadline?
   private var clock = ClockWatch()
-  private var injectedFlip: String?
+  private var injectedFlip: BookFlip?
   /// Why this node is no writer, whenever it is none.
   private var standby = Standby.started
 
@@ -52,15 +52,15 @@ final class HealthMonitor {
   }
 
   func note(_ notice: Notice) {
-    if case .injected(let flip) = notice { injectedFlip = "\(flip)" }
+    if case .injected(let flip) = notice { injectedFlip = flip }
     if case .entered(_, me: .some) = notice { isNew = false }
     if case .dropped = notice { standby = .dropped }
     if case .noOriginsLeft = notice { standby = .noOriginsLeft }
     history.note(notice)
   }
 
-  /// Describes the bit flip that was injected since the last call, if any.
-  func takeInjectedFlip() -> String? { injectedFlip.take() }
+  /// The bit flip that was injected since the last call, if any.
+  func takeInjectedFlip() -> BookFlip? { injectedFlip.take() }
 
   /// - Returns: whether the book has just failed verification.
   func endTurn(_ replica: borrowing Replica) -> Bool {

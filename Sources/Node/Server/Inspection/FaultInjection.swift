@@ -1,3 +1,4 @@
+import Inspect
 import Replica
 import RialtoClient
 import Storage
@@ -42,7 +43,7 @@ final class FaultInjection: NodePart {
       driver.input(.inject(.flipBookBit(seed: seed)))
       // A notice among the effects describes the flip.
       driver.turn()
-      if let flip = health.takeInjectedFlip() { return injected(flip) }
+      if let flip = health.takeInjectedFlip() { return injected(text(of: flip)) }
       throw RequestRefusal(.notFound, "no order rests here: there is no bit to flip")
     case .bitflipBalance:
       if let flip = replica.flipBalanceBit(seed: seed) { return injected("\(flip)") }
@@ -61,6 +62,15 @@ final class FaultInjection: NodePart {
       driver.input(.inject(.skipFill))
       return injected("the next final fill is left out of ledger, checkpoint and audit tables")
     }
+  }
+
+  /// In the instrument's decimals.
+  private func text(of flip: BookFlip) -> String {
+    let instrument = replica.listings.first { $0.dot == flip.instrument }?.instrument
+    let field = flip.field == .sum ? "sum of the level" : "\(flip.field) quantity"
+    return "bit \(flip.bit) of the \(field) of order \(flip.order), \(flip.side) at "
+      + "\(instrument.price(flip.priceTicks)): \(instrument.quantity(flip.before)) is now "
+      + instrument.quantity(flip.after)
   }
 
   func flip(_ kind: StateFlip, seed: UInt64) throws(RequestRefusal) -> QueryAnswer {
