@@ -28,7 +28,7 @@ function drawVerdict() {
     ["Cause", verdict.cause], ["Effect", verdict.effect],
     [["wrong", "repaired"].includes(word) ? "Repair" : "Next", verdict.next],
     ["Difference", evidence.flatMap(({ node, details }) => details.map(line => `${node}: ${line}`)).join("\n")],
-    ["Agree", verdict.agreeing?.join(", ")], ["Not compared", verdict.not_compared?.join(", ")],
+    ["Not compared", verdict.not_compared?.join(", ")],
   ];
   showList(byId("verdict-facts"), rows.filter(([, text]) => text), ([name]) => name,
     ([name]) => element("div", "", element("dt", "", name), element("dd")),
