@@ -61,6 +61,7 @@ struct LiveDiffPlan: Hashable, Sendable {
         guard let run = try await group.next() else { return done.sorted { $0.trial.seed < $1.trial.seed } }
         done.append(run)
         Output.note("\(done.count) of \(trials.count): \(run.text)")
+        for line in run.mistakes.isEmpty ? [] : run.done + run.verdicts { Output.note("  " + line) }
       }
     }
   }

@@ -37,9 +37,8 @@ struct LiveDiffReport: BenchReport {
   }
 
   var failures: [String] {
-    wrong.map { run in
-      let again = "rialto bench diff --live --runs 1 --seed \(run.trial.seed) --nodes \(run.trial.nodes)"
-      return ([run.text] + run.done + run.verdicts + ["repeat it with: \(again)"]).joined(separator: "\n  ")
+    wrong.map {
+      "\($0.text); repeat it with `rialto bench diff --live --runs 1 --seed \($0.trial.seed) --nodes \($0.trial.nodes)`"
     }
   }
 
