@@ -94,8 +94,6 @@ package struct ClusterVerdict: Equatable, Sendable {
   package var next: String?
   package var impact: Impact?
   package var step = Step.none
-  /// The finding that says most about it.
-  package var finding: NodeFinding?
   package var findings: [Source] = []
 
   init(_ kind: Kind, _ reason: Reason? = nil, nodes: [String] = []) {

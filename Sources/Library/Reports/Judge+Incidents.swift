@@ -88,10 +88,11 @@ extension Judge {
     else { return }
     let haveSameFills = own.fills == other.fills && own.fillsHash == other.fillsHash
     if !haveSameFills { (verdict.impact, verdict.effect) = (.fills, "the fills differ") }
-    if own.logHash != other.logHash {
-      (verdict.reason, verdict.cause) = (.log, "the final entries differ")
-    } else if own.bookHash == other.bookHash, own.fills < other.fills {
+    if own.bookHash == other.bookHash, own.fills < other.fills {
       (verdict.reason, verdict.cause) = (.fill, "it left out \((other.fills - own.fills).counted("fill"))")
+    } else if own.logHash != other.logHash {
+      // That hash covers outcomes too, so a wrong book changes it although the log is intact.
+      verdict.cause = "the final entries or their outcomes differ"
     } else if own.bookHash == other.bookHash {
       verdict.cause = "the books are equal now, but their histories differ"
     }
@@ -147,7 +148,7 @@ extension Judge {
   private func describe(_ source: Found, of name: String, as kind: ClusterVerdict.Kind) -> ClusterVerdict {
     let finding = source.finding
     var verdict = ClusterVerdict(kind, finding.reason, nodes: [name])
-    (verdict.finding, verdict.findings) = (finding, [.init(node: source.node.name, number: finding.number)])
+    verdict.findings = [ClusterVerdict.Source(node: source.node.name, number: finding.number)]
     (verdict.since, verdict.until) = (finding.beganAt, finding.endedAt)
     verdict.cause = finding.causeText
     if finding.cause == "equivocation" {

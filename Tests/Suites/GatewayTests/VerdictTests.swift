@@ -71,6 +71,16 @@ import Testing
     #expect(two.kind == .wrong && two.nodes == [] && two.step == .compare)
   }
 
+  /// A wrong book can reject an order that the others accept, and the log hash covers that outcome.
+  @Test func aDifferentLogHashDoesNotBlameTheLog() {
+    var (nodes, checkpoint) = (busy(20, 20, 20), ClusterReportTests.checkpoint(20, history: 1))
+    checkpoint.logHash = checkpoint.hash
+    nodes[1].reading?.checkpoints = [checkpoint]
+    let verdict = ClusterVerdict(nodes)
+    #expect(verdict.reason == .book && verdict.summary.hasPrefix("n2's book is wrong"), "\(verdict.lines)")
+    #expect(verdict.cause == "the final entries or their outcomes differ")
+  }
+
   @Test func notComparedIsNeitherAgreementNorDifference() {
     let fresh = ClusterReport(busy(nil, nil), home: nil, isDemo: false)
     #expect(!fresh.agreement.holds && !fresh.agreement.hasFault && fresh.agreement.compared == 0)
