@@ -57,7 +57,7 @@ import Testing
       if kill == .never {
         try await victim.inject(.pause(milliseconds: 0))
       } else {
-        try await eventually("n2 has a wrong checkpoint") { node.errors.contains("attests a different checkpoint") }
+        try await eventually("n2 has a wrong checkpoint") { node.errors.contains("has a different hash as of 20") }
         // The next commit stores it.
         try await buyer.settled(.limit(instrument, .buy, 1, 1))
         _ = try await [buyer, victim].quiet()

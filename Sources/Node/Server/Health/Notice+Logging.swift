@@ -1,4 +1,6 @@
+import Formats
 import Logging
+import Membership
 import Replica
 import RialtoClient
 import Runtime
@@ -33,6 +35,24 @@ extension RuntimeEvent {
 }
 
 extension Notice {
+  /// The words for a hash mismatch, with a time, which the core cannot format; nil for any other notice.
+  func mismatchText(_ register: Register) -> String? {
+    func text(_ subject: String, _ number: UInt64, _ mine: Hash256, _ other: Hash256, _ place: String) -> String {
+      "\(subject) a different hash as of \(UTCTime.text(seconds: number)): "
+        + "\(mine.prefix(12)) here, \(other.prefix(12)) \(place); see `rialto diff`"
+    }
+    switch self {
+    case .attestationDiffers(let number, let origin, let mine, let theirs):
+      let name = register[origin]?.name ?? "member \(origin)"
+      return text("\(name) has", number, mine, theirs, "there")
+    case .checkpointContradicted(let number, let mine, let theirs):
+      return text("a majority has", number, mine, theirs, "there")
+    case .checkpointChanged(let number, let before, let now):
+      return text("the log leads to", number, now, before, "before the restart")
+    default: return nil
+    }
+  }
+
   var level: Logger.Level {
     switch self {
     case .dropping(_, .stopping): .notice

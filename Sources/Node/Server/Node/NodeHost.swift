@@ -113,8 +113,9 @@ final class NodeHost: NodePart, Host {
       }
     }
     let peers = Dictionary(uniqueKeysWithValues: links.all.map { ($0.peer, links.name(of: $0.peer)) })
-    let text = notice.text(NoticeNames(register: replica.viewValue.register, peers: peers))
-    let isExpected = health.startPeriod.explains(notice, replica.viewValue.register) || followsFromJoins(notice)
+    let register = replica.viewValue.register
+    let text = notice.mismatchText(register) ?? notice.text(NoticeNames(register: register, peers: peers))
+    let isExpected = health.startPeriod.explains(notice, register) || followsFromJoins(notice)
     logger.log(level: isExpected ? .notice : notice.level, "\(text)")
     if case .dropped = notice, !isExpected, !life.leaving.isHandingOver {
       let sync = max(disk.commits.microseconds(perMille: 1_000) / 1_000, disk.syncer.busyMilliseconds)
