@@ -73,11 +73,10 @@ struct DemoNarrator {
   }
 
   private static func summary(_ report: ClusterReport) -> String {
-    let sound = report.nodes.filter(\.isSound)
-    guard let fills = sound.compactMap(\.reading?.status.fills).max() else {
-      return "no order becomes final; `rialto cluster status` says why"
-    }
-    return "\(fills.grouped) trades  \(sound.count)/\(report.nodes.count) nodes agree"
+    let fills: UInt64 = report.nodes.compactMap(\.reading?.status.fills).max() ?? 0
+    // The line has no room for the time of an agreement.
+    let verdict = report.verdict.kind == .good ? "all agree" : report.verdict.summary
+    return "\(fills.grouped) trades  \(verdict)"
   }
 }
 
