@@ -207,9 +207,6 @@ package struct ClusterDiff: Sendable {
 
   // MARK: Results
 
-  /// The comparisons of the first replica with the others.
-  package var reports: [DiffReport] { pairs.filter { $0.left == 0 }.compactMap(\.report) }
-
   func has(_ result: Divergence.Verdict) -> Bool {
     pairs.isEmpty
       ? result == .undetermined : pairs.contains { $0.report?.divergence.verdict ?? .undetermined == result }

@@ -65,12 +65,16 @@ package struct DiffCommand: AsyncParsableCommand, ReviewsOptions {
   /// A directory goes before a node of the same name.
   private func places() async throws -> [ClusterDiff.Place] {
     let words = replicas.filter { !DataDirectory.isDirectory($0) }
+    let advice = "Name a running node by its name or address (host:port), or a stopped one by its data directory."
     if let path = words.first(where: { $0.contains("/") }) {
-      throw CommandError(
-        "there is no directory \(path)",
-        advice: "Name a running node by its name or address (host:port), or a stopped one by its data directory.")
+      throw CommandError("there is no directory \(path)", advice: advice)
     }
     var resolved = (words.isEmpty ? [] : try await NodeNames.resolve(words))[...]
+    // A mistyped directory must not look like a node that is down.
+    for (word, place) in zip(words, resolved) {
+      guard case .address(let address) = place, address.host == word, (try? address.lookUp()) == nil else { continue }
+      throw CommandError("'\(word)' is not a directory, a node or a known host", advice: advice)
+    }
     return replicas.map { word in
       switch words.contains(word) ? resolved.popFirst() : nil {
       case .address(let address)?: .node(address)
