@@ -26,7 +26,7 @@ EFFECTS = [
     ("Heal all", "[data-node=n2] .badge", "^(?!down)"),
     ("Pause n3", "[data-node=n3] .badge", "paused"),
     ("Heal all", "[data-node=n3] .badge", "^(?!paused)"),
-    ("Isolate n3", "[data-node=n3] .badge", "isolated"),
+    ("Isolate n3", "[data-node=n3] .badge", "cut off"),
     ("Heal all", "[data-node=n3] .badge", "^(?!cut off)"),
     ("Corrupt n2", "#findings", "n2"),
     ("Add a node", "[data-node=n4]", "n4"),

@@ -42,8 +42,9 @@ import Testing
     let found = report.divergence
     #expect(found.verdict == .divergent && found.cause == .sameLog, "\(report.lines)")
     let order = try #require(done.firstMatch(of: #/order (\d+-\d+)/#)?.1)
-    let price = try #require(done.firstMatch(of: #/at (\d+) ticks/#)?.1)
-    #expect(found.book?.level?.priceTicks == Int64(price), "\(done): \(report.lines)")
+    let price = try #require(done.firstMatch(of: #/ at ([\d.]+):/#)?.1)
+    let ticks: Int64 = try #require(found.book?.level?.priceTicks, "\(done): \(report.lines)")
+    #expect(Instrument(symbol: TestCluster.symbol).tick.decimal(ticks) == String(price), "\(done): \(report.lines)")
     if done.contains("sum of the level") {
       #expect(report.lines.contains { $0.hasPrefix("its sum") }, "\(report.lines)")
     } else {

@@ -117,7 +117,7 @@ import Testing
       try await attempt {
         try await expectEverywhere("behind", "lagging", ["n3"], "n3 is behind", cluster, http, while: trade)
       } finally: {
-        _ = try await slow.slowSyncs(milliseconds: 0)
+        try await slow.slowSyncs(milliseconds: 0)
       }
     }
   }

@@ -1,4 +1,5 @@
 import Foundation
+import Reports
 import Server
 import Storage
 import TestSupport
