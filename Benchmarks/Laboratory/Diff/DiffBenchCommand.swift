@@ -22,8 +22,9 @@ extension BenchCommand {
         number and the size of its requests grow only logarithmically. --scale shows both.
 
         With --running, two unconnected nodes run on such histories, and are compared over loopback. There are three \
-        cases: equal histories, an altered entry, and a missing fill with its consequences. The nodes answer from \
-        stored hashes, so the time does not grow with the history. A missed goal is then a failure.
+        cases: equal histories, an altered entry, and a missing fill with its consequences. From 50,000 entries on, \
+        the nodes answer from stored hashes, so the time does not grow with the history. A missed goal is then a \
+        failure.
 
         With --live, the benchmark scores the verdict of the command `rialto diff` on real clusters. Each seed gives \
         two runs, each on a new cluster. One run has a fault: a partition, paused or dead nodes, a node that is \

@@ -8,7 +8,7 @@ import RialtoClient
 
 /// One run of `bench diff --live`, on a cluster of its own.
 ///
-/// It asks `rialto diff` once in each state of the cluster, and never repeats a question.
+/// It runs `rialto diff` once in each state of the cluster, and never retries.
 final class LiveDiffRun {
   /// Orders per second, in a cluster that is not idle.
   static let rate = 50
@@ -110,11 +110,11 @@ final class LiveDiffRun {
   }
 
   /// Stalls a node's disk, and returns once an order that is final elsewhere has failed to become final there.
-  private func leaveBehind(_ victim: String, _ witness: String, _ market: LiveDiffMarket) async throws {
+  private func leaveBehind(_ victim: String, _ healthy: String, _ market: LiveDiffMarket) async throws {
     try await cluster.ask(victim) { client in
       try await client.slowSyncs(milliseconds: UInt64(Self.patienceSeconds) * 1_000)
       try await wait(for: "\(victim) to fall behind", seconds: Self.patienceSeconds / 2) {
-        let order = try await finalize(.order(market.order(.buy, -1_000)), at: [witness])
+        let order = try await finalize(.order(market.order(.buy, -1_000)), at: [healthy])
         return (try? await client.waitUntilFinal(order, timeoutMilliseconds: Self.laggingMilliseconds)) == nil
       }
     }
@@ -152,7 +152,7 @@ final class LiveDiffRun {
 
   /// Injects the corruption, and sends the order that it needs to take effect, if any.
   private func inject(
-    _ kind: CorruptionKind, into victim: String, _ witness: String, _ market: LiveDiffMarket
+    _ kind: CorruptionKind, into victim: String, _ healthy: String, _ market: LiveDiffMarket
   )
     async throws -> LiveDiffTruth.Place
   {
@@ -168,7 +168,7 @@ final class LiveDiffRun {
       }
       done = sent ?? done
     } else if kind == .one(.skipFill) || isWorse && (kind == .state(.instrument) || done.contains("open quantity")) {
-      try await finalize(.order(market.sweep(reaching: done)), at: [witness, victim])
+      try await finalize(.order(market.sweep(reaching: done)), at: [healthy, victim])
       try await cluster.waitForHistory()
       done += "; then a sweep"
     }
