@@ -129,7 +129,15 @@ extension Judge {
       }
     let hasRows = last.finding.correctedRowsTotal ?? 0 > 0
     verdict.step = hasRows ? .exportAgain : .none
-    verdict.next = done + (hasRows ? "; export the corrected rows again, if they came from \(name)" : "; nothing to do")
+    var tasks: [String] = []
+    if hasRows { tasks.append("export the corrected rows again, if they came from \(name)") }
+    if last.finding.cause == "equivocation" { tasks.append("clients must place the void orders again") }
+    // The newest repair must not hide the work that an earlier one has left.
+    let corrections = incidents.count(where: { ($0.finding.correctedRowsTotal ?? 0) > 0 })
+    if corrections > (hasRows ? 1 : 0) {
+      tasks.append("an earlier repair corrected exported rows: see `rialto findings`")
+    }
+    verdict.next = done + "; " + (tasks.isEmpty ? "nothing to do" : tasks.joined(separator: "; "))
     return verdict
   }
 

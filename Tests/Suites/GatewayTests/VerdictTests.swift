@@ -175,6 +175,19 @@ import Testing
     #expect(ClusterVerdict(changed(nodes) { $0.clockMilliseconds = 3_620_000 }).kind == .good)
   }
 
+  @Test func aHarmlessRepairDoesNotHideEarlierCorrectedRows() {
+    var nodes = busy(20, 20, 20)
+    var (earlier, later) = (finding("contradicted", "repaired"), finding("book_damage", "repaired"))
+    earlier.correctedRowsTotal = 3
+    (later.number, later.noticedAt, later.changedAt) = (2, 15_100, 15_400)
+    nodes[1].reading?.findings = [earlier]
+    #expect(ClusterVerdict(nodes).next?.hasSuffix("if they came from n2") == true)
+    nodes[1].reading?.findings = [earlier, later]
+    let verdict = ClusterVerdict(nodes)
+    #expect(verdict.since == 15_100)
+    #expect(verdict.next?.hasSuffix("log; an earlier repair corrected exported rows: see `rialto findings`") == true)
+  }
+
   private static func side(_ lots: Int64) -> NodeFinding.Side {
     NodeFinding.Side(symbol: "BTC-USD", side: "buy", price: "1.00", openLots: lots, filledLots: 0)
   }
@@ -194,6 +207,7 @@ import Testing
     nodes[0].reading?.findings[0].origin = 0
     let verdict = ClusterVerdict(nodes)
     #expect(verdict.kind == .repaired && verdict.reason == .equivocation && verdict.nodes == ["n2"])
+    #expect(verdict.next?.hasSuffix("; clients must place the void orders again") == true)
   }
 
   @Test func anInspectionNamesWhatStatusesCannotShow() {
