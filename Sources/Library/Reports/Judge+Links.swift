@@ -45,7 +45,9 @@ extension Judge {
     let reason = report.absence(of: first)
     var verdict = ClusterVerdict(.unreachable, reason, nodes: absent.map(label))
     let (singular, plural) = Self.words(absent.allSatisfy { report.absence(of: $0) == reason } ? reason : .noAddress)
-    verdict.since = lastSign(of: first)
+    // Without a quorum, nobody records when a further node went.
+    let signs = absent.compactMap { lastSign(of: $0) }
+    verdict.since = signs.count == absent.count ? signs.max() : nil
     verdict.summary =
       up.isEmpty ? "no node answers" : verdict.nodes.subject(singular, plural) + sinceText(verdict.since)
     verdict.cause = absent.map { (absent.count > 1 ? label($0) + ": " : "") + report.cause(ofAbsence: $0) }

@@ -142,6 +142,20 @@ import Testing
     #expect(verdict.summary.contains("down") == [.down, .silent].contains(reason), "\(verdict.lines)")
   }
 
+  @Test func theTimeOfAnAbsenceHoldsForEveryNodeNamed() {
+    let absent = ["n2", "n3"].map { Node(name: $0, state: .unreachable, absence: .down) }
+    let drops = [
+      WriterChange(member: "n2", writes: false, view: 1, at: 5_000_000),
+      WriterChange(member: "n3", writes: false, view: 2, at: 9_000_000),
+    ]
+    func since(_ changes: [WriterChange]) -> UInt64? {
+      let nodes = changed(cutting("n1", busy(20, 20, 20))) { $0.writerChanges = changes }
+      return ClusterVerdict([nodes[0]] + absent).since
+    }
+    #expect(since([drops[0]]) == nil)
+    #expect(since(drops) == 9_000)
+  }
+
   @Test func aNodeThatAnswersWithoutLinksIsPartitioned() {
     let three = ClusterVerdict(cutting("n1", busy(20, 20, 20)))
     #expect(three.reason == .network && three.nodes == ["n1"] && three.impact == .tentative)
