@@ -13,7 +13,10 @@ extension ClusterReport {
     let lock = verdict.reason == .payouts ? nil : statuses.compactMap(\.payoutLock).first
     let isRestored = statuses.contains { $0.awaitsReconciliation == true && $0.ready && $0.payoutLock == nil }
     let locks = [lock, isRestored ? Self.restoreLock : nil].compactMap(\.self)
+    // The other side of an injected cut may not have been asked. The verdict explains its absence.
+    let cut: [String] = verdict.reason == .injected ? statuses.flatMap(\.cutFrom) : []
     let absent = nodes.filter { $0.reading == nil && verdict.kind != .unreachable && !verdict.nodes.contains($0.name) }
+      .filter { $0.absence != nil || !cut.contains($0.name) }
     let absences = absent.map { "\($0.name) was not reached: \(cause(ofAbsence: $0)); \(advice(onAbsence: $0))" }
     let others = statuses.filter { !verdict.nodes.contains($0.name) || verdict.kind == .locked || verdict.isGood }
     let unready = others.filter { $0.isOutOfService && !$0.isAboutToWrite }

@@ -162,6 +162,13 @@ import Testing
     #expect(ClusterVerdict(cutting("n1", busy(20, 20))).impact == .noQuorum)
   }
 
+  @Test func nobodyIsToldToStartTheOtherSideOfAnInjectedCut() {
+    let nodes = changed(cutting("n3", busy(20, 20, 20))) { $0.cluster.cutFrom = ["n1", "n2"] }
+    let report = ClusterReport([nodes[2]], home: nil, isDemo: false, isWhole: false)
+    #expect(report.verdict.reason == .injected && report.verdict.nodes == ["n3"])
+    #expect(!report.remarks.contains { $0.contains("was not reached") }, "\(report.remarks)")
+  }
+
   @Test func theSurvivorOfASetBackIsNotCalledWrong() {
     let nodes = changed(busy(20, 20, 20, wrong: 1)) { $0.payoutLock = $0.name == "n1" ? nil : "entries are lost" }
     #expect(ClusterVerdict(nodes).reason == .payouts)
