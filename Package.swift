@@ -260,7 +260,7 @@ let package = Package(
       path: "Benchmarks/EngineBenchmark"),
     .target(
       name: "Histories",
-      dependencies: orderBook + replica + storage + ["Captures", "Inspect", "StoredReplica", deque],
+      dependencies: orderBook + replica + storage + ["Captures", "Formats", "Inspect", "StoredReplica", deque],
       path: "Benchmarks/Histories"),
     .target(
       name: "PeerSystems",
@@ -338,7 +338,7 @@ let package = Package(
     .testTarget(
       name: "ReplicaTests",
       dependencies: client + replica + storage + simulator + [
-        "Captures", "Inspect", "StoredReplica", "TestSupport", argumentParser,
+        "Captures", "Formats", "Inspect", "StoredReplica", "TestSupport", argumentParser,
       ],
       path: "Tests/Suites/ReplicaTests",
       swiftSettings: testSettings),

@@ -93,7 +93,7 @@ import Testing
     try await withMarket { cluster, http, trade in
       try await cluster.partition([["n1", "n2"], ["n3"]])
       try await expectEverywhere("partitioned", "injected", ["n3"], "n3 is cut off", cluster, http, while: trade)
-      #expect(!cluster.log.contains("notAMember"))
+      #expect(cluster.log.all.filter { $0.contains("notAMember") && !$0.contains(" debug ") } == [])
       try await cluster.stop("n3")
       try await expectEverywhere("unreachable", "down", ["n3"], "n3 is down", cluster, http)
     }

@@ -24,7 +24,7 @@ import Testing
   @Test(
     arguments: [
       ("status --to a:1", false), ("order place sell 1", false), ("cluster --nodes 3", false), ("", false),
-      ("simulate --seed 7", false), ("bench nothing", false), ("order show", true), ("bench replicate", true),
+      ("simulate --seed 7", false), ("bench engine", false), ("order show", true), ("bench replicate", true),
       ("cluster", true), ("", true),
     ])
   func commandsAreFound(line: String, isWhole: Bool) throws {

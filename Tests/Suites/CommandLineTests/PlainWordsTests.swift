@@ -7,7 +7,7 @@ import Testing
   /// Rests this many sells of 0.01 at 100 and 102 in turn, and buys them all with one order that stays open.
   private func sweep(_ count: Int, id: String, in cluster: BackgroundCluster) async throws -> CommandOutcome {
     let rows = (0..<count).map { "L,\(count * 100 + $0),sell,\($0 % 2 == 0 ? 100 : 102),0.01,2\n" }
-    let file = cluster.path + "/\(id).csv"
+    let file = cluster.path + "/../\(id).csv"
     try ("op,id,side,price,qty,account\n" + rows.joined()).write(toFile: file, atomically: false, encoding: .utf8)
     try await cluster.command("flow '\(file)' --tick 0.01 --lot 0.00000001 --wait-final 60s --to n1")
     return try await cluster.command("order place buy 1 --price 102 --client-id \(id) --wait-final 60s")
