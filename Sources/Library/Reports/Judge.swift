@@ -139,7 +139,7 @@ struct Judge {
     verdict.effect = verdict.nodes.subject("accepts", "accept") + " no orders"
     (verdict.impact, verdict.step, verdict.next) = (.staleReads, .wait, Self.lagAdvice)
     verdict.since = lastSign(of: first.node)
-    if found.allSatisfy({ $0.status.isStarting }) {
+    if found.allSatisfy({ $0.status.isStarting && !$0.status.isSyncStalled }) {
       (verdict.reason, verdict.summary) = (.starting, verdict.nodes.subject("is", "are") + " starting")
       verdict.next = "wait a few seconds"
     } else if found.contains(where: { $0.node.verdict == .behind || $0.status.isSyncStalled }) {

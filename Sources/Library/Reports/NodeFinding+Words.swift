@@ -27,7 +27,8 @@ extension NodeFinding {
     case "log_damage": .log
     case "equivocation": .equivocation
     case "wrong_attestation", "wrong_digest": .attestation
-    default: cause == "book_damage" || differencesTotal > 0 || item != nil ? .memory : fill == nil ? .book : .fill
+    case "book_damage": .memory
+    default: !damage.isEmpty || differencesTotal > 0 || item != nil ? .memory : fill == nil ? .book : .fill
     }
   }
 
@@ -37,7 +38,9 @@ extension NodeFinding {
     case .memory:
       let place = symbol.isEmpty ? nil : [symbol, side, price].filter { !$0.isEmpty }.joined(separator: " ")
       let more = differencesTotal > 1 ? ", and \((differencesTotal - 1).counted("more order")) changed" : ""
-      let part: String? = place.map { "the book of \($0)" } ?? (damage.isEmpty ? nil : "its \(damage)")
+      let part: String? =
+        place.map { (damage == "book" ? "the instrument " : "the book of ") + $0 }
+        ?? (damage.isEmpty ? nil : "its \(damage)")
       let detail: String? = differences.first.map { $0.change + more } ?? item ?? part
       return "its memory changed" + (detail.map { ": " + $0 } ?? withheld)
     case .fill:

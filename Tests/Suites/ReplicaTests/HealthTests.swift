@@ -99,6 +99,22 @@ import Testing
     }
   }
 
+  @Test func aRepairLocatesDamageThatOthersNoticedFirst() throws {
+    let cluster = try VirtualCluster(nodes: 3, seed: 1, scrubMicroseconds: 0)
+    _ = Self.trading(cluster, commands: 60, seed: 1)
+    try #require(cluster.rest())
+    let (victim, instrument) = (cluster.nodes[2], cluster.nodes[2].accepted[0].dot)
+    _ = victim.replica.bookHash()
+    _ = victim.replica.flip(.instrument, seed: 1)
+    let order = Order(
+      instrument: instrument, account: AccountID(1), side: .buy, type: .limit, priceTicks: 1, quantityLots: 6)
+    cluster.submit([.order(order)], to: 0)
+    cluster.run(milliseconds: 10_000)
+    let finding = try #require(victim.replica.findings.findings.first)
+    #expect(finding.cause != .bookDamage && finding.state == .repaired, "\(finding)")
+    #expect(finding.damage == .book && finding.instrument == instrument, "\(finding)")
+  }
+
   /// A member that was wrong once, and is right again, counts when others are.
   @Test(arguments: (1...3 as ClosedRange<UInt64>).inDebugOnly(1)) func eachIsHealedInItsTurn(_ seed: UInt64) throws {
     let cluster = try VirtualCluster(nodes: 3, seed: seed)

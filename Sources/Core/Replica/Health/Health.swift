@@ -123,6 +123,11 @@ extension Finding {
     self.theirs = theirs
     if !entry.isNone { self.entry = entry }
   }
+
+  mutating func record(_ found: BookDamage) {
+    (damage, item, instrument) = (found.kind, found.item, found.instrument)
+    (side, priceTicks, orders) = (found.side, found.priceTicks, Array(found.orders.prefix(Self.ordersMax)))
+  }
 }
 
 extension Finding: CustomStringConvertible {

@@ -44,6 +44,9 @@ final class Rebuild {
   var firstDiffering: (mine: Checkpoint, theirs: Checkpoint)?
   /// The differences in the replica's book that were found so far.
   private(set) var difference = BookDifference()
+  /// The first damage that the self-check of the replica's book has found.
+  private(set) var bookDamage: BookDamage?
+  private var scrubCursor = ScrubCursor()
   private var nextSlot = 0
   private var isMirrored = false
   private(set) var isEnd = false
@@ -157,6 +160,20 @@ final class Rebuild {
   }
 
   // MARK: Comparing
+
+  /// Searches a part of the replica's book for damage, which other members may have noticed before the scrubber.
+  /// - Returns: whether the search has ended.
+  func scrubSome(_ damaged: inout MatchingEngine) -> Bool {
+    guard bookDamage == nil, scrubCursor.passes == 0 else { return true }
+    var found: [BookDamage] = []
+    damaged.scrub(&scrubCursor, unitsMax: Self.slotsPerStep, &found)
+    bookDamage = found.first
+    guard bookDamage == nil, scrubCursor.passes > 0 else { return bookDamage != nil }
+    // An order since the damage has renewed its instrument's hash, so only the rebuilt book shows the damage.
+    let changed = zip(damaged.listings, orderedLog.engine.listings).first { $0 != $1 }
+    bookDamage = changed.map { BookDamage(.book, instrument: $0.1.dot) }
+    return true
+  }
 
   /// Compares some orders of the replica's damaged book with what was made.
   /// - Returns: whether all are compared.

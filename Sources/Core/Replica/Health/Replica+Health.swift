@@ -96,14 +96,7 @@ extension Replica {
     orderedLog.engine.scrub(&health.scrubbing.cursor, unitsMax: units, &damages)
     if let damage = damages.first {
       reportMismatch(passed: false)
-      return becomeUnsound(.bookDamage) { finding in
-        finding.damage = damage.kind
-        finding.item = damage.item
-        finding.instrument = damage.instrument
-        finding.side = damage.side
-        finding.priceTicks = damage.priceTicks
-        finding.orders = Array(damage.orders.prefix(Finding.ordersMax))
-      }
+      return becomeUnsound(.bookDamage) { $0.record(damage) }
     }
     if health.scrubbing.cursor.passes > passes { endPass() }
   }

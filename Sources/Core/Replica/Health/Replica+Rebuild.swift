@@ -74,7 +74,8 @@ extension Replica {
       }
       endCheck(hasPassed: true)
     case .repair:
-      guard health.bookRepair.isComparable, !made.compareSome(orderedLog.engine) else {
+      guard health.bookRepair.isComparable, !made.scrubSome(&orderedLog.engine) || !made.compareSome(orderedLog.engine)
+      else {
         health.bookRepair.isReading = false
         return install(made)
       }
@@ -131,6 +132,7 @@ extension Replica {
       $0.balances = difference.balances
       $0.balancesTotal = difference.balancesTotal
       $0.fill = missed ?? $0.fill
+      if $0.damage == nil, let damage = rebuilt.bookDamage { $0.record(damage) }
     }
     awaitProof()
     health.disputes.contraries.removeAll()
