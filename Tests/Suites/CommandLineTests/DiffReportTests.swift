@@ -50,6 +50,15 @@ import Testing
     #expect(found.next?.hasPrefix("their logs cannot be replayed; compare them with a third node") == true)
   }
 
+  /// The damaged order has left the book.
+  @Test func aFillOfAnotherQuantityNamesItsOrders() {
+    var divergence = Self.divergence()
+    (divergence.verdict, divergence.cause, divergence.culprit) = (.divergent, .sameLog, .right)
+    divergence.fill = Divergence.FillDifference(number: 3, fills: Divergence.Pair(Self.fill(5), Self.fill(6)))
+    let cause = Self.report(divergence).inspection().cause ?? ""
+    #expect(cause.hasPrefix("its memory changed: order 0-2 traded 6") && cause.contains(" instead of 5"), "\(cause)")
+  }
+
   /// Fills can differ long after the books did.
   @Test(arguments: [false, true]) func laterFillsCountAsAnEffect(doFillsDiffer: Bool) {
     var divergence = Self.divergence()

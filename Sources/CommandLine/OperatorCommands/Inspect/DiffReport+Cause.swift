@@ -84,7 +84,7 @@ extension DiffReport {
       divergence.culprit == nil
       ? "the logs are equal" : reason == .memory ? "its memory changed" : "its stored data does not match its log"
     guard let contrast = book.flatMap(contrast) else {
-      let past = divergence.fill == nil ? "the books differed, and are equal again" : "the same orders gave other fills"
+      let past = divergence.fill.map(change) ?? "the books differed, and are equal again"
       return "\(lead): \(book.map { $0.other ?? "the books differ" } ?? past)"
     }
     guard divergence.culprit != nil else {
@@ -92,6 +92,16 @@ extension DiffReport {
     }
     let values = divergence.culprit == .left ? (contrast.left, contrast.right) : (contrast.right, contrast.left)
     return "\(lead): \(contrast.subject) \(values.0)\(contrast.unit) instead of \(values.1)"
+  }
+
+  private func change(_ difference: Divergence.FillDifference) -> String {
+    let fills = difference.fills
+    guard divergence.culprit != nil, let bad = wrong(of: fills),
+      let good = divergence.culprit == .left ? fills.right : fills.left,
+      (bad.maker, bad.taker) == (good.maker, good.taker), bad.quantityLots != good.quantityLots
+    else { return "the same orders gave other fills" }
+    let sizes = [bad, good].map { text.quantity($0.quantityLots, of: $0.instrument).trimmedDecimal }
+    return "order \(bad.maker) traded \(sizes[0]) instead of \(sizes[1]) with order \(bad.taker)"
   }
 
   private func contrast(_ book: Divergence.BookDifference) -> Contrast? {

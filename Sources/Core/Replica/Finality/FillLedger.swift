@@ -269,6 +269,13 @@ struct FillLedger: Sendable {
     return nil
   }
 
+  /// The fills that this ledger has recently derived between the same two orders.
+  func fills(like fill: FillAttestation) -> [FillAttestation] {
+    guard fill.taker.origin.int < homes.count else { return [] }
+    let home = homes[fill.taker.origin.int]
+    return [home.compared, home.derived].joined().filter { $0.maker == fill.maker && $0.taker == fill.taker }
+  }
+
   // MARK: Publishing
 
   /// A fill has come into this node's own log.

@@ -112,6 +112,10 @@ extension Replica {
   private mutating func install(_ rebuilt: Rebuild) {
     let difference = rebuilt.difference
     let missed = audit.fills.firstMissing(of: rebuilt.history.ledger)
+    let altered = missed.flatMap { missed in
+      let right = rebuilt.history.ledger.fills(like: missed)
+      return audit.fills.fills(like: missed).first { !right.contains($0) }
+    }
     if seam(.rebuiltBook, true) {
       orderedLog.adoptBook(of: &rebuilt.orderedLog)
       swap(&audit.checkpoints, &rebuilt.history.keeper)
@@ -133,6 +137,9 @@ extension Replica {
       $0.balancesTotal = difference.balancesTotal
       $0.fill = missed ?? $0.fill
       if $0.damage == nil, let damage = rebuilt.bookDamage { $0.record(damage) }
+      if $0.damage == nil, let altered {
+        $0.item = "order \(altered.maker) traded a wrong quantity or price with order \(altered.taker)"
+      }
     }
     awaitProof()
     health.disputes.contraries.removeAll()
