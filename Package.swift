@@ -28,17 +28,18 @@ let client: [Target.Dependency] = orderBook + ["CTLS", "RialtoClient", "Wire", d
 let replica: [Target.Dependency] = ["EventLog", "Gossip", "Membership", "Replica"]
 let storage: [Target.Dependency] = ["CSQLite", "Journal", "Resources", "Storage"]
 let simulator: [Target.Dependency] = ["Oracle", "Runtime", "Simulator", heap]
-let commandSupport: [Target.Dependency] =
+let directories: [Target.Dependency] =
   client + replica + storage + [
-    "CZip", "CZlib", "Captures", "CommandSupport", "Flow", "Formats", "Inspect", "Provisioning", "Reports",
-    "StoredReplica", "Transport", "Workloads", argumentParser, logging,
+    "Captures", "Directories", "Formats", "Inspect", "Provisioning", "Reports", "StoredReplica", "Transport", logging,
   ]
+let commandSupport: [Target.Dependency] =
+  directories + ["CZip", "CZlib", "CommandSupport", "Flow", "Workloads", argumentParser]
 let clusterCommands: [Target.Dependency] =
   commandSupport + ["Backups", "ClusterCommands", "Exporting", "OperatorCommands", "TraderCommands"]
 let commands: [Target.Dependency] =
   clusterCommands + [
     "CPage", "Commands", "ConvergeBenchmark", "Convergence", "Experiments", "FIX", "Gateway", "Measuring", "Plots",
-    "ReadModel", "Runtime", "Server", heap, nioHTTP1, nioWebSocket,
+    "ReadModel", "RialtoPeer", "Runtime", "Server", heap, nioHTTP1, nioWebSocket,
   ]
 let laboratory: [Target.Dependency] =
   commands + [
@@ -56,6 +57,8 @@ let package = Package(
     .executable(name: "rialto-lab", targets: ["rialto-lab"]),
     // Trades with a node from another program: `import RialtoClient`.
     .library(name: "RialtoClient", targets: ["RialtoClient"]),
+    // Runs a whole replica in another program: `import RialtoPeer`.
+    .library(name: "RialtoPeer", targets: ["RialtoPeer"]),
     // The engine as a shared library for flash1-dev/matching-engine-benchmark.
     .library(name: "RialtoEngine", type: .dynamic, targets: ["EngineABI"]),
   ],
@@ -77,7 +80,7 @@ let package = Package(
       name: "Commands",
       dependencies: clusterCommands + [
         "CPage", "ConvergeBenchmark", "Convergence", "Experiments", "FIX", "Gateway", "Measuring", "Plots", "ReadModel",
-        "Runtime", "Server", heap, nioHTTP1, nioWebSocket,
+        "RialtoPeer", "Runtime", "Server", heap, nioHTTP1, nioWebSocket,
       ],
       path: "Sources/CommandLine/Commands",
       swiftSettings: commandSettings),
@@ -110,14 +113,23 @@ let package = Package(
       swiftSettings: commandSettings),
     .target(
       name: "CommandSupport",
-      dependencies: client + replica + storage + [
-        "CZip", "CZlib", "Captures", "Flow", "Formats", "Inspect", "Provisioning", "Reports", "StoredReplica",
-        "Transport", "Workloads", argumentParser, logging,
-      ],
+      dependencies: directories + ["CZip", "CZlib", "Flow", "Workloads", argumentParser],
       path: "Sources/CommandLine/CommandSupport",
       swiftSettings: commandSettings),
 
     // The node and the gateway
+    .target(
+      name: "RialtoPeer",
+      dependencies: directories + ["Backups", "Exporting", "ReadModel", "Runtime", "Server"],
+      path: "Sources/Node/RialtoPeer",
+      swiftSettings: commandSettings),
+    .target(
+      name: "Directories",
+      dependencies: client + replica + storage + [
+        "Captures", "Formats", "Inspect", "Provisioning", "Reports", "StoredReplica", "Transport", logging,
+      ],
+      path: "Sources/Node/Directories",
+      swiftSettings: commandSettings),
     .target(
       name: "Server",
       dependencies: client + replica + storage + [

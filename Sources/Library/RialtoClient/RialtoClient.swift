@@ -55,7 +55,7 @@ public final class RialtoClient: Sendable {
   deinit {
     guard !isClosed else { return }
     let route = route
-    link.channel.eventLoop.execute { route.end() }
+    link.channel.eventLoop.execute { route.end(.closed) }
   }
 
   /// The connection in use, or the last one.
@@ -94,18 +94,21 @@ public final class RialtoClient: Sendable {
   public var isClosed: Bool { outbox.endReason != nil }
 
   /// Closes the connection. Calls that wait for an answer fail with `ClientError.closed`.
-  public func close() async {
-    try? await link.channel.eventLoop.submit { [route] in route.end() }.get()
+  public func close() async { await close(with: .closed) }
+
+  /// As `close`; the calls that wait and all later ones fail with this error.
+  package func close(with error: ClientError) async {
+    try? await link.channel.eventLoop.submit { [route] in route.end(error) }.get()
     try? await link.ended.get()
   }
 }
 
 extension RialtoClient.Route {
   /// On the event loop.
-  fileprivate func end() {
+  fileprivate func end(_ error: ClientError) {
     switch self {
-    case .direct(let link): link.end(.closed)
-    case .reconnecting(let router): router.end(.closed)
+    case .direct(let link): link.end(error)
+    case .reconnecting(let router): router.end(error)
     }
   }
 }

@@ -68,12 +68,12 @@ public final class Store {
 
   // MARK: Opening
 
-  /// Runs once, before the first connection; later it would have no effect.
-  private static let settings: Void = {
+  /// Changes settings of the whole process, so only a program calls it, before its first use of SQLite.
+  package static func prepareProcess() {
     _ = rialto_sqlite_no_memory_statistics()
     // A file that may not grow is a failed write, not the end of the process.
     signal(SIGXFSZ, SIG_IGN)
-  }()
+  }
 
   /// Opens a node's file, or creates it and its directory.
   ///
@@ -98,7 +98,6 @@ public final class Store {
     guard access(directory, W_OK) == 0, access(path, F_OK) != 0 || access(path, R_OK | W_OK) == 0 else {
       throw .notWritable(path: path, reason: "permission denied")
     }
-    Self.settings
     let database = try SQLiteConnection(path, flags: SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE)
     try StoreSchema.check(database, identity: identity)
     // Before the first table, so that a new file is born with its page size, and synced from its first byte.

@@ -4,6 +4,7 @@ import TestSupport
 import Testing
 
 @testable import CommandSupport
+@testable import Directories
 
 /// A node that serves HTTP from its own process.
 @Suite(.takesTurns, .endsIfItHangs) struct NodeGatewayTests {

@@ -7,6 +7,7 @@ import Testing
 
 @testable import ClusterCommands
 @testable import CommandSupport
+@testable import Directories
 
 /// Creating and removing a local cluster's directory, and recognising which nodes belong to it.
 @Suite(.takesTurns) struct ClusterDirectoryFilesTests {

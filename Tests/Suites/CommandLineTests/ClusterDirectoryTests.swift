@@ -4,6 +4,7 @@ import Testing
 
 @testable import ClusterCommands
 @testable import CommandSupport
+@testable import Directories
 
 /// The state that a local cluster's directory stores about its nodes.
 @Suite(.takesTurns) struct ClusterDirectoryTests {

@@ -4,6 +4,7 @@ import Testing
 
 @testable import ClusterCommands
 @testable import CommandSupport
+@testable import Directories
 
 @Suite(.takesTurns, .endsIfItHangs) struct ClusterStartTests {
   @Test func onceThreeNodesListenTheOthersStartTogether() async throws {

@@ -6,6 +6,7 @@ import Testing
 @testable import ClusterCommands
 @testable import CommandSupport
 @testable import Commands
+@testable import Directories
 
 /// `rialto cluster up` and related commands, when they are interrupted or run concurrently.
 @Suite(.takesTurns, .endsIfItHangs) struct ClusterUpTests {

@@ -3,6 +3,7 @@ import TestSupport
 import Testing
 
 @testable import CommandSupport
+@testable import Directories
 
 @Suite("Files", .takesTurns)
 struct FilesTests {

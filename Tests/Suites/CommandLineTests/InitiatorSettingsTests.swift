@@ -3,6 +3,7 @@ import TestSupport
 import Testing
 
 @testable import CommandSupport
+@testable import Directories
 
 /// The FIX ports of a local cluster, and the QuickFIX settings that list them.
 @Suite(.takesTurns, .endsIfItHangs) struct InitiatorSettingsTests {

@@ -5,6 +5,7 @@ import Testing
 
 @testable import ClusterCommands
 @testable import CommandSupport
+@testable import Directories
 
 /// The command-line syntax for partitions and timestamps.
 @Suite(.takesTurns) struct PartitionTests {

@@ -5,6 +5,7 @@ import Testing
 
 @testable import Commands
 @testable import Reports
+@testable import RialtoPeer
 @testable import Server
 
 /// The messages and decisions of `rialto peer`, given the status outlines of its node.

@@ -7,6 +7,7 @@ import Testing
 
 @testable import CommandSupport
 @testable import Commands
+@testable import Directories
 @testable import Server
 
 /// A node under a service manager: its persisted settings, its probes, and its exit codes.

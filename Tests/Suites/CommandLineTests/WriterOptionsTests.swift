@@ -5,6 +5,7 @@ import Testing
 
 @testable import CommandSupport
 @testable import Commands
+@testable import Directories
 
 @Suite(.takesTurns) struct WriterOptionsTests {
   @Test func optionsReachTheNodesOfACluster() throws {

@@ -4,13 +4,8 @@ import RialtoClient
 
 /// The cluster that a command means when it is given neither `--dir` nor `--to`.
 extension ClusterDirectory {
-  package static let variable = "RIALTO_CLUSTER"
-  static let pathDefault = "rialto-cluster"
-
   /// The directory in `RIALTO_CLUSTER`, or else `rialto-cluster`. It need not exist.
-  static var usual: ClusterDirectory {
-    ClusterDirectory(path: pathInVariable ?? ClusterDirectory.pathDefault)
-  }
+  static var usual: ClusterDirectory { ClusterDirectory(path: usualPath) }
 
   /// As `usual`; but without the variable and without that directory, the user's running demo.
   /// - Throws: `CommandError` if several could be meant.
@@ -91,9 +86,5 @@ extension ClusterDirectory {
         name: name, address: running.flatMap { Address($0.address) }, http: running?.http,
         isPaused: running.map { ProcessTable.isStopped($0.pid) } ?? false)
     }
-  }
-
-  private static var pathInVariable: String? {
-    ProcessInfo.processInfo.environment[variable].flatMap { try? DirectoryOption.plain($0) }
   }
 }

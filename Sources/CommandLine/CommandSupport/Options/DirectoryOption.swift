@@ -22,11 +22,8 @@ package struct DirectoryOption: ParsableArguments {
     return directory
   }
 
-  /// Without slashes at its end; never to be taken for an option.
   @Sendable package static func plain(_ text: String) throws -> String {
     guard !text.isEmpty else { throw ValidationError("--dir is empty; name a directory, or leave it out.") }
-    var path = text
-    while path.count > 1, path.hasSuffix("/") { path.removeLast() }
-    return path.hasPrefix("-") ? "./" + path : path
+    return ClusterDirectory.plain(text)
   }
 }

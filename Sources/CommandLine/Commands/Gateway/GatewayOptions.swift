@@ -178,6 +178,14 @@ struct RunningGateway {
     }
   }
 
+  /// Starts the gateway of the node in this process; nil without a configuration.
+  init?(_ configuration: GatewayConfiguration?, in server: NodeServer) async throws {
+    guard var offer = configuration else { return nil }
+    (offer.nodes, offer.isInNode) = ([server.address], true)
+    (offer.credential, offer.awaitsKeys) = (server.credential, server.sharesKeys)
+    try await self.init(offer)
+  }
+
   /// Follows the cluster's keys, if the gateway awaits them.
   /// - Parameter server: the node in this process; nil for the node that the gateway uses.
   func followKeys(of server: NodeServer? = nil) -> Task<Void, Never>? {

@@ -5,6 +5,7 @@ import Logging
 import Provisioning
 import Resources
 import RialtoClient
+import RialtoPeer
 import Server
 import Synchronization
 
@@ -16,7 +17,7 @@ final class NodeProcess: Sendable {
   private let logger: Logger
   private let manager: ServiceNotifier?
   private let probes: Probes
-  let server: NodeServer
+  private let server: NodeServer
   private let outline = LatestOutline()
   private let front: RunningGateway?
   /// A gateway can stop only once.
@@ -29,8 +30,7 @@ final class NodeProcess: Sendable {
   private let stopRequest = AsyncStream.makeStream(of: Never.self)
 
   /// Finds the cluster if the node has none, reads the log and listens. That may take long.
-  /// - Parameter adjust: changes the configuration that follows from the options.
-  init(starting options: NodeCommand, adjust: (inout NodeConfiguration) -> Void = { _ in }) async throws {
+  init(starting options: NodeCommand) async throws {
     let ports = try options.gateway.ports(http: options.http, fix: options.fix)
     let tls = try options.gateway.tls()
     let invitation = try options.readInvitation()
@@ -44,7 +44,6 @@ final class NodeProcess: Sendable {
     var configuration = try options.makeConfiguration(invitation, isSecure: isSecure)
     configuration.onWaitAtStart = { Output.note($0) }
     if options.trading.flow != nil { configuration.onOutline = { [outline] in outline.value = $0 } }
-    adjust(&configuration)
     let logger = configuration.logger
     let memory = MemoryWatch(logger: logger, advice: NodeStatus.memoryAdvice)
     (configuration.memoryUse, configuration.reserveMemory) = ({ memory.use }, { memory.reserve($0) })
@@ -55,9 +54,16 @@ final class NodeProcess: Sendable {
     defer { starting?.cancel() }
     await probes.starting("this node is reading its log")
     let start = NodeStart(isListenGiven: options.listen != nil, isService: options.service)
-    let server = try await start.run(configuration)
+    private let server = try await start.run(configuration)
     await probes.makeWay()
-    let front = try await Self.openGateway(offer, to: server)
+    let front: RunningGateway?
+    do {
+      front = try await RunningGateway(offer, in: server)
+    } catch {
+      server.stop()
+      _ = try await server.waitUntilStopped()
+      throw error
+    }
     watches = [
       options.founding.watchSecret(for: server, logger: logger),
       front.flatMap { options.gateway.watchCertificate(for: $0.gateway, logger: logger) },
@@ -98,69 +104,44 @@ final class NodeProcess: Sendable {
     if let failure { throw report(failure) }
   }
 
-  /// For a caller that handles signals and output itself, instead of `run`.
-  /// - Throws: the failure that stopped the node.
-  func waitUntilStopped() async throws {
-    let failure = try await server.waitUntilStopped()
-    unregister()
-    if let failure { throw report(failure) }
-  }
-
   private func report(_ failure: String) -> any Error {
     manager?.failed(failure)
     return server.needsOperator ? CommandError(failure) : PassingFailure(description: failure)
   }
 
-  func closeGateway() async {
+  private func closeGateway() async {
     if !isGatewayClosed.exchange(true, ordering: .relaxed) { await front?.gateway.stop() }
   }
 
-  func stop() {
+  private func stop() {
     stopRequest.continuation.finish()
     manager?.stopping()
-    exitSoon { self.server.isDiskStalled }
+    Self.exitSoon(logger) { self.server.isDiskStalled }
     Task {
       await probes.stopping()
       await watches.end()
       // Close the gateway first: it needs the node to answer the requests in flight.
       await closeGateway()
       server.stop()
-      exitSoon { true }
+      Self.exitSoon(logger) { true }
     }
   }
 
   /// Ends the process in two seconds, if the stop still hangs then. Everything that was acknowledged is on disk.
-  private func exitSoon(if hangs: @escaping @Sendable () -> Bool) {
+  static func exitSoon(_ logger: Logger, if hangs: @escaping @Sendable () -> Bool) {
     DispatchQueue.global().asyncAfter(deadline: .now() + .seconds(2)) {
       guard hangs() else { return }
-      self.logger.warning("the disk is too slow for a clean stop; the next start reads the journal")
+      logger.warning("the disk is too slow for a clean stop; the next start reads the journal")
       _exit(0)
     }
   }
 
-  /// - Throws: if it cannot listen; then the node has been stopped.
-  private static func openGateway(_ offer: GatewayConfiguration?, to server: NodeServer) async throws -> RunningGateway?
-  {
-    guard var offer else { return nil }
-    (offer.nodes, offer.isInNode) = ([server.address], true)
-    (offer.credential, offer.awaitsKeys) = (server.credential, server.sharesKeys)
-    do {
-      return try await RunningGateway(offer)
-    } catch {
-      server.stop()
-      _ = try await server.waitUntilStopped()
-      throw error
-    }
-  }
-
   /// Writes the record by which commands find the node.
-  @discardableResult
-  func register() throws -> RunningNode {
+  private func register() throws {
     let record = RunningNode(
       name: server.name, address: server.address.description, pid: getpid(), http: front?.http?.description,
       fix: front?.fix?.description, outsideAddress: server.outsideAddress?.description, key: options.keyPathElsewhere)
     try NodeDirectory(path: options.data).writeRunning(record)
-    return record
   }
 
   private func unregister() {

@@ -1,12 +1,14 @@
 import ArgumentParser
 import CommandSupport
 import Foundation
+import Storage
 
 extension AsyncParsableCommand {
   /// The whole life of a program whose root command this is.
   ///
   /// Not `async`: valgrind 3.19 cannot run a program whose main thread waits in libdispatch.
   package static func runAsProgram() -> Never {
+    Store.prepareProcess()
     Task { await runAndExit() }
     dispatchMain()
   }

@@ -179,6 +179,7 @@ extension NodeServer {
       logger.critical("\(failure): \(error)")
       becomeReadOnly(.full)
       logger.critical("Orders that got no answer may or may not exist after the restart.")
+      if configuration.stopsIfDiskIsFull { life.fail("\(failure): \(error)") }
     case .locked?:
       logger.error("\(failure): \(error)")
       becomeReadOnly(.locked)

@@ -66,6 +66,8 @@ public struct NodeConfiguration: Sendable {
   package var onWaitAtStart: (@Sendable (String) -> Void)?
   /// Whether it keeps its `AddressFile` up to date.
   package var remembersAddresses = false
+  /// Whether a full disk stops the node. Otherwise it keeps answering reads.
+  package var stopsIfDiskIsFull = false
   /// A reader may keep this much in SQLite's write-ahead log before the node warns of it.
   var walHeldBytesMax: UInt64 = 8 << 20
   /// Whether the journal gets its length at the first start: commits take half the time.

@@ -1,18 +1,8 @@
 import CommandSupport
 import RialtoClient
+import RialtoPeer
 import Server
-import Synchronization
 import TraderCommands
-
-/// A thread-safe holder of the latest `NodeOutline` (a summary of the node's state) of the node in this process.
-final class LatestOutline: Sendable {
-  private let outline = Mutex(NodeOutline())
-
-  var value: NodeOutline {
-    get { outline.withLock { $0 } }
-    set { outline.withLock { $0 = newValue } }
-  }
-}
 
 /// Sends random orders at a constant rate to the node in this process, and reports their results.
 ///
@@ -24,8 +14,6 @@ struct SelfTrader {
     var isReported = false
   }
 
-  /// A node's account is this plus its first origin, so it survives restarts and no other node has it.
-  static let accountBase: UInt64 = 1_000_000
   private static let retryPause = Duration.milliseconds(10)
   /// A join or a view change takes less, so a shorter wait is not reported.
   private static let quietWait = Duration.seconds(3)
@@ -64,11 +52,11 @@ struct SelfTrader {
 
   private mutating func connectAndTrade() async throws {
     let node = outline.value
-    guard node.refusal == nil, let origin = node.firstOrigin else {
+    guard node.refusal == nil, let account = outline.account else {
       throw CommandError(node.refusal ?? "this node is not a member")
     }
     let client = try await RialtoClient.connect(
-      to: server.address, account: AccountID(Self.accountBase + UInt64(origin.value)), name: "flow",
+      to: server.address, account: account, name: "flow",
       credential: server.credential)
     client.setUpdates(false)
     do { try await trade(through: client) } catch {

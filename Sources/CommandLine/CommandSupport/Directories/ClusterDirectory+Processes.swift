@@ -1,12 +1,14 @@
 import Foundation
-import NIOCore
-import Provisioning
 import RialtoClient
+import Storage
 
+/// Runs the nodes of a local cluster as processes of their own.
 extension ClusterDirectory {
   /// Time for a node to exit before it is killed. Killing loses nothing: acknowledged entries are on disk.
   private static let endSeconds = 10
-  private static let anyPort = "127.0.0.1:0"
+
+  /// The directory as a command uses it: its notes go to stderr.
+  package init(path: String) { self.init(path: path) { Output.note($0) } }
 
   /// Starts one node and waits until it listens.
   /// - Parameters:
@@ -17,83 +19,10 @@ extension ClusterDirectory {
   package func start(
     _ name: String, attached: Bool, further: [String] = [], spawned: (StartedNode) -> Void = { _ in }
   ) async throws -> StartedNode {
-    try await launch(name, isWatched: !attached, further: further) { arguments in
-      let process = try await spawn(name, attached, ["node"] + arguments, spawned)
+    try await launch(name, isWatched: !attached, further: further) { launch in
+      let process = try await spawn(name, attached, ["node"] + launch.arguments, spawned)
       return (process, process.http, process.fix)
     }
-  }
-
-  /// Prepares a node's directory, and has the node run: in a new process, or in this one.
-  /// - Parameters:
-  ///   - isWatched: people watch the cluster, and want to see damage found at once. False for benchmarks.
-  ///   - run: gets the arguments of `rialto node`, and returns once the node listens.
-  package func launch<Node>(
-    _ name: String, isWatched: Bool = true, further: [String] = [],
-    _ run: ([String]) async throws -> (Node, http: String?, fix: String?)
-  ) async throws -> Node {
-    let settings = try settings()
-    let (http, fix) = (settings.httpAddresses?[name], settings.fixAddresses?[name])
-    // Pages, monitors and trading programs find a restarted node where it was, unless that port is taken by now.
-    func ports(after failure: String = "") -> [String] {
-      [("--http", settings.http, http), ("--fix", settings.fix, fix)].flatMap { option, isOn, last -> [String] in
-        guard isOn == true else { return [] }
-        guard let last, Self.isFree(last), !failure.contains("cannot listen on \(last):") else {
-          return [option, Self.anyPort]
-        }
-        return [option, last]
-      }
-    }
-    let asked = ports()
-    let own = settings.http == true ? ["--cluster-dir", path] + (isWatched ? ["--scrub-interval", "400ms"] : []) : []
-    let started: (node: Node, http: String?, fix: String?)
-    do {
-      started = try await run(try prepare(name, settings, asked + own + further))
-    } catch {
-      // The system may have given a port to another socket, also to one that has ended with this node.
-      let free = ports(after: "\(error)")
-      guard !(error is CancellationError), free != asked else { throw error }
-      started = try await run(try prepare(name, settings, free + own + further))
-    }
-    if started.http ?? http != http || started.fix ?? fix != fix {
-      try set(http: started.http, fix: started.fix, of: name)
-    }
-    return started.node
-  }
-
-  /// Whether a node could listen there.
-  private static func isFree(_ text: String) -> Bool {
-    guard let address = Address(text), let place = try? SocketAddress(ipAddress: address.host, port: Int(address.port))
-    else { return false }
-    let descriptor = socket(AF_INET, Int32(SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue), 0)
-    guard descriptor >= 0 else { return false }
-    defer { close(descriptor) }
-    var on: Int32 = 1
-    setsockopt(descriptor, SOL_SOCKET, SO_REUSEADDR, &on, socklen_t(MemoryLayout<Int32>.size))
-    return place.withSockAddr { bind(descriptor, $0, socklen_t($1)) == 0 }
-  }
-
-  /// - Returns: the node's arguments.
-  private func prepare(_ name: String, _ settings: Settings, _ further: [String]) throws -> [String] {
-    let files = node(name)
-    // If the directory was lost, create it again: the node then rejoins.
-    try make(files.path)
-    // Remove the record of an earlier process, whose pid may be reused.
-    if !files.isInUse { files.removeRunning() }
-    // A local cluster's settings say which nodes belong to it.
-    try LeftFile(in: files.path).remove()
-    // Any one address would do; those of the others that run are all given, since some may be about to stop.
-    let peers = try running().filter { $0.name != name }.map(\.address)
-    var arguments = [
-      "--data", files.path, "--genesis", genesisPath, "--listen", Self.anyPort, "--fanout",
-      "\(settings.fanout)", "--log-level", settings.logLevel, "--name", name, "--demo",
-    ]
-    // A local cluster is open unless somebody has secured it. Another program gets its mode from its caller.
-    if program == nil, !further.contains("--secure"), !SecureFile(in: files.path).isRemembered {
-      arguments.append("--insecure")
-    }
-    for peer in peers where !further.contains("--peer") { arguments += ["--peer", peer] }
-    for (option, value) in settings.nodeOptions ?? [:] { arguments += [option, value] }
-    return arguments + further
   }
 
   private func spawn(
@@ -153,6 +82,14 @@ extension ClusterDirectory {
 }
 
 extension NodeDirectory {
+  package func create() throws { try create(warn: Output.warning) }
+
+  /// Keeps other nodes out of the directory, as an open store does. Makes the directory if there is none.
+  package func lock() throws -> FileLock {
+    try create()
+    return try FileLock.acquire(lockPath, secondsMax: 1)
+  }
+
   package func logTail(lines count: Int) -> [String] {
     guard let file = FileHandle(forReadingAtPath: logPath), let end = try? file.seekToEnd() else { return [] }
     let bytesMax = 16_384

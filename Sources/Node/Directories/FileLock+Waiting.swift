@@ -45,7 +45,12 @@ extension FileLock {
 
   /// For messages only, so a full disk does not matter.
   private func recordOwner() {
-    let text = Array("`\(Program.commandLine.prefix(200))` (process \(getpid()))\n".utf8)
+    // The value of `--join` is a secret.
+    let arguments = CommandLine.arguments.dropFirst().prefix { !$0.hasPrefix("--join") }
+    let name = ProcessInfo.processInfo.processName
+    // The arguments of somebody else's program may hold any secret.
+    let command = name.hasPrefix("rialto") ? (["rialto"] + arguments).joined(separator: " ") : name
+    let text = Array("`\(command.prefix(200))` (process \(getpid()))\n".utf8)
     if ftruncate(descriptor, 0) == 0 { _ = pwrite(descriptor, text, text.count, 0) }
   }
 

@@ -14,7 +14,7 @@ package struct RunningNode: Codable, Hashable {
   /// A partition that began or ended while the process was paused. It is delivered on resume.
   package var missedPartition: PartitionPlan?
   /// Where other hosts reach it; nil if it does not know.
-  var outsideAddress: String?
+  package var outsideAddress: String?
   /// The path of its key, if `--key` has named one.
   var key: String?
   /// The namespaces in which `pid` and `address` have their meaning; nil in the records of earlier versions.
@@ -35,7 +35,7 @@ package struct RunningNode: Codable, Hashable {
 
 package struct NodeDirectory {
   /// How often a node that is being started is asked whether it listens: for some 30 seconds.
-  static let startAsksMax = 3_000
+  package static let startAsksMax = 3_000
 
   package var path: String
 
@@ -46,24 +46,18 @@ package struct NodeDirectory {
   var runningPath: String { path + "/running.json" }
   package var logPath: String { path + "/node.log" }
   package var storePath: String { path + "/" + Store.fileName }
-  private var lockPath: String { path + "/" + Store.lockFileName }
+  package var lockPath: String { path + "/" + Store.lockFileName }
 
   package func writeRunning(_ running: RunningNode) throws {
     let data = try JSONEncoder().encode(running)
     try data.write(to: URL(fileURLWithPath: runningPath), options: .atomic)
   }
 
-  /// Keeps other nodes out of the directory, as an open store does. Makes the directory if there is none.
-  package func lock() throws -> FileLock {
-    try create()
-    return try FileLock.acquire(lockPath, secondsMax: 1)
-  }
-
   /// Makes the directory if there is none, and takes other users' access off it.
   ///
   /// A directory that belongs to somebody else, or is shared like `/tmp`, keeps its mode. So the files that hold the
   /// ledger are restricted too.
-  package func create() throws {
+  package func create(warn: (String) -> Void) throws {
     guard SecretFile.makeDirectory(path) else {
       throw Files.failure("cannot create the data directory \(path)", advice: "Choose another --data.")
     }
@@ -75,7 +69,7 @@ package struct NodeDirectory {
       else { continue }
       // Some file systems have no modes.
       if chmod(place, status.st_mode & 0o7700) != 0 {
-        Output.warning("other users may be able to read \(place): \(String(cString: strerror(errno)))")
+        warn("other users may be able to read \(place): \(String(cString: strerror(errno)))")
       }
     }
   }
@@ -102,7 +96,7 @@ package struct NodeDirectory {
   }
 
   /// The running process, distinct from any later one with its pid.
-  var process: ProcessIdentity? {
+  package var process: ProcessIdentity? {
     guard let running, !running.hasForeignPID, let process = ProcessIdentity(running.pid),
       self.running?.pid == process.pid
     else { return nil }
@@ -115,7 +109,7 @@ package struct NodeDirectory {
   /// The record of the running process, once it listens.
   ///
   /// A command that was killed may have started it a moment ago.
-  func runningSoon() async throws -> RunningNode? {
+  package func runningSoon() async throws -> RunningNode? {
     for _ in 0..<Self.startAsksMax {
       if let running { return running }
       guard isInUse else { return nil }

@@ -3,9 +3,9 @@ import Logging
 
 /// Polls files and reloads them when they change. The usual reload signal is not available, because SIGHUP stops a
 /// node.
-enum FileWatch {
+package enum FileWatch {
   /// - Parameter read: if it throws, that is logged, and what was read before stays in force.
-  static func start(
+  package static func start(
     _ paths: [String], logger: Logger, _ read: @escaping @Sendable () async throws -> Void
   ) -> Task<Void, Never> {
     Task {
@@ -34,7 +34,7 @@ enum FileWatch {
 
 extension [Task<Void, Never>?] {
   /// Returns once none of them runs: what they call may end after this.
-  func end() async {
+  package func end() async {
     for task in self { task?.cancel() }
     for task in self { await task?.value }
   }

@@ -56,7 +56,7 @@ extension ClusterDirectory {
       // Nodes that have joined are not in the member list, and all founders may have left.
       let joined = nodesOnDisk().filter { exists(node($0).storePath) && !LeftFile(in: node($0).path).exists }
       settings.names = Set(members.filter { exists(node($0).keyPath) } + joined).sorted(byName: \.self)
-      Output.note("\(settingsPath) was damaged; it was rebuilt from the member list, with default settings")
+      note("\(settingsPath) was damaged; it was rebuilt from the member list, with default settings")
       try write(settings)
       return settings
     }

@@ -1,8 +1,6 @@
-import CommandSupport
 import Foundation
 import Inspect
 import Membership
-import OperatorCommands
 import Provisioning
 import RialtoClient
 import Storage
@@ -59,7 +57,7 @@ package struct RemovalCheck {
       guard status.members.contains(name) || status.dropped?.contains(where: { $0.name == name }) == true else {
         return true
       }
-      return try await LeaveRequest.leave(for: name, at: node.connect()) == nil ? true : nil
+      return try await LeaveRequest.leave(for: name, at: connect(to: node)) == nil ? true : nil
     } ?? false
   }
 
@@ -83,12 +81,15 @@ package struct RemovalCheck {
     }
   }
 
+  private func connect(to node: RunningNode, patienceMilliseconds: Int64 = 10_000) async throws -> RialtoClient {
+    guard let address = Address(node.address) else { throw CommandError("'\(node.address)' is not a valid address") }
+    return try await RialtoClient.connect(
+      to: address, account: AccountID(1), name: "rialto", timeoutMilliseconds: patienceMilliseconds,
+      requestTimeoutMilliseconds: patienceMilliseconds)
+  }
+
   private func status(of node: RunningNode) async -> NodeStatus? {
-    guard let address = Address(node.address),
-      let client = try? await RialtoClient.connect(
-        to: address, account: AccountID(1), name: "rialto", timeoutMilliseconds: Self.answerMilliseconds,
-        requestTimeoutMilliseconds: Self.answerMilliseconds)
-    else { return nil }
+    guard let client = try? await connect(to: node, patienceMilliseconds: Self.answerMilliseconds) else { return nil }
     let status = try? await client.statusWithAllLogs()
     await client.close()
     return status

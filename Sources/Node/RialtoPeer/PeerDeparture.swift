@@ -1,20 +1,30 @@
-import CommandSupport
-import OperatorCommands
+import Directories
 import RialtoClient
 import Server
 
 /// Removes a peer from its cluster. Peers leave one at a time, and only if the other members keep a quorum.
-struct PeerDeparture {
-  enum Obstacle: Equatable {
+package struct PeerDeparture {
+  package enum Obstacle: Equatable, Sendable {
     /// The peer is the only member.
     case last
     /// Its admission may still be decided, so its directory must stay.
     case notJoined
     case other(String)
+
+    init(_ error: any Error) {
+      self = .other((error as? CommandError)?.message ?? (error as? ClientError)?.cause ?? "\(error)")
+    }
+
+    /// What has become of the peer with this name.
+    package func text(of name: String) -> String {
+      switch self {
+      case .last: "\(name) was the last peer"
+      case .notJoined: "\(name) stopped before it had joined"
+      case .other(let cause): "\(name) cannot leave: \(cause). It stopped and stays a member"
+      }
+    }
   }
 
-  /// How long one other process may hold the cluster's lock. A leave that is refused takes three seconds.
-  private static let turnSeconds = 5
   /// How long to wait for a join in flight, of this peer or another one.
   private static let settleTime = Duration.seconds(2)
   /// The time to learn that the peer before this one has left.
@@ -24,13 +34,16 @@ struct PeerDeparture {
   let directory: ClusterDirectory
   let server: NodeServer
   let outline: LatestOutline
+  private let settled = ContinuousClock.now + settleTime
 
-  /// Takes the cluster's lock, and keeps it.
+  init(name: String, directory: ClusterDirectory, server: NodeServer, outline: LatestOutline) {
+    (self.name, self.directory, self.server, self.outline) = (name, directory, server, outline)
+  }
+
+  /// - Precondition: the cluster is claimed.
   /// - Returns: nil if the node has left.
   func leave() async -> Obstacle? {
-    let settled = ContinuousClock.now + Self.settleTime
     do {
-      try directory.claim(secondsMax: Self.turnSeconds)
       let deadline = max(settled, .now + Self.viewTime)
       while let obstacle = Self.obstacle(outline.value) {
         guard .now < deadline, try mayChange(outline.value) else { return obstacle }
@@ -38,10 +51,11 @@ struct PeerDeparture {
       }
       // Members that were started by hand are not in the directory, so the next peer could not find them.
       guard try isAnotherRunning() else { return .other("no other node of \(directory.path) runs") }
-      let client = try await RialtoClient.connect(to: server.address, account: AccountID(0), name: "peer")
+      let client = try await RialtoClient.connect(
+        to: server.address, account: AccountID(0), name: "peer", credential: server.credential)
       return try await LeaveRequest.leave(client).map { .other($0.text.replacing("; it stays a member", with: "")) }
     } catch {
-      return .other((error as? CommandError)?.message ?? (error as? ClientError)?.cause ?? "\(error)")
+      return Obstacle(error)
     }
   }
 

@@ -1,8 +1,8 @@
 import Foundation
 
 /// Identifies one process by pid and start time, because a pid alone may be reused.
-struct ProcessIdentity: Hashable {
-  let pid: Int32
+package struct ProcessIdentity: Hashable {
+  package let pid: Int32
   /// In clock ticks since the machine started.
   private let started: Substring
 
@@ -14,10 +14,10 @@ struct ProcessIdentity: Hashable {
     started = fields[ProcessTable.startField]
   }
 
-  var isAlive: Bool { ProcessIdentity(pid) == self }
+  package var isAlive: Bool { ProcessIdentity(pid) == self }
 
   /// Signals this process, never a later one with its pid. Does nothing if it has ended.
-  func signal(_ number: Int32) throws {
+  package func signal(_ number: Int32) throws {
     guard isAlive, kill(pid, number) != 0, errno != ESRCH else { return }
     throw Files.failure("process \(pid) cannot be signalled")
   }
@@ -35,7 +35,7 @@ package enum ProcessTable {
   }
 
   /// This process's namespace of a kind, such as `pid:[4026531836]`.
-  static func namespace(_ kind: String) -> String? {
+  package static func namespace(_ kind: String) -> String? {
     try? FileManager.default.destinationOfSymbolicLink(atPath: "/proc/self/ns/\(kind)")
   }
 

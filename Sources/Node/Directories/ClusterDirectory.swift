@@ -1,6 +1,7 @@
 import Foundation
 import Primitives
 import Provisioning
+import Reports
 import Storage
 import Synchronization
 
@@ -13,8 +14,8 @@ import Synchronization
 /// quickfix.d/              with FIX: settings, store and log of an initiator
 /// n1/key, node.sqlite …    one directory a node
 /// ```
-package struct ClusterDirectory {
-  package struct Settings: Codable, Hashable {
+package struct ClusterDirectory: Sendable {
+  package struct Settings: Codable, Hashable, Sendable {
     /// The number of founding members.
     package var nodes: Int
     package var fanout: Int
@@ -48,12 +49,31 @@ package struct ClusterDirectory {
   package var path: String
   /// The path of the `rialto` that nodes run; nil for the one beside this program.
   package var program: String?
+  /// Gets lines for the user: what this process waits for, and what it has repaired.
+  package let note: @Sendable (String) -> Void
 
-  package init(path: String) { self.path = path }
+  package init(path: String, note: @escaping @Sendable (String) -> Void) { (self.path, self.note) = (path, note) }
+
+  package static let variable = "RIALTO_CLUSTER"
+  package static let pathDefault = "rialto-cluster"
+
+  /// The path in `RIALTO_CLUSTER`, or else `rialto-cluster`.
+  package static var usualPath: String { pathInVariable ?? pathDefault }
+
+  package static var pathInVariable: String? {
+    ProcessInfo.processInfo.environment[variable].flatMap { $0.isEmpty ? nil : plain($0) }
+  }
+
+  /// The path without slashes at its end, in a form that no command takes for an option.
+  package static func plain(_ text: String) -> String {
+    var path = text
+    while path.count > 1, path.hasSuffix("/") { path.removeLast() }
+    return path.hasPrefix("-") ? "./" + path : path
+  }
 
   package var genesisPath: String { path + "/genesis.json" }
   package var settingsPath: String { path + "/settings.json" }
-  var lockPath: String { path + "/settings.lock" }
+  package var lockPath: String { path + "/settings.lock" }
 
   package func node(_ name: String) -> NodeDirectory { NodeDirectory(path: path + "/" + name) }
 
@@ -81,6 +101,17 @@ package struct ClusterDirectory {
     }
   }
 
+  /// As `claim`, but it also waits for a holder in this process. Only the caller may `release` that claim.
+  package func claimAlone(making: Bool = false, secondsMax: Int? = nil) async throws {
+    let lock: FileLock = try await withCheckedThrowingContinuation { continuation in
+      // The wait blocks its thread, and the holder may need all threads that run tasks.
+      Thread.detachNewThread {
+        continuation.resume(with: Result { try self.lock(making: making, secondsMax: secondsMax) })
+      }
+    }
+    Self.claims.withLock { $0[path] = lock }
+  }
+
   package func release() { Self.claims.withLock { $0.removeValue(forKey: path) }?.release() }
 
   /// As `claim`, for what is soon done; threads of this process wait for each other as well.
@@ -100,7 +131,7 @@ package struct ClusterDirectory {
         throw nothingThere
       }
     } onWait: { other in
-      Output.note("\(other) is changing \(path): waiting for it")
+      note("\(other) is changing \(path): waiting for it")
     }
   }
 

@@ -1,0 +1,2 @@
+// Nearly every command uses a directory or throws a `CommandError`, so one import is enough.
+@_exported import Directories

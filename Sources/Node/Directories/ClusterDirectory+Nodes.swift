@@ -1,0 +1,78 @@
+import Foundation
+import NIOCore
+import Provisioning
+import RialtoClient
+
+extension ClusterDirectory {
+  private static let anyPort = "127.0.0.1:0"
+
+  /// Prepares a node's directory, and has the node run: in a new process, or in this one.
+  /// - Parameters:
+  ///   - isWatched: people watch the cluster, and want to see damage found at once. False for benchmarks.
+  ///   - further: more arguments for a new process.
+  ///   - run: starts the node, and returns once it listens.
+  package func launch<Node>(
+    _ name: String, isWatched: Bool = true, further: [String] = [],
+    _ run: (NodeLaunch) async throws -> (Node, http: String?, fix: String?)
+  ) async throws -> Node {
+    let settings = try settings()
+    let (http, fix) = (settings.httpAddresses?[name], settings.fixAddresses?[name])
+    // Pages, monitors and trading programs find a restarted node where it was, unless that port is taken by now.
+    func plan(after failure: String = "") throws -> NodeLaunch {
+      func port(_ last: String?) -> String {
+        guard let last, Self.isFree(last), !failure.contains("cannot listen on \(last):") else { return Self.anyPort }
+        return last
+      }
+      var launch = try prepare(name, settings, further)
+      if settings.fix == true { launch.fix = port(fix) }
+      if settings.http == true {
+        (launch.http, launch.clusterPath) = (port(http), path)
+        if isWatched { launch.scrubInterval = TimeSpan(milliseconds: 400) }
+      }
+      return launch
+    }
+    let asked = try plan()
+    let started: (node: Node, http: String?, fix: String?)
+    do {
+      started = try await run(asked)
+    } catch {
+      // The system may have given a port to another socket, also to one that has ended with this node.
+      guard !(error is CancellationError), let free = try? plan(after: "\(error)"),
+        (free.http, free.fix) != (asked.http, asked.fix)
+      else { throw error }
+      started = try await run(free)
+    }
+    if started.http ?? http != http || started.fix ?? fix != fix {
+      try set(http: started.http, fix: started.fix, of: name)
+    }
+    return started.node
+  }
+
+  /// Whether a node could listen there.
+  private static func isFree(_ text: String) -> Bool {
+    guard let address = Address(text), let place = try? SocketAddress(ipAddress: address.host, port: Int(address.port))
+    else { return false }
+    let descriptor = socket(AF_INET, Int32(SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue), 0)
+    guard descriptor >= 0 else { return false }
+    defer { close(descriptor) }
+    var on: Int32 = 1
+    setsockopt(descriptor, SOL_SOCKET, SO_REUSEADDR, &on, socklen_t(MemoryLayout<Int32>.size))
+    return place.withSockAddr { bind(descriptor, $0, socklen_t($1)) == 0 }
+  }
+
+  private func prepare(_ name: String, _ settings: Settings, _ further: [String]) throws -> NodeLaunch {
+    let files = node(name)
+    // If the directory was lost, create it again: the node then rejoins.
+    try make(files.path)
+    // Remove the record of an earlier process, whose pid may be reused.
+    if !files.isInUse { files.removeRunning() }
+    // A local cluster's settings say which nodes belong to it.
+    try LeftFile(in: files.path).remove()
+    var launch = NodeLaunch(name: name, files: files, genesisPath: genesisPath, settings: settings, further: further)
+    // Any one address would do; those of the others that run are all given, since some may be about to stop.
+    if !further.contains("--peer") { launch.peers = try running().filter { $0.name != name }.map(\.address) }
+    // A local cluster is open unless somebody has secured it. Another program gets its mode from its caller.
+    launch.isInsecure = program == nil && !further.contains("--secure") && !SecureFile(in: files.path).isRemembered
+    return launch
+  }
+}
