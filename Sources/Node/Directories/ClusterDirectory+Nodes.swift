@@ -10,23 +10,25 @@ extension ClusterDirectory {
   /// - Parameters:
   ///   - isWatched: people watch the cluster, and want to see damage found at once. False for benchmarks.
   ///   - further: more arguments for a new process.
-  ///   - run: starts the node, and returns once it listens.
+  ///   - run: starts the node, and returns once it listens and has published its record.
   package func launch<Node>(
     _ name: String, isWatched: Bool = true, further: [String] = [],
     _ run: (NodeLaunch) async throws -> (Node, http: String?, fix: String?)
   ) async throws -> Node {
+    try await invite(name)
     let settings = try settings()
-    let (http, fix) = (settings.httpAddresses?[name], settings.fixAddresses?[name])
-    // Pages, monitors and trading programs find a restarted node where it was, unless that port is taken by now.
+    let (lastPort, http, fix) = (settings.nodePorts?[name], settings.httpAddresses?[name], settings.fixAddresses?[name])
+    // Clients, pages and monitors find a restarted node where it was, unless that port is taken by now.
     func plan(after failure: String = "") throws -> NodeLaunch {
-      func port(_ last: String?) -> String {
-        guard let last, Self.isFree(last), !failure.contains("cannot listen on \(last):") else { return Self.anyPort }
-        return last
-      }
+      func isUsable(_ place: String) -> Bool { Self.isFree(place) && !failure.contains("cannot listen on \(place):") }
+      func port(_ last: String?) -> String { last.flatMap { isUsable($0) ? $0 : nil } ?? Self.anyPort }
       var launch = try prepare(name, settings, further)
+      let host = launch.listen.host
+      let wanted = [lastPort, launch.listen.port].compactMap { $0.map { Address(host: host, port: $0) } }
+      launch.listen = wanted.first { isUsable($0.description) } ?? Address(host: host, port: 0)
       if settings.fix == true { launch.fix = port(fix) }
       if settings.http == true {
-        (launch.http, launch.clusterPath) = (port(http), path)
+        (launch.http, launch.clusterPath) = (port(http), isShared ? nil : path)
         if isWatched { launch.scrubInterval = TimeSpan(milliseconds: 400) }
       }
       return launch
@@ -38,12 +40,13 @@ extension ClusterDirectory {
     } catch {
       // The system may have given a port to another socket, also to one that has ended with this node.
       guard !(error is CancellationError), let free = try? plan(after: "\(error)"),
-        (free.http, free.fix) != (asked.http, asked.fix)
+        (free.listen, free.http, free.fix) != (asked.listen, asked.http, asked.fix)
       else { throw error }
       started = try await run(free)
     }
-    if started.http ?? http != http || started.fix ?? fix != fix {
-      try set(http: started.http, fix: started.fix, of: name)
+    let port = node(name).running.flatMap { Address($0.address) }?.port
+    if (port ?? lastPort, started.http ?? http, started.fix ?? fix) != (lastPort, http, fix) {
+      try set(port: port, http: started.http, fix: started.fix, of: name)
     }
     return started.node
   }
@@ -65,12 +68,17 @@ extension ClusterDirectory {
     // If the directory was lost, create it again: the node then rejoins.
     try make(files.path)
     // Remove the record of an earlier process, whose pid may be reused.
-    if !files.isInUse { files.removeRunning() }
+    files.removeStaleRunning()
     // A local cluster's settings say which nodes belong to it.
     try LeftFile(in: files.path).remove()
     var launch = NodeLaunch(name: name, files: files, genesisPath: genesisPath, settings: settings, further: further)
     // Any one address would do; those of the others that run are all given, since some may be about to stop.
     if !further.contains("--peer") { launch.peers = try running().filter { $0.name != name }.map(\.address) }
+    if isShared {
+      launch.peers += contacts.map(\.description)
+      (launch.listen, launch.secretPath) = (Self.sharedListen, secretPath)
+      return launch
+    }
     // A local cluster is open unless somebody has secured it. Another program gets its mode from its caller.
     launch.isInsecure = program == nil && !further.contains("--secure") && !SecureFile(in: files.path).isRemembered
     return launch

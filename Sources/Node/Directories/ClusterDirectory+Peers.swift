@@ -20,7 +20,7 @@ extension ClusterDirectory {
       try create(settings)
       return Seat(name: settings.names[0], role: .founder)
     }
-    guard !settings.names.isEmpty else { throw noNodeLeft }
+    guard !settings.names.isEmpty || isShared else { throw noNodeLeft }
     let idle = settings.names.filter { !node($0).isInUse }.sorted(byName: \.self)
     if let name = idle.first(where: mayBeMember) ?? idle.first { return Seat(name: name, role: .resumed) }
     let name = try unusedName()
@@ -35,22 +35,25 @@ extension ClusterDirectory {
     guard settings.names.count < Self.nodesMax else {
       throw CommandError("a local cluster has at most \(Self.nodesMax) nodes")
     }
-    return "n\(highestNumber(in: settings) + 1)"
+    return isShared ? Self.nameOnThisHost() : "n\(highestNumber(in: settings) + 1)"
   }
 
   /// Removes a node from the settings, and deletes its directory.
   package func delete(_ name: String) throws {
+    try remember(members(knownTo: name))
     try change { settings in
       settings.highestNumber = highestNumber(in: settings)
       settings.names.removeAll { $0 == name }
+      settings.nodePorts?[name] = nil
       settings.httpAddresses?[name] = nil
       settings.fixAddresses?[name] = nil
     }
     try FileManager.default.removeItem(atPath: node(name).path)
   }
 
-  /// How many more members must run for a quorum.
-  package func nodesLackingForQuorum() throws -> Int {
+  /// How many more members must run for a quorum; nil if members may run on other machines.
+  package func nodesLackingForQuorum() throws -> Int? {
+    if isShared { return nil }
     let members = try settings().names.filter(mayBeMember)
     return max(0, members.count / 2 + 1 - members.count { node($0).isInUse })
   }

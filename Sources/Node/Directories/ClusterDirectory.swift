@@ -11,6 +11,8 @@ import Synchronization
 /// genesis.json             member list
 /// settings.json            what the nodes are started with
 /// settings.lock            held by the command that makes or changes the cluster
+/// cluster.secret           in a shared cluster: the credential of its nodes and commands
+/// cluster.peers            in a shared cluster: where its members were seen
 /// quickfix.d/              with FIX: settings, store and log of an initiator
 /// n1/key, node.sqlite …    one directory a node
 /// ```
@@ -23,6 +25,8 @@ package struct ClusterDirectory: Sendable {
     package var logLevel: String
     /// Nodes that it has now: added ones are in it, removed ones not.
     package var names: [String]
+    /// By name, the port on which each node has listened last.
+    var nodePorts: [String: UInt16]?
     /// Whether nodes that are started answer HTTP and WebSocket; nil is no.
     package var http: Bool?
     /// By name, where each node has answered HTTP last.
@@ -198,8 +202,9 @@ package struct ClusterDirectory: Sendable {
   }
 
   /// Remembers a node's addresses; nil keeps the last one.
-  func set(http: String?, fix: String?, of name: String) throws {
+  func set(port: UInt16?, http: String?, fix: String?, of name: String) throws {
     try change { settings in
+      if let port { settings.nodePorts = (settings.nodePorts ?? [:]).merging([name: port]) { $1 } }
       if let http { settings.httpAddresses = (settings.httpAddresses ?? [:]).merging([name: http]) { $1 } }
       if let fix { settings.fixAddresses = (settings.fixAddresses ?? [:]).merging([name: fix]) { $1 } }
     }
@@ -209,6 +214,8 @@ package struct ClusterDirectory: Sendable {
   package func mayRemove(_ name: String) throws {
     try claim()
     try knows(name)
+    // The node itself refuses to leave if no member on another machine remains.
+    if isShared { return }
     guard try settings().names.count > 1 else {
       throw CommandError(
         "\(name) is the last node of the cluster in \(path): its orders would be lost",
@@ -229,11 +236,14 @@ package struct ClusterDirectory: Sendable {
   }
 
   package var nothingRuns: CommandError {
-    CommandError("no node of \(path) is running", advice: "Start them with `rialto cluster up\(option)`.")
+    CommandError(
+      "no node of \(path) is running",
+      advice: isShared ? "Start one with `rialto peer\(option)`." : "Start them with `rialto cluster up\(option)`.")
   }
 
   package var noNodeLeft: CommandError {
-    CommandError(
+    if isShared { return nothingRuns }
+    return CommandError(
       "the cluster in \(path) has no node left",
       advice: "Remove it with `rialto cluster down --remove\(option)`, and start a new one.")
   }

@@ -79,6 +79,9 @@ package struct NodeDirectory {
 
   package func removeRunning() { try? FileManager.default.removeItem(atPath: runningPath) }
 
+  /// Removes the record of a node that has stopped, but not that of another node which has the directory by now.
+  package func removeStaleRunning() { if !isInUse { removeRunning() } }
+
   /// The record of the running process; nil if there is none.
   ///
   /// The file may be stale and its pid reused, and a copy of the directory still names the
