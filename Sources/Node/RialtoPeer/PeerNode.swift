@@ -11,7 +11,7 @@ package enum PeerEntry: Sendable {
   /// The same, but other machines may join it.
   case share
   /// The cluster that this line names.
-  case join(String)
+  case join(JoinLine)
 }
 
 /// The node of a peer: it takes a seat in a cluster's directory, runs in this process, and leaves.
@@ -48,7 +48,7 @@ package final class PeerNode: Sendable {
   ) async throws {
     try await directory.claimAlone(making: true)
     defer { directory.release() }
-    let seat = try await Self.takeSeat(in: directory, entry, logger: logger)
+    let seat = try await Self.takeSeat(in: directory, entry)
     let found = try directory.running().map(\.name)
     onSeat(seat, found)
     let (outline, end) = (LatestOutline(), Flag())
@@ -79,7 +79,7 @@ package final class PeerNode: Sendable {
       defer { secretWatch?.cancel() }
       let failure = try await server.waitUntilStopped()
       end.isSet.store(true, ordering: .releasing)
-      files.removeRunning()
+      files.removeStaleRunning()
       AddressFile.flush()
       if let failure { throw CommandError(failure) }
     }
@@ -88,10 +88,14 @@ package final class PeerNode: Sendable {
   }
 
   /// - Precondition: the cluster is claimed.
-  private static func takeSeat(
-    in directory: ClusterDirectory, _ entry: PeerEntry, logger: Logger
-  ) async throws -> ClusterDirectory.Seat {
-    try directory.takeSeat()
+  private static func takeSeat(in directory: ClusterDirectory, _ entry: PeerEntry) async throws -> ClusterDirectory.Seat
+  {
+    switch entry {
+    case .local: break
+    case .share: return try directory.takeSeatToShare()
+    case .join(let line): try await directory.join(line)
+    }
+    return try directory.takeSeat()
   }
 
   /// - Throws: if the node or its gateway cannot start; then the node does not run.

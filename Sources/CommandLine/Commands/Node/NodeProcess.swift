@@ -145,7 +145,7 @@ final class NodeProcess: Sendable {
   }
 
   private func unregister() {
-    NodeDirectory(path: options.data).removeRunning()
+    NodeDirectory(path: options.data).removeStaleRunning()
     AddressFile.flush()
   }
 

@@ -19,12 +19,24 @@ final class Lifecycle {
   private let logger: Logger
   /// The node's SQLite file, the write-ahead log of that, and the journal.
   private let paths: [String]
+  /// The directory's lock file, which stays the same file for as long as the directory exists.
+  private let lock: (path: String, inode: ino_t?)
   private var nextLook = NIODeadline.distantPast
 
   init(_ disk: NodeDisk, _ logger: Logger) {
     (self.disk, self.logger) = (disk, logger)
-    paths = [disk.path, disk.path + "-wal", disk.path.dropLast(Store.fileName.count) + JournalFiles.directoryName]
+    let directory = String(disk.path.dropLast(Store.fileName.count))
+    paths = [disk.path, disk.path + "-wal", directory + JournalFiles.directoryName]
+    lock = (directory + Store.lockFileName, Self.inode(of: directory + Store.lockFileName))
   }
+
+  private static func inode(of path: String) -> ino_t? {
+    var status = stat()
+    return stat(path, &status) == 0 ? status.st_ino : nil
+  }
+
+  /// Whether the directory was removed and made again, so that its paths name the files of another node.
+  fileprivate var isDirectoryReplaced: Bool { Self.inode(of: lock.path).map { $0 != lock.inode } ?? false }
 
   var isAboutToStop: Bool { phase.isStopping || leaving.isHandingOver }
 
@@ -49,6 +61,7 @@ final class Lifecycle {
   @discardableResult func stopsIfRemoved(after error: StoreError? = nil) -> Bool {
     var gone = paths.first { access($0, F_OK) != 0 && errno == ENOENT }
     if case .missing(let path)? = error { gone = gone ?? path }
+    if gone == nil, isDirectoryReplaced { gone = disk.path }
     guard let gone else { return false }
     let reason =
       "\(gone) was removed or moved while this node ran, so it can store nothing more; move the data directory back, "
@@ -230,6 +243,8 @@ extension NodeServer {
   public func stop() { loop.execute { self.handOver() } }
 
   private func handOver() {
+    // A clean stop writes files.
+    if life.isDirectoryReplaced { life.stopsIfRemoved() }
     guard !phase.isStopping, life.leaving.beginHandOver() else { return }
     guard phase == .running else { return life.stopNow(nil) }
     members.rememberAddresses()
