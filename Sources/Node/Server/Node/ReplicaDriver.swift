@@ -1,3 +1,4 @@
+import Glibc
 import Logging
 import NIOCore
 import Replica
@@ -41,9 +42,14 @@ final class ReplicaDriver: @unchecked Sendable {
 
   var phase: NodePhase { life.phase }
 
+  /// The monotonic time includes the machine's sleep, so the replica takes a sleep for a pause. Otherwise it would wake
+  /// with the cluster time and the leases from before the sleep. Do not compare it with a `NIODeadline`.
   func now() -> LogicalTime {
-    LogicalTime(
-      wallMilliseconds: configuration.wallClock(), monotonicMicroseconds: NIODeadline.now().uptimeNanoseconds / 1000)
+    var sinceBoot = timespec()
+    clock_gettime(CLOCK_BOOTTIME, &sinceBoot)
+    return LogicalTime(
+      wallMilliseconds: configuration.wallClock(),
+      monotonicMicroseconds: UInt64(sinceBoot.tv_sec) * 1_000_000 + UInt64(sinceBoot.tv_nsec) / 1_000)
   }
 
   /// Milliseconds since 1970 in the cluster's time, on which most members agree.
