@@ -26,7 +26,7 @@ package enum HostNode {
   static var exists: Bool { pathInVariable != nil || FileManager.default.fileExists(atPath: directoryDefault) }
 
   /// Undoes `choose`.
-  static func forget() { chosen.withLock { $0 = nil } }
+  package static func forget() { chosen.withLock { $0 = nil } }
 
   /// - Returns: its address; nil if this host has no such directory.
   /// - Throws: `CommandError` if it has, and no node can be found there.

@@ -27,14 +27,17 @@ struct GatewayCommand: AsyncParsableCommand {
         rialto gateway --http 127.0.0.1:8080 --to n1,n2 --cluster-secret secret
         rialto gateway --fix 0.0.0.0:9878 --to n1,n2 --cluster-secret secret \\
           --tls-cert cert.pem --tls-key cert.key
-        rialto gateway --http 127.0.0.1:8080 --to 127.0.0.1:7001 --insecure
+        rialto gateway --http 127.0.0.1:8080 --insecure
       """)
 
   @Option(help: ArgumentHelp("Serve HTTP and WebSocket here; port 0 means any free port.", valueName: "host:port"))
   var http: String?
   @Option(help: .fixPort) var fix: String?
-  @Option(help: ArgumentHelp("Node names or host:port, separated by commas.", valueName: "nodes"))
-  var to: AddressList
+  @Option(
+    help: ArgumentHelp(
+      "Node names or host:port, separated by commas. (default: the local cluster, or this host's node)",
+      valueName: "nodes"))
+  var to: AddressList?
   @Flag(help: "Try the nodes in random order, so that several gateways spread over them.") var shuffle = false
   @OptionGroup var secret: ClusterSecretOption
   @OptionGroup var access: AccessOptions
@@ -52,6 +55,9 @@ struct GatewayCommand: AsyncParsableCommand {
   func run() async throws {
     Output.stopWaitingForReaders()
     let ports = try options.ports(http: http, fix: fix)
+    // A gateway may start before its hosts resolve, and never uses the key of this host's node.
+    let nodes = try await to?.addresses(asksHostNode: false) ?? ClusterDirectory.localAddresses()
+    HostNode.forget()
     let key = try ClientKey.given()
     guard !access.insecure || key?.isClusterSecret != true else {
       throw CommandError("--insecure contradicts --cluster-secret", advice: AccessOptions.leaveOutInsecure)
@@ -63,8 +69,6 @@ struct GatewayCommand: AsyncParsableCommand {
         advice: "Give --cluster-secret. Or run `rialto account add gateway --account 0 --scopes admin --out FILE` at a "
           + "node, and name the file in RIALTO_KEY_FILE." + open)
     }
-    // A gateway may start before its hosts resolve, and never uses the key of this host's node.
-    let nodes = try await to.addresses(asksHostNode: false)
     var configuration = try options.configuration(
       ports, access, nodes: shuffle ? nodes.shuffled() : nodes, logger: .standardError(logLevel))
     configuration.credential = key?.credential

@@ -96,7 +96,7 @@ struct OptionVariables {
   private func isExpected(_ name: String) -> Bool {
     func isOf(_ options: [String]) -> Bool { options.contains { Self.variable([$0]) == name } }
     if path == ["node"] { return isOf(["cluster"]) }
-    if path == ["gateway"] { return isOf(["cluster", "key-file"]) }
+    if path == ["gateway"] { return isOf(["cluster", "data", "key-file"]) }
     // Local clusters are open anyway.
     if isOf(Self.ofClients + Self.common + ["insecure"]) { return true }
     // The nodes that these start do not get the variables.

@@ -10,7 +10,7 @@ package struct LogCommand: AsyncParsableCommand, ReviewsOptions {
     commandName: "log",
     abstract: "Print the entries of a node's log in their total order.",
     discussion: """
-      NODE is the data directory of a running or stopped node, or the address of a running node. The columns are sort \
+      NODE is a data directory, a node's name, or the address of a running node. The columns are sort \
       key (timestamp@origin), entry id, author and content. An origin is the number of the node that wrote the entry. \
       --from and --to are inclusive, and accept 'final', a timestamp (1795287243123.4), timestamp@origin, an entry id \
       (2-1841) or a time (2026-11-21T22:19:07Z).
@@ -25,9 +25,11 @@ package struct LogCommand: AsyncParsableCommand, ReviewsOptions {
       """)
 
   @Argument(
-    help: ArgumentHelp("Data directory of a node, or host:port of a running one.", valueName: "node"),
+    help: ArgumentHelp(
+      "Data directory, name or host:port of a node. (default: a node of the local cluster, or this host's node)",
+      valueName: "node"),
     completion: .directory)
-  var place: String
+  var place: String?
   @Option(help: ArgumentHelp("First entry.", valueName: "position")) var from: String?
   @Option(help: ArgumentHelp("Last entry.", valueName: "position")) var to: String?
   @Option(help: "Only the log of this origin: its index, or a node's name (its newest origin).")
@@ -50,20 +52,29 @@ package struct LogCommand: AsyncParsableCommand, ReviewsOptions {
 
   package func review(_ options: inout OptionReview) {
     options.doubtsStamps(of: "from", "to")
-    options.ignores("genesis", if: !DataDirectory.isDirectory(place), "with an address")
-    options.ignores("cluster-secret", if: DataDirectory.isDirectory(place), "with a directory")
+    let isDirectory = place.map(DataDirectory.isDirectory) ?? false
+    options.ignores("genesis", if: !isDirectory, "with an address")
+    options.ignores("cluster-secret", if: isDirectory, "with a directory")
   }
 
   package func run() async throws {
-    if DataDirectory.isDirectory(place) { return try printFile() }
-    guard let address = Address(place), address.port > 0 else {
+    guard let place else { return try await printNode(among: ClusterDirectory.localAddresses()) }
+    if DataDirectory.isDirectory(place) { return try printFile(place) }
+    let nodes = place.contains("/") ? nil : AddressList(argument: place)
+    if let nodes, !nodes.hasNames { return try await printNode(among: nodes.addresses()) }
+    // A word without a port may be a mistyped directory, so it never counts as a host.
+    switch nodes == nil ? nil : try await NodeNames.resolve([place]).first {
+    case .stopped(_, let directory)?: try printFile(directory)
+    case .address(let address)? where address.host.lowercased() != place.lowercased():
+      try await printNode(among: nodes.addressesOrLocal())
+    case .address?, nil:
       throw CommandError(
-        "\(place) is neither a directory nor an address", advice: "give a node's data directory, or host:port")
+        "\(place) is neither a directory nor an address", advice: "give a node's data directory, its name, or host:port"
+      )
     }
-    try await printNode(address)
   }
 
-  private func printFile() throws {
+  private func printFile(_ place: String) throws {
     let file = try DataDirectory.open(place, genesis: genesis)
     var chosen: OriginIndex?
     if let origin {
@@ -91,11 +102,11 @@ package struct LogCommand: AsyncParsableCommand, ReviewsOptions {
     throw ExitCode.notGood
   }
 
-  private func printNode(_ address: Address) async throws {
-    let client = try await NodeConnector.connect(to: address)
+  private func printNode(among addresses: [Address]) async throws {
+    let client = try await NodeConnector.connect(toAny: addresses, account: AccountID(1))
     try await client.warnIfStale()
     let status = try await client.statusWithAllLogs()
-    let names = try await names(NodeSource(client: client, address: address), status)
+    let names = try await names(NodeSource(client: client, address: client.address), status)
     var chosen: OriginIndex?
     if let origin {
       guard let place = UInt32(origin) ?? names.lastIndex(of: origin).map(UInt32.init), place < names.count else {
