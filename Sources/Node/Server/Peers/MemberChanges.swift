@@ -94,7 +94,7 @@ final class MemberChanges: NodePart {
     return Introduction(
       grant: grant, isSecure: configuration.isSecure, genesis: configuration.genesis,
       members: members.map { index, node in
-        let address = index == replica.member ? own.description : replica.address(of: index, onSameHost: isLocal)
+        let address = index == replica.member ? own.description : links.address(of: index, onSameHost: isLocal)
         return Introduction.Member(key: node.publicKey, address: address ?? "")
       })
   }
@@ -135,6 +135,7 @@ final class MemberChanges: NodePart {
       return call.refuse(.notReady, reason)
     }
     logger.notice("leaving")
+    rememberAddresses()
     driver.input(.leave)
     if leavesWithoutVoting { left() } else { waitToLeave(as: replica.member) }
   }
@@ -186,7 +187,9 @@ final class MemberChanges: NodePart {
     var new = AddressFile(port: addresses.listeners.port)
     for (origin, node) in access.roster.members where node.publicKey != configuration.key.publicKey {
       let key = node.publicKey.description
-      new.members[key] = replica.address(of: origin) ?? old.members[key]
+      // Without a link, the address book may offer an address that the member has given up.
+      let known = replica.member == nil || links.isLinked(to: node.publicKey) ? nil : old.members[key]
+      new.members[key] = known ?? links.address(of: origin) ?? old.members[key]
     }
     guard new != old else { return }
     savedAddresses = new

@@ -67,6 +67,16 @@ final class PeerLinks: NodePart {
     replica.origin(of: peer).flatMap { replica.registered($0)?.name } ?? "a node that follows"
   }
 
+  /// Where a member can be dialled. The address book keeps a machine's former addresses too, so a link knows better.
+  func address(of origin: OriginIndex, onSameHost isSameHost: Bool = true) -> String? {
+    let key = replica.registered(origin)?.publicKey
+    for case let link? in links {
+      guard case .member(let linked, _, let advertised)? = link.established?.peer, linked == key else { continue }
+      if !advertised.isEmpty, !link.isOnSameHost, HostReach(address: advertised) == .network { return advertised }
+    }
+    return replica.address(of: origin, onSameHost: isSameHost)
+  }
+
   /// The keys of this node and of its linked peers.
   var connectedKeys: [PublicKey] {
     all.compactMap { $0.link.established?.publicKey } + [configuration.key.publicKey]
@@ -77,7 +87,7 @@ final class PeerLinks: NodePart {
     replica.viewValue.members.map(\.origin).filter { $0 != replica.member }.compactMap { origin in
       guard let node = replica.registered(origin), !isCut(from: node.publicKey),
         replica.viewValue.isWriter(origin) || isLinked(to: node.publicKey),
-        let address = replica.address(of: origin).flatMap({ Address($0) })
+        let address = self.address(of: origin).flatMap({ Address($0) })
       else { return nil }
       return (node.name, address, node.publicKey)
     }
@@ -222,7 +232,7 @@ extension PeerLinks: StatusSource {
       let link = linked.first { $0.origin == origin }
       var peer = PeerStatus(
         origin: origin.value, name: replica.registered(origin)?.name ?? "",
-        address: replica.address(of: origin, onSameHost: isOnSameHost) ?? "",
+        address: address(of: origin, onSameHost: isOnSameHost) ?? "",
         connected: link != nil, queuedBytes: UInt64(link?.bytes ?? 0))
       peer.publicKey = replica.registered(origin)?.publicKey.description
       if let link { peer.gossips = replica.gossip.gossips(with: link.peer) } else { peer.gossips = false }
