@@ -16,6 +16,8 @@ extension ClusterDirectory {
       }
       if exists(removedPath) { try removeFiles() }
       try expectNoOtherCluster()
+      // The secret of an interrupted join would expose the new cluster.
+      for file in sharingPaths where exists(file) { try FileManager.default.removeItem(atPath: file) }
       var members: [Genesis.Member] = []
       for name in Self.names(settings.nodes) {
         try make(node(name).path)
@@ -74,12 +76,13 @@ extension ClusterDirectory {
     }
   }
 
-  private func removeFiles() throws {
+  func removeFiles() throws {
     for name in nodesOnDisk() { try FileManager.default.removeItem(atPath: node(name).path) }
     // A command that was killed while it replaced a file has left the new one under another name.
     let partial = ((try? FileManager.default.contentsOfDirectory(atPath: path)) ?? []).map { path + "/" + $0 }
       .filter { $0.hasSuffix(".partial") && [genesisPath + ".", settingsPath + "."].contains(where: $0.hasPrefix) }
-    for file in partial + [genesisPath, initiatorFolder, path + "/remove.lock", removedPath] where exists(file) {
+    let files = sharingPaths + [genesisPath, initiatorFolder, path + "/remove.lock", removedPath]
+    for file in partial + files where exists(file) {
       try FileManager.default.removeItem(atPath: file)
     }
   }

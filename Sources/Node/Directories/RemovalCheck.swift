@@ -43,6 +43,11 @@ package struct RemovalCheck {
         "\(name) was dropped before it had left, and order \(lost) is only on its disk",
         advice: "Its files stay, and it was not removed. " + again)
     }
+    if directory.isShared {
+      return CommandError(
+        "no other member confirms that \(name) has left, and that it has the orders of \(name)",
+        advice: "Its files stay; `rialto peer\(directory.option)` resumes it.")
+    }
     return CommandError(
       "\(name) could not leave: it exited but is still a member",
       advice: "Its files stay, and it was not removed. Is a majority running and connected? "
@@ -72,23 +77,23 @@ package struct RemovalCheck {
   }
 
   /// The first answer from another node; nil if none comes in time.
-  private func others<Value>(_ ask: (RunningNode) async throws -> Value?) async throws -> Value? {
+  private func others<Value>(_ ask: (Address) async throws -> Value?) async throws -> Value? {
     try await poll(seconds: Self.waitSeconds, everyMilliseconds: 50) {
-      for node in try directory.running() where node.name != name {
+      let local = try directory.running().filter { $0.name != name }.compactMap { Address($0.address) }
+      for node in ClusterDirectory.distinct(local + directory.members(knownTo: name) + directory.contacts) {
         if let value = try await ask(node) { return value }
       }
       return nil
     }
   }
 
-  private func connect(to node: RunningNode, patienceMilliseconds: Int64 = 10_000) async throws -> RialtoClient {
-    guard let address = Address(node.address) else { throw CommandError("'\(node.address)' is not a valid address") }
-    return try await RialtoClient.connect(
+  private func connect(to address: Address, patienceMilliseconds: Int64 = 10_000) async throws -> RialtoClient {
+    try await RialtoClient.connect(
       to: address, account: AccountID(1), name: "rialto", timeoutMilliseconds: patienceMilliseconds,
-      requestTimeoutMilliseconds: patienceMilliseconds)
+      requestTimeoutMilliseconds: patienceMilliseconds, credential: directory.credential)
   }
 
-  private func status(of node: RunningNode) async -> NodeStatus? {
+  private func status(of node: Address) async -> NodeStatus? {
     guard let client = try? await connect(to: node, patienceMilliseconds: Self.answerMilliseconds) else { return nil }
     let status = try? await client.statusWithAllLogs()
     await client.close()
@@ -104,7 +109,7 @@ package struct RemovalCheck {
   }
 
   /// How much of the origin's log `node` holds; nil while that log is open in its view.
-  private func held(of origin: OriginIndex, by node: RunningNode) async -> UInt64? {
+  private func held(of origin: OriginIndex, by node: Address) async -> UInt64? {
     // A node that does not know the origin yet is still in an earlier view.
     guard let status = await status(of: node), origin.int < status.vector.count, status.origin != nil,
       !status.peers.contains(where: { $0.origin == origin.value }) || !isWriter(at: status)

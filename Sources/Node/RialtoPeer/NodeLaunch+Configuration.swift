@@ -8,7 +8,8 @@ extension NodeLaunch {
   package func configuration(logger: Logger) throws -> NodeConfiguration {
     try files.create { logger.warning("\($0)") }
     let invitation = try AcceptedInvitation.load(from: files.path)
-    let remembered = isDemo ? nil : AddressFile.load(from: files.path)
+    let remembers = !isDemo || secretPath != nil
+    let remembered = remembers ? AddressFile.load(from: files.path) : nil
     var addresses = peers.compactMap { Address($0) }
     for address in (invitation?.introduction.addresses ?? []) + (remembered?.peers ?? []) {
       if !addresses.contains(address) { addresses.append(address) }
@@ -18,7 +19,7 @@ extension NodeLaunch {
       dataDirectory: files.path, listen: listen, peers: addresses, seed: .random(in: 0 ... .max), logger: logger)
     (configuration.isSecure, configuration.invitation) = (!isInsecure, invitation)
     if let secretPath { configuration.clusterSecret = try ClusterSecret(file: secretPath) }
-    (configuration.isDemo, configuration.remembersAddresses) = (isDemo, !isDemo)
+    (configuration.isDemo, configuration.remembersAddresses) = (isDemo, remembers)
     configuration.gossip.fanout = settings.fanout
     if let scrubInterval { configuration.scrubMicroseconds = scrubInterval.milliseconds * 1_000 }
     configuration.writers = writers

@@ -56,7 +56,8 @@ public final class Peer: Sendable {
     // The program may change its working directory.
     let path = URL(fileURLWithPath: directory ?? ClusterDirectory.usualPath).path
     let node = try await PeerNode(
-      in: ClusterDirectory(path: path) { logger.info("\($0)") }, entry: line.map(PeerEntry.join) ?? .local,
+      in: ClusterDirectory(path: path) { logger.info("\($0)") },
+      entry: try line.map { .join(try JoinLine($0)) } ?? .local,
       logger: logger, adjust: { $0.stopsIfDiskIsFull = true })
     do {
       return Peer(node, try await connect(to: node))

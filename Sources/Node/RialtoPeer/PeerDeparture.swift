@@ -29,6 +29,8 @@ package struct PeerDeparture {
   private static let settleTime = Duration.seconds(2)
   /// The time to learn that the peer before this one has left.
   private static let viewTime = Duration.milliseconds(200)
+  /// Other machines do not share the cluster's lock. A peer that has just left there needs this one to confirm that.
+  private static let confirmationTime = Duration.milliseconds(500)
 
   let name: String
   let directory: ClusterDirectory
@@ -46,11 +48,16 @@ package struct PeerDeparture {
     do {
       let deadline = max(settled, .now + Self.viewTime)
       while let obstacle = Self.obstacle(outline.value) {
-        guard .now < deadline, try mayChange(outline.value) else { return obstacle }
+        guard .now < deadline, try mayChange(outline.value) else {
+          if directory.isShared, outline.value.names.count > 1 { try await Task.sleep(for: Self.confirmationTime) }
+          return obstacle
+        }
         try await Task.sleep(for: .milliseconds(10))
       }
       // Members that were started by hand are not in the directory, so the next peer could not find them.
-      guard try isAnotherRunning() else { return .other("no other node of \(directory.path) runs") }
+      guard try directory.isShared || isAnotherRunning() else {
+        return .other("no other node of \(directory.path) runs")
+      }
       let client = try await RialtoClient.connect(
         to: server.address, account: AccountID(0), name: "peer", credential: server.credential)
       return try await LeaveRequest.leave(client).map { .other($0.text.replacing("; it stays a member", with: "")) }

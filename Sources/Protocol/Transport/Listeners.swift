@@ -80,13 +80,22 @@ public enum HostAddress {
   /// The address of the default route's interface or, without a default route, of the only interface; nil if it cannot
   /// be determined.
   public static func find() -> IPAddress? {
-    let devices = (try? System.enumerateDevices()) ?? []
-    let found = devices.compactMap { device -> (name: String, ip: IPAddress)? in
+    let found = interfaces()
+    if let route = defaultInterface() { return found.first { $0.name == route }?.ip }
+    return found.count == 1 ? found[0].ip : nil
+  }
+
+  /// All IPv4 addresses but loopback, with that of the default route first.
+  package static func all() -> [IPAddress] {
+    let (found, route) = (interfaces(), defaultInterface())
+    return (found.filter { $0.name == route } + found.filter { $0.name != route }).map(\.ip)
+  }
+
+  private static func interfaces() -> [(name: String, ip: IPAddress)] {
+    ((try? System.enumerateDevices()) ?? []).compactMap { device -> (name: String, ip: IPAddress)? in
       guard let ip = device.address?.ip, ip.isVersion4, !ip.isLoopback, !ip.isWildcard else { return nil }
       return (device.name, ip)
     }
-    if let route = defaultInterface() { return found.first { $0.name == route }?.ip }
-    return found.count == 1 ? found[0].ip : nil
   }
 
   /// The first line of the kernel's table that is for every destination.

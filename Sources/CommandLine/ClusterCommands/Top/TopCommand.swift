@@ -92,7 +92,7 @@ package struct TopCommand: AsyncParsableCommand, ReviewsOptions {
         "there is no cluster in \(directory.path)",
         advice: "Name a node with --to host:port, or start a cluster with `rialto cluster up`.")
     }
-    return ClusterSurvey(seeds: [], demo: ClusterControls(path: directory.path))
+    return ClusterSurvey(seeds: [], demo: ClusterControls(path: directory.path), credential: directory.credential)
   }
 
   /// The node whose market is shown: one that keeps up, if there is any.

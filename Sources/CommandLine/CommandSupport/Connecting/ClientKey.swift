@@ -17,7 +17,8 @@ package struct ClientKey: Sendable {
 
   package var isClusterSecret: Bool { account == nil && checksNodes }
 
-  /// The key of `--cluster-secret`, else of RIALTO_KEY_FILE, else of RIALTO_CLUSTER_SECRET, else of the `HostNode`.
+  /// The key of `--cluster-secret`, else of RIALTO_KEY_FILE, else of RIALTO_CLUSTER_SECRET, else of the shared
+  /// cluster or the `HostNode` that the command has found.
   /// - Returns: nil if none of them names a file.
   package static func given() throws -> ClientKey? {
     let (option, ambient) = (ClusterSecretOption.given, path(in: ClusterSecretOption.variable))
@@ -28,7 +29,7 @@ package struct ClientKey: Sendable {
       }
       do { return try ClientKey(path: path) } catch { throw CommandError("\(variable): \(error)") }
     }
-    if let path = option ?? ambient { return try ClientKey(secretPath: path) }
+    if let path = option ?? ambient ?? ClusterDirectory.selectedSecretPath { return try ClientKey(secretPath: path) }
     return try HostNode.keyPath.map(ClientKey.init(path:))
   }
 

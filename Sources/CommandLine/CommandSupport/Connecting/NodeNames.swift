@@ -64,6 +64,9 @@ package enum NodeNames {
       }
       return address
     }
+    if let members = await membersOfSharedCluster(words, addresses, in: directory) {
+      return members.map(NodePlace.address)
+    }
     let asHosts = addresses.map(NodePlace.address)
     guard words.contains(where: mayBeName) else { return asHosts }
     let localNames = try directory?.settings().names ?? ClusterDirectory.localNames
@@ -89,6 +92,7 @@ package enum NodeNames {
     // This throws if several clusters could be meant.
     if directory == nil { _ = try ClusterDirectory.hostNodeInstead() }
     let cluster = try directory ?? ClusterDirectory.local
+    if words.allSatisfy(localNames.contains) { cluster.select() }
     return try zip(words, addresses).map { word, host in
       guard localNames.contains(word) else {
         if unresolved.contains(word) { throw unknown(word, in: "the cluster in \(cluster.path)", localNames) }
@@ -118,7 +122,34 @@ package enum NodeNames {
       HostNode.forget()
       return nil
     }
-    var members = [client.welcome.nodeName: home]
+    return await members(knownTo: client)
+  }
+
+  /// Selects the local cluster if it is shared, and if each word is the name or the address of one of its members.
+  /// - Returns: the addresses of those members; nil if the cluster is not meant.
+  private static func membersOfSharedCluster(
+    _ words: [String], _ addresses: [Address], in directory: ClusterDirectory?
+  ) async -> [Address]? {
+    guard let cluster = directory ?? (HostNode.pathInVariable == nil ? try? ClusterDirectory.local : nil),
+      let credential = cluster.credential, let line = try? cluster.joinLine(),
+      let home = cluster.demoNodes.first(where: { $0.address != nil && !$0.isPaused })?.address,
+      let client = try? await NodeConnector.connect(to: home, credential: credential)
+    else { return nil }
+    let members = await members(knownTo: client)
+    let known = line.addresses + Array(members.values)
+    let found = zip(words, addresses).compactMap { word, address -> Address? in
+      if known.contains(address) { return address }
+      // A word that is a host too is ambiguous.
+      return members[word].flatMap { (try? address.lookUp()) == nil ? $0 : nil }
+    }
+    guard found.count == words.count else { return nil }
+    cluster.select()
+    return found
+  }
+
+  /// The addresses by name. It closes the client.
+  private static func members(knownTo client: RialtoClient) async -> [String: Address] {
+    var members = [client.welcome.nodeName: client.address]
     for peer in (try? await client.peers()) ?? [] where members[peer.name] == nil {
       if let address = Address(peer.address), address.port > 0 { members[peer.name] = address }
     }

@@ -1,9 +1,22 @@
 import Foundation
 import Reports
 import RialtoClient
+import Synchronization
 
 /// The cluster that a command means when it is given neither `--dir` nor `--to`.
 extension ClusterDirectory {
+  private static let selected = Mutex<ClusterDirectory?>(nil)
+
+  /// The file of the secret, if the command connects to a shared cluster.
+  static var selectedSecretPath: String? { selected.withLock { $0 }.flatMap { $0.isShared ? $0.secretPath : nil } }
+
+  /// Records that the command connects to this cluster, so that `ClientKey.given` finds its secret.
+  @discardableResult
+  func select() -> ClusterDirectory {
+    Self.selected.withLock { $0 = self }
+    return self
+  }
+
   /// The directory in `RIALTO_CLUSTER`, or else `rialto-cluster`. It need not exist.
   static var usual: ClusterDirectory { ClusterDirectory(path: usualPath) }
 
@@ -65,7 +78,7 @@ extension ClusterDirectory {
   /// - Throws: `CommandError` if there is none, or if several clusters could be meant.
   package static func localAddresses() throws -> [Address] {
     if let address = try hostNodeInstead() { return [address] }
-    let directory = try local
+    let directory = try local.select()
     guard directory.exists(directory.settingsPath) else {
       throw CommandError(
         pathInVariable.map { "there is no cluster in \($0), which \(variable) names" }

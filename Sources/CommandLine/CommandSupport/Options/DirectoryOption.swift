@@ -7,9 +7,9 @@ package struct DirectoryOption: ParsableArguments {
       demo`, except for `peer`, `up` and `down`)
       """, transform: Self.plain)
   package var dir: String?
-  package var directory: ClusterDirectory { get throws { try dir.map(ClusterDirectory.init) ?? .local } }
+  package var directory: ClusterDirectory { get throws { try (dir.map(ClusterDirectory.init) ?? .local).select() } }
   /// For commands that create or stop a whole cluster: they never fall back on a demo.
-  package var directoryWithoutDemo: ClusterDirectory { dir.map(ClusterDirectory.init) ?? .usual }
+  package var directoryWithoutDemo: ClusterDirectory { (dir.map(ClusterDirectory.init) ?? .usual).select() }
 
   package init() {}
 

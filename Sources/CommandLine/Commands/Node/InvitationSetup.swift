@@ -48,7 +48,7 @@ enum InvitationSetup {
   }
 
   /// Overwrites it where `ps` reads this process's arguments.
-  private static func hideArgument(_ secret: String) {
+  static func hideArgument(_ secret: String) {
     // The 48th and 49th fields of /proc/PID/stat bound the arguments.
     let fields = ProcessTable.fields(getpid()).dropFirst(45).prefix(2).compactMap { UInt($0) }
     guard secret.utf8.count > Invitation.prefix.utf8.count,

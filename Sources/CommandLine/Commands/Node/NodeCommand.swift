@@ -25,7 +25,7 @@ struct NodeCommand: AsyncParsableCommand, ReviewsOptions {
 
       Without a secret, the cluster is bootstrapped from a member list (`rialto genesis`), and each further node needs \
       --join with an invitation from `rialto invite`. To join a cluster that is not secure, a node needs only \
-      --insecure and --peer with the address of one running node.
+      --insecure and --peer with the address of one running node; on another machine, also --listen 0.0.0.0:PORT.
 
       On SIGTERM, SIGINT (Ctrl-C) or SIGHUP the node shuts down gracefully: its accepted orders become final, and the \
       other nodes continue without waiting for it. That takes at most one second; another Ctrl-C ends the process at \

@@ -23,9 +23,9 @@ struct NodeStart {
 
   func run(_ given: NodeConfiguration) async throws -> NodeServer {
     var configuration = given
-    // A local cluster names the peers at each start, and other programs take the ports that its nodes had.
-    configuration.remembersAddresses = !given.isDemo
-    let saved = given.isDemo ? nil : AddressFile.load(from: given.dataDirectory)
+    // A local cluster names the peers at each start, unless it is shared with other machines.
+    configuration.remembersAddresses = !given.isDemo || given.clusterSecret != nil
+    let saved = configuration.remembersAddresses ? AddressFile.load(from: given.dataDirectory) : nil
     configuration.peers += (saved?.peers ?? []).filter { !given.peers.contains($0) }
     guard !isListenGiven, given.listen.port == 0 else { return try await NodeServer.start(configuration) }
     // Only the port is reused: a forgotten option must not expose the node to the network.

@@ -44,7 +44,7 @@ final class PeerProcess: Sendable {
     var page: PeerPage?
     node = try await PeerNode(in: directory, entry: entry, logger: logger) { seat, found in
       signals = StopSignals(graceSeconds: Self.graceSeconds) { end.yield($0) }
-      Output.result(PeerStory.opening(seat, found: found, in: directory.path))
+      Output.result(PeerStory.opening(seat, found: found, in: directory.path, isShared: directory.isShared))
     } adjust: { configuration in
       (configuration.memoryUse, configuration.reserveMemory) = ({ memory.use }, { memory.reserve($0) })
       configuration.onOutline = { [keep = configuration.onOutline] in
@@ -60,13 +60,13 @@ final class PeerProcess: Sendable {
   }
 
   func run(every: TimeSpan) async throws {
-    Output.result("listening on \(node.server.address)" + (node.record.http.map { ", page http://\($0)/" } ?? ""))
+    Output.result("listening on \(node.server.listening)" + (node.record.http.map { ", page http://\($0)/" } ?? ""))
     Task {
       try? await node.waitUntilStopped()
       end.finish()
     }
     let trader = try SelfTrader(
-      at: node.server, outline, symbol: Instruments.defaultSymbol, every: every, seed: .random(in: 0 ... .max)
+      at: node.server, outline, directory: directory.node(seat.name).path, symbol: Instruments.defaultSymbol, every: every, definesMarket: true, seed: .random(in: 0 ... .max)
     ) { Output.result($0) }
     let tasks: [Task<Void, Never>?] = [
       Task { await narrate() }, Task { await watchQuorum() }, Task { await watchVerdict() }, trader.start(),
@@ -113,14 +113,14 @@ final class PeerProcess: Sendable {
     var watch = QuorumWatch(command: "rialto peer" + directory.option)
     repeat {
       let outline = outline.value
-      if let line = watch.line(for: outline, lacking: (try? directory.nodesLackingForQuorum()) ?? 0) {
+      if let line = watch.line(for: outline, lacking: try? directory.nodesLackingForQuorum()) {
         Output.result(line)
       }
     } while (try? await Task.sleep(for: QuorumWatch.interval)) != nil
   }
 
   private func watchVerdict() async {
-    let survey = ClusterSurvey(seeds: [], demo: ClusterControls(path: directory.path))
+    let survey = ClusterSurvey(seeds: [], demo: ClusterControls(path: directory.path), credential: directory.credential)
     var watch = VerdictWatch()
     while (try? await Task.sleep(for: VerdictWatch.interval)) != nil {
       let verdict = await survey.look().verdict

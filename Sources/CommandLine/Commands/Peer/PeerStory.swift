@@ -19,10 +19,13 @@ struct PeerStory {
   /// - Parameter found: the nodes that were running when the peer started.
   init(found: [String]) { running = Set(found) }
 
-  static func opening(_ seat: ClusterDirectory.Seat, found: [String], in path: String) -> String {
+  static func opening(_ seat: ClusterDirectory.Seat, found: [String], in path: String, isShared: Bool = false) -> String
+  {
     let others = found.isEmpty ? "no other peer" : found.joined(separator: ", ")
     return switch seat.role {
     case .founder: "\(seat.name) creates a cluster in \(path)"
+    case .joiner where isShared: "\(seat.name) joins the shared cluster in \(path)"
+    case .resumed where isShared: "\(seat.name) resumes in the shared cluster in \(path)"
     case .joiner: "\(seat.name) found \(others) in \(path)"
     case .resumed: "\(seat.name) resumes in \(path), and found \(others)"
     }

@@ -14,19 +14,22 @@ struct QuorumWatch {
   init(command: String) { self.command = command }
 
   /// Called every `interval`.
-  /// - Parameter lacking: how many more nodes must run for a quorum.
-  mutating func line(for outline: NodeOutline, lacking: @autoclosure () -> Int) -> String? {
+  /// - Parameter lacking: how many more nodes must run for a quorum; nil if members may run on other machines.
+  mutating func line(for outline: NodeOutline, lacking: @autoclosure () -> Int?) -> String? {
     guard !outline.hasQuorum else {
       checksWithoutQuorum = 0
       return shown.take().map { _ in "the quorum is back" }
     }
     let lacking = lacking()
-    checksWithoutQuorum = lacking > 0 ? 0 : checksWithoutQuorum + 1
-    guard lacking > 0 || checksWithoutQuorum > Self.quietChecks else { return nil }
+    let isCertain = (lacking ?? 0) > 0
+    checksWithoutQuorum = isCertain ? 0 : checksWithoutQuorum + 1
+    guard isCertain || checksWithoutQuorum > Self.quietChecks else { return nil }
     let line =
-      lacking > 0
-      ? "no quorum: start \(lacking) more \(lacking == 1 ? "peer" : "peers") with `\(command)`"
-      : "no quorum: enough peers run, but some are partitioned or paused"
+      switch lacking {
+      case nil: "no quorum: check the network, or resume the unreachable peers with `rialto peer` on their machines"
+      case 0?: "no quorum: enough peers run, but some are partitioned or paused"
+      case let count?: "no quorum: start \(count) more \(count == 1 ? "peer" : "peers") with `\(command)`"
+      }
     return exchange(&shown, with: line) == line ? nil : line
   }
 }

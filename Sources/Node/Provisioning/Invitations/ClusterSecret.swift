@@ -34,7 +34,7 @@ package struct ClusterSecret: Equatable, Sendable {
   }
 
   /// - Parameter source: where the text comes from, for messages.
-  init(text: String, source: String) throws(StartError) {
+  package init(text: String, source: String) throws(StartError) {
     lines = text.split(whereSeparator: \.isNewline).map { $0.trimmingCharacters(in: .whitespaces) }
       .filter { !$0.isEmpty && !$0.hasPrefix("#") }
     // Random bytes that are not text would shrink to a few replacement characters.
@@ -48,6 +48,9 @@ package struct ClusterSecret: Equatable, Sendable {
         "the cluster secret \(source) must have one secret on a line, and at most \(Self.linesMax); \(Self.advice)")
     }
   }
+
+  /// The line that a node or a client presents.
+  package var presented: String { lines[0] }
 
   /// Secure nodes that have the secret accept it with the scope admin, and prove that they have it too.
   package var credential: Credential { Credential(key: Self.keyName, secret: lines[0]) }
