@@ -35,7 +35,7 @@ let directories: [Target.Dependency] =
 let commandSupport: [Target.Dependency] =
   directories + ["CZip", "CZlib", "CommandSupport", "Flow", "Workloads", argumentParser]
 let clusterCommands: [Target.Dependency] =
-  commandSupport + ["Backups", "ClusterCommands", "Exporting", "OperatorCommands", "TraderCommands"]
+  commandSupport + ["Backups", "ClusterCommands", "Exporting", "Grammar", "OperatorCommands", "TraderCommands"]
 let commands: [Target.Dependency] =
   clusterCommands + [
     "CPage", "Commands", "ConvergeBenchmark", "Convergence", "Experiments", "FIX", "Gateway", "Measuring", "Plots",
@@ -98,17 +98,17 @@ let package = Package(
       swiftSettings: commandSettings),
     .target(
       name: "ClusterCommands",
-      dependencies: commandSupport + ["Backups", "Exporting", "OperatorCommands", "TraderCommands"],
+      dependencies: commandSupport + ["Backups", "Exporting", "Grammar", "OperatorCommands", "TraderCommands"],
       path: "Sources/CommandLine/ClusterCommands",
       swiftSettings: commandSettings),
     .target(
       name: "OperatorCommands",
-      dependencies: commandSupport + ["Backups", "Exporting", "TraderCommands"],
+      dependencies: commandSupport + ["Backups", "Exporting", "Grammar", "TraderCommands"],
       path: "Sources/CommandLine/OperatorCommands",
       swiftSettings: commandSettings),
     .target(
       name: "TraderCommands",
-      dependencies: commandSupport,
+      dependencies: commandSupport + ["Grammar"],
       path: "Sources/CommandLine/TraderCommands",
       swiftSettings: commandSettings),
     .target(
@@ -205,6 +205,7 @@ let package = Package(
     .target(name: "Wire", dependencies: primitives + ["CTLS", nioCore], path: "Sources/Protocol/Wire"),
     .target(name: "FIX", dependencies: primitives + [deque], path: "Sources/Protocol/FIX"),
     .target(name: "Formats", dependencies: primitives, path: "Sources/Protocol/Formats"),
+    .target(name: "Grammar", dependencies: orderBook, path: "Sources/Protocol/Grammar"),
 
     // The core. It is pure: no clock, thread, socket, file or unordered iteration.
     .target(name: "Runtime", dependencies: orderBook + replica + [deque], path: "Sources/Core/Runtime"),
@@ -288,7 +289,7 @@ let package = Package(
     .target(name: "ReferenceBook", path: "Benchmarks/ReferenceBook"),
     .target(
       name: "Scenarios",
-      dependencies: orderBook + replica + simulator + ["Journal", deque],
+      dependencies: orderBook + replica + simulator + ["Grammar", "Journal", deque],
       path: "Sources/Simulation/Scenarios",
       swiftSettings: testSettings),
     .target(
@@ -344,7 +345,7 @@ let package = Package(
       swiftSettings: testSettings),
     .testTarget(
       name: "SimulatorTests",
-      dependencies: client + replica + simulator + ["Journal", "Scenarios", "TestSupport", argumentParser],
+      dependencies: client + replica + simulator + ["Grammar", "Journal", "Scenarios", "TestSupport", argumentParser],
       path: "Tests/Suites/SimulatorTests",
       swiftSettings: testSettings),
     .testTarget(

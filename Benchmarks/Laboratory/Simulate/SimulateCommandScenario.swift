@@ -1,6 +1,7 @@
 import ArgumentParser
 import CommandSupport
 import Formats
+import Grammar
 import RialtoClient
 import Scenarios
 import Simulator

@@ -1,3 +1,4 @@
+import Grammar
 import OrderBook
 import Primitives
 import TestSupport

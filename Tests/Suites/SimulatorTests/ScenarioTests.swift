@@ -1,4 +1,5 @@
 import Foundation
+import Grammar
 import Membership
 import Primitives
 import Simulator

@@ -1,3 +1,4 @@
+import Grammar
 import Membership
 import OrderBook
 import Primitives
@@ -136,27 +137,12 @@ struct Scenario: Equatable, Sendable {
     case expect(Expectation)
   }
 
-  /// How a scenario refers to an order: by its client order id or by its order id.
-  enum OrderName: Equatable, Sendable, CustomStringConvertible {
-    case id(String)
-    case dot(Dot)
-
-    init(_ word: String) { self = Dot(word).map { .dot($0) } ?? .id(word) }
-
-    var description: String {
-      switch self {
-      case .id(let id): id
-      case .dot(let dot): "\(dot)"
-      }
-    }
-  }
-
   /// A client's request to a node. Timestamps, times and instruments are filled in when the request is sent.
   enum Request: Equatable, Sendable {
     case define(Instrument)
-    case order(OrderRequest)
+    case order(ParsedOrder)
     case list(ListRequest)
-    case replace(OrderName, with: OrderRequest, isKnown: Bool)
+    case replace(OrderName, with: ParsedOrder, isKnown: Bool)
     case repeats(String)
     case cancel(OrderName, account: AccountID, isKnown: Bool)
     case amend(OrderName, Amend, isKnown: Bool)
@@ -166,18 +152,11 @@ struct Scenario: Equatable, Sendable {
     case account(AccountChange, verb: String)
   }
 
-  struct OrderRequest: Equatable, Sendable {
-    var order: Order
-    var symbol: Symbol?
-    var untilMilliseconds: UInt64?
-    var after: OrderName?
-  }
-
   struct ListRequest: Equatable, Sendable {
     var kind: ListKind
     var id: ClientOrderID
     var account: AccountID
-    var orders: [OrderRequest] = []
+    var orders: [ParsedOrder] = []
   }
 
   /// A fault that a step of a scenario injects.
@@ -244,18 +223,5 @@ struct Scenario: Equatable, Sendable {
     case accepted
     case unanswered
     case refused(String)
-  }
-}
-
-/// A syntax error in the text of a scenario.
-package struct ScenarioError: Error, Equatable, Sendable, CustomStringConvertible {
-  /// From 1.
-  var line: Int
-  var expected: String
-  /// The word that is there instead; nil at the end of the line.
-  var word: String?
-
-  package var description: String {
-    "line \(line): expected \(expected), found \(word.map { "‘\($0)’" } ?? "the end of the line")"
   }
 }

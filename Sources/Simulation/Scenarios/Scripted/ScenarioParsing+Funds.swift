@@ -1,3 +1,4 @@
+import Grammar
 import OrderBook
 
 /// The words of a script that are about money and accounts.

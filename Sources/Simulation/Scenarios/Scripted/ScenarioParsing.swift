@@ -1,3 +1,4 @@
+import Grammar
 import Membership
 import OrderBook
 import Primitives
@@ -34,7 +35,7 @@ extension Scenario {
     let expected =
       "a setting (nodes, spares, seed, fanout, latency, sync, transport, loss, duplicates, rules, steps, "
       + "drop-after, remove-after, snapshots), or a step (at …)"
-    let name = try words.word(expected)
+    let name = try words.keyword(expected)
     guard steps.isEmpty else { throw words.errorBefore("a step (at …): settings come first") }
     switch name {
     case "nodes":
@@ -161,10 +162,10 @@ extension Scenario.Request {
     let expected =
       "defines, buy, sell, oco, oto, otoco, repeats, cancel, amend, replace, cancel-all, cancel-after, deposit, "
       + "withdraw, pay, freeze, unfreeze or cap"
-    switch try words.word(expected) {
+    switch try words.keyword(expected) {
     case "defines": self = .define(try words.instrument())
-    case "buy": self = .order(try Scenario.OrderRequest(.buy, own, &words))
-    case "sell": self = .order(try Scenario.OrderRequest(.sell, own, &words))
+    case "buy": self = .order(try ParsedOrder(.buy, own, &words))
+    case "sell": self = .order(try ParsedOrder(.sell, own, &words))
     case "oco": self = .list(try Scenario.ListRequest(.oco, own, &words))
     case "oto": self = .list(try Scenario.ListRequest(.oto, own, &words))
     case "otoco": self = .list(try Scenario.ListRequest(.otoco, own, &words))
@@ -188,7 +189,7 @@ extension Scenario.Request {
       let isKnown = words.accept("known")
       try words.expect("with")
       let side: Side = try words.choice(["buy": .buy, "sell": .sell])
-      self = .replace(name, with: try Scenario.OrderRequest(side, own, &words), isKnown: isKnown)
+      self = .replace(name, with: try ParsedOrder(side, own, &words), isKnown: isKnown)
     case "cancel-all":
       var account = own
       var symbol: Symbol?
@@ -217,7 +218,7 @@ extension Scenario.Request {
     var isKnown = false
     let expected = "price, total, open, id, requeue, known or account"
     while !words.isAtEnd {
-      switch try words.word(expected) {
+      switch try words.keyword(expected) {
       case "price": amend.priceTicks = try words.ticks()
       case "total": (amend.quantityLots, amend.quantityMeaning) = (try words.lots(), .total)
       case "open": (amend.quantityLots, amend.quantityMeaning) = (try words.lots(), .open)
@@ -245,7 +246,7 @@ extension Scenario.ScenarioFault {
 
   fileprivate init(_ words: inout ScenarioWords, nodes: Int) throws(ScenarioError) {
     let expected = "a node, a fault, heal, start or expect"
-    switch try words.word(expected) {
+    switch try words.keyword(expected) {
     case "partition":
       self.init(kind: .world(.partition))
       detail = Self.mask(try words.nodes(of: nodes))
@@ -327,7 +328,7 @@ extension Scenario.Expectation {
     } else if let word = words.peek, word == "all" || ScenarioWords.node(word, of: count) != nil {
       let nodes = try words.nodes(of: count)
       let expected = "has, lacks, is or follows"
-      switch try words.word(expected) {
+      switch try words.keyword(expected) {
       case "has", "have": try self.init(has: &words, nodes)
       case "lacks", "lack": self = .lacks(nodes: nodes, try words.orderName())
       case "follows", "follow": self = .condition(nodes: nodes, .following)
@@ -336,9 +337,9 @@ extension Scenario.Expectation {
       }
     } else {
       let expected = "agreement, nothing tentative, view, writers, members, rules, a node, or an order's id or dot"
-      let name = Scenario.OrderName(try words.word(expected))
+      let name = OrderName(try words.word(expected))
       let answers = "accepted, unanswered, void, told, or refused: and a reason"
-      switch try words.word(answers) {
+      switch try words.keyword(answers) {
       case "accepted": self = .answer(name, .accepted)
       case "unanswered": self = .answer(name, .unanswered)
       case "void": self = .void(name)
@@ -371,7 +372,7 @@ extension Scenario.Expectation {
     case "balance" where !isNone: self = .balance(nodes: nodes, try words.balance())
     default:
       guard !isNone else { throw words.errorBefore(expected) }
-      self = .order(nodes: nodes, Scenario.OrderName(word), try Scenario.OrderExpectation(&words))
+      self = .order(nodes: nodes, OrderName(word), try Scenario.OrderExpectation(&words))
     }
   }
 }
@@ -398,7 +399,7 @@ extension Scenario.OrderExpectation {
 extension Scenario.Condition {
   fileprivate init(_ words: inout ScenarioWords) throws(ScenarioError) {
     let expected = "running, down, wedged, member, or out: and words of the reason"
-    switch try words.word(expected) {
+    switch try words.keyword(expected) {
     case "running": self = .running
     case "down": self = .down
     case "wedged": self = .wedged

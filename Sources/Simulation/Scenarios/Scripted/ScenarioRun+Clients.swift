@@ -1,3 +1,4 @@
+import Grammar
 import OrderBook
 import Primitives
 import Simulator
@@ -89,7 +90,7 @@ extension ScenarioRun {
     }
   }
 
-  private func order(_ request: Scenario.OrderRequest) throws(TooEarly) -> Order {
+  private func order(_ request: ParsedOrder) throws(TooEarly) -> Order {
     guard let instrument = instrument(request.symbol) else { throw TooEarly(text: "no instrument is defined yet") }
     var order = request.order
     order.instrument = instrument
@@ -111,7 +112,7 @@ extension ScenarioRun {
   }
 
   /// The submission that a name stands for: the first that had the id, or whatever became that entry.
-  func submission(_ name: Scenario.OrderName) -> Int? {
+  func submission(_ name: OrderName) -> Int? {
     switch name {
     case .id(let id): sent.first { $0.sending.labels.contains(id) }?.submission
     case .dot(let dot): recorder.accepted.first { $0.dot == dot }?.submission
@@ -119,7 +120,7 @@ extension ScenarioRun {
   }
 
   /// The entry that a name stands for, once a node has accepted it.
-  func accepted(_ name: Scenario.OrderName) -> (dot: Dot, stamp: Stamp, submission: Int)? {
+  func accepted(_ name: OrderName) -> (dot: Dot, stamp: Stamp, submission: Int)? {
     switch name {
     case .dot(let dot): return recorder.accepted.first { $0.dot == dot }
     case .id(let id):
@@ -130,7 +131,7 @@ extension ScenarioRun {
   }
 
   private func target(
-    _ name: Scenario.OrderName, isKnown: Bool
+    _ name: OrderName, isKnown: Bool
   ) throws(TooEarly) -> (order: OrderReference, stamp: Stamp) {
     let reference: OrderReference
     switch name {

@@ -1,6 +1,7 @@
 import EventLog
 import Flow
 import Foundation
+import Grammar
 import Membership
 import OrderBook
 import Primitives
