@@ -64,7 +64,7 @@ final class LineQueue: @unchecked Sendable {
   }
 
   private func write(_ line: [UInt8]) {
-    let code = Files.write(line, to: descriptor)
+    let code = PromptRow.write(line, to: descriptor)
     if code != 0 { onFailure(code) }
     condition.withLock {
       byteCount -= line.count

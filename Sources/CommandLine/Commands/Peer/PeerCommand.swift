@@ -12,6 +12,9 @@ struct PeerCommand: AsyncParsableCommand {
       member. Each peer places random orders for its own account, and prints its orders and fills. Peers listen on \
       loopback only, and `rialto cluster` commands work on them.
 
+      A peer runs the lines that you type or pipe into it: `buy 0.5 @ 60000`, `sell 1 market`, `cancel ID`, `book`, \
+      `orders`, `peers`, `random off` and `help`. It keeps running after the end of its input.
+
       With --share, the cluster is secure, and its peers listen on all addresses. The peer prints a line with which \
       other machines --join. Anyone who has that line is an admin. Later peers and commands on each machine need no \
       option.
@@ -22,6 +25,7 @@ struct PeerCommand: AsyncParsableCommand {
 
       Examples:
         rialto peer
+        rialto peer --every off
         rialto peer --share
         rialto peer --join
         rialto peer --every 200ms --log-level debug
@@ -31,8 +35,8 @@ struct PeerCommand: AsyncParsableCommand {
 
   @OptionGroup var place: DirectoryOption
   @OptionGroup var sharing: SharingOptions
-  @Option(help: "Time between two orders, such as 5s or 200ms. (default: 1s)", transform: TimeSpan.parse)
-  var every = TimeSpan(milliseconds: 1_000)
+  @Option(help: "Time between two random orders, such as 200ms, or off. (default: 1s)", transform: OrderInterval.parse)
+  var every = OrderInterval()
   @Option(help: "Lowest level to log on stderr. debug shows gossip, and trace also digests.") var logLevel = "warning"
 
   func run() async throws {

@@ -59,16 +59,18 @@ final class PeerProcess: Sendable {
     (self.end, self.endings, self.outlines) = (end, endings, outlines)
   }
 
-  func run(every: TimeSpan) async throws {
+  func run(every: OrderInterval) async throws {
     Output.result("listening on \(node.server.listening)" + (node.record.http.map { ", page http://\($0)/" } ?? ""))
     Task {
       try? await node.waitUntilStopped()
       end.finish()
     }
     let trader = try SelfTrader(
-      at: node.server, outline, directory: directory.node(seat.name).path, symbol: Instruments.defaultSymbol, every: every, definesMarket: true, seed: .random(in: 0 ... .max)
+      at: node.server, outline, directory: directory.node(seat.name).path, symbol: Instruments.defaultSymbol,
+      every: every.span, isRandom: every.isOn, definesMarket: true, seed: .random(in: 0 ... .max)
     ) { Output.result($0) }
     let tasks: [Task<Void, Never>?] = [
+      PeerPrompt(of: seat.name, trader: trader, outline: outline).start(),
       Task { await narrate() }, Task { await watchQuorum() }, Task { await watchVerdict() }, trader.start(),
     ]
     let isToLeave = await waitForEnd()

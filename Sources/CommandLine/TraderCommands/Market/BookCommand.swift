@@ -48,20 +48,8 @@ package struct BookCommand: AsyncParsableCommand {
         "asks": book.asks.map { Self.json($0, instrument) },
       ])
     }
-    var table = TextTable([("", .left), ("price", .right), ("quantity", .right), ("orders", .right)])
-    // As a ladder: the best prices meet in the middle.
-    for level in book.asks.reversed() { table.add(Self.cells("ask", level, instrument)) }
-    for level in book.bids { table.add(Self.cells("bid", level, instrument)) }
-    table.lines.forEach(Output.result)
-    let what = book.isFinal ? "final up to \(book.applied)" : "tentative"
-    Output.note("\(instrument.symbol) at \(client.welcome.nodeName), \(what), book hash \(book.bookHash.prefix(8))")
-  }
-
-  private static func cells(_ side: String, _ level: MarketLevel, _ instrument: Instrument) -> [String] {
-    [
-      side, instrument.tick.decimal(level.priceTicks), instrument.lot.decimal(level.quantityLots),
-      Int(level.orders).grouped,
-    ]
+    book.ladder(of: instrument).forEach(Output.result)
+    Output.note(book.caption(of: instrument, at: client.welcome.nodeName))
   }
 
   private static func json(_ level: MarketLevel, _ instrument: Instrument) -> JSONLine {
@@ -69,5 +57,24 @@ package struct BookCommand: AsyncParsableCommand {
       "price": instrument.tick.decimal(level.priceTicks), "quantity": instrument.lot.decimal(level.quantityLots),
       "orders": level.orders,
     ])
+  }
+}
+
+extension BookAnswer {
+  /// The levels as a table in which the best prices meet in the middle.
+  package func ladder(of instrument: Instrument) -> [String] {
+    var table = TextTable([("", .left), ("price", .right), ("quantity", .right), ("orders", .right)])
+    for (side, levels) in [("ask", Array(asks.reversed())), ("bid", bids)] {
+      for level in levels {
+        let (price, quantity) = (instrument.tick.decimal(level.priceTicks), instrument.lot.decimal(level.quantityLots))
+        table.add([side, price, quantity, Int(level.orders).grouped])
+      }
+    }
+    return table.lines
+  }
+
+  package func caption(of instrument: Instrument, at node: String) -> String {
+    let state = isFinal ? "final up to \(applied)" : "tentative"
+    return "\(instrument.symbol) at \(node), \(state), book hash \(bookHash.prefix(8))"
   }
 }
