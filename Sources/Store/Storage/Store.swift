@@ -162,7 +162,6 @@ public final class Store {
   /// Runs `body` while SQLite keeps its temporary files in a directory, in the whole process. They grow as large as a
   /// table, and a container may have no other place for them.
   package static func withTemporaryFiles<Value>(in directory: String, _ body: () throws -> Value) throws -> Value {
-    settings
     let database = try SQLiteConnection(":memory:")
     try? database.execute("PRAGMA temp_store_directory = '\(directory.replacing("'", with: "''"))'")
     defer { try? database.execute("PRAGMA temp_store_directory = ''") }
