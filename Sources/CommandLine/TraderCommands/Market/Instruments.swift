@@ -41,13 +41,14 @@ package enum Instruments {
   }
 
   /// As `findOrDefine`, for a command whose user has not asked for a definition.
+  /// - Parameter evenIfSecure: the cluster has no customers, as that of `rialto peer --share`.
   /// - Throws: `CommandError` if a secure cluster would get a market without money that customers may take for real.
   package static func findOrDefineForFlow(
-    _ instrument: Instrument, at clients: [RialtoClient]
+    _ instrument: Instrument, at clients: [RialtoClient], evenIfSecure: Bool = false
   ) async throws -> (record: InstrumentRecord, isNew: Bool) {
     let symbol = instrument.symbol
     let isAbsent = try await listings(of: symbol, at: clients).allSatisfy { $0 == nil }
-    if isAbsent, instrument.funding == nil, symbol.description != playSymbol,
+    if isAbsent, !evenIfSecure, instrument.funding == nil, symbol.description != playSymbol,
       try await clients.first?.isOfSecureCluster() == true
     {
       throw CommandError(

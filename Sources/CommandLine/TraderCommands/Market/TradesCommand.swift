@@ -5,34 +5,47 @@ import RialtoClient
 
 package struct TradesCommand: AsyncParsableCommand {
   package static let configuration = CommandConfiguration(
-    commandName: "trades", abstract: "Show recent trades, newest first.",
+    commandName: "trades", abstract: "Show recent trades, or follow new ones.",
     discussion: """
       Examples:
         rialto trades --to 127.0.0.1:7001
         rialto trades BTC-USD --count 100 --to 127.0.0.1:7001 --json
         rialto trades --tentative --to 127.0.0.1:7001
+        rialto trades --follow --count 0 --json
 
-      Without --tentative, only final trades are shown.
+      The newest trade comes first. Without --tentative, only final trades are shown.
 
-      Exit codes: 0 shown; 2 error.
+      With --follow the oldest trade comes first, and the command then prints each trade as it becomes final. If its \
+      node fails, it waits for a node and continues without losing or repeating a trade. If it cannot, it fails.
+
+      Exit codes: 0 shown, or with --follow the reader has closed the pipe; 2 error.
       """)
 
   @Argument(help: "Instrument; all if left out.") var symbol: String?
-  @Option(help: "Number of trades to show.") var count = 20
+  @Option(help: "Number of trades to show; with --follow, before the new ones.") var count = 20
+  @Flag(help: "Keep printing new trades until Ctrl-C.") var follow = false
   @OptionGroup var read: ReadOptions
-  @Flag(help: "Print the result as one JSON object on one line.") var json = false
+  @Flag(help: "Print the result as one JSON object on one line; with --follow, one for each trade.") var json = false
   @OptionGroup var nodes: NodeOptions<AllAccounts>
 
   package init() {}
 
   package func validate() throws {
-    guard (1...ClientLimits.tradesMax).contains(count) else {
-      throw ValidationError("--count must be 1 to \(ClientLimits.tradesMax).")
+    let counts = follow ? 0...HistoryWindow.countMax : 1...ClientLimits.tradesMax
+    guard counts.contains(count) else {
+      throw ValidationError("--count must be \(counts.lowerBound) to \(counts.upperBound).")
+    }
+    guard !follow || !read.acceptsOld else {
+      throw ValidationError("--follow shows trades as they become final; leave out --tentative and --at-least.")
     }
   }
 
   package func run() async throws {
     let wanted = try symbol.map(parseSymbol)
+    if follow {
+      var follower = try await TradeFollower(at: nodes.addresses(), symbol: wanted, isJSON: json)
+      return try await follower.run(earlier: count)
+    }
     let client = try await nodes.connectToRead()
     let trades = try await self.trades(of: wanted, at: client)
     let instruments = try await Instruments.known(to: client, live: wanted)
@@ -46,21 +59,9 @@ package struct TradesCommand: AsyncParsableCommand {
       ("timestamp", .left), ("symbol", .left), ("taker", .left), ("price", .right), ("quantity", .right),
       ("maker order", .left), ("taker order", .left), ("", .left),
     ])
-    var lines: [JSONLine] = []
-    for (trade, instrument) in rows {
-      let (price, quantity) = (instrument.price(trade.priceTicks), instrument.quantity(trade.quantityLots))
-      table.add([
-        trade.stamp.description, trade.symbol.description, trade.takerSide.word, price, quantity,
-        trade.maker.description, trade.taker.description, trade.isFinal ? "final" : "tentative",
-      ])
-      lines.append(
-        JSONLine([
-          "stamp": trade.stamp.description, "symbol": trade.symbol.description, "taker_side": trade.takerSide.word,
-          "price": price, "quantity": quantity, "maker": trade.maker.description, "taker": trade.taker.description,
-          "final": trade.isFinal,
-        ]))
-    }
-    Output.result(asJSON: json, JSONLine(["trades": lines]), table.lines)
+    let shown = rows.map { ShownTrade($0, $1) }
+    for row in shown { table.add(row.cells + [row.trade.isFinal ? "final" : "tentative"]) }
+    Output.result(asJSON: json, JSONLine(["trades": shown.map(\.json)]), table.lines)
   }
 
   /// The newest trades of the delisted instruments that have had a symbol, newest first.
@@ -82,10 +83,7 @@ package struct TradesCommand: AsyncParsableCommand {
     let most = HistoryWindow.countMax
     if count > most, found.count >= most { Output.warning("only \(most) trades of earlier listings are shown") }
     return found.sorted { $0.fill.number > $1.fill.number }.prefix(min(count, most)).map { fill, instrument in
-      let trade = MarketTrade(
-        symbol: symbol, maker: fill.maker, taker: fill.taker, takerSide: fill.takerSide, priceTicks: fill.priceTicks,
-        quantityLots: fill.quantityLots, stamp: fill.stamp)
-      return (trade, instrument)
+      (MarketTrade(fill, of: symbol), instrument)
     }
   }
 

@@ -5,24 +5,34 @@ import RialtoClient
 
 struct OrderShowCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "show", abstract: "Show an order with its fills, an order list, or all open orders of the account.",
+    commandName: "show", abstract: "Show an order with its fills, an order list, or the orders of the account.",
     discussion: """
       Identify an order list like an order, by its id or its client id. For a trailing stop the command shows the best \
       trade price so far, and the price that would trigger the stop now.
 
+      Without an order, the command lists the open orders. With --all it adds the ended ones among the account's newest \
+      1,000 orders in each instrument.
+
       Examples:
         rialto order show 2-1841 --to 127.0.0.1:7001
         rialto order show --client-id my-order-7 --to 127.0.0.1:7001 --json
-        rialto order show --to 127.0.0.1:7001
+        rialto order show --all --to 127.0.0.1:7001
         rialto order show 2-1841 --at-least 1795287243123.4 --to 127.0.0.1:7002
 
       Exit codes: 0 shown; 1 no such order; 2 error, or a stale node without --tentative or --at-least.
       """)
 
   @OptionGroup var target: OrderReferenceOptions
+  @Flag(help: "List filled, cancelled, expired and rejected orders too.") var all = false
   @OptionGroup var read: ReadOptions
   @Flag(help: "Print the result as one JSON object on one line.") var json = false
   @OptionGroup var nodes: NodeOptions<OneAccount>
+
+  func validate() throws {
+    guard !all || target.order == nil && target.clientID == nil else {
+      throw ValidationError("--all is for the list of orders. An order that you name is shown in any status.")
+    }
+  }
 
   func run() async throws {
     let reference = try target.reference()
@@ -38,7 +48,7 @@ struct OrderShowCommand: AsyncParsableCommand {
       try await show(detail, isList: answer.isList, at: client, level)
     } else {
       try await nodes.accountCheck.requireNamedIfFunded(at: client)
-      let orders = try await client.openOrders(level: level)
+      let orders = all ? try await client.ordersWithEnded(level: level) : try await client.openOrders(level: level)
       let listings = try await client.listings(level: .tentative)
       show(orders.map { ShownOrder($0, listings[$0]?.instrument) })
     }
@@ -67,6 +77,7 @@ struct OrderShowCommand: AsyncParsableCommand {
       ("order", .left), ("client id", .left), ("symbol", .left), ("side", .left), ("price", .right), ("open", .right),
       ("filled", .right),
     ]
+    if all { columns.append(("status", .left)) }
     if hasStops { columns.append(("waits for", .right)) }
     if hasLists { columns.append(("list", .left)) }
     var table = TextTable(columns)
@@ -76,6 +87,7 @@ struct OrderShowCommand: AsyncParsableCommand {
         order.dot.description, order.clientOrderID.description, order.symbol.description, order.side.word,
         shown.price ?? "market", instrument.quantity(order.openNow), instrument.quantity(order.filledLots),
       ]
+      if all { cells.append(shown.status + (order.isFinal ? "" : ", tentative")) }
       if hasStops { cells.append(shown.waitsFor ?? "") }
       if hasLists { cells.append(ShownList(of: order)?.name ?? "") }
       table.add(cells)
