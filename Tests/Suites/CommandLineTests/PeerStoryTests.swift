@@ -95,7 +95,7 @@ import Testing
       OrderDetail(
         dot: Dot(origin: OriginIndex(0), sequence: UInt64(number)), stamp: Stamp(UInt64(number)), symbol: symbol,
         account: AccountID(7), side: side, type: .limit, timeInForce: .goodTillCancel, priceTicks: price,
-        quantityLots: 1, openLots: 1, filledLots: 0, status: .open)
+        quantityLots: 1, selfTradePrevention: .cancelOldest, openLots: 1, filledLots: 0, status: .open)
     }
     func order(_ book: MarketSides, _ open: [OrderDetail]) throws -> Order {
       let commands = strategy.commands(book: book, open: open)

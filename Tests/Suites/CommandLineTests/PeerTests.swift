@@ -136,7 +136,7 @@ import Testing
       try await peers[2].trades()
       // A flipped bit in the book could vanish with its order before the node sees it.
       try await eventually("a page is lost") { try await cluster.run("corrupt", "n2", "--kind", "lost-page").code == 0 }
-      try await peers[1].prints("fills during the interruption are not shown")
+      try await peers[1].prints("trading BTC-USD as account 1000001 again")
       for peer in peers { try await peer.trades() }
     }
   }

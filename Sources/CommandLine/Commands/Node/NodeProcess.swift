@@ -170,7 +170,7 @@ final class NodeProcess: Sendable {
     guard options.trading.flow != nil else { return nil }
     do {
       return try SelfTrader(
-        at: server, outline, symbol: options.trading.symbol, every: options.trading.every,
+        at: server, outline, directory: options.data, symbol: options.trading.symbol, every: options.trading.every,
         seed: options.seed ?? .random(in: 0 ... .max)
       ) { Output.note($0) }.start()
     } catch {

@@ -232,6 +232,7 @@ extension NodeServer {
   /// - Returns: nil if the node was asked to stop, else why it had to.
   public func waitUntilStopped() async throws -> String? {
     let reason = try await stopped.futureResult.get()
+    hasLoop.withLock { $0 = false }
     try await group.shutdownGracefully()
     return reason
   }

@@ -4,6 +4,7 @@ import NIOPosix
 import Replica
 import RialtoClient
 import Runtime
+import Synchronization
 
 /// One running node: a runtime that is connected to real storage, sockets and the system clock.
 ///
@@ -16,6 +17,8 @@ public final class NodeServer: NodePart, @unchecked Sendable {
   public let address: Address
   let group: MultiThreadedEventLoopGroup
   let stopped: EventLoopPromise<String?>
+  /// False once the event loop takes no more tasks.
+  let hasLoop = Mutex(true)
   let life: Lifecycle
   let driver: ReplicaDriver
   let health: HealthMonitor

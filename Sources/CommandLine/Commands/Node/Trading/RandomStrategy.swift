@@ -5,9 +5,11 @@ import RialtoClient
 ///
 /// A `RandomFlow` sees only its own model of the book, so at a rate that a person can follow it may not trade for
 /// minutes. This strategy reads the real book: it quotes near the mid price, and every third order trades against
-/// another account's best price.
+/// another account's best price. It never cancels an order that a person has placed for its account.
 struct RandomStrategy {
   static let openOrdersMax = 10
+  /// Its orders are recognised by this mode, also after a restart.
+  static let prevention = SelfTradePrevention.cancelOldest
   private static let quotesPerTake = 2
   /// The price in an empty book, and the step and maximum of quantities.
   private static let firstPrice = 60_000.0
@@ -32,8 +34,9 @@ struct RandomStrategy {
     let step = min(max(1, market.instrument.lot.count(near: Self.quantityStep)), Limits.quantityLotsMax / 100)
     let order = Order(
       instrument: market.dot, account: account, side: side, priceTicks: min(max(price, 1), Limits.priceTicksMax),
-      quantityLots: step * Int64(generator.pick(1...Self.quantityStepsMax)), selfTradePrevention: .cancelOldest)
-    guard open.count >= Self.openOrdersMax, let oldest = open.min(by: { $0.stamp < $1.stamp }) else {
+      quantityLots: step * Int64(generator.pick(1...Self.quantityStepsMax)), selfTradePrevention: Self.prevention)
+    let random = open.filter(\.isRandom)
+    guard random.count >= Self.openOrdersMax, let oldest = random.min(by: { $0.stamp < $1.stamp }) else {
       return [.order(order)]
     }
     return [.cancel(Cancel(account: account, target: .dot(oldest.dot))), .order(order)]
@@ -43,12 +46,12 @@ struct RandomStrategy {
     guard quotesLeft == 0 else { return nil }
     let first = drawSide()
     let choices = [first, first.opposite].compactMap { side -> (side: Side, price: Int64, ownAhead: Int)? in
-      let own = open.filter { $0.side != side }.map(\.priceTicks)
+      let own = open.filter { $0.side != side && !$0.isWaiting }
       let levels = side == .buy ? book.asks : book.bids
-      let level = levels.first { level in level.orders > own.count { $0 == level.priceTicks } }
-      return level.map { level in
-        (side, level.priceTicks, own.count { side == .buy ? $0 <= level.priceTicks : $0 >= level.priceTicks })
-      }
+      let level = levels.first { level in level.orders > own.count { $0.priceTicks == level.priceTicks } }
+      guard let price = level?.priceTicks else { return nil }
+      let ahead = own.filter { side == .buy ? $0.priceTicks <= price : $0.priceTicks >= price }
+      return ahead.allSatisfy(\.isRandom) ? (side, price, ahead.count) : nil
     }
     // Self-trade prevention cancels the own orders that are in the way.
     guard let choice = choices.min(by: { $0.ownAhead < $1.ownAhead }) else { return nil }
@@ -66,4 +69,8 @@ struct RandomStrategy {
   }
 
   private mutating func drawSide() -> Side { generator.chance(1, of: 2) ? .buy : .sell }
+}
+
+extension OrderDetail {
+  var isRandom: Bool { selfTradePrevention == RandomStrategy.prevention }
 }

@@ -1,47 +1,97 @@
 import CommandSupport
+import Inspect
 import RialtoClient
+import RialtoPeer
+import Server
 
 /// Formats the orders and fills of a node that trades by itself as short lines.
 struct TradingText {
   let market: InstrumentRecord
+  /// The trader's own account.
+  var account: AccountID?
   /// The name of each origin, by its index.
-  let names: [String]
+  var names: [String] = []
 
-  func terms(_ side: Side, lots: Int64, priceTicks: Int64) -> String {
-    "\(side.word) \(quantity(lots)) at \(price(priceTicks))"
+  func terms(_ order: Order) -> String {
+    terms(order.side, order.quantityLots, order.type, order.priceTicks, stop: order.stopPriceTicks, order.timeInForce)
   }
 
-  /// - Returns: nil if the event deserves no line.
+  func terms(_ order: OrderDetail) -> String {
+    terms(order.side, order.quantityLots, order.type, order.priceTicks, stop: order.stopPriceTicks, order.timeInForce)
+  }
+
+  private func terms(
+    _ side: Side, _ lots: Int64, _ type: OrderType, _ ticks: Int64, stop: Int64, _ timeInForce: TimeInForce
+  ) -> String {
+    let isMarket = type == .market || type == .stop
+    let isUsual = timeInForce == .goodTillCancel || isMarket && timeInForce == .immediateOrCancel
+    return "\(side.word) \(quantity(lots)) at \(isMarket ? "market" : price(ticks))"
+      + (stop == 0 ? "" : ", stop \(price(stop))") + (isUsual ? "" : ", \(timeInForce.word)")
+  }
+
+  /// - Returns: nil for a fill, and for an event that deserves no line.
   func line(_ event: AccountEvent) -> String? {
     let order = event.order.detail
     guard order.instrument == market.dot else { return nil }
-    let terms = terms(order.side, lots: order.quantityLots, priceTicks: order.priceTicks)
     switch event.kind {
-    case .placed: return "order \(order.dot): \(terms)"
-    case .traded: return event.trade.map { "order \(order.dot): \(fill($0, leaving: order.openLots))" }
-    case .cancelled:
-      let isSelfTrade = CancelCause(rawValue: order.reason) == .selfTrade
-      return "order \(order.dot): cancelled" + (isSelfTrade ? " to prevent a self-trade" : "")
-    case .rejected:
-      let cause = RejectCause(rawValue: order.reason)
-      let why = cause.explanation(account: order.account)?.message ?? "\(cause)"
-      return "order \(order.dot): \(terms), rejected: \(why)"
-    case .triggered, .amended, .prevented, .expired: return nil
+    case .placed: return "order \(order.dot): \(terms(order))"
+    case .triggered: return "order \(order.dot): triggered"
+    case .expired: return "order \(order.dot): expired"
+    case .cancelled: return "order \(order.dot): cancelled\(cause(ofCancelled: order))"
+    case .rejected: return "order \(order.dot): \(terms(order)), rejected: \(cause(ofRejected: order))"
+    case .traded, .amended, .prevented: return nil
     }
   }
 
-  private func fill(_ trade: AccountTrade, leaving lots: Int64) -> String {
-    let origin = trade.counterparty.origin
-    let other = origin.int < names.count ? names[origin.int] : "origin \(origin)"
-    let deal = "\(quantity(trade.quantityLots)) at \(price(trade.priceTicks))"
-    let text = trade.side == .buy ? "bought \(deal) from \(other)" : "sold \(deal) to \(other)"
-    return lots == 0 ? "filled, \(text)" : "partial fill, \(text), \(quantity(lots)) left"
+  private func cause(ofCancelled order: OrderDetail) -> String {
+    let cause = CancelCause(rawValue: order.reason)
+    if cause == .selfTrade { return " to prevent a self-trade" }
+    if [.market, .immediateOrCancel, .fillOrKill].contains(cause) {
+      let rest = quantity(order.quantityLots - order.filledLots)
+      return ", no \(order.side == .buy ? "seller" : "buyer") for \(rest)"
+    }
+    return cause.explanation.map { ": " + $0 } ?? ""
   }
 
-  private func price(_ ticks: Int64) -> String { market.instrument.tick.decimal(ticks) }
+  private func cause(ofRejected order: OrderDetail) -> String {
+    let cause = RejectCause(rawValue: order.reason)
+    if cause == .sealed { return "it did not reach the other nodes in time" }
+    return cause.explanation(account: order.account)?.message ?? "\(cause)"
+  }
+
+  func line(_ fill: AccountFill, _ fate: ShownFills.Fate, isFinal: Bool) -> String {
+    let trade = fill.trade
+    let other = name(of: fill.otherAccount) ?? "order \(trade.counterparty)"
+    let text = trade.side == .buy ? "bought \(deal(trade)) from \(other)" : "sold \(deal(trade)) to \(other)"
+    var parts: [String] =
+      switch fill.openLots {
+      case nil: ["missed fill", text]
+      case 0?: ["filled", text]
+      case let lots?: ["partial fill", text, "\(quantity(lots)) left"]
+      }
+    switch fate {
+    case .gone: return "order \(trade.order): the tentative fill of \(deal(trade)) is gone"
+    case .changed(let old): parts += ["changed from \(deal(old))", isFinal ? "now final" : "tentative"]
+    case .confirmed: parts.append("now final")
+    case .new: if !isFinal { parts.append("tentative") }
+    }
+    return "order \(trade.order): " + parts.joined(separator: ", ")
+  }
+
+  /// A peer's account has the peer's name. An order's id names only the node that took it, which may be any.
+  private func name(of other: AccountID?) -> String? {
+    guard let other else { return nil }
+    if other == account { return "itself" }
+    let (origin, isBelow) = other.value.subtractingReportingOverflow(LatestOutline.accountBase)
+    return !isBelow && origin < UInt64(names.count) ? names[Int(origin)] : "account \(other)"
+  }
+
+  private func deal(_ trade: AccountTrade) -> String { "\(quantity(trade.quantityLots)) at \(price(trade.priceTicks))" }
+
+  func price(_ ticks: Int64) -> String { market.instrument.tick.decimal(ticks) }
 
   /// Without zeros at the end of the fraction.
-  private func quantity(_ lots: Int64) -> String {
+  func quantity(_ lots: Int64) -> String {
     var text = market.instrument.lot.decimal(lots)
     while text.contains("."), text.last == "0" || text.last == "." { text.removeLast() }
     return text
