@@ -19,16 +19,18 @@ import Testing
     let terminals = try Terminals()
     var peers: [RialtoProcess] = []
     for block in blocks {
-      peers.append(try terminals.start(String(block[0].dropFirst(2))))
+      let typed = block.filter { $0.hasPrefix("> ") }.map { $0.dropFirst(2) }.joined(separator: "\n")
+      peers.append(try terminals.start("\(block[0].dropFirst(2)) <<<'\(typed)'"))
       try await peers.last?.trades()
     }
     for (block, peer) in zip(blocks, peers) {
-      for line in block.dropFirst() where line != "…" {
+      for line in block.dropFirst() where line != "…" && !line.hasPrefix("> ") {
         try await eventually("'\(line)' is printed") {
           peer.output.split(separator: "\n").map(shape).contains(shape(line))
         }
       }
     }
+    #expect(!peers.contains { $0.errors.contains("error: ") }, "\(peers.map(\.errors))")
     func books(_ peer: RialtoProcess) -> Set<Substring> {
       Set(peer.output.matches(of: /book (\w+): 2 of 2 peers agree/).map(\.1))
     }
