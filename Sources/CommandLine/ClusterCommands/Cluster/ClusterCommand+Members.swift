@@ -122,11 +122,8 @@ extension ClusterCommand {
   }
 
   private static func waitForMembership(_ node: RunningNode) async throws -> NodeStatus {
-    let client = try await node.connect()
-    let member = try await poll(seconds: 15) { () -> NodeStatus? in
-      let status = try await client.briefStatus()
-      return status.origin != nil && status.ready ? status : nil
-    }
+    let wait = StatusWait(seconds: 15) { try await node.connect() }
+    let (client, member) = try await wait.until { $0.origin != nil && $0.ready }
     await client.close()
     if let member { return member }
     throw CommandError(

@@ -7,8 +7,21 @@ import Synchronization
 package final class LocalCluster: Sendable {
   package let directory: ClusterDirectory
   private let processes = Mutex<[(name: String, process: StartedNode)]>([])
+  /// The member list with which the first node has started.
+  private let genesis = Mutex<Data?>(nil)
 
   package init(directory: ClusterDirectory) { self.directory = directory }
+
+  /// Whether somebody has deleted the directory and made another cluster in it, which is not this object's to use.
+  private var isReplaced: Bool {
+    guard let own = genesis.withLock({ $0 }), let found = FileManager.default.contents(atPath: directory.genesisPath)
+    else { return false }
+    return own != found
+  }
+
+  private func expectNotReplaced() throws {
+    if isReplaced { throw CommandError("\(directory.path) was removed, and holds another cluster now") }
+  }
 
   package var names: [String] { processes.withLock { $0.map(\.name) } }
 
@@ -22,6 +35,7 @@ package final class LocalCluster: Sendable {
   }
 
   package func start(_ name: String, further: [String] = []) async throws {
+    genesis.withLock { $0 = $0 ?? FileManager.default.contents(atPath: directory.genesisPath) }
     _ = try await directory.start(name, attached: true, further: further) { process in
       processes.withLock { $0.append((name, process)) }
     }
@@ -52,6 +66,7 @@ package final class LocalCluster: Sendable {
   }
 
   package func restart(_ name: String, further: [String] = []) async throws {
+    try expectNotReplaced()
     let process = try await directory.start(name, attached: true, further: further)
     processes.withLock { list in
       if let index = list.firstIndex(where: { $0.name == name }) { list[index].process = process }
@@ -59,6 +74,7 @@ package final class LocalCluster: Sendable {
   }
 
   package func connect(_ name: String, account: AccountID) async throws -> RialtoClient {
+    try expectNotReplaced()
     // Another command may have restarted it.
     let own = process(name)
     let place = own?.isRunning == true ? own?.address : directory.node(name).running?.address ?? own?.address
@@ -77,11 +93,10 @@ package final class LocalCluster: Sendable {
 
   /// Returns even if the node never gets ready: it then gives the reason when it refuses an order.
   func connectWhenReady(_ name: String, account: AccountID) async throws -> RialtoClient {
-    let client = try await connect(name, account: account)
     // A status lists all members, so it costs more in a large cluster.
     let pause = max(10, 3 * names.count)
-    _ = try await poll(seconds: 20, everyMilliseconds: pause) { try await client.briefStatus().ready ? true : nil }
-    return client
+    let wait = StatusWait(seconds: 20, everyMilliseconds: pause) { try await self.connect(name, account: account) }
+    return try await wait.until(\.ready).client
   }
 
   package func end(removing: Bool) async {
@@ -96,6 +111,7 @@ package final class LocalCluster: Sendable {
       process.kill(SIGKILL)
       process.wait()
     }
+    if isReplaced { return }
     // Also stop the nodes that other commands have added or restarted, for example from the live page.
     if !running.isEmpty, let names = try? directory.settings().names { _ = try? await directory.stop(names) }
     if removing { try? FileManager.default.removeItem(atPath: directory.path) }
