@@ -8,7 +8,7 @@ package final class HistoryPacer: Sendable {
   private static let readMilliseconds = 47
 
   private let pace = Mutex(HistoryPace())
-  private let start = ContinuousClock.now
+  private let start = AwakeClock().now
 
   package init() {}
 

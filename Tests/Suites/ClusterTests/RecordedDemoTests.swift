@@ -103,6 +103,19 @@ import Testing
     #expect(end.errors.contains("skipped the recording from"))
   }
 
+  @Test func aSuspendedDemoSkipsThePause() async throws {
+    let place = try TemporaryDirectory()
+    let demo = try await start(in: place, candles: 2_000)
+    let before = demo.process.errors
+    demo.process.signal(SIGSTOP)
+    // Longer than the lag that the demo catches up with.
+    try await Task.sleep(for: .seconds(3))
+    demo.process.signal(SIGCONT)
+    try await eventually("it skips") { demo.process.errors.dropFirst(before.count).contains("skipped the recording") }
+    demo.process.signal(SIGINT)
+    #expect(try await demo.process.exitCode() == 0)
+  }
+
   @Test(.needsOptimisedCode) func theDemoEndsWithItsFile() async throws {
     let place = try TemporaryDirectory()
     let demo = try await start(in: place, candles: 301)

@@ -1,6 +1,7 @@
 import RialtoClient
 import TestSupport
 import Testing
+import Workloads
 
 @testable import ClusterCommands
 @testable import CommandSupport
@@ -8,7 +9,7 @@ import Testing
 @Suite(.takesTurns) struct ConvergenceWatchTests {
   /// The second since which the books count as equal. The last order is applied at 0, and a look follows each second.
   private func equalSince(_ looks: [(book: String, orders: UInt64)]...) -> Duration? {
-    let start = ContinuousClock.now
+    let start = AwakeClock().now
     var watch = ConvergenceWatch(settled: start)
     for (second, look) in zip(1..., looks) {
       let statuses = zip(UInt64(10)..., look).map { entries, node in

@@ -17,11 +17,12 @@ struct FlowDriverTests {
 
   private static func driver(
     _ nodes: [(name: String, node: ScriptedNode)], patience: Duration = .seconds(300), comesBack: Bool = true,
-    isCausal: Bool = false
+    isCausal: Bool = false, lookUp: (@Sendable ([Acceptance], RialtoClient) async throws -> [RejectCause])? = nil
   ) async throws -> FlowDriver {
     var settings = FlowDriver.Settings(instrument: Dot(origin: OriginIndex(0), sequence: 1), account: AccountID(1))
     settings.patience = patience
     settings.isCausal = isCausal
+    settings.lookUpRejections = lookUp
     var flowNodes: [FlowNode] = []
     for (name, node) in nodes {
       var flowNode = FlowNode(name: name, account: AccountID(1), client: try await node.connect())
@@ -169,6 +170,55 @@ struct FlowDriverTests {
     await node.stop()
   }
 
+  // MARK: Lost connections and pauses
+
+  /// The first order is accepted, and the connection is lost at the second.
+  @Test(arguments: [true, false], [true, false])
+  func theOutcomesOfALostConnectionAreLookedUp(keepsLog: Bool, isFound: Bool) async throws {
+    let node = try await ScriptedNode.trading(keepsLog: keepsLog) { $0 == 1 ? .hangUp : .accept }
+    let driver = try await Self.driver([("a", node)], isCausal: true) { entries, _ in
+      guard isFound else { throw ClientError.closed }
+      return entries.map { _ in .invalidPrice }
+    }
+    let rows = "op,id,side,price,qty\nL,1,B,50,5\nL,2,B,50,5\nL,3,B,50,5\n"
+    let report = await driver.verdicts(on: await driver.run(FlowSource(try FlowFile.parse(Array(rows.utf8)))))
+    #expect(report.total.accepted == 3 && report.hasVerdicts == (keepsLog && isFound))
+    #expect(report.total.rejections.total == (report.hasVerdicts ? 1 : 0))
+    await node.stop()
+  }
+
+  @Test func onlyEntriesWithoutAReportStayUnconfirmed() {
+    func dot(_ sequence: Int) -> Dot { Dot(origin: OriginIndex(1), sequence: UInt64(sequence)) }
+    var unconfirmed = UnconfirmedEntries()
+    let count = UnconfirmedEntries.countMax + 1
+    for number in 1...count { unconfirmed.add(Acceptance(dot: dot(number), stamp: Stamp(UInt64(number)))) }
+    unconfirmed.confirm(through: Stamp(5))
+    #expect(unconfirmed.entries.first?.dot == dot(6))
+    unconfirmed.confirm(through: dot(count - 2))
+    #expect(unconfirmed.entries.map(\.dot) == [dot(count - 1)])
+    #expect(!unconfirmed.isComplete && unconfirmed.needsConfirmation)
+    unconfirmed.confirm(through: Stamp(UInt64(count)))
+    #expect(unconfirmed.entries.isEmpty && unconfirmed.isComplete && !unconfirmed.needsConfirmation)
+  }
+
+  /// The machine sleeps while the order is on its way. If the second copy is late too, the clocks are at fault.
+  @Test(arguments: [true, false], [1, 2]) func aLateOrderIsSentOnceMore(isCausal: Bool, lateCopies: Int) async throws {
+    let node = try await ScriptedNode.trading { $0 < lateCopies ? .acceptLate : .accept }
+    let driver = try await Self.driver([("a", node)], isCausal: isCausal)
+    let rows = "op,id,side,price,qty\nL,1,B,50,5\n"
+    let report = await driver.verdicts(on: await driver.run(FlowSource(try FlowFile.parse(Array(rows.utf8)))))
+    #expect(node.frameSizes == [1, 1] && report.total.accepted == 1 && report.hasVerdicts)
+    #expect(report.total.rejections.reasons[.stale] == lateCopies - 1)
+    await node.stop()
+  }
+
+  @Test func onlyAnOperationThatHadNoEffectGetsANewTime() {
+    var pending = FlowPending(operation: FlowOperation(.limit, id: 1), dueMicroseconds: 0, clientTimeMilliseconds: 5)
+    #expect(pending.renewed(atMilliseconds: 9).clientTimeMilliseconds == 9)
+    pending.isUncertain = true
+    #expect(pending.renewed(atMilliseconds: 9).clientTimeMilliseconds == 5)
+  }
+
   // MARK: Transfers
 
   private static let header = "op,id,side,price,qty,account,asset,amount,to_account\n"
@@ -257,6 +307,8 @@ struct FlowDriverTests {
 extension ScriptedNode {
   fileprivate enum Deed: Sendable {
     case accept
+    /// Logs the first command an hour from now, and rejects it as stale.
+    case acceptLate
     case refuse(RequestRefusal)
     case hangUp
   }
@@ -293,6 +345,12 @@ extension ScriptedNode {
       case .submit(let submit):
         switch deed(frames.add(1, ordering: .relaxed).oldValue) {
         case .accept: connection.accept(submit)
+        case .acceptLate:
+          let dot = Dot(origin: OriginIndex(1), sequence: submit.firstRequest)
+          let stamp = Stamp(milliseconds: NodeClock.machineMilliseconds + 3_600_000)
+          connection.send(.accepted([AcceptedRun(firstRequest: submit.firstRequest, firstDot: dot, stamps: [stamp])]))
+          let reason = RejectCause.stale.rawValue
+          connection.send(.updates([OrderUpdate(entry: dot, state: .rejected, reason: reason, flags: .final)]))
         case .refuse(let refusal):
           let (first, count) = (submit.firstRequest, submit.engineCommands.count)
           connection.send(.refused(RefusedRun(firstRequest: first, count: count, refusal: refusal)))

@@ -36,7 +36,7 @@ struct FlowReportTests {
 
   @Test func theNewestAcknowledgedEntryOfEachOriginIsKept() {
     func dot(_ origin: UInt32, _ sequence: UInt64) -> Dot { Dot(origin: OriginIndex(origin), sequence: sequence) }
-    let now = ContinuousClock.now
+    let now = AwakeClock().now
     var first = FlowCounts()
     for one in [dot(0, 4), dot(0, 2), dot(1, 9)] { first.accept(one, microseconds: 5) }
     first.lastAccepted = now

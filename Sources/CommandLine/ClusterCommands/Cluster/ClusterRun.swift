@@ -75,6 +75,7 @@ struct ClusterRun {
     settings.isPacedByHistory = options.pace == .tables
     settings.isCausal = options.causal
     settings.onNotice = { Output.note($0) }
+    settings.lookUpRejections = RejectionLookup.reasons
     if options.chaos != nil { settings.onAccepted = { acknowledged.add($0, $1) } }
     let driver = FlowDriver(nodes: nodes, settings: settings)
     let table = ClusterTable(cluster: cluster)
@@ -94,7 +95,7 @@ struct ClusterRun {
     watcher.cancel()
     try Task.checkCancellation()
     let partition = options.chaos == .partition ? try await timer?.value : nil
-    // A node that was killed has another address by now.
+    // A kill, or a long pause of this process, has ended connections.
     let areThere = kills == 0 && watchers.allSatisfy(\.isConnected)
     let settled = areThere ? await Self.whenApplied(driver.newestStamp, at: watchers) : nil
     var summary = try await agree(cluster, connected: areThere ? watchers : nil, settled: settled, report, table)
@@ -122,13 +123,13 @@ struct ClusterRun {
     _ driver: FlowDriver, after length: Duration, _ cluster: LocalCluster, _ clients: [RialtoClient]
   ) async throws -> PartitionDrill? {
     defer { driver.stop() }
-    let end = ContinuousClock.now + length
+    let end = AwakeClock().now + length
     var partition: PartitionDrill?
     if options.chaos == .partition {
-      try await Task.sleep(for: length / 3)
+      try await Task.sleep(for: length / 3, clock: AwakeClock())
       partition = try await PartitionDrill.run(cluster, clients, under: driver, for: length / 3)
     }
-    try? await Task.sleep(until: end)
+    try? await Task.sleep(until: end, clock: AwakeClock())
     return partition
   }
 
@@ -181,7 +182,7 @@ struct ClusterRun {
   /// Waits until all entries up to a timestamp are final and applied at every node. Polling would slow the nodes down,
   /// since each status hashes the book.
   /// - Returns: when the last node confirmed that; nil if any node did not.
-  private static func whenApplied(_ stamp: Stamp, at clients: [RialtoClient]) async -> ContinuousClock.Instant? {
+  private static func whenApplied(_ stamp: Stamp, at clients: [RialtoClient]) async -> AwakeClock.Instant? {
     let level = ReadLevel.atLeast(stamp, waitMilliseconds: appliedMillisecondsMax)
     let stamps = try? await clients.mapAtOnce { try await $0.finalStamp(level: level) }
     return stamps == nil ? nil : .now
@@ -190,7 +191,7 @@ struct ClusterRun {
   /// A node that repairs itself from a peer's snapshot ends its connections. The comparison then begins again, at most
   /// once for each node.
   private func agree(
-    _ cluster: LocalCluster, connected: [RialtoClient]?, settled: ContinuousClock.Instant?, _ report: FlowReport,
+    _ cluster: LocalCluster, connected: [RialtoClient]?, settled: AwakeClock.Instant?, _ report: FlowReport,
     _ table: ClusterTable
   ) async throws -> ClusterSummary {
     var connected = connected
@@ -210,14 +211,14 @@ struct ClusterRun {
 
   /// - Parameter settled: when all nodes had applied the last order, if that is known.
   private func agree(
-    _ clients: [RialtoClient], settled: ContinuousClock.Instant?, _ report: FlowReport, _ table: ClusterTable
+    _ clients: [RialtoClient], settled: AwakeClock.Instant?, _ report: FlowReport, _ table: ClusterTable
   ) async throws -> ClusterSummary {
     let last = report.total.lastAccepted ?? .now
     var report = report
     var watch = ConvergenceWatch(settled: settled)
     var statuses: [NodeStatus] = []
-    let deadline = ContinuousClock.now + .seconds(Self.agreementSecondsMax)
-    while ContinuousClock.now < deadline {
+    let deadline = AwakeClock().now + .seconds(Self.agreementSecondsMax)
+    while AwakeClock().now < deadline {
       statuses = try await Self.statuses(clients)
       report.historyBehind = statuses.reduce(report.historyBehind ?? 0) { max($0, $1.auditLag) }
       watch.note(statuses, at: .now)
@@ -253,7 +254,7 @@ struct ClusterRun {
 
   /// The checkpoint that all nodes have closed over this many fills; nil if there is none in time, or they differ.
   private func commonCheckpoint(
-    _ clients: [RialtoClient], since last: ContinuousClock.Instant, fills: UInt64?
+    _ clients: [RialtoClient], since last: AwakeClock.Instant, fills: UInt64?
   ) async throws -> CheckpointHashes? {
     try await poll(seconds: Self.checkpointSecondsMax, everyMilliseconds: 50) {
       // The second of the last order has ended by then.
@@ -270,18 +271,18 @@ struct ClusterRun {
   /// The trades hash comes from the history tables, which lag under load. Waits for as long as they or their
   /// hashes make progress, or at most `secondsMax`.
   private func waitForHistory(_ clients: [RialtoClient], secondsMax: Int?) async throws -> [NodeStatus] {
-    let end = secondsMax.map { ContinuousClock.now + .seconds($0) }
+    let end = secondsMax.map { AwakeClock().now + .seconds($0) }
     var hashes: [String] = []
     var least = UInt64.max
-    var deadline = ContinuousClock.now
-    var nextNote = ContinuousClock.now + .seconds(1)
+    var deadline = AwakeClock().now
+    var nextNote = AwakeClock().now + .seconds(1)
     while true {
       let statuses = try await Self.statuses(clients, hashesTrades: true)
       let lag = statuses.reduce(0) { $0 + $1.auditLag }
       // Members attest the last second meanwhile.
       let isAtRest = Self.areAtRest(statuses)
       if lag == 0, isAtRest { return statuses }
-      let now = ContinuousClock.now
+      let now = AwakeClock().now
       if lag < least || isAtRest && statuses.map(\.tradesHash) != hashes {
         deadline = now + .seconds(Self.agreementSecondsMax)
       }

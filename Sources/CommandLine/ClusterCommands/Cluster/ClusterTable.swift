@@ -12,13 +12,13 @@ struct ClusterTable: Sendable {
 
   /// Until it is cancelled. Uses connections of its own, so that it never waits behind the flow.
   func watch() async {
-    let start = ContinuousClock.now
+    let start = AwakeClock().now
     let interval = max(1, cluster.names.count / Self.statusesPerSecond)
     var second = 0
     while true {
       // Polling busy nodes takes time, so schedule the next poll by the clock.
       second = max(second + interval, Int(start.duration(to: .now).microseconds / 1_000_000) + 1)
-      do { try await Task.sleep(until: start + .seconds(second)) } catch { return }
+      do { try await Task.sleep(until: start + .seconds(second), clock: AwakeClock()) } catch { return }
       var readings: [NodeReading] = []
       for name in cluster.names {
         let client = try? await cluster.connect(name, account: ClusterRun.account)

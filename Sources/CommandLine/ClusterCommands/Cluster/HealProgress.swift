@@ -1,5 +1,6 @@
 import CommandSupport
 import RialtoClient
+import Workloads
 
 /// Follows nodes after a partition has ended. They need a moment to reconnect, to agree on a view, and to
 /// resubmit the orders of a node that was dropped.
@@ -16,9 +17,10 @@ struct HealProgress {
   /// Waits until all are connected members and things become final, and says now and then what is in the way.
   /// - Returns: what is still in the way after `secondsMax`; nil if nothing is.
   func obstacle() async throws -> String? {
-    let start = ContinuousClock.now
+    let start = AwakeClock().now
     var reported: String?
-    while let obstacle = await currentObstacle() {
+    var nodes = nodes
+    while let obstacle = await Self.currentObstacle(at: nodes) {
       let waited = start.duration(to: .now)
       if waited > .seconds(Self.secondsMax) { return obstacle }
       if waited > .seconds(Self.silentSeconds), obstacle != reported {
@@ -26,11 +28,16 @@ struct HealProgress {
         reported = obstacle
       }
       try await Task.sleep(for: .milliseconds(50))
+      // A node that installs a snapshot closes its connections.
+      for (index, node) in nodes.enumerated() where !node.client.isConnected {
+        let again = try? await NodeConnector.connect(to: node.client.address, cluster: node.client.clusterID)
+        nodes[index].client = again ?? node.client
+      }
     }
     return nil
   }
 
-  private func currentObstacle() async -> String? {
+  private static func currentObstacle(at nodes: [Node]) async -> String? {
     var statuses: [NodeStatus] = []
     for (name, client) in nodes {
       guard let status = try? await client.briefStatus() else { return "\(name) does not answer" }

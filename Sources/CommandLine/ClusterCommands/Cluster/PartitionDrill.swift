@@ -43,13 +43,13 @@ struct PartitionDrill: Sendable {
     }
 
     try await cluster.directory.enforce(PartitionPlan(groups: groups, isOneWay: false), at: nodes)
-    let (start, acceptedBefore) = (ContinuousClock.now, accepted())
+    let (start, acceptedBefore) = (AwakeClock().now, accepted())
     Output.note("chaos: partition " + groups.map { $0.joined(separator: ", ") }.joined(separator: " | "))
     let before = try await firsts.mapAtOnce { try await $0.briefStatus() }
-    try await Task.sleep(for: length)
+    try await Task.sleep(for: length, clock: AwakeClock())
     _ = try? await clients[0].finalStamp(level: .atLeast(driver.newestStamp, waitMilliseconds: finalMillisecondsMax))
     let after = try await firsts.mapAtOnce { try await $0.briefStatus() }
-    let (end, acceptedAfter) = (ContinuousClock.now, accepted())
+    let (end, acceptedAfter) = (AwakeClock().now, accepted())
 
     try await cluster.directory.enforce(PartitionPlan(groups: [], isOneWay: false), at: nodes)
     Output.note("chaos: the partition is over")

@@ -29,18 +29,19 @@ package struct FlowCommand: AsyncParsableCommand, ReviewsOptions {
       final before the flow continues. Consecutive transfers are sent together, in their order. If a node refuses one, \
       or it does not become final, the flow stops. A secure cluster requires an admin key.
 
-      Operations are sent to the given nodes in round robin. Without --rate, they are sent as fast as the nodes \
+      Operations are sent to the nodes in round robin. Without --rate, they are sent as fast as the nodes \
       answer, with up to 1,000 in flight per node. An operation that a node could not accept is retried; its client \
       order id makes the retry idempotent. A failing node is reported and retried with backoff. The flow ends if no \
       node is available for ten seconds. With --pace tables it runs at the highest throughput at which the given nodes \
       keep their order history up to date. An order list is sent to one node with all its orders, and counts as one \
-      operation for --count and --rate.
+      operation for --count and --rate. A pause, such as Ctrl-Z or the machine's sleep, does not count for --rate and \
+      --seconds.
 
       Rejections are counted by reason. A random flow has some, as any market does: a cancel arrives after the trade, \
       or a short-lived order arrives too late. These rejections are not failures.
 
       Examples:
-        rialto flow random --to 127.0.0.1:7001,127.0.0.1:7002 --seconds 10
+        rialto flow random --seconds 10
         rialto flow random --to 127.0.0.1:7001 --rate 500 --seed 7 --json
         rialto flow orders.csv --to 127.0.0.1:7001,127.0.0.1:7002 --causal
         rialto flow random --count 100000 --seed 7 --out flow.csv
@@ -52,7 +53,10 @@ package struct FlowCommand: AsyncParsableCommand, ReviewsOptions {
 
   @Argument(help: ArgumentHelp("'random', or a CSV file of operations; - for stdin.", valueName: "flow"))
   var flow: String
-  @Option(help: ArgumentHelp("Names or host:port of the nodes to send to, separated by commas.", valueName: "nodes"))
+  @Option(
+    help: ArgumentHelp(
+      "Node names or host:port, separated by commas. (default: the local cluster, or this host's node)",
+      valueName: "nodes"))
   var to: AddressList?
   @OptionGroup var secret: ClusterSecretOption
   @Option(help: "Operations per second, over all nodes together; by default, as fast as the nodes answer.")
@@ -104,9 +108,7 @@ package struct FlowCommand: AsyncParsableCommand, ReviewsOptions {
   package init() {}
 
   package func validate() throws {
-    if (to == nil) == (out == nil) {
-      throw ValidationError("Say either where to send the flow (--to host:port) or where to write it (--out FILE).")
-    }
+    guard to == nil || out == nil else { throw ValidationError("Give --to or --out, not both.") }
     for (name, value) in [("rate", rate), ("seconds", seconds), ("count", count)] {
       if let value, value < 1 { throw ValidationError("--\(name) must be at least 1.") }
     }
@@ -203,8 +205,7 @@ package struct FlowCommand: AsyncParsableCommand, ReviewsOptions {
 
   private func send() async throws {
     _ = try symbol.map(parseSymbol)
-    guard let to else { throw CommandError("no address was given", advice: "--to host:port") }
-    let addresses = try await to.addresses()
+    let addresses = try await to.addressesOrLocal()
     let account = AccountID(account)
     let content = isRandom ? nil : try flowFile.readToSend(flow, account: account, run: .random(in: 0 ... .max))
     let units = try content?.units ?? (funded ? .funded(symbol) : FlowUnits())
@@ -245,6 +246,7 @@ package struct FlowCommand: AsyncParsableCommand, ReviewsOptions {
     settings.isPacedByHistory = pace == .tables
     settings.isCausal = causal
     settings.onNotice = { Output.note($0) }
+    settings.lookUpRejections = RejectionLookup.reasons
     let driver = FlowDriver(nodes: nodes, settings: settings)
     let signals = StopSignals { _ in driver.stop() }
     let watcher = Task { await watch(driver) }
@@ -328,7 +330,7 @@ package struct FlowCommand: AsyncParsableCommand, ReviewsOptions {
     var second = 0
     var last = 0
     while second < limit {
-      do { try await Task.sleep(for: .seconds(1)) } catch { return }
+      do { try await Task.sleep(for: .seconds(1), clock: AwakeClock()) } catch { return }
       second += 1
       let accepted = driver.counts().reduce(0) { $0 + $1.counts.accepted }
       let line = "\(second) s  \(accepted.grouped) taken  \((accepted - last).short)/s"

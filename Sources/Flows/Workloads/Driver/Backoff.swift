@@ -5,11 +5,11 @@ struct Backoff: Sendable {
   /// The user is notified after this long.
   static let reportedAfter = Duration.seconds(1)
 
-  let since: ContinuousClock.Instant
+  let since: AwakeClock.Instant
   var reason: String
   private var attempts = 0
 
-  init(_ reason: String, since: ContinuousClock.Instant) {
+  init(_ reason: String, since: AwakeClock.Instant) {
     self.reason = reason
     self.since = since
   }

@@ -23,7 +23,7 @@ extension FlowDriver {
     var number = 0
     while !mustStop, let operation = source.next() {
       if let due = dueTime(of: number, start), due > Self.microseconds {
-        try? await Task.sleep(for: .microseconds(due - Self.microseconds))
+        try? await Task.sleep(for: .microseconds(due - Self.microseconds), clock: Self.clock)
       }
       number += 1
       let pending = FlowPending(
@@ -46,6 +46,7 @@ extension FlowDriver {
     let place = group(of: operation.operation, in: state.groups)
     while var sent = pending, let lane = await nextLane(of: place, &state) {
       let client = lane.begin(1)
+      sent = sent.renewed(atMilliseconds: nowMilliseconds)
       let outcome = await submit(&sent, state, to: client)
       if case .accepted(let acceptance) = outcome {
         state.last = max(state.last, acceptance.stamp)

@@ -36,7 +36,7 @@ extension FlowDriver {
   func runPipelined(_ source: FlowSource, _ start: Int64) async -> Int {
     var undealt = Undealt(source: source, groups: groups, startStamp: Stamp(milliseconds: nowMilliseconds))
     var issued = 0
-    var stopped: ContinuousClock.Instant?
+    var stopped: AwakeClock.Instant?
     while true {
       if mustStop {
         // Send nothing new, but retry unanswered operations until their outcome is known.
@@ -111,19 +111,19 @@ extension FlowDriver {
     guard deal.capacities.contains(where: { $0 > 0 }) else { return deal }
     for lane in lanes.indices { deal.batches[lane].reserveCapacity(min(deal.capacities[lane], allowed)) }
     let room = deal.capacities.reduce(0, +)
+    let milliseconds = nowMilliseconds
     let again = retries.withLock { list in
       defer { list = [] }
-      return list
+      return list.map { $0.renewed(atMilliseconds: milliseconds) }
     }
     let left = again.filter { !give($0, &deal, &undealt.groups) }
     if !left.isEmpty { retries.withLock { $0.insert(contentsOf: left, at: 0) } }
-    if let held = undealt.held {
+    if let held = undealt.held?.renewed(atMilliseconds: milliseconds) {
       guard give(held, &deal, &undealt.groups) else { return deal }
       undealt.held = nil
     }
     if undealt.alone != nil { return deal }
     let now = Self.microseconds
-    let milliseconds = nowMilliseconds
     // Over one connection nothing overtakes: if a cancel finds no order, there is none.
     let isInOrder = lanes.count == groups.count && !hasRetried.load(ordering: .relaxed)
     while deal.fresh < allowed, !undealt.isExhausted, deal.total < room {

@@ -101,7 +101,7 @@ extension FlowDriver {
 
   /// Submits operations in one frame. An accepted one that does not become final has an unknown outcome.
   private func finalOutcomes(
-    of sent: [FlowPending], after: Stamp, at client: RialtoClient, before deadline: ContinuousClock.Instant
+    of sent: [FlowPending], after: Stamp, at client: RialtoClient, before deadline: AwakeClock.Instant
   ) async -> [Outcome] {
     var outcomes: [Outcome] = []
     do throws(ClientError) {
@@ -122,7 +122,7 @@ extension FlowDriver {
   }
 
   private func waitUntilFinal(
-    _ entry: Acceptance, at client: RialtoClient, before deadline: ContinuousClock.Instant
+    _ entry: Acceptance, at client: RialtoClient, before deadline: AwakeClock.Instant
   ) async throws(ClientError) {
     while true {
       do throws(ClientError) {

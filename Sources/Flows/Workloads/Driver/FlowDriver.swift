@@ -11,6 +11,8 @@ import Synchronization
 /// The driver retries an operation at the next node if a lost connection leaves the outcome unknown, or if a node
 /// temporarily refuses the operation. The client order id makes the retry idempotent. The driver backs off from a node
 /// that accepts nothing. The flow ends when no node has accepted anything for a while.
+///
+/// All its times are on the `AwakeClock`, so a flow continues at its rate after a pause of its process.
 package final class FlowDriver: Sendable {
   package struct Settings: Sendable {
     package var instrument: Dot
@@ -28,6 +30,9 @@ package final class FlowDriver: Sendable {
     package var onAccepted: (@Sendable (FlowOperation, Acceptance) -> Void)?
     /// Gets a line for the user when a node stops taking orders, and when it resumes.
     package var onNotice: (@Sendable (String) -> Void)?
+    /// Finds the reasons for which the book has rejected any of these final entries. Without it, a lost connection
+    /// leaves the report incomplete.
+    package var lookUpRejections: (@Sendable ([Acceptance], RialtoClient) async throws -> [RejectCause])?
 
     package init(instrument: Dot, account: AccountID) {
       self.instrument = instrument
@@ -43,7 +48,7 @@ package final class FlowDriver: Sendable {
 
   /// Accounts that a flow may have: each costs a connection to each node.
   package static let accountsMax = 64
-  static let clock = ContinuousClock()
+  static let clock = AwakeClock()
   private static let epoch = clock.now
   /// The time on `clock`, from an arbitrary start.
   static var microseconds: Int64 { epoch.duration(to: clock.now).microseconds }
@@ -153,7 +158,7 @@ package final class FlowDriver: Sendable {
   /// Waits until all accepted operations are final, adds their rejections, and closes the connections.
   package func verdicts(on report: FlowReport, waitMilliseconds: UInt64 = finalMillisecondsMax) async -> FlowReport {
     let isComplete = await withTaskGroup(of: Bool.self) { group in
-      for lane in lanes { group.addTask { await lane.finish(waitMilliseconds: waitMilliseconds) } }
+      for lane in lanes { group.addTask { await self.finish(lane, waitMilliseconds: waitMilliseconds) } }
       return await group.reduce(true) { $0 && $1 }
     }
     var report = report
@@ -168,7 +173,29 @@ package final class FlowDriver: Sendable {
     return report
   }
 
-  private func report(since start: ContinuousClock.Instant) -> FlowReport {
+  /// - Returns: whether all outcomes of the lane are known.
+  private func finish(_ lane: FlowLane, waitMilliseconds: UInt64) async -> Bool {
+    guard let missing = await lane.finish(waitMilliseconds: waitMilliseconds) else { return false }
+    if missing.isEmpty { return true }
+    guard let lookUp = settings.lookUpRejections, waitMilliseconds > 0 else { return false }
+    // A log loses only its tail, so the last entry of each origin stands for all.
+    let newest = Dictionary(missing.map { ($0.dot.origin, $0) }) { $1 }.values
+    for index in groups[0].lanes {
+      guard let client = try? await lanes[index].reconnect?() else { continue }
+      var reasons: [RejectCause]?
+      var isFinal = true
+      for entry in newest where isFinal {
+        isFinal = (try? await client.waitUntilFinal(entry, timeoutMilliseconds: waitMilliseconds)) != nil
+      }
+      if isFinal { reasons = try? await lookUp(missing, client) }
+      await client.close()
+      if let reasons { lane.add(rejections: reasons) }
+      if reasons != nil || !isFinal { return isFinal }
+    }
+    return false
+  }
+
+  private func report(since start: AwakeClock.Instant) -> FlowReport {
     var total = FlowCounts()
     let nodes = counts()
     for node in nodes { total.merge(node.counts) }
@@ -266,6 +293,7 @@ package final class FlowDriver: Sendable {
     while (try? await Task.sleep(for: .milliseconds(Self.watchMilliseconds))) != nil {
       let now = Self.clock.now
       for lane in lanes {
+        lane.confirmIfDue()
         if let backoff = lane.backoff {
           guard backoff.since + Backoff.reportedAfter <= now, reported[lane.name] == nil else { continue }
           reported[lane.name] = backoff.reason

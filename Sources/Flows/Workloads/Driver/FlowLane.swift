@@ -27,8 +27,7 @@ struct FlowPending: Sendable {
   var operation: FlowOperation
   /// By `FlowDriver.microseconds`. With an instant in it, every copy of this struct would call the runtime.
   var dueMicroseconds: Int64
-  /// When it was first to be sent, by the nodes' clock. Kept when it is sent again: a lifetime counts from it, and a
-  /// repeat of another content is no repeat.
+  /// When it was sent, by the nodes' clock. A lifetime counts from it.
   var clientTimeMilliseconds: UInt64
   /// For an operation that names an order: zero lets a cancel wait for an order that may still be on its way.
   var targetStamp = Stamp.zero
@@ -36,6 +35,23 @@ struct FlowPending: Sendable {
   var isUncertain = false
   /// Why it was not taken when it was sent last.
   var refusal: RequestRefusal?
+  /// It has arrived too late once, and was sent again for that reason.
+  var wasLate = false
+
+  /// The operation as it is to be sent now. One that may have taken effect keeps its time, because a repeat of another
+  /// content is no repeat.
+  func renewed(atMilliseconds now: UInt64) -> FlowPending {
+    var renewed = self
+    if !isUncertain { renewed.clientTimeMilliseconds = now }
+    return renewed
+  }
+
+  /// Whether the book will reject this entry only because the machine slept between sending and logging it.
+  fileprivate func isLate(as entry: Acceptance) -> Bool {
+    let ageMax = Limits.clientOrderIDWindowMilliseconds - Limits.stampAheadMillisecondsMax
+    return entry.stamp.milliseconds > clientTimeMilliseconds + ageMax && !isUncertain && !wasLate
+      && (operation.kind.isOrder || operation.kind.isList)
+  }
 }
 
 /// The part of an order flow that is sent to one node for one account.
@@ -57,6 +73,13 @@ final class FlowLane: Sendable {
     var outstanding = 0
   }
 
+  fileprivate struct Connection: Sendable {
+    let client: RialtoClient
+    /// Records the book's rejections, and returns the last rejected entry.
+    let reader: Task<Dot, Never>
+    var unconfirmed = UnconfirmedEntries()
+  }
+
   fileprivate struct State: Sendable {
     var client: RialtoClient
     var isUp = true
@@ -66,10 +89,11 @@ final class FlowLane: Sendable {
     var counts = FlowCounts()
     /// The newest entry that was accepted over this connection.
     var newest = Stamp.zero
-    /// A connection ended before everything was final that was accepted over it.
-    var isCutOff = false
-    /// They record the book's rejections, one for each connection.
-    var readers: [Task<Void, Never>] = []
+    /// All connections so far, the oldest first.
+    var connections: [Connection] = []
+    var isConfirming = false
+    /// Entries that arrived too late. Their operations are sent again, so their rejections do not count.
+    var late: Set<Dot> = []
     /// Operations that are being timed until they are final, and when the next may begin.
     var samples = 0
     var nextSampleMicroseconds: Int64 = 0
@@ -96,7 +120,7 @@ final class FlowLane: Sendable {
   var backoff: Backoff? { state.withLock { $0.backoff } }
 
   /// Whether the node is down for good, or has failed for too long to wait for it.
-  func isGivenUp(failingSince limit: ContinuousClock.Instant) -> Bool {
+  func isGivenUp(failingSince limit: AwakeClock.Instant) -> Bool {
     state.withLock { state in
       reconnect == nil && !state.isUp || state.backoff.map { $0.since <= limit } ?? false
     }
@@ -139,13 +163,18 @@ final class FlowLane: Sendable {
   func settle(
     _ outcomes: [Outcome], _ sent: [FlowPending], of client: RialtoClient, retry: (FlowPending) -> Void
   ) -> Verdict {
-    let (now, microseconds) = (ContinuousClock.now, FlowDriver.microseconds)
+    let (now, microseconds) = (AwakeClock().now, FlowDriver.microseconds)
     return state.withLock { state in
       var verdict = Verdict()
       let acceptedBefore = state.counts.accepted
+      let connection = state.index(of: client)
       for index in sent.indices {
-        if case .accepted(let acceptance) = outcomes[index] {
+        if case .accepted(let acceptance) = outcomes[index], !sent[index].isLate(as: acceptance) {
           state.accept(sent[index], as: acceptance, by: client, waited: microseconds - sent[index].dueMicroseconds)
+          guard let connection, !sent[index].operation.kind.mustBeFinal else { continue }
+          for row in acceptance.rows(sent[index].operation.rowCount) {
+            state.connections[connection].unconfirmed.add(row)
+          }
         } else if let again = state.fail(sent[index], with: outcomes[index], by: client, now, &verdict.reactions) {
           verdict.mustRetry = true
           state.counts.retried += 1
@@ -188,25 +217,62 @@ final class FlowLane: Sendable {
     try? await client.followRejections()
     let updates = client.updates
     let reader = Task { [weak self] in
+      var last = Dot.none
       for await update in updates where update.flags.contains(.final) {
-        if let reason = update.rejectCause { self?.state.withLock { $0.counts.rejections.add(reason) } }
+        guard let reason = update.rejectCause else { continue }
+        last = update.entry
+        self?.state.withLock { if $0.late.remove(update.entry) == nil { $0.counts.rejections.add(reason) } }
       }
+      return last
     }
-    state.withLock { $0.readers.append(reader) }
+    state.withLock { $0.connections.append(Connection(client: client, reader: reader)) }
   }
 
-  /// Waits until all accepted operations are final and their outcomes have arrived, and closes the connection.
-  /// - Returns: false if something is missing.
-  func finish(waitMilliseconds: UInt64) async -> Bool {
-    let (client, newest, isCutOff) = state.withLock { ($0.client, $0.newest, $0.isCutOff) }
-    var isComplete = !isCutOff
-    if newest != .zero {
-      let level = ReadLevel.atLeast(newest, waitMilliseconds: waitMilliseconds)
-      if (try? await client.finalStamp(level: level)) == nil { isComplete = false }
+  /// Asks the node which entries are final, if many are unconfirmed. It does not wait for the answer.
+  func confirmIfDue() {
+    let client = state.withLock { state -> RialtoClient? in
+      guard state.isUp, !state.isConfirming, let index = state.index(of: state.client),
+        state.connections[index].unconfirmed.needsConfirmation
+      else { return nil }
+      state.isConfirming = true
+      return state.client
     }
-    await client.close()
-    for reader in state.withLock({ $0.readers }) { await reader.value }
-    return isComplete
+    guard let client else { return }
+    Task {
+      await confirm(.final, at: client)
+      state.withLock { $0.isConfirming = false }
+    }
+  }
+
+  /// - Returns: whether the node has answered.
+  @discardableResult private func confirm(_ level: ReadLevel, at client: RialtoClient) async -> Bool {
+    guard let final = try? await client.finalStamp(level: level) else { return false }
+    state.withLock { state in
+      if let index = state.index(of: client) { state.connections[index].unconfirmed.confirm(through: final) }
+    }
+    return true
+  }
+
+  /// Waits until all accepted operations are final and their outcomes have arrived, and closes the connections.
+  /// - Returns: the entries of lost connections, whose outcomes are missing; nil if more than those is missing.
+  func finish(waitMilliseconds: UInt64) async -> [Acceptance]? {
+    let (client, newest) = state.withLock { ($0.client, $0.newest) }
+    var isComplete = true
+    if newest != .zero, await !confirm(.atLeast(newest, waitMilliseconds: waitMilliseconds), at: client) {
+      isComplete = !client.isConnected
+    }
+    var missing: [Acceptance] = []
+    for var connection in state.withLock({ $0.connections }) {
+      await connection.client.close()
+      connection.unconfirmed.confirm(through: await connection.reader.value)
+      isComplete = isComplete && connection.unconfirmed.isComplete
+      missing += connection.unconfirmed.entries
+    }
+    return isComplete ? missing : nil
+  }
+
+  func add(rejections: [RejectCause]) {
+    state.withLock { state in for reason in rejections { state.counts.rejections.add(reason) } }
   }
 }
 
@@ -222,15 +288,19 @@ extension FlowLane.State {
     newest = max(newest, entry.stamp)
   }
 
-  /// Records an outcome that is no acceptance.
+  fileprivate func index(of client: RialtoClient) -> Int? { connections.lastIndex { $0.client === client } }
+
+  /// Records an outcome that is no acceptance, or a late one.
   /// - Returns: the operation, if it must be sent again.
   fileprivate mutating func fail(
-    _ pending: FlowPending, with outcome: Outcome, by sender: RialtoClient, _ now: ContinuousClock.Instant,
+    _ pending: FlowPending, with outcome: Outcome, by sender: RialtoClient, _ now: AwakeClock.Instant,
     _ reactions: inout [FlowLane.Reaction]
   ) -> FlowPending? {
     var pending = pending
     switch outcome {
-    case .accepted: return nil
+    case .accepted(let entry):
+      late.formUnion(entry.rows(pending.operation.rowCount).map(\.dot))
+      pending.wasLate = true
     case .refused(let refusal) where refusal.cause.isPassing:
       pending.refusal = refusal
       if client === sender { reactions += pause(for: refusal.text, now) }
@@ -243,7 +313,6 @@ extension FlowLane.State {
       guard isUp, client === sender else { break }
       if error.endsConnection {
         isUp = false
-        isCutOff = isCutOff || newest != .zero
         backoff = backoff ?? Backoff(error.cause, since: now)
         backoff?.reason = error.cause
         reactions.append(.reconnect)
@@ -254,14 +323,14 @@ extension FlowLane.State {
     return pending
   }
 
-  private mutating func pause(for reason: String, _ now: ContinuousClock.Instant) -> [FlowLane.Reaction] {
+  private mutating func pause(for reason: String, _ now: AwakeClock.Instant) -> [FlowLane.Reaction] {
     // All operations that were in flight together share one pause.
     if isPaused { return [] }
     isPaused = true
     return [.pause(nextPause(reason, now))]
   }
 
-  fileprivate mutating func nextPause(_ reason: String, _ now: ContinuousClock.Instant) -> Duration {
+  fileprivate mutating func nextPause(_ reason: String, _ now: AwakeClock.Instant) -> Duration {
     var next = backoff ?? Backoff(reason, since: now)
     next.reason = reason
     defer { backoff = next }

@@ -49,7 +49,7 @@ package struct FlowCounts: Sendable {
   package var finality = LatencyHistogram()
   /// The newest acknowledged entry of each origin: a node that holds it holds every acknowledged entry before it.
   package var acknowledged: [Dot] = []
-  package var lastAccepted: ContinuousClock.Instant?
+  package var lastAccepted: AwakeClock.Instant?
 
   mutating func refuse(_ refusal: RequestRefusal) {
     refused += 1

@@ -1,6 +1,7 @@
 import CommandSupport
 import RialtoClient
 import Synchronization
+import Workloads
 
 /// Keeps the recorded markets at the playback's time, in rounds of a `PathDesk`.
 ///
@@ -10,7 +11,7 @@ final class PathTraders: Sendable {
   private static let roundMilliseconds = 250
   /// How long the desk waits for a node before it tries the next.
   private static let patienceMilliseconds: Int64 = 1_000
-  /// After an outage, it visits no prices that are older than this.
+  /// After an outage or a pause of this process, it visits no prices that are older than this.
   private static let lagMillisecondsMax: Int64 = 2_000
 
   private let directory: ClusterDirectory
@@ -26,6 +27,7 @@ final class PathTraders: Sendable {
   func run(_ playback: Playback, since opening: Int64, at nodes: [String]) async throws {
     // Trades that are final have followed the paths until this time of the exchange.
     var (visitedUntil, attempt) = (opening, 0)
+    var paused = AwakeClock().pausedTime
     defer {
       // Ctrl-C always cuts a round short. Only a longer lag is an outage.
       let end = min(.now, playback.end)
@@ -39,8 +41,12 @@ final class PathTraders: Sendable {
       if var desk = try? await PathDesk(
         bank, { try await directory.connect(node, as: $0, patienceMilliseconds: patience) })
       {
-        var since = attempt == 0 ? visitedUntil : max(visitedUntil, min(.now - Self.lagMillisecondsMax, playback.end))
+        var (since, wasInterrupted) = (visitedUntil, attempt > 0)
         while visitedUntil < playback.end {
+          let pausedBefore = exchange(&paused, with: AwakeClock().pausedTime)
+          if exchange(&wasInterrupted, with: false) || paused > pausedBefore {
+            since = max(since, min(.now - Self.lagMillisecondsMax, playback.end))
+          }
           let until = min(max(.now, since), playback.end)
           guard (try? await desk.follow(playback.recorded(since..<until), patienceMilliseconds: patience)) != nil
           else { break }
@@ -58,7 +64,7 @@ final class PathTraders: Sendable {
     guard !span.isEmpty else { return }
     outages.withLock { $0.append(span) }
     DemoNarrator.say(
-      "skipped the recording from \(span.lowerBound.timeText) to \(span.upperBound.timeText), because no node took "
-        + "the demo's orders")
+      "skipped the recording from \(span.lowerBound.timeText) to \(span.upperBound.timeText), because the demo was "
+        + "paused, or no node took its orders")
   }
 }
