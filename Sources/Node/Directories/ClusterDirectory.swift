@@ -196,9 +196,9 @@ package struct ClusterDirectory: Sendable {
   }
 
   /// Sets options for the nodes that are started from now on. Options that were not given keep their values.
-  package func set(_ writers: WriterOptions) throws {
-    guard !writers.given.isEmpty else { return }
-    try change { $0.nodeOptions = ($0.nodeOptions ?? [:]).merging(writers.given) { $1 } }
+  package func set(nodeOptions given: [String: String]) throws {
+    guard !given.isEmpty else { return }
+    try change { $0.nodeOptions = ($0.nodeOptions ?? [:]).merging(given) { $1 } }
   }
 
   /// Remembers a node's addresses; nil keeps the last one.
@@ -249,7 +249,7 @@ package struct ClusterDirectory: Sendable {
   }
 
   private var nothingThere: CommandError {
-    if exists(path), !DataDirectory.isDirectory(path) {
+    if exists(path), !exists(path + "/.") {
       return CommandError("\(path) is a file, not the directory of a cluster", advice: "Name another --dir.")
     }
     if exists(settingsPath) || exists(lockPath) {

@@ -62,3 +62,7 @@ package struct WriterOptions: ParsableArguments, ReviewsOptions {
     options.doubtsMinutes(of: "remove-after")
   }
 }
+
+extension ClusterDirectory {
+  package func set(_ writers: WriterOptions) throws { try set(nodeOptions: writers.given) }
+}
