@@ -13,5 +13,9 @@ let package = Package(
     .executableTarget(name: "buy", dependencies: [.product(name: "RialtoClient", package: "rialto")]),
     // Trades while its node is killed.
     .executableTarget(name: "survive", dependencies: [.product(name: "RialtoClient", package: "rialto")]),
+    // The program with two peers in docs/reference/library.md.
+    .executableTarget(name: "peers", dependencies: [.product(name: "RialtoPeer", package: "rialto")]),
+    // Runs a peer on a disk that it fills.
+    .executableTarget(name: "fill", dependencies: [.product(name: "RialtoPeer", package: "rialto")]),
   ]
 )
