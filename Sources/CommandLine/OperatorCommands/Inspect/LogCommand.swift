@@ -110,7 +110,7 @@ package struct LogCommand: AsyncParsableCommand, ReviewsOptions {
     var chosen: OriginIndex?
     if let origin {
       guard let place = UInt32(origin) ?? names.lastIndex(of: origin).map(UInt32.init), place < names.count else {
-        throw CommandError("no origin is called \(origin) at \(address)", advice: Self.originAdvice)
+        throw CommandError("no origin is called \(origin) at \(client.address)", advice: Self.originAdvice)
       }
       chosen = OriginIndex(place)
     }
