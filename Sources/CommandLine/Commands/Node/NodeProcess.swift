@@ -54,7 +54,7 @@ final class NodeProcess: Sendable {
     defer { starting?.cancel() }
     await probes.starting("this node is reading its log")
     let start = NodeStart(isListenGiven: options.listen != nil, isService: options.service)
-    private let server = try await start.run(configuration)
+    let server = try await start.run(configuration)
     await probes.makeWay()
     let front: RunningGateway?
     do {
