@@ -65,8 +65,16 @@ def every_verdict(first: Screen) -> None:
 
 def expect_differing_order(screen: Screen, node: str) -> None:
     """A click on the verdict shows the order in which the node's book was wrong, as `findings` names it."""
-    findings = json.loads(rialto("findings", "--json", "--to", node, check=False))
-    orders = re.findall(r'"order": "(\d+-\d+)"', json.dumps(findings))
+    def differing_orders() -> list[str]:
+        findings = json.loads(rialto("findings", "--json", "--to", node, check=False))
+        return re.findall(r'"order": "(\d+-\d+)"', json.dumps(findings))
+
+    # One flip in three changes a level's total, and no order.
+    while not (orders := differing_orders()):
+        repairs = screen("#findings li", has_text="proven equal")
+        count = repairs.count()
+        rialto("cluster", "corrupt", node, "--kind", "bitflip-book")
+        expect(repairs).to_have_count(count + 1)
     difference = screen("#verdict-facts div", has_text="Difference")
     expect(difference).to_be_hidden()
     screen("#verdict summary").click()
