@@ -167,7 +167,9 @@ actor TradeReporter {
     guard let now = await server.tentativeFills(of: session.client.account, in: session.market.dot),
       mark.position == before
     else { return }
-    let isComplete = !isCatchingUp && !now.isTruncated && now.lastFinalNumber <= before?.number ?? 0
+    // Earlier fills that are final come first. They arrive in a moment, unless the history waits for a quorum.
+    guard isCatchingUp || now.lastFinalNumber <= before?.number ?? 0 else { return }
+    let isComplete = !isCatchingUp && !now.isTruncated
     for (fill, fate) in shown.update(to: now.fills, isComplete: isComplete, showsNew: showsNew) {
       say(text(session).line(fill, fate, isFinal: false))
     }
