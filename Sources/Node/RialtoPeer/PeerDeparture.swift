@@ -30,7 +30,7 @@ package struct PeerDeparture {
   /// The time to learn that the peer before this one has left.
   private static let viewTime = Duration.milliseconds(200)
   /// Other machines do not share the cluster's lock. A peer that has just left there needs this one to confirm that.
-  private static let confirmationTime = Duration.milliseconds(500)
+  private static let confirmationTime = Duration.seconds(1)
 
   let name: String
   let directory: ClusterDirectory
@@ -45,13 +45,17 @@ package struct PeerDeparture {
   /// - Precondition: the cluster is claimed.
   /// - Returns: nil if the node has left.
   func leave() async -> Obstacle? {
+    guard let obstacle = await request() else { return nil }
+    guard directory.isShared, outline.value.names.count > 1 else { return obstacle }
+    try? await Task.sleep(for: Self.confirmationTime)
+    return Self.obstacle(outline.value) == .last ? .last : obstacle
+  }
+
+  private func request() async -> Obstacle? {
     do {
       let deadline = max(settled, .now + Self.viewTime)
       while let obstacle = Self.obstacle(outline.value) {
-        guard .now < deadline, try mayChange(outline.value) else {
-          if directory.isShared, outline.value.names.count > 1 { try await Task.sleep(for: Self.confirmationTime) }
-          return obstacle
-        }
+        guard .now < deadline, try mayChange(outline.value) else { return obstacle }
         try await Task.sleep(for: .milliseconds(10))
       }
       // Members that were started by hand are not in the directory, so the next peer could not find them.

@@ -14,7 +14,7 @@ from network import Machine, Switch, Terminal
 from waiting import wait_for
 
 REPOSITORY = Path(__file__).absolute().parents[3]
-PEER = "peer --every 200ms"
+PEER = "peer --every 500ms"
 # Prints the status of an HTTP request with a demo key, or 0 if nothing listens.
 REQUEST = """
 import http.client, sys

@@ -167,7 +167,18 @@ final class MemberChanges: NodePart {
     }
   }
 
+  /// The other members asked to leave at the same time, and were first. This node has the only copy of the book.
+  private func stayAsOnlyMember() {
+    driver.after(.milliseconds(0)) { [self] in
+      guard !phase.isStopping, let call = life.leaving.end() else { return }
+      driver.input(.stay)
+      driver.turn()
+      call.refuse(.notReady, PendingLeave.onlyMemberText)
+    }
+  }
+
   func left() {
+    guard !replica.isOnlyMember else { return stayAsOnlyMember() }
     logger.notice("this node has left the cluster")
     // The departure mark keeps the members from reporting this node as missing.
     if let mark = access.roster.departureMark(of: configuration.key.publicKey) { expelOrLog([mark]) }

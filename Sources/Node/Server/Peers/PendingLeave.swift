@@ -7,6 +7,7 @@ final class PendingLeave {
   static let timeoutMilliseconds: Int64 = 3_000
   /// The replica ends a hand-over within a second, unless it stands still or waits for its disk.
   static let handOverMillisecondsMax: Int64 = 1_500
+  static let onlyMemberText = "this node is the only member: nobody else would have its orders; stop it instead"
 
   private var call: ClientCall?
   private(set) var isHandingOver = false
@@ -21,9 +22,7 @@ final class PendingLeave {
     if isInFlight { return "this node is already leaving" }
     if isHandingOver { return "this node is stopping" }
     if let outage { return outage.text }
-    if replica.isOnlyMember {
-      return "this node is the only member: nobody else would have its orders; stop it instead"
-    }
+    if replica.isOnlyMember { return Self.onlyMemberText }
     self.call = call
     return nil
   }
