@@ -87,7 +87,7 @@ import Testing
 
   @Test func theWaitForANewNodeOutlastsItsReload() async throws {
     let queries = Atomic(0)
-    let node = try await ScriptedNode.start { request, connection in
+    let script: ScriptedNode.Script = { request, connection in
       guard case .query(let number, _) = request else { return }
       let status = NodeStatus(
         name: "new", nodeID: "", clusterID: "", origin: 1, view: 1, entries: 0, orders: 0, fills: 0, applied: 0,
@@ -99,6 +99,7 @@ import Testing
       default: if let answer = QueryAnswer.status(status) { connection.send(.answer(request: number, answer)) }
       }
     }
+    let node = try await ScriptedNode.start(script: script)
     let wait = StatusWait(seconds: Int(Patience.seconds)) {
       try await RialtoClient.connect(to: node.address, account: AccountID(1))
     }
