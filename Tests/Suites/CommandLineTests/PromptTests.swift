@@ -20,7 +20,7 @@ import Testing
     let seller = try peer(in: terminals, reading: "sell 0.2 market\nsell 1 @ 70000 until 60s\norders\npeers\n")
     try await seller.prints("peer  state\nn1    connected\nn2    this peer\n")
     #expect(seller.output.contains(/sell 0\.2 at market +0\.2 +filled/), "\(seller.printed)")
-    #expect(seller.output.contains(/sell 1 at 70000\.00 +0 +open/), "\(seller.printed)")
+    #expect(seller.output.contains(/sell 1 at 70000\.00, gtd +0 +open/), "\(seller.printed)")
     try await buyer.prints("bought 0.2 at 60000.00 from n2, 0.3 left")
     // With `--every off` there are no other orders.
     let book = try await terminals.run("rialto book").output
