@@ -8,16 +8,16 @@ import Testing
     try await BackgroundCluster.with { cluster in
       let first = try await cluster.sellingPeer(beside: 2)
       try await cluster.buy("1")
-      try await first.prints("partial fill, sold 1 at 100.00 to account 7, 99 left\n")
+      try await first.sells("1")
       first.signal(SIGSTOP)
       try await cluster.buy("2")
       first.signal(SIGCONT)
-      try await first.prints("sold 2 at 100.00 to account 7")
+      try await first.sells("2")
       first.signal(SIGKILL)
       _ = try await first.outcome()
       try await cluster.buy("3")
       let second = try cluster.quietPeer()
-      try await second.prints("sold 3 at 100.00 to account 7")
+      try await second.sells("3")
       second.signal(SIGTERM)
       _ = try await second.outcome()
 
@@ -28,9 +28,9 @@ import Testing
       let third = try cluster.quietPeer()
       try await third.prints("missed fill, sold 4 at 100.00 to account 7\n")
       try await cluster.buy("5")
-      try await third.prints("sold 5 at")
-      let printed = first.output + second.output + third.output
-      #expect(printed.matches(of: /sold (\d) at/).map(\.1) == ["1", "2", "3", "4", "5"], "\(printed)")
+      try await third.sells("5")
+      let peers = [first, second, third]
+      #expect(peers.flatMap(\.finalSales) == ["1", "2", "3", "4", "5"], "\(peers.map(\.output).joined())")
     }
   }
 
@@ -55,8 +55,21 @@ import Testing
       try await peer.prints("sold 1 at 100.00 to account 7, 99 left, tentative\n")
       #expect(try await cluster.run("heal").code == 0)
       try await peer.prints("the tentative fill of 1 at 100.00 is gone\n")
-      try await peer.prints("sold 100 at 100.00 to account 7\n")
+      try await peer.sells("100")
     }
+  }
+}
+
+extension RialtoProcess {
+  /// The quantities of its final sales to account 7. A peer that wakes up may show a fill as tentative first.
+  fileprivate var finalSales: [String] {
+    output.split(separator: "\n").filter { !$0.hasSuffix("tentative") }.compactMap { line in
+      line.firstMatch(of: /sold (\d+) at 100.00 to account 7/).map { String($0.1) }
+    }
+  }
+
+  fileprivate func sells(_ quantity: String) async throws {
+    try await eventually("a final sale of \(quantity)") { finalSales.contains(quantity) }
   }
 }
 
