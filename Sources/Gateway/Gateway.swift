@@ -129,6 +129,7 @@ package actor Gateway {
   package nonisolated func stop() async {
     await close()
     // Nothing of this actor runs after its loop.
+    executor.close()
     try? await group.shutdownGracefully()
   }
 

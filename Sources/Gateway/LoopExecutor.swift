@@ -1,4 +1,5 @@
 import NIOCore
+import Synchronization
 
 /// An executor that runs the gateway's actors, and the tasks that prefer this executor, on one event loop.
 ///
@@ -7,6 +8,7 @@ import NIOCore
 /// task that prefers this executor also moves between the gateway's actors without suspending.
 actor LoopExecutor: SerialExecutor, TaskExecutor {
   nonisolated let loop: any EventLoop
+  private nonisolated let takesJobs = Mutex(true)
 
   nonisolated var unownedExecutor: UnownedSerialExecutor { asUnownedSerialExecutor() }
 
@@ -14,10 +16,17 @@ actor LoopExecutor: SerialExecutor, TaskExecutor {
 
   nonisolated func enqueue(_ job: consuming ExecutorJob) {
     let job = UnownedJob(job)
-    loop.execute { [self] in
-      job.runSynchronously(isolatedTo: asUnownedSerialExecutor(), taskExecutor: asUnownedTaskExecutor())
+    takesJobs.withLock { takesJobs in
+      guard takesJobs else { return }
+      loop.execute { [self] in
+        job.runSynchronously(isolatedTo: asUnownedSerialExecutor(), taskExecutor: asUnownedTaskExecutor())
+      }
     }
   }
+
+  /// Drops all later jobs, such as the end of a read whose client has just closed. Call it before the loop shuts down:
+  /// NIO prints an error for each job that comes after that.
+  nonisolated func close() { takesJobs.withLock { $0 = false } }
 
   nonisolated func checkIsolated() { loop.preconditionInEventLoop() }
 
