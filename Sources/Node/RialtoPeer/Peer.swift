@@ -74,8 +74,9 @@ public final class Peer: Sendable {
       return node.seat.role == .resumed || node.outline.value.refusal == nil ? node.outline.account : nil
     }
     guard let account else {
+      let cause = node.outline.value.refusal ?? "it is no member"
       throw CommandError(
-        "\(node.seat.name) has not joined after \(joinSecondsMax) s: \(node.outline.value.refusal ?? "it is no member")",
+        "\(node.seat.name) has not joined after \(joinSecondsMax) s: \(cause)",
         advice: "A majority of the members must run. The next start in \(node.directory.path) resumes this peer.")
     }
     return try await RialtoClient.connect(

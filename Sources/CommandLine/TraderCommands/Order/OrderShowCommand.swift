@@ -10,8 +10,8 @@ struct OrderShowCommand: AsyncParsableCommand {
       Identify an order list like an order, by its id or its client id. For a trailing stop the command shows the best \
       trade price so far, and the price that would trigger the stop now.
 
-      Without an order, the command lists the open orders. With --all it adds the ended ones among the account's newest \
-      1,000 orders in each instrument.
+      Without an order, the command lists the open orders. With --all it adds the ended ones among the account's \
+      newest 1,000 orders in each instrument.
 
       Examples:
         rialto order show 2-1841 --to 127.0.0.1:7001
