@@ -101,6 +101,8 @@ final class FlowLane: Sendable {
 
   /// Each sample is a waiting read at the node.
   private static let samplesMax = 32
+  /// The entries of the longest operation.
+  private static let rowsMax = 1 + FlowOperation.Kind.otoco.orderCount
 
   let name: String
   let reconnect: (@Sendable () async throws -> RialtoClient)?
@@ -217,15 +219,21 @@ final class FlowLane: Sendable {
     try? await client.followRejections()
     let updates = client.updates
     let reader = Task { [weak self] in
-      var last = Dot.none
+      // A rejection may arrive before `settle` has marked its entry as late, so the newest ones wait here.
+      var newest: [(entry: Dot, reason: RejectCause)] = []
       for await update in updates where update.flags.contains(.final) {
         guard let reason = update.rejectCause else { continue }
-        last = update.entry
-        self?.state.withLock { if $0.late.remove(update.entry) == nil { $0.counts.rejections.add(reason) } }
+        newest.append((update.entry, reason))
+        if newest.count > Self.rowsMax { self?.count(newest.removeFirst()) }
       }
-      return last
+      for rejection in newest { self?.count(rejection) }
+      return newest.last?.entry ?? Dot.none
     }
     state.withLock { $0.connections.append(Connection(client: client, reader: reader)) }
+  }
+
+  private func count(_ rejection: (entry: Dot, reason: RejectCause)) {
+    state.withLock { if $0.late.remove(rejection.entry) == nil { $0.counts.rejections.add(rejection.reason) } }
   }
 
   /// Asks the node which entries are final, if many are unconfirmed. It does not wait for the answer.
