@@ -28,6 +28,15 @@ import Testing
     #expect(buyer.errors + seller.errors == "" && !buyer.output.contains("> "))
   }
 
+  @Test func aRepeatedOrderIsExplainedAndListedOnce() async throws {
+    let terminals = try Terminals()
+    let peer = try peer(in: terminals, reading: "buy 1 @ 5 id x\nbuy 1 @ 5 id x\nsell 1 @ 5 post-only\norders\n")
+    for text in ["an earlier order has the same name", "would have traded", "filled  status"] {
+      try await peer.prints(text)
+    }
+    #expect(peer.output.matches(of: /buy 1 at 5\.00 +0 +open/).count == 1, "\(peer.printed)")
+  }
+
   @Test func eachMistakeGetsOneLine() async throws {
     let mistakes = [
       ("bok", "did you mean `book`?"), ("\u{1b}[2J", "`help` lists them"), ("exit", "Ctrl-C leaves"),

@@ -115,7 +115,11 @@ actor SelfTrader {
     let session = try await session()
     var orders: [OrderDetail] = []
     for id in await reporter.recentOrders(in: session) {
-      if let order = try await find(id, at: session.client) { orders.append(order) }
+      // The id of a duplicate finds the order that it repeats.
+      guard let order = try await find(id, at: session.client), !orders.contains(where: { $0.dot == order.dot }) else {
+        continue
+      }
+      orders.append(order)
     }
     let open: [OrderDetail]
     do throws(ClientError) { open = try await session.client.openOrders() } catch { throw CommandError(error.cause) }

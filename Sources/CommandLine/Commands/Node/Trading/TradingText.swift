@@ -56,6 +56,8 @@ struct TradingText {
   private func cause(ofRejected order: OrderDetail) -> String {
     let cause = RejectCause(rawValue: order.reason)
     if cause == .sealed { return "it did not reach the other nodes in time" }
+    if cause == .repeated { return "an earlier order has the same name" }
+    if cause == .wouldTrade { return "it is post-only, and would have traded" }
     return cause.explanation(account: order.account)?.message ?? "\(cause)"
   }
 
