@@ -12,6 +12,9 @@ enum PromptRow {
   private static let state = Mutex(State())
   private static let isUsed = Atomic(false)
 
+  /// Whether a line on stderr may need stdout, to erase the prompt.
+  static var needsStdout: Bool { isUsed.load(ordering: .acquiring) }
+
   /// Writes whole lines to stdout or stderr.
   /// - Returns: the system's error; 0 if all was written.
   static func write(_ lines: [UInt8], to descriptor: Int32) -> Int32 {

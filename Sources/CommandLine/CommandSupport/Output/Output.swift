@@ -86,6 +86,7 @@ package enum Output {
   package static func end(_ code: ExitCode) -> Never {
     let queues = queues.withLock { $0 }
     queues?.results.flush(seconds: flushSeconds)
+    if PromptRow.needsStdout { queues?.notes.flush(seconds: flushSeconds) }
     // Some file systems say only now that there was no room.
     if close(STDOUT_FILENO) != 0, errno != EBADF { noteLostResult(errno) }
     queues?.notes.flush(seconds: flushSeconds)
