@@ -38,7 +38,8 @@ struct InvitationRequest: Sendable {
       }
     }
     try Task.checkCancellation()
-    let check = isSecretRefused ? "" : " Check that it runs, and that its firewall admits the port."
+    let check =
+      isSecretRefused ? " Copy all of it." : " Check that it runs, and that its firewall admits the port."
     throw CommandError(
       "no peer of the shared cluster admits this one", quoted: causes.sorted(),
       advice: "Join with the current line, which `rialto peer --share` prints on a machine of that cluster." + check)

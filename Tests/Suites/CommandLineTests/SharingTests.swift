@@ -49,6 +49,8 @@ import Testing
     #expect(!refused.errors.contains(Self.secret))
     #expect(try await terminals.run("rialto peer --join", code: 2).errors.contains("missing or incomplete"))
     #expect(try await terminals.run("rialto peer --join rialto1:AAAA", code: 2).errors.contains("an invitation"))
+    #expect(try await terminals.run("rialto peer --join lien.txt", code: 2).errors.contains("names no file"))
+    #expect(try await !terminals.run("rialto peer --join .", code: 2).errors.contains("chmod"))
     #expect(!terminals.has("rialto-cluster"))
   }
 

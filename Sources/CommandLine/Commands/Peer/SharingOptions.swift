@@ -24,10 +24,17 @@ struct SharingOptions: ParsableArguments {
     if join == "-" { return .join(try JoinLine(Self.readLine())) }
     guard !join.contains(JoinLine.prefix), FileManager.default.fileExists(atPath: join) else {
       InvitationSetup.hideArgument(join)
+      guard join.contains(JoinLine.prefix) || join.contains(Invitation.prefix) else {
+        // It may be a part of the secret, so the message does not repeat it.
+        throw CommandError(
+          "--join names no file, and as a line it is incomplete",
+          advice: "Check the path, or copy the line that `rialto peer --share` prints, from \(JoinLine.prefix) on.")
+      }
       return .join(try JoinLine(join))
     }
+    let line = try JoinLine(Files.readText(join))
     SecretFile.warnIfExposed(join)
-    return .join(try JoinLine(Files.readText(join)))
+    return .join(line)
   }
 
   /// Prints the line, if `--share` asks for it.
