@@ -102,7 +102,9 @@ import Testing
       try await server.loop.submit {
         try server.disk.inject { try $0.file.database.execute("PRAGMA max_page_count = 1") }
       }.get()
-      try await eventually("an order fails") { (try? await peer.place(.sell, in: tea)) == nil }
+      let order = Order(instrument: tea, account: peer.client.account, side: .sell, priceTicks: 250, quantityLots: 5)
+      let orders = Array(repeating: Command.order(order), count: 50)
+      try await eventually("orders fail") { (try? await peer.client.submit(orders)) == nil }
       let errors = [
         await #expect(throws: (any Error).self) { try await peer.waitUntilStopped() },
         await #expect(throws: (any Error).self) { try await peer.place(.sell, in: tea) },
