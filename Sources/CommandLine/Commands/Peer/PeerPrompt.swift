@@ -49,7 +49,11 @@ struct PeerPrompt {
     guard line.utf8.count <= InputLines.bytesMax else {
       return Output.errorLine("a line may have at most \(InputLines.bytesMax.grouped) bytes; this one was not run")
     }
-    var words = ScenarioWords(line)
+    guard !line.utf8.contains(0) else {
+      return Output.errorLine("this line has a zero byte, as UTF-16 has, and was not run; save the input as UTF-8")
+    }
+    // A file may begin with a byte order mark, and a line from the README with the prompt.
+    var words = ScenarioWords(line.drop { $0 == "\u{feff}" || $0 == ">" })
     guard let command = try? words.keyword("a command") else { return }
     do {
       let lines = try await run(command, &words)
