@@ -14,7 +14,7 @@ import Testing
   @Test func linesFromAPipeTradeAndTheirEndStopsNothing() async throws {
     let terminals = try Terminals()
     let buyer = try peer(
-      in: terminals, reading: "# bids\n\nbuy 0.5 @ 60000\r\n  BUY  2@50000 id Low\ncancel Low\nBook\nhelp")
+      in: terminals, reading: "\u{feff}# bids\n\n> buy 0.5 @ 60000\r\n  BUY  2@50000 id Low\ncancel Low\nBook\nhelp")
     try await buyer.prints("Ctrl-C leaves the cluster")
     #expect(buyer.output.contains(/bid +60000\.00 +0\.50* +1\nBTC-USD at n1/), "\(buyer.printed)")
     let seller = try peer(in: terminals, reading: "sell 0.2 market\nsell 1 @ 70000 until 60s\norders\npeers\n")
@@ -37,6 +37,14 @@ import Testing
     #expect(peer.output.matches(of: /buy 1 at 5\.00 +0 +open/).count == 1, "\(peer.printed)")
   }
 
+  @Test func anOrderShowsItsTriggerOrWhyItIsInvalid() async throws {
+    let terminals = try Terminals()
+    let peer = try peer(in: terminals, reading: "sell 1 trail 150\nbuy 1 take-profit 50\nbuy 1 market post-only\n")
+    for text in ["sell 1 at market, trail 1.5%", "buy 1 at market, take-profit 50.00", "do not go together"] {
+      try await peer.prints(text)
+    }
+  }
+
   @Test func eachMistakeGetsOneLine() async throws {
     let mistakes = [
       ("bok", "did you mean `book`?"), ("\u{1b}[2J", "`help` lists them"), ("exit", "Ctrl-C leaves"),
@@ -44,6 +52,7 @@ import Testing
       ("buy 1 @ 5 account 7", "`rialto order place`"), ("buy 1 @ 5 of ETH-USD", "trades only BTC-USD"),
       ("buy 1 @ 5 after a", "is for scenarios"), ("cancel", "try `cancel 0-3`"), ("cancel 0-999", "0-999"),
       ("cancel nothing", "no open order has the id"), ("book ETH-USD", "try `book`"), ("random", "on or off"),
+      ("b\0o\0o\0k\0", "as UTF-8"),
       ("buy 1 @ 5" + String(repeating: " ", count: 100_000) + "ioc", "at most 1,024 bytes"),
     ]
     let terminals = try Terminals()

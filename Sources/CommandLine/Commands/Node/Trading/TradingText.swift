@@ -13,20 +13,29 @@ struct TradingText {
   var names: [String] = []
 
   func terms(_ order: Order) -> String {
-    terms(order.side, order.quantityLots, order.type, order.priceTicks, stop: order.stopPriceTicks, order.timeInForce)
+    let stop = trigger(at: order.stopPriceTicks, order.protection)
+    return terms(order.side, order.quantityLots, order.type, order.priceTicks, stop: stop, order.timeInForce)
   }
 
   func terms(_ order: OrderDetail) -> String {
-    terms(order.side, order.quantityLots, order.type, order.priceTicks, stop: order.stopPriceTicks, order.timeInForce)
+    let stop = trigger(at: order.stopPriceTicks, order.protection)
+    return terms(order.side, order.quantityLots, order.type, order.priceTicks, stop: stop, order.timeInForce)
+  }
+
+  /// Empty for an order without a trigger.
+  private func trigger(at ticks: Int64, _ protection: Protection) -> String {
+    let stop = ticks == 0 ? "" : ", \(protection.stopWord) \(price(ticks))"
+    guard let trail = protection.trailText else { return stop }
+    return "\(stop), trail \(trail)"
   }
 
   private func terms(
-    _ side: Side, _ lots: Int64, _ type: OrderType, _ ticks: Int64, stop: Int64, _ timeInForce: TimeInForce
+    _ side: Side, _ lots: Int64, _ type: OrderType, _ ticks: Int64, stop: String, _ timeInForce: TimeInForce
   ) -> String {
     let isMarket = type == .market || type == .stop
     let isUsual = timeInForce == .goodTillCancel || isMarket && timeInForce == .immediateOrCancel
     return "\(side.word) \(quantity(lots)) at \(isMarket ? "market" : price(ticks))"
-      + (stop == 0 ? "" : ", stop \(price(stop))") + (isUsual ? "" : ", \(timeInForce.word)")
+      + stop + (isUsual ? "" : ", \(timeInForce.word)")
   }
 
   /// - Returns: nil for a fill, and for an event that deserves no line.
@@ -58,6 +67,9 @@ struct TradingText {
     if cause == .sealed { return "it did not reach the other nodes in time" }
     if cause == .repeated { return "an earlier order has the same name" }
     if cause == .wouldTrade { return "it is post-only, and would have traded" }
+    if cause == .invalidCombination { return "its type and its options do not go together" }
+    if cause == .invalidExpiry { return "`until` has passed, or does not apply to such an order" }
+    if cause == .invalidDisplay { return "`show` is out of range, or does not apply to such an order" }
     return cause.explanation(account: order.account)?.message ?? "\(cause)"
   }
 
