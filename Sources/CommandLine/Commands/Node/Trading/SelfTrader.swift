@@ -103,7 +103,7 @@ actor SelfTrader {
       throw CommandError("this peer has no order \(id); `orders` lists its orders")
     }
     guard !order.status.isTerminal else { throw CommandError("order \(id) is already \(order.status)") }
-    await reporter.willCancel(id)
+    await reporter.willCancel(order)
     let cancel = Cancel(account: client.account, target: .dot(id), targetStamp: order.stamp)
     let acceptance = try await submitTyped(.cancel(cancel), through: client)
     await reporter.note(cancelOf: id, acceptance)

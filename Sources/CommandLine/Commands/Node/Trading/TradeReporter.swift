@@ -53,7 +53,11 @@ actor TradeReporter {
     expect(acceptance, "order \(acceptance.dot): \(text(session).terms(order)), tentative")
   }
 
-  func willCancel(_ id: Dot) { typedCancels = Array((typedCancels + [id]).suffix(Self.cancelsMax)) }
+  func willCancel(_ order: OrderDetail) {
+    typedCancels = Array((typedCancels + [order.dot]).suffix(Self.cancelsMax))
+    // After a restart without a quorum, `orders` would not know it otherwise.
+    recent.note(order.dot, isRandom: order.isRandom)
+  }
 
   func note(cancelOf id: Dot, _ acceptance: Acceptance) { expect(acceptance, "order \(id): cancelled, tentative") }
 
