@@ -126,13 +126,13 @@ def a_pulled_cable(c: Machine, peers: list[Terminal]) -> None:
 
 
 def a_changed_address(a: Machine, b: Machine, newcomer: Machine, peers: list[Terminal]) -> None:
-    old, length = a.host, len(peers[1].text)
+    old = a.host
     a.set_address("10.0.0.9")
-    peers[1].prints("n1 is back", after=length)
-    trades(*peers)
-    agree(b, 3)
+    # The new link may replace the old one before a peer misses that, so no peer need print a line.
     addresses = b.folder / "rialto-cluster" / name(peers[1]) / "addresses"
     wait_for("the new address is stored", lambda: a.host in addresses.read_text())
+    trades(*peers)
+    agree(b, 3)
     line = line_of(further := b.start(f"{PEER} --share"))
     assert f"{a.host}:" in line and f"{old}:" not in line, line
     (newcomer.folder / "line").touch(mode=0o600)

@@ -70,7 +70,9 @@ def expect_differing_order(screen: Screen, node: str) -> None:
         return re.findall(r'"order": "(\d+-\d+)"', json.dumps(findings))
 
     # One flip in three changes a level's total, and no order.
-    while not (orders := differing_orders()):
+    for _ in range(20):
+        if orders := differing_orders():
+            break
         repairs = screen("#findings li", has_text="proven equal")
         count = repairs.count()
         rialto("cluster", "corrupt", node, "--kind", "bitflip-book")
