@@ -54,6 +54,9 @@ extension MetricsText {
       "rialto_refusals_total",
       "Connections and commands refused for a missing permission or an exceeded limit.",
       by: "reason", status.refusals ?? [:])
+    if let delays = status.condition.correctionDelays {
+      histogram("rialto_correction_delay_seconds", "Time from a tentative answer until its correction.", delays)
+    }
     guard let latencies = status.latencies else { return }
     histogram(
       "rialto_accepted_latency_seconds", "Time from the arrival of a command until it is on this node's disk.",

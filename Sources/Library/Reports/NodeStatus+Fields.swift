@@ -15,7 +15,7 @@ struct StatusField {
     metric = (name, "gauge", help)
   }
 
-  fileprivate init(_ key: String?, _ value: UInt64, counter name: String, _ help: String) {
+  fileprivate init(_ key: String?, _ value: (any JSONMember)?, counter name: String, _ help: String) {
     self.init(key, value)
     metric = (name, "counter", help)
   }
@@ -101,10 +101,21 @@ extension NodeStatus {
       Row(nil, cluster.bytesSent, counter: "rialto_peer_sent_bytes_total", "Bytes sent to other members."),
       Row(nil, cluster.messagesSent, counter: "rialto_peer_sent_messages_total", "Messages sent to other members."),
     ] + writerFields + moneyFields + historyFields + clientOrderIDFields + conditionFields + payoutFields
-      + limitFields
+      + limitFields + answerFields
   }
 
   private var payoutFields: [StatusField] { [Row("payout_lock", cluster.payoutLock)] }
+
+  private var answerFields: [StatusField] {
+    [
+      Row(
+        "tentative_answers", condition.tentativeAnswers, counter: "rialto_tentative_answers_total",
+        "Order updates that the node has sent before they were final."),
+      Row(
+        "corrected_answers", correctedAnswers, counter: "rialto_corrected_answers_total",
+        "Tentative answers that the node has corrected after a rollback."),
+    ]
+  }
 
   private var limitFields: [StatusField] {
     [

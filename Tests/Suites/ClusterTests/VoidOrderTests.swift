@@ -57,6 +57,26 @@ import Testing
     }
   }
 
+  @Test func aNodeCountsTheTentativeAnswersAndCorrectionsThatItSends() async throws {
+    try await withThirdCutOff { cluster, instrument, _ in
+      let reported = UpdateRecorder()
+      let third = try await cluster.connect("n3", onUpdates: reported.record)
+      let before = try await third.status()
+      let stop = Order(
+        instrument: instrument, account: AccountID(1), side: .sell, type: .stop, priceTicks: 0, quantityLots: 1,
+        stopPriceTicks: 5)
+      let void = try await third.accepted(.order(stop)).dot
+      try await eventually("a tentative answer") { !reported.all(of: void).isEmpty }
+      try await cluster.partition([])
+      try await reported.rejection(of: void, for: .sealed)
+      #expect(reported.all(of: void).map(\.flags) == [[], [.correction, .final]])
+      let after = try await third.status()
+      #expect(after.condition.tentativeAnswers == before.condition.tentativeAnswers.map { $0 + 1 })
+      #expect(before.correctedAnswers == 0 && after.correctedAnswers == 1)
+      #expect((after.condition.correctionDelays?.sumMicroseconds ?? 0) > 0)
+    }
+  }
+
   @Test func aResubmittedOrderIsCancelledOverHTTPByItsFormerID() async throws {
     try await withThirdCutOff { cluster, instrument, _ in
       let placed = ClientOrderID("placed")!

@@ -1,3 +1,4 @@
+import Foundation
 import RialtoClient
 import TestSupport
 import Testing
@@ -133,6 +134,22 @@ import Testing
     let lines = metrics.text.split(separator: "\n")
     #expect(lines[2...4] == [#"t_bucket{le="0.0001"} 0"#, #"t_bucket{le="0.00025"} 2"#, #"t_bucket{le="0.0005"} 3"#])
     #expect(lines.suffix(4) == [#"t_bucket{le="10"} 3"#, #"t_bucket{le="+Inf"} 4"#, "t_sum 60.000751", "t_count 4"])
+  }
+
+  @Test func correctionsAreMetricsAndMayBeMissingFromAStatus() throws {
+    var status = Self.status("n1")
+    let old = try JSONEncoder().encode(status)
+    #expect(!String(decoding: old, as: UTF8.self).contains("tentativeAnswers"))
+    #expect(try JSONDecoder().decode(NodeStatus.self, from: old).correctedAnswers == nil)
+    var delays = DurationCounts()
+    delays.add(microseconds: 20_000, times: 2)
+    status.condition.tentativeAnswers = 9
+    status.condition.correctionDelays = delays
+    var metrics = MetricsText()
+    metrics.add(try JSONDecoder().decode(NodeStatus.self, from: JSONEncoder().encode(status)))
+    for line in ["tentative_answers_total 9", "corrected_answers_total 2", "correction_delay_seconds_sum 0.04"] {
+      #expect(metrics.text.contains("\nrialto_\(line)\n"), "\(line)")
+    }
   }
 
   @Test func aNameCannotAddAMetric() {

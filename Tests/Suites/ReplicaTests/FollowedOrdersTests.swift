@@ -67,6 +67,7 @@ import Testing
     #expect(corrected.state == .open && !corrected.isFinal)
     #expect(corrected.fillsStanding == 0 && corrected.newFills.isEmpty && corrected.openLots == 5)
     #expect(corrected.filledLots == 0)
+    #expect((20_000..<40_000).contains(corrected.correctedAfterMicroseconds), "the earlier order takes one trip")
     #expect(cluster.nodes[1].reports.map(\.isFinal) == [false, true], "nothing changed for the winner")
     #expect(cluster.nodes[1].reports.allSatisfy { $0.state == .filled && !$0.isCorrection })
     let last = try #require(cluster.nodes[0].reports.last)

@@ -23,6 +23,8 @@ public struct OrderReport: Equatable, Sendable {
   public var newFills: [OrderFill] = []
   /// A rollback undid something that was reported before.
   public var isCorrection = false
+  /// For a correction, the time since the tentative report that it corrects.
+  package var correctedAfterMicroseconds: UInt64 = 0
   /// All of this is final: no rollback will ever take it back.
   public var isFinal = false
 
@@ -73,6 +75,8 @@ struct FollowedOrders: ~Copyable {
     var now: [Happening] = []
     /// The events as last reported; compared with `now` to find what changed.
     var reported: [Happening] = []
+    /// When the last report was made, by the monotonic clock.
+    var reportedMicroseconds: UInt64 = 0
     /// How many of `now`, from the first, are final; events become final in the order in which they happened.
     var finalCount = 0
     var isChanged = false
@@ -157,7 +161,8 @@ struct FollowedOrders: ~Copyable {
     track(
       other,
       Tracked(
-        session: entry.session, kind: entry.kind, lots: entry.lots, settled: entry.settled, reported: entry.reported))
+        session: entry.session, kind: entry.kind, lots: entry.lots, settled: entry.settled, reported: entry.reported,
+        reportedMicroseconds: entry.reportedMicroseconds))
   }
 
   /// The entry of an order or a list became void, and was rolled back.
@@ -285,7 +290,7 @@ struct FollowedOrders: ~Copyable {
   mutating func close(_ session: SessionID) { sessions.close(session) }
 
   /// - Parameter oldestUnapplied: the timestamp of the next entry to apply, if there is one.
-  mutating func takeReports(oldestUnapplied: Stamp?) -> [(SessionID, OrderReport)] {
+  mutating func takeReports(oldestUnapplied: Stamp?, nowMicroseconds now: UInt64 = 0) -> [(SessionID, OrderReport)] {
     guard !changed.isEmpty || !retiring.isEmpty else { return [] }
     var reports: [(SessionID, OrderReport)] = []
     reports.reserveCapacity(changed.count)
@@ -302,7 +307,10 @@ struct FollowedOrders: ~Copyable {
         // Report finality once no tentative event is left: then the client knows where it stands.
         let isNewlyFinal = entry.isFinal && entry.finalCount > 0
         if standing < entry.reported.count || standing < entry.now.count || isNewlyFinal {
-          reports.append((entry.session, entry.takeReport(of: dot, standing: standing)))
+          var report = entry.takeReport(of: dot, standing: standing)
+          if report.isCorrection { report.correctedAfterMicroseconds = now - min(now, entry.reportedMicroseconds) }
+          entry.reportedMicroseconds = now
+          reports.append((entry.session, report))
         }
       }
     }

@@ -144,7 +144,8 @@ extension Replica {
   // MARK: Reports
 
   mutating func report() {
-    let reports = clients.orders.takeReports(oldestUnapplied: orderedLog.oldestUnapplied)
+    let (oldest, time) = (orderedLog.oldestUnapplied, now.monotonicMicroseconds)
+    let reports = clients.orders.takeReports(oldestUnapplied: oldest, nowMicroseconds: time)
     // A report follows the answer that accepts its entry, and all earlier reports.
     let isSettled = reports.allSatisfy { _, report in
       report.isFinal && report.entry.origin == me && report.entry.sequence <= orderedLog[report.entry.origin].durable

@@ -298,6 +298,10 @@ extension NodeStatus {
     public var queues = QueueStatus()
     /// The node's latency histograms; nil if it does not measure them.
     public var latencies: NodeLatencies?
+    /// The order updates that the node has sent before they were final, since it started; nil from version 0.6.0.
+    package var tentativeAnswers: UInt64?
+    /// For each of those that the node has corrected, the time until the correction.
+    package var correctionDelays: DurationCounts?
     /// The number of connections and requests that the node has refused for a missing permission or an exceeded limit,
     /// by reason.
     public var refusals: [String: UInt64]?
@@ -308,6 +312,11 @@ extension NodeStatus {
     /// In a secure cluster, former members that are not expelled and so may rejoin. The newest 256.
     public var formerMembers: [FormerMember]?
   }
+}
+
+extension NodeStatus {
+  /// How many of its `tentativeAnswers` the node has corrected.
+  package var correctedAnswers: UInt64? { condition.correctionDelays?.counts.reduce(0, &+) }
 }
 
 /// The duration and main work of one iteration of a node's event loop, between two polls of its sockets.

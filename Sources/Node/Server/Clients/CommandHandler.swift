@@ -17,6 +17,8 @@ final class CommandHandler: NodePart {
   private let lostDisks: LostDisks
   private let readiness: Readiness
   private(set) var memory = MemoryGuard()
+  private var tentativeAnswers: UInt64 = 0
+  private var correctionDelays = DurationCounts()
 
   init(
     _ driver: ReplicaDriver, _ life: Lifecycle, _ disk: NodeDisk, _ outbox: Outbox, _ sessions: ClientSessions,
@@ -142,6 +144,10 @@ final class CommandHandler: NodePart {
   func report(_ reports: [OrderReport], to session: SessionID) {
     guard let client = sessions[session] else { return }
     let reports = payouts.withoutPayouts(reports, for: client)
+    for report in reports where client.wantsReports {
+      if !report.isFinal { tentativeAnswers += 1 }
+      if report.isCorrection { correctionDelays.add(microseconds: report.correctedAfterMicroseconds) }
+    }
     if reports.contains(where: \.isFinal) { client.send(reports) } else { outbox.hold { client.send(reports) } }
   }
 
@@ -214,5 +220,7 @@ extension EngineCommand {
 extension CommandHandler: StatusSource {
   func addStatus(to status: inout NodeStatus, _: StatusContext) {
     status.obstacle = memory.refusal?.text
+    status.condition.tentativeAnswers = tentativeAnswers
+    status.condition.correctionDelays = correctionDelays
   }
 }
