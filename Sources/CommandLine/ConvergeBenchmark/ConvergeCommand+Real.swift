@@ -66,7 +66,7 @@ extension ConvergeCommand {
         "--announce-milliseconds", "\(announceMilliseconds)",
       ]
     let experiment = Experiment(
-      nodes: plan.nodes, fanout: plan.gossip.fanout, seed: seed, hasFaults: cuts, program: program
+      nodes: plan.nodes, fanout: plan.gossip.fanout, seed: plan.seed, hasFaults: cuts, program: program
     ) { _ in further }
     return try await experiment.run { cluster in
       try await cluster.waitForMembers()

@@ -22,7 +22,9 @@ package struct ConvergeCommand: AsyncParsableCommand {
       about one round by default. Bytes count whole frames, and are compared with the minimum: one copy of each \
       payload for every node but its author. First every member writes --warm-up batches, so that the broadcast trees \
       form and the nodes estimate the loss rate. The network and the clock are simulated, so the same arguments give \
-      the same result on every machine. --svg draws curves, and heat maps of when each node received each entry.
+      the same result on every machine. --svg draws curves, and heat maps of when each node received each entry. With \
+      several seeds, it draws the means of each sweep instead, with error bars. docs/reference/columns.md defines the \
+      columns of --csv.
 
       With --real, each node is a member process on loopback that fsyncs its log. The operating system picks the \
       ports. Orders go to random nodes. Afterwards, the nodes' own records show when each node received an entry, and \
@@ -43,7 +45,7 @@ package struct ConvergeCommand: AsyncParsableCommand {
         rialto bench converge --real --before old/rialto --skip cut --skip serf
         rialto bench converge --real --nodes 25 --check --svg real.svg
         rialto bench converge --nodes 25,100,1000
-        rialto bench converge --nodes 25 --loss 0,5,20 --svg loss.svg
+        rialto bench converge --nodes 25 --loss 0,5,20 --seed 1..10 --svg loss.svg
         rialto bench converge --nodes 3..100 --topology full,ring,grid,tree-3 \\
           --csv points.csv
         rialto bench converge --nodes 50 --partition-start 1s \\
@@ -79,7 +81,7 @@ package struct ConvergeCommand: AsyncParsableCommand {
     transform: TimeSpan.parse)
   var partitionStart: TimeSpan?
   @Option(help: "How long the network partition lasts.", transform: TimeSpan.parse) var partitionLength: TimeSpan?
-  @Option(help: "Seed of all random choices.") var seed: UInt64 = 1
+  @Option(help: .seeds) var seed: Seeds = 1
   @Flag(
     help: ArgumentHelp(
       "Measure anti-entropy as well: repairing 1, 1,000 and 1,000,000 entries, and a round without differences; "
@@ -139,9 +141,9 @@ package struct ConvergeCommand: AsyncParsableCommand {
 
   package func run() async throws {
     signal(SIGPIPE, SIG_IGN)
-    try await output.report(seed: seed) {
+    try await output.report(seeds: seed) { seed in
       var report = ConvergeReport(machine: .here(), command: Program.commandLine, seed: seed, isChecked: check)
-      let plans = try plans()
+      let plans = try plans(seed: seed)
       for (index, plan) in plans.enumerated() {
         let name = "\(index + 1) of \(plans.count): \(ConvergeReport.name(of: plan))"
         if real || !Output.isTerminal { Output.note(name) }
@@ -169,7 +171,7 @@ package struct ConvergeCommand: AsyncParsableCommand {
   private static let realWarmUp = 2
 
   /// Each value of each list with each of the others.
-  func plans() throws -> [ConvergencePlan] {
+  func plans(seed: UInt64 = 1) throws -> [ConvergencePlan] {
     var base = ConvergencePlan()
     base.seed = seed
     base.isReal = real

@@ -104,7 +104,7 @@ package struct ConvergeReport: BenchReport {
     fields.add("result", "result hash", .hash) { $0.resultHash.description }
     fields.list("points", "Propagation time, until every node has an entry", of: \.outcomes, describePoint)
     var partition = Table("A partition") { $0["points"].items.filter { $0["partition_entries"].number != nil } }
-    partition.show("nodes", "nodes")
+    showSettings(in: &partition)
     partition.show("partition_entries", "entries written during it")
     partition.show("healed_p50_us", "on all nodes after healing, p50", .usAsMs)
     partition.show("healed_max_us", "max", .usAsMs)
@@ -124,10 +124,19 @@ package struct ConvergeReport: BenchReport {
     return plots + (serfError.map { ["", "Serf was not measured: \($0)"] } ?? [])
   }
 
+  /// Adds the columns that identify a point.
+  private static func showSettings(in table: inout Table) {
+    table.show("nodes", "nodes")
+    table.show("topology", "topology", .text)
+    table.show("fanout", "fanout")
+    table.show("loss_per_million", "loss", DisplayUnit(name: "%", divisor: 1e4, decimals: 2))
+    table.show("latency_us", "delay", DisplayUnit(name: "ms", divisor: 1e3))
+    table.show("rate", "entries/s")
+  }
+
   private static var busiest: Table {
     var table = Table("The busiest node") { $0["points"].items.filter { $0["busiest_per_million"].number != nil } }
-    table.show("nodes", "nodes")
-    table.show("fanout", "fanout")
+    showSettings(in: &table)
     table.show("busiest_per_million", "its share of all batches", DisplayUnit(name: "%", divisor: 1e4, decimals: 1))
     table.show("busiest_percent_of_mean", "its batches ÷ the mean", .hundredths)
     return table
@@ -183,6 +192,9 @@ package struct ConvergeReport: BenchReport {
     ]
   }
 
+  /// The settings that a list of values can sweep.
+  private static let swept = ["nodes", "topology", "fanout", "loss_per_million", "latency_us", "rate"]
+
   private static func describePoint(_ fields: inout Fields<ConvergenceOutcome>) {
     fields.add("nodes", "nodes") { $0.plan.nodes }
     fields.detail("members") { $0.plan.members }
@@ -203,14 +215,18 @@ package struct ConvergeReport: BenchReport {
     fields.add("p99_rounds", "rounds") { $0.everywhere.percentile(permille: 990).map($0.rounds) }
     let sweeps: [(String, String, Chart.Kind)] = [
       ("nodes", "Number of nodes", .logCurves), ("fanout", "Fanout", .curves),
-      ("latency_us", "Latency of a link", .curves),
+      ("loss_per_million", "Frame loss", .curves), ("latency_us", "Latency of a link", .curves),
       ("rate", "Entries per second", .logCurves), ("topology", "Topology", .bars),
     ]
     fields.table.charts = sweeps.map { key, title, kind in
       Chart(
         picture: "sweeps", title: title, kind: kind, x: [key], y: ["p50_us", "p99_us", "max_us"],
-        quantity: "propagation time", scale: kind == .bars ? .logarithmic : .linear, isSweep: true)
+        quantity: "propagation time", scale: kind == .bars ? .logarithmic : .linear, isSweep: true, by: swept)
     }
+    fields.table.charts.append(
+      Chart(
+        picture: "point", title: "Propagation time", x: ["nodes"], y: ["p50_us", "p99_us", "max_us"],
+        quantity: "propagation time", isForOneRow: true))
     describeCosts(&fields)
   }
 
@@ -272,12 +288,12 @@ package struct ConvergeReport: BenchReport {
     fields.table.charts += [
       Chart(
         picture: "sweeps", title: "Copies and fanout", kind: .curves, x: ["fanout"], y: ["copies_percent"],
-        quantity: "copies of a payload per node", isSweep: true),
+        quantity: "copies of a payload per node", isSweep: true, by: swept),
       Chart(
         picture: "floor",
         title: "Traffic relative to the minimum, in which each node but the author receives each payload once",
         x: ["nodes", "loss_per_million"], y: ["copies_percent", "bytes_percent", "all_bytes_percent"],
-        quantity: "multiple of the minimum"),
+        quantity: "multiple of the minimum", by: swept),
     ]
   }
 

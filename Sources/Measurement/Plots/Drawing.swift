@@ -51,6 +51,13 @@ public struct Drawing {
     for point in points { text += "<circle cx=\"\(point.x)\" cy=\"\(point.y)\" r=\"3\" fill=\"\(colour)\"/>\n" }
   }
 
+  /// An error bar: a vertical line with a cap at each end.
+  mutating func interval(x: Int, from top: Int, to bottom: Int, _ colour: String) {
+    text +=
+      "<path class=\"interval\" stroke=\"\(colour)\" stroke-width=\"1.5\" "
+      + "d=\"M\(x - 5) \(top)h10M\(x) \(top)V\(bottom)M\(x - 5) \(bottom)h10\"/>\n"
+  }
+
   /// The frame of a panel with the names of its axes; both must have one.
   public mutating func frame(top: Int, x: String, y: String) {
     precondition(!x.isEmpty && !y.isEmpty, "an axis has a name and a unit")

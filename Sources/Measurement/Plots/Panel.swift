@@ -15,6 +15,8 @@ public struct Panel: Sendable {
     public var values: [Double?]
     /// A curve's x values; empty for bars.
     public var places: [Double]
+    /// For each value, how far its error bar reaches up and down; nil or missing for none.
+    public var margins: [Double?] = []
 
     /// Bars, a value for each category.
     public init(_ name: String, _ values: [Double?]) {
@@ -28,6 +30,12 @@ public struct Panel: Sendable {
       self.name = name
       values = points.map(\.y)
       places = points.map(\.x)
+    }
+
+    /// The ends of a value's error bar.
+    fileprivate func interval(at index: Int) -> (low: Double, high: Double)? {
+      guard index < margins.count, let margin = margins[index], let value = values[index] else { return nil }
+      return (value - margin, value + margin)
     }
   }
 
@@ -64,7 +72,8 @@ public struct Panel: Sendable {
     drawing.label(title, x: Drawing.left, y: top - 10)
     drawing.frame(top: top, x: x, y: y)
     let values = series.flatMap { $0.values.compactMap { $0 } }
-    guard let yAxis = Axis(values, yScale, length: Drawing.plotHeight) else {
+    let tops = series.flatMap { item in item.values.indices.compactMap { item.interval(at: $0)?.high } }
+    guard let yAxis = Axis(values + tops, yScale, length: Drawing.plotHeight) else {
       return drawing.label(
         "nothing was measured", x: Drawing.left + Drawing.plotWidth / 2, y: top + Drawing.plotHeight / 2,
         anchor: "middle", colour: "#888")
@@ -98,6 +107,11 @@ public struct Panel: Sendable {
         return (Drawing.left + xAxis.place(place), bottom - yAxis.place(value))
       }
       drawing.curve(points, Drawing.colour(index), dots: points.count <= 30)
+      for (position, place) in item.places.enumerated() where xAxis.shows(place) {
+        guard let ends = item.interval(at: position).flatMap(yAxis.places(of:)) else { continue }
+        let x = Drawing.left + xAxis.place(place)
+        drawing.interval(x: x, from: bottom - ends.high, to: bottom - ends.low, Drawing.colour(index))
+      }
       // Label the last point with its value.
       if points.count <= 12, let last = points.last, let value = item.values.last.flatMap({ $0 }) {
         drawing.label(
@@ -124,7 +138,10 @@ public struct Panel: Sendable {
         let height = yAxis.shows(value) ? max(1, yAxis.place(value)) : 0
         let x = first + bar * index
         drawing.box(x, bottom - height, width: bar - 1, height: height, fill: Drawing.colour(index))
-        drawing.label(Self.number(value), x: x + bar / 2, y: bottom - height - 4, size: 10, anchor: "middle")
+        let ends = item.interval(at: position).flatMap(yAxis.places(of:))
+        if let ends { drawing.interval(x: x + bar / 2, from: bottom - ends.high, to: bottom - ends.low, "black") }
+        let top = bottom - (ends?.high ?? height)
+        drawing.label(Self.number(value), x: x + bar / 2, y: top - 4, size: 10, anchor: "middle")
       }
     }
   }
@@ -189,6 +206,12 @@ struct Axis {
   }
 
   func shows(_ value: Double) -> Bool { value.isFinite && (scale == .linear ? value >= 0 : value > 0) }
+
+  /// The places of both ends of an error bar, which is cut off where the axis begins.
+  func places(of interval: (low: Double, high: Double)) -> (low: Int, high: Int)? {
+    guard shows(interval.high) else { return nil }
+    return (shows(interval.low) ? place(interval.low) : 0, place(interval.high))
+  }
 
   /// Pixels from the beginning.
   func place(_ value: Double) -> Int {

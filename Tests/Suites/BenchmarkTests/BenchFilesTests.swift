@@ -44,7 +44,7 @@ struct BenchFilesTests {
 
   @Test("every command that measures has both options")
   func everyCommand() throws {
-    for name in ["replicate", "sick", "join", "diff", "engine", "converge", "http", "soak", "scale"] {
+    for name in ["replicate", "sick", "join", "diff", "engine", "converge", "http", "soak", "scale", "baselines"] {
       #expect(throws: Never.self, "\(name)") {
         try BenchCommand.parseAsRoot([name, "--csv", "a.csv", "--svg", "a.svg"])
       }
@@ -71,11 +71,11 @@ struct BenchFilesTests {
     line.add("good", true)
     #expect(
       line.csv == """
-        part,rate,peak_rss,engine_p50_ns,title,seed,good
-        runs,5,1 2,7,,,
-        runs,5,1 2,7,,,
-        peer,,,,"a, ""b\""",,
-        whole,,,,,3,true
+        part,seed,rate,peak_rss,engine_p50_ns,title,good
+        runs,3,5,1 2,7,,
+        runs,3,5,1 2,7,,
+        peer,3,,,,"a, ""b\""",
+        whole,3,,,,,true
 
         """)
   }

@@ -2,7 +2,6 @@ import ArgumentParser
 import CommandSupport
 import Formats
 import Measuring
-import Plots
 import RialtoClient
 
 /// The options that say how a benchmark reports its result.
@@ -17,11 +16,19 @@ package struct BenchOutput: ParsableArguments {
 
   package init() {}
 
-  /// Runs a benchmark, writes its files and prints its result. A file that cannot be written fails before the run.
+  /// Runs a benchmark that takes a single seed.
+  package func report<Report: BenchReport>(
+    seed: UInt64, isStrict: Bool = false, _ measure: () async throws -> Report
+  ) async throws {
+    try await report(seeds: Seeds(integerLiteral: seed), isStrict: isStrict) { _ in try await measure() }
+  }
+
+  /// Runs a benchmark for each seed, writes its files and prints its result. A file that cannot be written fails before
+  /// the first run.
   /// - Parameter isStrict: makes a missed goal a failure.
   /// - Throws: `ExitCode.notGood` if the result is not good, or after printing a `BenchFailure`.
   package func report<Report: BenchReport>(
-    seed: UInt64, isStrict: Bool = false, _ measure: () async throws -> Report
+    seeds: Seeds, isStrict: Bool = false, _ measure: (_ seed: UInt64) async throws -> Report
   ) async throws {
     try OutputPaths.check(["--csv": csv, "--svg": svg])
     let (table, picture) = (try csv.map { try OutputFile($0) }, try svg.map { try OutputFile($0) })
@@ -29,9 +36,13 @@ package struct BenchOutput: ParsableArguments {
     if !Machine.here().isOptimised { Output.note("this is a debug build: its figures say nothing") }
     var hasFailed = true
     defer { NodeLogs.keepIfNeeded(hasFailed: hasFailed) }
-    let report: Report
+    var reports = SeededReports<Report>(seeds)
     do {
-      report = try await measure()
+      for (index, seed) in seeds.values.enumerated() {
+        if seeds.values.count > 1 { Output.note("seed \(seed) (\(index + 1) of \(seeds.values.count))") }
+        let report = try await measure(seed)
+        reports.add(report, seed: seed)
+      }
     } catch let failure as BenchFailure {
       Output.errorLine(failure)
       throw ExitCode.notGood
@@ -39,20 +50,13 @@ package struct BenchOutput: ParsableArguments {
       hasFailed = false
       throw interruption
     }
-    let result = report.json
-    step.output = result.text
-    try table?.commit(result.csv)
-    try picture?.commit(report.ownPicture ?? Self.figure(Report.fields.tables, step, seed: seed).svg)
-    (json ? [step.output] : report.lines).forEach(Output.result)
-    for failure in report.failures { Output.errorLine(failure) }
-    hasFailed = !report.isGood || isStrict && !report.goals.allSatisfy(\.isMet)
+    step.output = reports.json.text
+    try table?.commit(reports.csv)
+    try picture?.commit(reports.svg(step))
+    (json ? [step.output] : reports.lines).forEach(Output.result)
+    for failure in reports.failures { Output.errorLine(failure) }
+    hasFailed = !reports.isGood || isStrict && !reports.meetsGoals
     if hasFailed { throw ExitCode.notGood }
-  }
-
-  private static func figure(_ tables: [Table], _ step: BenchStepResult, seed: UInt64) -> Figure {
-    let panels = tables.flatMap { $0.panels(JSONTree(step.output) ?? .null) }.map(\.panel)
-    let title = panels.isEmpty ? "Nothing was measured" : "rialto bench \(step.benchmark)"
-    return Figure(title, panels, footer: [step].footer(machine: .here(), seed: seed))
   }
 }
 
@@ -67,8 +71,16 @@ extension JSONLine {
   /// Members that hold no measurement.
   private static let notMeasured: Set<String> = ["goals", "failures", "wrong", "machine"]
 
-  /// One row for each object, with its key in the column `part`. The last row, `whole`, has the remaining members.
-  var csv: String {
+  var csv: String { Self.csv(rows) }
+
+  /// The rows of several reports. It leaves out their rows `whole`, so that each row is a run.
+  static func csv(ofRuns reports: [JSONLine]) -> String {
+    csv(reports.map(\.rows).flatMap { rows -> [[Cell]] in rows.count > 1 ? Array(rows.dropLast()) : rows })
+  }
+
+  /// One row for each object, with its key in the column `part`, and with the seed. The last row, `whole`, has the
+  /// remaining members.
+  private var rows: [[Cell]] {
     var rows: [[Cell]] = []
     var whole = [Cell(name: "part", text: "whole")]
     for (key, value) in members where !Self.notMeasured.contains(key) {
@@ -81,7 +93,13 @@ extension JSONLine {
       case .text, .texts, .raw: whole.append(Cell(name: key, text: value.cell))
       }
     }
-    rows.append(whole)
+    let seed = whole.filter { $0.name == "seed" }
+    return (rows + [whole]).map { row -> [Cell] in
+      row.contains { $0.name == "seed" } ? row : [row[0]] + seed + Array(row.dropFirst())
+    }
+  }
+
+  private static func csv(_ rows: [[Cell]]) -> String {
     var columns: [String] = []
     for cell in rows.joined() where !columns.contains(cell.name) { columns.append(cell.name) }
     let cells = rows.map { row in columns.map { name in row.first { $0.name == name }?.text ?? "" } }

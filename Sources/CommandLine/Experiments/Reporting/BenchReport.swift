@@ -18,6 +18,8 @@ package protocol BenchReport {
   var ownPicture: String? { get }
   /// Lines for a terminal that no table can show. They stand above the last table.
   var ownLines: [String] { get }
+  /// The lists whose objects are the rows of `--csv` if there are several seeds. By default, those of the JSON.
+  var measurements: JSONLine { get }
 }
 
 extension BenchReport {
@@ -25,6 +27,7 @@ extension BenchReport {
   package var isGood: Bool { failures.isEmpty }
   package var ownPicture: String? { nil }
   package var ownLines: [String] { [] }
+  package var measurements: JSONLine { json }
 
   package static var fields: Fields<Self> {
     Fields(Table("", isTransposed: true) { [$0] }) { fields in

@@ -61,7 +61,7 @@ extension [BenchStepResult] {
   package var programs: String { "rialto " + Set(map(\.version)).sorted().joined(separator: " and ") }
 
   /// The lines under a picture: the machine, then each step's command, load, result and workload.
-  package func footer(machine: Machine, seed: UInt64) -> [String] {
+  package func footer(machine: Machine, seed: some CustomStringConvertible) -> [String] {
     var lines = ["\(programs) on \(machine.text); seed \(seed)"]
     for step in self {
       lines.append("\(step.command)   (load average \(step.loadText)\(step.hash.map { ", result \($0)" } ?? ""))")

@@ -66,6 +66,9 @@ package struct Fields<Subject> {
 
   package var tables: [Table] { parts + [table] }
 
+  /// The keys of all fields, including those of groups and lists.
+  var keys: [String] { explanations.map { String($0.key.drop { $0 == " " }) } }
+
   package func json(_ subject: Subject) -> JSONLine {
     var line = JSONLine()
     for member in members {

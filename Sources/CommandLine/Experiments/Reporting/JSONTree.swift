@@ -34,6 +34,8 @@ package struct JSONTree {
   package var literal: String { text ?? (value as? NSNumber)?.stringValue ?? "" }
   /// Some fields write their numbers as text.
   package var number: Double? { (value as? NSNumber)?.doubleValue ?? text.flatMap { Double($0) } }
+  /// The number that a table shows. A list of numbers shows its maximum.
+  var shownNumber: Double? { number ?? items.compactMap(\.number).max() }
   package var integer: Int? { number.flatMap { Int(exactly: $0.rounded()) } }
   package var unsigned: UInt64? { integer.flatMap { UInt64(exactly: $0) } }
 

@@ -38,10 +38,10 @@ package struct DisplayUnit: Sendable {
 
   package func format(_ value: some BinaryInteger) -> String { format(Double(value)) }
 
-  /// Empty for `null`. A list of numbers shows its maximum.
+  /// Empty for `null`.
   package func cell(_ value: JSONTree) -> String {
     switch style {
-    case .number: (value.number ?? value.items.compactMap(\.number).max()).map { format($0) } ?? ""
+    case .number: value.shownNumber.map { format($0) } ?? ""
     case .text: value.literal
     case .hash: value.literal.isEmpty ? "" : value.literal.prefix(16) + "…"
     case .yesOrNo: value.integer.map { $0 == 0 ? "no" : "yes" } ?? ""
@@ -104,10 +104,13 @@ package struct Table {
   }
 
   /// The table for a terminal, after an empty line; nothing if it is empty.
-  func lines(_ result: JSONTree) -> [String] {
-    guard let grid = grid([("", result)]) else { return [] }
+  func lines(_ result: JSONTree) -> [String] { framed(grid([("", result)])?.lines ?? []) }
+
+  /// Puts the title above the lines, and the note below them.
+  func framed(_ lines: [String]) -> [String] {
+    guard !lines.isEmpty else { return [] }
     let below = note.isEmpty ? [] : Drawing.wrapped(note, columns: 120, indent: "")
-    return (title.isEmpty ? [""] : ["", title]) + grid.lines + below
+    return (title.isEmpty ? [""] : ["", title]) + lines + below
   }
 
   /// The table as paragraphs of Markdown; nothing if it is empty.
