@@ -35,16 +35,19 @@ let directories: [Target.Dependency] =
 let commandSupport: [Target.Dependency] =
   directories + ["CZip", "CZlib", "CommandSupport", "Flow", "Workloads", argumentParser]
 let clusterCommands: [Target.Dependency] =
-  commandSupport + ["Backups", "ClusterCommands", "Exporting", "Grammar", "OperatorCommands", "TraderCommands"]
+  commandSupport + [
+    "Backups", "ClusterCommands", "Exporting", "Grammar", "Measuring", "OperatorCommands", "ScenarioLanguage",
+    "TraderCommands",
+  ]
 let commands: [Target.Dependency] =
   clusterCommands + [
-    "CPage", "Commands", "ConvergeBenchmark", "Convergence", "Experiments", "FIX", "Gateway", "Measuring", "Plots",
+    "CPage", "Commands", "ConvergeBenchmark", "Convergence", "Experiments", "FIX", "Gateway", "Plots",
     "ReadModel", "RialtoPeer", "Runtime", "Server", heap, nioHTTP1, nioWebSocket,
   ]
 let laboratory: [Target.Dependency] =
   commands + [
-    "CBenchmark", "EngineBenchmark", "Histories", "Laboratory", "Load", "Oracle", "PeerSystems", "ReferenceBook",
-    "Scenarios", "Simulator",
+    "Baselines", "CBenchmark", "EngineBenchmark", "Histories", "Laboratory", "Load", "Oracle", "PeerSystems",
+    "ReferenceBook", "Scenarios", "Simulator",
   ]
 
 let package = Package(
@@ -79,7 +82,7 @@ let package = Package(
     .target(
       name: "Commands",
       dependencies: clusterCommands + [
-        "CPage", "ConvergeBenchmark", "Convergence", "Experiments", "FIX", "Gateway", "Measuring", "Plots", "ReadModel",
+        "CPage", "ConvergeBenchmark", "Convergence", "Experiments", "FIX", "Gateway", "Plots", "ReadModel",
         "RialtoPeer", "Runtime", "Server", heap, nioHTTP1, nioWebSocket,
       ],
       path: "Sources/CommandLine/Commands",
@@ -87,18 +90,20 @@ let package = Package(
     .target(
       name: "ConvergeBenchmark",
       dependencies: clusterCommands + [
-        "Convergence", "Experiments", "Measuring", "Plots", "ReadModel", "Runtime", "Server", heap,
+        "Convergence", "Experiments", "Plots", "ReadModel", "Runtime", "Server", heap,
       ],
       path: "Sources/CommandLine/ConvergeBenchmark",
       swiftSettings: commandSettings),
     .target(
       name: "Experiments",
-      dependencies: clusterCommands + ["Measuring", "Plots", "ReadModel", "Runtime", "Server"],
+      dependencies: clusterCommands + ["Plots", "ReadModel", "Runtime", "Server"],
       path: "Sources/CommandLine/Experiments",
       swiftSettings: commandSettings),
     .target(
       name: "ClusterCommands",
-      dependencies: commandSupport + ["Backups", "Exporting", "Grammar", "OperatorCommands", "TraderCommands"],
+      dependencies: commandSupport + [
+        "Backups", "Exporting", "Grammar", "Measuring", "OperatorCommands", "ScenarioLanguage", "TraderCommands",
+      ],
       path: "Sources/CommandLine/ClusterCommands",
       swiftSettings: commandSettings),
     .target(
@@ -162,12 +167,20 @@ let package = Package(
 
     // Order flows and measurements
     .target(name: "Workloads", dependencies: client + ["Flow", "Formats"], path: "Sources/Flows/Workloads"),
+    .target(
+      name: "ScenarioLanguage",
+      dependencies: orderBook + ["EventLog", "Flow", "Grammar", "Membership"],
+      path: "Sources/Flows/ScenarioLanguage",
+      swiftSettings: commandSettings),
     .target(name: "Flow", dependencies: orderBook, path: "Sources/Flows/Flow"),
     .target(
       name: "Convergence",
       dependencies: client + ["EventLog", "Gossip", "Measuring", "Membership", "Plots", "Resources", heap],
       path: "Sources/Measurement/Convergence"),
-    .target(name: "Measuring", dependencies: ["CMemory", "Resources", nioCore], path: "Sources/Measurement/Measuring"),
+    .target(
+      name: "Measuring",
+      dependencies: ["CMemory", "Resources", deque, nioCore],
+      path: "Sources/Measurement/Measuring"),
     .target(name: "Plots", path: "Sources/Measurement/Plots", swiftSettings: commandSettings),
 
     // A node's files
@@ -258,11 +271,15 @@ let package = Package(
     .target(
       name: "Laboratory",
       dependencies: commands + [
-        "CBenchmark", "EngineBenchmark", "Histories", "Load", "Oracle", "PeerSystems", "ReferenceBook", "Scenarios",
-        "Simulator",
+        "Baselines", "CBenchmark", "EngineBenchmark", "Histories", "Load", "Oracle", "PeerSystems", "ReferenceBook",
+        "Scenarios", "Simulator",
       ],
       path: "Benchmarks/Laboratory",
       swiftSettings: testSettings),
+    .target(
+      name: "Baselines",
+      dependencies: client + replica + simulator + ["Convergence", "Journal", "Measuring", "Plots", "Resources"],
+      path: "Benchmarks/Baselines"),
     .target(
       name: "Load",
       dependencies: client + ["FIX", "Flow", "Formats", "Measuring", "PeerSystems", "Resources", "Workloads"],
@@ -277,7 +294,7 @@ let package = Package(
       path: "Benchmarks/Histories"),
     .target(
       name: "PeerSystems",
-      dependencies: ["CMemory", "Measuring", "Resources", nioCore],
+      dependencies: ["CMemory", "Measuring", "Resources", deque, nioCore],
       path: "Benchmarks/PeerSystems"),
     .target(name: "EngineABI", dependencies: orderBook + ["CEngineABI"], path: "Benchmarks/EngineABI"),
     .target(
@@ -289,7 +306,7 @@ let package = Package(
     .target(name: "ReferenceBook", path: "Benchmarks/ReferenceBook"),
     .target(
       name: "Scenarios",
-      dependencies: orderBook + replica + simulator + ["Grammar", "Journal", deque],
+      dependencies: orderBook + replica + simulator + ["Flow", "Grammar", "Journal", "ScenarioLanguage", deque],
       path: "Sources/Simulation/Scenarios",
       swiftSettings: testSettings),
     .target(
@@ -345,7 +362,9 @@ let package = Package(
       swiftSettings: testSettings),
     .testTarget(
       name: "SimulatorTests",
-      dependencies: client + replica + simulator + ["Grammar", "Journal", "Scenarios", "TestSupport", argumentParser],
+      dependencies: client + replica + simulator + [
+        "Flow", "Grammar", "Journal", "ScenarioLanguage", "Scenarios", "TestSupport", argumentParser,
+      ],
       path: "Tests/Suites/SimulatorTests",
       swiftSettings: testSettings),
     .testTarget(

@@ -57,6 +57,14 @@ struct SimulateCommand: ParsableCommand, ReviewsOptions {
       them:
         \(settingLines)
 
+      --scenario runs your own orders and schedule of faults instead. For each fault it prints the time until all \
+      nodes agree, and the messages, bytes, corrections and void orders until then. docs/scenarios.md has the grammar:
+        nodes 5
+        latency 20ms
+        at 0s  flow orders.csv rate 500
+        at 1s  partition n1 n2 n3 | n4 n5 for 2s
+        at 5s  kill n2 for 500ms
+
       Examples:
         rialto simulate --seed 7
         rialto simulate --seeds 200 --json
@@ -64,11 +72,10 @@ struct SimulateCommand: ParsableCommand, ReviewsOptions {
         rialto simulate --seeds 200 --funds
         rialto simulate --seed 7 --shrink
         rialto simulate --seed 7 --seconds 5 --without 0-3,6 --set loss=0,skew=0
-        rialto simulate \\
-          --scenario Tests/Fixtures/Scenarios/partition-and-heal.scenario
+        rialto simulate --scenario faults.scenario
 
-      Exit codes: 0 no violation; 1 a violation; 2 the run could not be started. A failed precondition ends the \
-      process and prints its seed.
+      Exit codes: 0 no violation; 1 a violation, or a scenario failed; 2 the run could not be started. A failed \
+      precondition ends the process and prints its seed.
       """)
 
   static let seedsMax = 1_000_000
@@ -103,7 +110,7 @@ struct SimulateCommand: ParsableCommand, ReviewsOptions {
   @Flag(help: "After a violation, look for a smaller run that fails in the same way.") var shrink = false
   @Option(help: "Maximum number of runs for --shrink.") var shrinkRuns = Shrinker.runsMaxDefault
   @Flag(help: "Print the last steps of all nodes, even if the run passes.") var timeline = false
-  @Flag(help: "Print the plan of faults.") var verbose = false
+  @Flag(help: "Print the plan of faults, or what happened after each step of a scenario.") var verbose = false
   @Option(help: "Seeds to run in parallel. The default is the number of processors.") var jobs: Int?
   @Flag(help: "Print the result as one JSON object on one line.") var json = false
 
@@ -128,9 +135,10 @@ struct SimulateCommand: ParsableCommand, ReviewsOptions {
         scenario != nil && (seed != 1 || origins != nil) || seconds != SimulationRecipe.secondsDefault
         || profile != .swarm || funds
       let isRestricted = without != nil || commands != nil || nodes != nil || jobs != nil || !changes.isEmpty
-      guard seeds == 1, !isChanged, !isRestricted, !shrink, !timeline, !verbose else {
+      guard seeds == 1, !isChanged, !isRestricted, !shrink, !timeline, !verbose || scenario != nil else {
         if scenario == nil { throw ValidationError("--origins defines the whole run: add only --seed or --json.") }
-        throw ValidationError("A scenario defines the whole run: give --scenario alone, or with --json.")
+        throw ValidationError(
+          "A scenario defines the whole run: add only --verbose or --json, and set the rest in its file.")
       }
     }
     if seeds > 1 {

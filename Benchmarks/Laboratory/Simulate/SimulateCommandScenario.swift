@@ -1,30 +1,28 @@
 import ArgumentParser
+import ClusterCommands
 import CommandSupport
 import Formats
-import Grammar
-import RialtoClient
+import ScenarioLanguage
 import Scenarios
-import Simulator
 
 /// `rialto simulate --scenario FILE`: a script instead of what a seed draws.
 extension SimulateCommand {
-  /// Runs the script, prints what happened, and says whether all was as it must be.
+  /// Runs the script, and prints its result. With `--verbose`, the transcript comes first.
   func runScenario(_ path: String) throws {
-    let text = try Files.readText(path)
-    let result: ScenarioRun.Result
-    do throws(ScenarioError) {
-      result = try ScenarioRun.run(text)
-    } catch {
-      throw CommandError(
-        "\(path): \(error)", advice: "Scenarios in Tests/Fixtures/Scenarios show what can be written.")
-    }
+    let file = try ScenarioFile(path: path)
+    let result = ScenarioRun.run(file.scenario, flow: file.flow, keepsTranscript: verbose)
     for line in result.transcript { if json { Output.note(line) } else { Output.result(line) } }
-    if let failure = result.failure { Output.note("failed: \(failure)") }
     if json {
-      var line = JSONLine(["scenario": path, "passed": result.failure == nil])
-      if let failure = result.failure { line.add("failure", failure) }
+      var line = JSONLine()
+      result.measured.add(to: &line, name: path)
       Output.result(line.text)
+    } else {
+      if verbose { Output.result("") }
+      result.measured.lines.forEach(Output.result)
     }
-    if result.failure != nil { throw ExitCode.notGood }
+    guard let failure = result.failure else { return }
+    if json { Output.note("failed: \(failure)") }
+    if !verbose { Output.note("--verbose prints what happened after each step") }
+    throw ExitCode.notGood
   }
 }

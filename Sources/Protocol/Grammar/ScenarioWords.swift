@@ -3,6 +3,8 @@ import Primitives
 
 /// A tokeniser for one line of a scenario, or of a peer's prompt. Keywords match in any letter case.
 package struct ScenarioWords {
+  private static let microsecondsMax: UInt64 = 1_000_000_000_000_000
+
   package let line: Int
   /// Prices and quantities are decimals of this instrument. Without one they are whole ticks and lots, and may be 0, so
   /// that a scenario can show a rejection.
@@ -16,9 +18,22 @@ package struct ScenarioWords {
     // A comma, a colon, and an @ between numbers are words of their own, so that lines read as people write them.
     for word in code.split(whereSeparator: \.isWhitespace) {
       let hasMark = word.count > 1 && (word.last == "," || word.last == ":")
-      words += Self.splitAtPrice(word.dropLast(hasMark ? 1 : 0))
+      let bare = word.dropLast(hasMark ? 1 : 0)
+      words += Self.splitIntoNodes(bare) ?? Self.splitAtPrice(bare)
       if hasMark { words.append(String(word.suffix(1))) }
     }
+  }
+
+  /// Splits `n1,n2/n3`, as `cluster partition` takes it; nil for any other word.
+  private static func splitIntoNodes(_ word: Substring) -> [String]? {
+    let groups = word.split(omittingEmptySubsequences: false) { $0 == "/" || $0 == "|" }
+    var words: [String] = []
+    for group in groups {
+      let names = group.split(separator: ",", omittingEmptySubsequences: false).map { String($0) }
+      guard names.allSatisfy({ node($0, of: .max) != nil }) else { return nil }
+      words += (words.isEmpty ? [] : ["|"]) + names
+    }
+    return words
   }
 
   private static func splitAtPrice(_ word: Substring) -> [String] {
@@ -119,23 +134,30 @@ package struct ScenarioWords {
     }
   }
 
-  /// A time in microseconds: a number, whole or decimal, and `us`, `ms` or `s`.
-  package mutating func time() throws(ScenarioError) -> UInt64 {
-    let expected = "a time such as 20 ms"
+  /// Takes the next word's leading number. Its unit may follow without a space, and is then the next word.
+  private mutating func numberBeforeUnit(_ expected: String) throws(ScenarioError) -> Substring {
     let text = try word(expected)
     let digits = text.prefix { $0.isNumber || $0 == "." }
-    // The unit may follow without a space.
     if !digits.isEmpty, digits.count < text.count {
       words.replaceSubrange(next - 1..<next, with: [String(digits), String(text.dropFirst(digits.count))])
     }
-    let parts = digits.split(separator: ".", omittingEmptySubsequences: false)
-    guard parts.count <= 2, let whole = UInt64(parts[0]), whole < 1_000_000_000 else { throw errorBefore(expected) }
-    let unit: UInt64 = try choice(["us": 1, "ms": 1_000, "s": 1_000_000])
+    return digits
+  }
+
+  /// A time in microseconds: a number, whole or decimal, and `us` or a unit of the command line.
+  package mutating func time() throws(ScenarioError) -> UInt64 {
+    let expected = "a time such as 20 ms"
+    let parts = try numberBeforeUnit(expected).split(separator: ".", omittingEmptySubsequences: false)
+    guard parts.count <= 2, let whole = UInt64(parts[0]) else { throw errorBefore(expected) }
+    let unit: UInt64 = try choice([
+      "us": 1, "ms": 1_000, "s": 1_000_000, "m": 60_000_000, "h": 3_600_000_000, "d": 86_400_000_000,
+    ])
+    guard whole < Self.microsecondsMax / unit else { throw errorBefore("a time below 30 years") }
     var fraction: UInt64 = 0
     if parts.count == 2 {
       var scale = unit
       for digit in parts[1].utf8 {
-        guard (48...57).contains(digit), scale >= 10 else { throw errorBefore(expected) }
+        guard (48...57).contains(digit), scale % 10 == 0 else { throw errorBefore(expected) }
         scale /= 10
         fraction += UInt64(digit - 48) * scale
       }
@@ -144,17 +166,18 @@ package struct ScenarioWords {
   }
 
   /// Two times with `to` between them, or one that is both.
-  package mutating func times() throws(ScenarioError) -> (UInt64, UInt64) {
+  package mutating func times() throws(ScenarioError) -> ClosedRange<UInt64> {
     let low = try time()
-    guard accept("to") else { return (low, low) }
+    guard accept("to") else { return low...low }
     let high = try time()
     guard low <= high else { throw errorBefore("a time that is not shorter") }
-    return (low, high)
+    return low...high
   }
 
   /// A percentage, as parts of a thousand.
   package mutating func percent() throws(ScenarioError) -> UInt64 {
-    let value = try number("a percentage, at most 90", max: 90)
+    let expected = "a percentage, at most 90"
+    guard let value = UInt64(try numberBeforeUnit(expected)), value <= 90 else { throw errorBefore(expected) }
     try expect("%")
     return value * 10
   }
@@ -178,10 +201,7 @@ package struct ScenarioWords {
   package mutating func nodes(of count: Int) throws(ScenarioError) -> [Int] {
     if accept("all") { return Array(0..<count) }
     var nodes = [try node(of: count)]
-    while let word = peek, let node = Self.node(word, of: count) {
-      nodes.append(node)
-      next += 1
-    }
+    while accept(",") || peek.flatMap({ Self.node($0, of: count) }) != nil { nodes.append(try node(of: count)) }
     return nodes
   }
 }

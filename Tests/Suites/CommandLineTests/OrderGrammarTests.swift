@@ -88,7 +88,7 @@ import Testing
     ("buy 1 @ 60,000", "a price, found ‘60,000’"), ("buy 1 @", "a price, found the end of the line"),
     ("buy 1 @ 5 stop 0", "a price above 0 and at most 46116860184273879.04, found ‘0’"),
     ("buy 1 @ 60 000", "show, post-only, ioc, fok, until, stp, id, account, of or after, found ‘000’"),
-    ("buy 1 @ 60, 000", "nothing more, found ‘,’"), ("buy 1 @ 5 until 5m", "us, ms or s, found ‘m’"),
+    ("buy 1 @ 60, 000", "nothing more, found ‘,’"), ("buy 1 @ 5 until 5y", "us, ms, s, m, h or d, found ‘y’"),
     ("buy 1 @ 5 ioc fok", "only one of ioc, fok and until, found ‘fok’"),
   ])
   func nothingIsRoundedOrGuessed(line: String, expected: String) throws {

@@ -2,6 +2,7 @@ import Foundation
 import Grammar
 import Membership
 import Primitives
+import ScenarioLanguage
 import Simulator
 import TestSupport
 import Testing
@@ -165,14 +166,31 @@ import Testing
       ("rules 5", "line 1: expected a protocol version, 6 or 7, found ‘5’"),
       ("spares 14", "line 1: expected 16 nodes at most, spare ones among them, found ‘14’"),
       ("nodes 99", "line 1: expected a number of nodes, 1 to 16, found ‘99’"),
-      ("latency 1", "line 1: expected us, ms or s, found the end of the line"),
+      ("latency 1", "line 1: expected us, ms, s, m, h or d, found the end of the line"),
       ("latency 5 ms to 1 ms", "line 1: expected a time that is not shorter, found ‘ms’"),
       ("transport pigeon", "line 1: expected stream or datagram, found ‘pigeon’"),
       ("loss 100 %", "line 1: expected a percentage, at most 90, found ‘100’"),
       ("at 0 s heal\nnodes 3", "line 2: expected a step (at …): settings come first, found ‘nodes’"),
       ("at 1.2345678 s heal", "line 1: expected a time such as 20 ms, found ‘s’"),
       ("at 2 s heal\nat 1 s heal", "line 2: expected a time that is not before the step above, found ‘s’"),
-      ("at 0 s n4 buy 1 @ 1", "line 1: expected a node, a fault, heal, start or expect, found ‘n4’"),
+      (
+        "at 0 s n4 buy 1 @ 1",
+        "line 1: expected a node (n1 to n3), flow, a fault, heal, start, add, restart, resume or expect, found ‘n4’"
+      ),
+      ("fanout 0", "line 1: expected a fanout, 1 to 16, found ‘0’"),
+      ("drop-after 1ms", "line 1: expected 10 ms to a minute, found ‘1ms’"),
+      ("duplicates 5%", "line 1: expected the setting ‘transport datagram’ for this, found ‘duplicates’"),
+      ("at 999999999d heal", "line 1: expected a time below 30 years, found ‘d’"),
+      ("at 0s corrupt n1 for 1s", "line 1: expected nothing more, found ‘for’"),
+      ("at 0s flow random", "line 1: expected ‘for’ and a time, such as ‘for 5s’, found the end of the line"),
+      ("at 0s flow random for 1s tick 0.01", "line 1: expected for, rate, mix or to, found ‘tick’"),
+      ("at 0s flow a.csv for 1s", "line 1: expected rate, to, tick, lot, format or reuse-ids, found ‘for’"),
+      ("at 0s flow a.csv\nat 1s flow b.csv", "line 2: expected only one flow in a scenario, found ‘flow’"),
+      ("at 0s flow \"a b.csv", "line 1: expected the closing quote of the path, found the end of the line"),
+      (
+        "at 0s flow random for 1h",
+        "line 1: expected a rate and a time that give at most 1000000 operations, found the end of the line"
+      ),
       ("at 0 s n1 buy 1", "line 1: expected @, market, stop, take-profit or trail, found the end of the line"),
       ("at 0 s n1 oco: sell 1 stop 9", "line 1: expected ‘,’, found the end of the line"),
       ("at 0 s n1 buy ten @ 1", "line 1: expected a quantity, found ‘ten’"),
@@ -213,6 +231,19 @@ import Testing
     #expect(plain.settings == airy.settings && plain.steps.map(\.at) == airy.steps.map(\.at))
     #expect(airy.steps.map(\.line) == [5, 6])
     #expect(airy.steps.map(\.text) == ["heal", "crash n1 for 0.3 s"])
+  }
+
+  @Test(
+    "the words and durations of the commands mean the same as the older ones",
+    arguments: [
+      ("kill n1 for 20ms", "crash n1 for 20 ms"), ("add n3", "start n3"),
+      ("remove n2 for 1.5m", "leave n2 for 90 s"), ("loss 5% for 1h", "loss 5 % for 3600 s"),
+      ("partition n1,n2/n3", "partition n1 n2 | n3"), ("partition n1, n2 / n3", "partition n1 n2 | n3"),
+      ("flow \"a.csv\" --rate 9 --tick 0.5 --to n1,n2", "flow a.csv rate 9 tick 0.5 to n1 n2"),
+    ])
+  func spellings(one: String, other: String) throws {
+    let (first, second) = (try Scenario("at 0s " + one), try Scenario("at 0 s " + other))
+    #expect(first.steps[0].action == second.steps[0].action)
   }
 
   @Test("only what differs is shown")

@@ -6,7 +6,7 @@ struct TidyRules {
   /// Values in, effects out: no clock, thread, socket, file, randomness but from a seed, or unordered iteration.
   static let pureTargets = [
     "Primitives", "OrderBook", "EventLog", "Journal", "ReadModel", "Membership", "Gossip", "Replica", "Runtime",
-    "Simulator", "Scenarios", "Flow", "FIX", "Captures", "Grammar",
+    "Simulator", "Scenarios", "Flow", "FIX", "Captures", "Grammar", "ScenarioLanguage",
   ]
   /// The modules that a pure target may import besides pure targets.
   static let importsOfPureTargets = [

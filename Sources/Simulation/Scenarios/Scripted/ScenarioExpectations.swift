@@ -3,10 +3,13 @@ import Membership
 import OrderBook
 import Primitives
 import Replica
+import ScenarioLanguage
 import Simulator
 
 /// Whether the world is as a script expects it.
 extension ScenarioRun {
+  private var client: ScenarioClient { recorder.client }
+
   /// Describes how the world differs from the expectation; nil if it does not.
   func contradiction(to expectation: Scenario.Expectation) -> String? {
     switch expectation {
@@ -29,7 +32,7 @@ extension ScenarioRun {
         return found == trades ? nil : "\(node.name) has \(Self.list(found, "trades"))"
       }
     case .order(let nodes, let name, let order):
-      guard let dot = accepted(name).map({ recorder.current($0.dot) }) else { return "\(name) was not accepted" }
+      guard let dot = client.accepted(name).map({ recorder.current($0.dot) }) else { return "\(name) was not accepted" }
       return first(of: nodes) { node, process in contradiction(to: order, dot, node, process) }
     case .balance(let nodes, let expected):
       return first(of: nodes) { node, process in
@@ -39,7 +42,7 @@ extension ScenarioRun {
         return isSo ? nil : "\(node.name) has \(free) \(expected.asset) free and \(locked) locked"
       }
     case .lacks(let nodes, let name):
-      guard let dot = accepted(name).map({ recorder.current($0.dot) }) else { return "\(name) was not accepted" }
+      guard let dot = client.accepted(name).map({ recorder.current($0.dot) }) else { return "\(name) was not accepted" }
       return first(of: nodes) { node, process in
         process.replica.status.vector[dot.origin] < dot.sequence ? nil : "\(node.name) holds \(recorder.name(dot))"
       }
@@ -53,10 +56,10 @@ extension ScenarioRun {
       let found = simulation.views.newest.rules
       return found == rules ? nil : "the newest view has rules \(found.rawValue)"
     case .void(let name):
-      guard let dot = accepted(name)?.dot else { return "\(name) was not accepted" }
+      guard let dot = client.accepted(name)?.dot else { return "\(name) was not accepted" }
       return simulation.views.isVoid(dot) ? nil : "\(recorder.name(dot)) is not void"
     case .reported(let name, let expected):
-      guard let dot = accepted(name)?.dot else { return "\(name) was not accepted" }
+      guard let dot = client.accepted(name)?.dot else { return "\(name) was not accepted" }
       guard let reported = recorder.reportedByDot[dot] else { return "it was never reported" }
       let isSo =
         reported.state.rawValue == expected.status.rawValue
@@ -64,7 +67,7 @@ extension ScenarioRun {
         && (expected.reason == nil || expected.reason?.rawValue == reported.reason)
       return isSo ? nil : "the last report is \(reported.state), open \(reported.openLots), reason \(reported.reason)"
     case .answer(let name, let answer):
-      guard let submission = submission(name), let asked = recorder.askedBySubmission[submission] else {
+      guard let submission = client.submission(name), let asked = recorder.askedBySubmission[submission] else {
         return "\(name) was not sent"
       }
       return asked.answer == answer ? nil : "it is \(asked.answer.text)"
@@ -141,7 +144,7 @@ extension ScenarioRun {
   // MARK: Books and orders
 
   private func levels(_ process: SimulatedProcess, _ side: Side) -> [Scenario.Level] {
-    guard let instrument = instrument(nil) else { return [] }
+    guard let instrument = client.instrument(nil) else { return [] }
     let stamp = process.replica.viewStamp
     return process.replica.withBook { $0.levels(of: instrument, side, limit: 100, asOf: stamp) }
       .map { Scenario.Level(quantityLots: Int64(clamping: $0.quantityLots), priceTicks: $0.priceTicks) }
@@ -151,7 +154,7 @@ extension ScenarioRun {
   private func trades(_ node: SimulatedNode, _ process: SimulatedProcess) -> [Scenario.Level] {
     let finals = recorder.finals(of: node.index)
     var trades = finals.trades
-    let entries = recorder.accepted.sorted {
+    let entries = client.acceptances.sorted {
       OrderKey(stamp: $0.stamp, origin: $0.dot.origin) < OrderKey(stamp: $1.stamp, origin: $1.dot.origin)
     }
     for entry in entries where !simulation.views.isVoid(entry.dot) {

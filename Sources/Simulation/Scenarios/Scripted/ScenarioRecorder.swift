@@ -4,6 +4,7 @@ import Membership
 import OrderBook
 import Primitives
 import Replica
+import ScenarioLanguage
 import Simulator
 
 /// Records the transcript of a scenario, and the state that the scenario's expectations check.
@@ -45,8 +46,9 @@ final class ScenarioRecorder {
   private var lines: [Line] = []
   var seen: [Seen]
   private(set) var askedBySubmission: [Int: Asked] = [:]
-  /// In the order in which clients were notified of them.
-  private(set) var accepted: [(dot: Dot, stamp: Stamp, submission: Int)] = []
+  var client = ScenarioClient()
+  /// Nil unless the flow has begun.
+  var flow: SimulatedFlow?
   private var labelByDot: [Dot: String] = [:]
   /// The newest id of each resubmitted order, keyed by its original id.
   private var currentByDot: [Dot: Dot] = [:]
@@ -147,6 +149,9 @@ final class ScenarioRecorder {
 
   /// The final state that a node has reported.
   func finals(of node: Int) -> ScenarioFinals { seen[node].finals }
+
+  /// Whether an entry is final at any node.
+  func isFinal(_ dot: Dot) -> Bool { seen.contains { $0.shownDots.contains(dot) } }
 }
 
 // MARK: Steps of nodes
@@ -283,18 +288,20 @@ extension ScenarioRecorder: ScriptedClient {
 
   func accepted(_ request: UInt64, _ first: Dot, _ stamps: [Stamp], _ node: SimulatedNode) {
     let submission = Int(request >> 16)
+    flow?.noteAccepted(submission, as: first, at: node)
     guard let ask = askedBySubmission[submission], !stamps.isEmpty else { return }
     askedBySubmission[submission]?.answer = .accepted
     for (offset, (stamp, label)) in zip(stamps, ask.labels).enumerated() {
       let dot = Dot(origin: first.origin, sequence: first.sequence + UInt64(offset))
       labelByDot[dot] = label
-      accepted.append((dot, stamp, submission))
+      client.noteAccepted(dot, stamp: stamp, of: submission)
     }
     write(node, "accepted \(first): \(ask.text)")
   }
 
   func refused(_ request: UInt64, _ reason: RefusalReason, _ node: SimulatedNode) {
     let submission = Int(request >> 16)
+    flow?.noteRefused(submission, reason, at: node)
     guard let ask = askedBySubmission[submission] else { return }
     askedBySubmission[submission]?.answer = .refused("\(reason)")
     write(node, "refused (\(reason)): \(ask.text)")

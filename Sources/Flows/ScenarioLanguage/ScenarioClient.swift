@@ -1,46 +1,58 @@
 import Grammar
 import OrderBook
 import Primitives
-import Simulator
 
-/// The clients of a script: their requests, and the names by which it knows their entries.
-extension ScenarioRun {
+/// The client of a scenario. It turns requests into commands, and remembers which entries their names stand for.
+///
+/// The runner gives each sending a number of its own choice.
+package struct ScenarioClient: Sendable {
   /// Commands that are sent to a node together, each with its label in the transcript.
-  struct Sending {
-    var text: String
-    var commands: [EngineCommand]
-    var labels: [String?]
+  package struct Sending: Sendable {
+    package var text: String
+    package var commands: [EngineCommand]
+    package var labels: [String?]
+    /// The commands ask for later timestamps than this one.
+    package var after = Stamp.zero
   }
 
   /// The error for a request that refers to something that does not exist yet.
-  private struct TooEarly: Error {
-    var text: String
+  package struct TooEarly: Error {
+    package var text: String
   }
 
-  mutating func send(_ request: Scenario.Request, to node: Int, _ step: Scenario.Step) {
-    let sending: Sending
-    var after = Stamp.zero
-    do {
-      sending = try self.sending(request)
-      if let name = request.newOrder?.after { after = try target(name, isKnown: true).stamp }
-    } catch {
-      return fail(step, error.text)
-    }
-    let submission = simulation.clients.add(sending.commands, client: 0, node: node, isRepeatable: false)
-    simulation.clients.submissions[submission].after = after
+  /// In the order in which the client was notified of them.
+  package private(set) var acceptances: [(dot: Dot, stamp: Stamp, submission: Int)] = []
+  /// Orders, lists, replacements and transfers. The first under each id counts.
+  private var sent: [(sending: Sending, submission: Int)] = []
+  private var symbols: [(symbol: Symbol, submission: Int)] = []
+  private var flowInstrument: (symbol: Symbol, dot: Dot)?
+
+  package init() {}
+
+  package mutating func noteFlowInstrument(_ symbol: Symbol, at dot: Dot) { flowInstrument = (symbol, dot) }
+
+  package mutating func noteSent(_ request: Scenario.Request, _ sending: Sending, as number: Int) {
     switch request {
-    case .define(let instrument): symbols.append((instrument.symbol, submission))
-    case .order, .list, .replace, .transfer: sent.append((sending, submission))
+    case .define(let instrument): symbols.append((instrument.symbol, number))
+    case .order, .list, .replace, .transfer: sent.append((sending, number))
     case .repeats, .cancel, .amend, .cancelAll, .cancelAfter, .account: break
     }
-    recorder.ask(submission, sending.text, labels: sending.labels)
-    if simulation.nodes[node].process == nil {
-      recorder.write(simulation.nodes[node], "does not run: \(sending.text) is lost")
-    }
-    simulation.scheduleRequest(submission, at: node)
   }
 
-  private func sending(_ request: Scenario.Request) throws(TooEarly) -> Sending {
+  /// Called for each command of a sending, in their order.
+  package mutating func noteAccepted(_ dot: Dot, stamp: Stamp, of number: Int) {
+    acceptances.append((dot, stamp, number))
+  }
+
+  /// - Parameter nowMilliseconds: since 1970.
+  package func sending(_ request: Scenario.Request, nowMilliseconds: UInt64) throws(TooEarly) -> Sending {
+    var sending = try commands(of: request, now: nowMilliseconds)
+    sending.after = .zero
+    if let name = request.newOrder?.after { sending.after = try target(name, isKnown: true).stamp }
+    return sending
+  }
+
+  private func commands(of request: Scenario.Request, now: UInt64) throws(TooEarly) -> Sending {
     func one(_ command: EngineCommand, _ text: String, label: String?) -> Sending {
       Sending(text: text, commands: [command], labels: [label])
     }
@@ -48,19 +60,19 @@ extension ScenarioRun {
     case .define(let instrument):
       return one(.instrument(instrument), "defines \(instrument.symbol)", label: "\(instrument.symbol)")
     case .order(let request):
-      let order = try order(request)
+      let order = try order(request, now: now)
       return one(.order(order), order.text + order.clientOrderID.suffix, label: order.clientOrderID.label)
     case .list(let request):
       var orders: [Order] = []
-      for order in request.orders { orders.append(try self.order(order)) }
+      for order in request.orders { orders.append(try self.order(order, now: now)) }
       var list = OrderList(request.kind, orders)
-      if !request.id.isNone { (list.clientID, list.clientTimeMilliseconds) = (request.id, simulation.wallMilliseconds) }
+      if !request.id.isNone { (list.clientID, list.clientTimeMilliseconds) = (request.id, now) }
       let texts = orders.map { $0.text + $0.clientOrderID.suffix }
       return Sending(
         text: "\(list.kind)\(request.id.suffix) of " + texts.joined(separator: ", "), commands: list.commands,
         labels: orders.map(\.clientOrderID.label) + [request.id.label])
     case .replace(let name, let request, let isKnown):
-      let (old, order) = (try target(name, isKnown: isKnown), try self.order(request))
+      let (old, order) = (try target(name, isKnown: isKnown), try self.order(request, now: now))
       let replacement = Replacement(Cancel(account: order.account, target: old.order, targetStamp: old.stamp))
       return Sending(
         text: "replace \(name) with \(order.text)\(order.clientOrderID.suffix)",
@@ -90,11 +102,10 @@ extension ScenarioRun {
     }
   }
 
-  private func order(_ request: ParsedOrder) throws(TooEarly) -> Order {
+  private func order(_ request: ParsedOrder, now: UInt64) throws(TooEarly) -> Order {
     guard let instrument = instrument(request.symbol) else { throw TooEarly(text: "no instrument is defined yet") }
     var order = request.order
     order.instrument = instrument
-    let now = simulation.wallMilliseconds
     if let until = request.untilMilliseconds { order.expiry = Stamp(milliseconds: now + until) }
     if !order.clientOrderID.isNone { order.clientTimeMilliseconds = now }
     return order
@@ -102,9 +113,10 @@ extension ScenarioRun {
 
   /// The entry id of a symbol's definition, as reported to the client that defined it first. Nil means the first
   /// symbol.
-  func instrument(_ symbol: Symbol?) -> Dot? {
+  package func instrument(_ symbol: Symbol?) -> Dot? {
+    if let flowInstrument, symbol == nil || flowInstrument.symbol == symbol { return flowInstrument.dot }
     for definition in symbols where symbol == nil || definition.symbol == symbol {
-      if let accepted = recorder.accepted.first(where: { $0.submission == definition.submission }) {
+      if let accepted = acceptances.first(where: { $0.submission == definition.submission }) {
         return accepted.dot
       }
     }
@@ -112,20 +124,20 @@ extension ScenarioRun {
   }
 
   /// The submission that a name stands for: the first that had the id, or whatever became that entry.
-  func submission(_ name: OrderName) -> Int? {
+  package func submission(_ name: OrderName) -> Int? {
     switch name {
     case .id(let id): sent.first { $0.sending.labels.contains(id) }?.submission
-    case .dot(let dot): recorder.accepted.first { $0.dot == dot }?.submission
+    case .dot(let dot): acceptances.first { $0.dot == dot }?.submission
     }
   }
 
   /// The entry that a name stands for, once a node has accepted it.
-  func accepted(_ name: OrderName) -> (dot: Dot, stamp: Stamp, submission: Int)? {
+  package func accepted(_ name: OrderName) -> (dot: Dot, stamp: Stamp, submission: Int)? {
     switch name {
-    case .dot(let dot): return recorder.accepted.first { $0.dot == dot }
+    case .dot(let dot): return acceptances.first { $0.dot == dot }
     case .id(let id):
       guard let first = sent.first(where: { $0.sending.labels.contains(id) }) else { return nil }
-      let entries = recorder.accepted.filter { $0.submission == first.submission }
+      let entries = acceptances.filter { $0.submission == first.submission }
       return zip(entries, first.sending.labels).first { $1 == id }?.0
     }
   }

@@ -2,17 +2,12 @@ import Grammar
 import Membership
 import OrderBook
 import Primitives
-import Simulator
 
 extension Scenario {
   /// Reads a script.
+  /// - Parameter nodesMax: counts the spare nodes too.
   /// - Throws: what was expected, and on which line.
-  init(_ text: String) throws(ScenarioError) {
-    settings.nodes = 3
-    (settings.latencyMin, settings.latencyMax) = (1_000, 1_000)
-    (settings.syncMin, settings.syncMax) = (500, 500)
-    // Only the script sends commands and causes faults.
-    (settings.seconds, settings.commandsMax) = (0, 0)
+  package init(_ text: String, nodesMax: Int = Scenario.nodesMax) throws(ScenarioError) {
     lines = text.split(separator: "\n", omittingEmptySubsequences: false).map { String($0) }
     while lines.last == "" { lines.removeLast() }
     guard lines.count <= Self.linesMax else {
@@ -24,56 +19,51 @@ extension Scenario {
       if words.accept("at") {
         try readStep(&words)
       } else {
-        try readSetting(&words)
+        try readSetting(&words, nodesMax: nodesMax)
       }
       try words.end()
     }
+    try checkDuplicates()
     try bindAccounts()
   }
 
-  private mutating func readSetting(_ words: inout ScenarioWords) throws(ScenarioError) {
-    let expected =
-      "a setting (nodes, spares, seed, fanout, latency, sync, transport, loss, duplicates, rules, steps, "
-      + "drop-after, remove-after, snapshots), or a step (at …)"
-    let name = try words.keyword(expected)
+  private mutating func readSetting(_ words: inout ScenarioWords, nodesMax: Int) throws(ScenarioError) {
+    let expected = "a setting (\(SettingName.allCases.map(\.rawValue).joined(separator: ", "))), or a step (at …)"
+    var copy = words
+    let name = try words.value(expected) { SettingName(rawValue: $0.lowercased()) }
     guard steps.isEmpty else { throw words.errorBefore("a step (at …): settings come first") }
+    given.append(GivenSetting(name: name, line: words.line, text: try copy.rest(expected)))
     switch name {
-    case "nodes":
-      let count = try words.number("a number of nodes, 1 to \(Self.nodesMax)", max: UInt64(Self.nodesMax))
-      guard count > 0 else { throw words.errorBefore("a number of nodes, 1 to \(Self.nodesMax)") }
-      settings.nodes = Int(count)
-    case "spares":
-      let expected = "a number of spare nodes, \(Self.nodesMax) with the others"
-      settings.spares = Int(try words.number(expected, max: UInt64(Self.nodesMax)))
-    case "seed": seed = try words.number("a seed")
-    case "fanout":
-      settings.fanout = Int(try words.number("a fanout, at most \(Self.nodesMax)", max: UInt64(Self.nodesMax)))
-    case "latency": (settings.latencyMin, settings.latencyMax) = try words.times()
-    case "sync": (settings.syncMin, settings.syncMax) = try words.times()
-    case "transport": settings.transport = try words.choice(["stream": .stream, "datagram": .datagram])
-    case "loss": settings.lossPerMille = try words.percent()
-    case "duplicates": settings.duplicatePerMille = try words.percent()
-    case "rules": settings.rules = try words.rules()
-    case "steps":
-      let allowed = ProfileSetting.steps.allowed
-      settings[.steps] = try words.value("a number of steps, 1 to \(allowed.upperBound)") { word in
-        UInt64(word).flatMap { allowed.contains($0) ? $0 : nil }
-      }
-    case "drop-after": settings.dropAfterMicroseconds = try words.time()
-    case "remove-after":
-      settings.removeAfterMicroseconds = try words.time()
-      guard ProfileSetting.removeAfter.allowed.contains(settings.removeAfterMicroseconds) else {
-        throw words.errorBefore("a second to a day")
-      }
-    case "snapshots":
-      settings.snapshotSeconds = try words.time() / 1_000_000
-      (settings.retainedEntries, settings.retainedBatches) = (0, 1)
-      guard settings.snapshotSeconds > 0 else { throw words.errorBefore("a second or more") }
-    default: throw words.errorBefore(expected)
+    case .nodes: settings.nodes = try words.number("a number of nodes", in: 1...nodesMax)
+    case .spares: settings.spares = try words.number("a number of spare nodes", in: 0...nodesMax)
+    case .seed: settings.seed = try words.number("a seed", max: .max)
+    case .fanout: settings.fanout = try words.number("a fanout", in: 1...nodesMax)
+    case .latency: settings.latency = try words.times()
+    case .sync: settings.sync = try words.times()
+    case .transport: settings.isDatagram = try words.choice(["stream": false, "datagram": true])
+    case .loss: settings.lossPerMille = try words.percent()
+    case .duplicates: settings.duplicatePerMille = try words.percent()
+    case .rules: settings.rules = try words.rules()
+    case .steps: settings.stepsMax = try words.number("a number of steps", in: 1...StepBudget.standard.stepsMax)
+    case .dropAfter: settings.dropAfterMicroseconds = try words.time(in: 10_000...60_000_000, "10 ms to a minute")
+    case .removeAfter:
+      settings.removeAfterMicroseconds = try words.time(in: 1_000_000...86_400_000_000, "a second to a day")
+    case .snapshots:
+      settings.snapshotSeconds = try words.time(in: 1_000_000...UInt64.max, "a second or more") / 1_000_000
     }
-    guard settings.machines <= Self.nodesMax else {
-      throw words.errorBefore("\(Self.nodesMax) nodes at most, spare ones among them")
+    guard settings.machines <= nodesMax else {
+      throw words.errorBefore("\(nodesMax) nodes at most, spare ones among them")
     }
+  }
+
+  /// A stream delivers no message twice, so `duplicates` would have no effect there.
+  private func checkDuplicates() throws(ScenarioError) {
+    var line = given.first { $0.name == .duplicates }?.line
+    for step in steps where line == nil {
+      if case .fault(let fault) = step.action, case .duplicates = fault.kind { line = step.line }
+    }
+    guard let line, !settings.isDatagram else { return }
+    throw ScenarioError(line: line, expected: "the setting ‘transport datagram’ for this", word: "duplicates")
   }
 
   private mutating func readStep(_ words: inout ScenarioWords) throws(ScenarioError) {
@@ -92,8 +82,15 @@ extension Scenario {
       action = .expect(try Expectation(&words, nodes: settings.machines))
     } else if words.accept("heal") {
       action = .heal
-    } else if words.accept("start") {
+    } else if words.accept("start") || words.accept("add") {
       action = .start(node: try words.node(of: settings.machines))
+    } else if words.accept("restart") {
+      action = .restart(node: try words.node(of: settings.machines))
+    } else if words.accept("resume") {
+      action = .resume(node: try words.node(of: settings.machines))
+    } else if words.accept("flow") {
+      guard flow == nil else { throw words.errorBefore("only one flow in a scenario") }
+      action = .flow(try OrderFlow(&words, settings))
     } else if let word = words.peek, let node = ScenarioWords.node(word, of: settings.machines) {
       _ = words.accept(word)
       action = .request(node: node, try Request(&words, node: node))
@@ -142,6 +139,19 @@ extension Scenario {
 }
 
 extension ScenarioWords {
+  mutating func number(_ name: String, in range: ClosedRange<Int>) throws(ScenarioError) -> Int {
+    try value("\(name), \(range.lowerBound) to \(range.upperBound)") { word in
+      Int(word).flatMap { range.contains($0) ? $0 : nil }
+    }
+  }
+
+  fileprivate mutating func time(in range: ClosedRange<UInt64>, _ expected: String) throws(ScenarioError) -> UInt64 {
+    let word = peek
+    let microseconds = try time()
+    guard range.contains(microseconds) else { throw ScenarioError(line: line, expected: expected, word: word) }
+    return microseconds
+  }
+
   fileprivate mutating func rules() throws(ScenarioError) -> Rules {
     try value("a protocol version, \(Rules.minimum) or \(Rules.newest)") { word in
       UInt8(word).map(Rules.init(rawValue:)).flatMap { (Rules.minimum...Rules.newest).contains($0) ? $0 : nil }
@@ -231,79 +241,6 @@ extension Scenario.Request {
     }
     return .amend(name, amend, isKnown: isKnown)
   }
-}
-
-// MARK: Faults
-
-extension Scenario.ScenarioFault {
-  private static let clockMillisecondsMax: UInt64 = 86_400_000
-  /// The faults that name only a node, by their first word; some have a second one.
-  private static let ofOneNode: [String: (FaultKind, next: String?)] = [
-    "pause": (.pause, nil), "crash": (.crash, nil), "stop": (.stop, nil), "upgrade": (.upgrade, nil),
-    "leave": (.leave, nil), "wipe": (.wipedDisk, nil), "fail": (.failedSync, "sync"), "full": (.fullDisk, "disk"),
-    "read": (.readError, "error"), "restore": (.restore, nil),
-  ]
-
-  fileprivate init(_ words: inout ScenarioWords, nodes: Int) throws(ScenarioError) {
-    let expected = "a node, a fault, heal, start or expect"
-    switch try words.keyword(expected) {
-    case "partition":
-      self.init(kind: .world(.partition))
-      detail = Self.mask(try words.nodes(of: nodes))
-      try words.expect("|")
-      let others = Self.mask(try words.nodes(of: nodes))
-      guard detail & others == 0, detail | others == (1 << UInt64(nodes)) - 1 else {
-        throw words.errorBefore("each node on one side")
-      }
-    case "cut": try self.init(cut: &words, nodes: nodes)
-    case "reset":
-      self.init(kind: .world(.reset), node: try words.node(of: nodes))
-      try words.expect("-")
-      detail = UInt64(try words.node(of: nodes))
-    case "slow":
-      let isDisk = words.accept("disk")
-      self.init(kind: .world(isDisk ? .slowDisk : .slow), node: try words.node(of: nodes))
-      try words.expect("by")
-      slowness = try words.time()
-    case "power":
-      try words.expect("loss")
-      self.init(kind: .world(.powerLoss))
-    case "clock":
-      let node = try words.node(of: nodes)
-      let isAhead = words.accept("ahead")
-      if !isAhead { try words.expect("back") }
-      self.init(kind: .world(isAhead ? .clockAhead : .clockBack), node: node, detail: try words.time() / 1_000)
-      guard detail <= Self.clockMillisecondsMax else { throw words.errorBefore("a day at most") }
-    case "flip":
-      try words.expect("bit")
-      let node = try words.node(of: nodes)
-      try words.expect("in")
-      self.init(kind: .flippedBit(try words.value("a dot such as 1-2") { Dot($0) }), node: node)
-    case "loss": self.init(kind: .loss(perMille: try words.percent()))
-    case "duplicates": self.init(kind: .duplicates(perMille: try words.percent()))
-    case let word:
-      guard let (kind, next) = Self.ofOneNode[word] else { throw words.errorBefore(expected) }
-      if let next { try words.expect(next) }
-      self.init(kind: .world(kind), node: try words.node(of: nodes))
-    }
-    if words.accept("for") { duration = try words.time() }
-  }
-
-  private init(cut words: inout ScenarioWords, nodes: Int) throws(ScenarioError) {
-    let from = try words.nodes(of: nodes)
-    if words.accept("->") {
-      let to = try words.nodes(of: nodes)
-      guard Self.mask(from) & Self.mask(to) == 0 else { throw words.errorBefore("a node of the other side") }
-      self.init(kind: .cut(from: from, to: to))
-      return
-    }
-    guard from.count == 1 else { throw words.error("‘->’") }
-    try words.expect("-")
-    self.init(kind: .world(.cutLink), node: from[0], detail: UInt64(try words.node(of: nodes)))
-    guard detail != UInt64(node) else { throw words.errorBefore("another node") }
-  }
-
-  private static func mask(_ nodes: [Int]) -> UInt64 { nodes.reduce(0) { $0 | 1 << UInt64($1) } }
 }
 
 // MARK: Expectations
