@@ -7,8 +7,7 @@ struct BenchCommand: AsyncParsableCommand {
     commandName: "bench",
     abstract: "Benchmark parts of Rialto on this machine.",
     subcommands: [
-      All.self, Engine.self, ConvergeCommand.self, Scale.self, Sick.self, Join.self, Replicate.self, Soak.self,
-      HTTP.self, Diff.self,
-      ReplicateChild.self,
+      All.self, Engine.self, ConvergeCommand.self, CompareBaselines.self, Scale.self, Sick.self, Join.self,
+      Replicate.self, Soak.self, HTTP.self, Diff.self, ReplicateChild.self,
     ])
 }

@@ -71,6 +71,8 @@ public struct ConvergenceOutcome: Sendable {
   public var knew: [UInt32] = []
   /// When each entry was written, microseconds after the first.
   public var written: [UInt64] = []
+  /// The node that wrote each entry, and the size of its frame; empty if the nodes are processes.
+  package var frames: [(author: Int, bodyBytes: Int)] = []
   /// Batch frames that arrived of measured entries, and payload bytes of one copy of each, summed.
   public var payloadCopies: UInt64 = 0
   public var payloadBytes: UInt64 = 0

@@ -170,7 +170,11 @@ public struct ConvergenceRun {
     let payloads = (0..<UInt64(ordersPerBatch)).map { Self.payload(first * 31 + $0) }
     let batch = nodes[node].publish(
       payloads, wallMilliseconds: Self.epochMilliseconds + now / 1_000, nowMicroseconds: now, &actions)
-    if index >= warmUp { outcome.payloadBytes += UInt64(Self.bytes(of: batch.sealed)) }
+    if index >= warmUp {
+      let bytes = Self.bytes(of: batch.sealed)
+      outcome.payloadBytes += UInt64(bytes)
+      outcome.frames.append((node, bytes))
+    }
     note(node)
     carryOut(node)
   }

@@ -37,7 +37,7 @@ public enum Topology: Hashable, Sendable, CustomStringConvertible {
   }
 
   /// Neighbours of each of `count` nodes, ascending.
-  func neighbours(count: Int, _ generator: inout SeededGenerator) -> [[Int]] {
+  package func neighbours(count: Int, _ generator: inout SeededGenerator) -> [[Int]] {
     var found = [[Int]](repeating: [], count: count)
     func link(_ left: Int, _ right: Int) {
       guard left != right, !found[left].contains(right) else { return }

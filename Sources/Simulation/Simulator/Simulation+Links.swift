@@ -117,7 +117,10 @@ extension Simulation {
       while profile.lossPerMille > 0, generator.chance(profile.lossPerMille, of: 1_000) {
         delay += Self.retransmissionMicroseconds
       }
-      let at = max(now + delay, connection[to].lastArrival)
+      var at = max(now + delay, connection[to].lastArrival)
+      if let rate = profile.bytesPerMicrosecond, case .delivery(_, _, _, _, let bytes) = delivery {
+        at += UInt64(bytes.count / rate)
+      }
       connection[to].lastArrival = at
       queue.schedule(delivery, at: at)
     case .datagram:

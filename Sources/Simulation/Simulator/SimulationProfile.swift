@@ -158,6 +158,8 @@ package struct SimulationProfile: Hashable, Sendable {
   package var tailPerMille: UInt64 = 0
   package var lossPerMille: UInt64 = 0
   package var duplicatePerMille: UInt64 = 0
+  /// The bandwidth of each direction of a stream; nil for no limit.
+  package var bytesPerMicrosecond: Int?
 
   // Clocks
   /// Largest difference of two clocks, in milliseconds.

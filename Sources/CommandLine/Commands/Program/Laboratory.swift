@@ -9,7 +9,9 @@ protocol LaboratoryCommand: ParsableCommand {}
 enum LaboratoryCommands {
   struct Bench: LaboratoryCommand {
     /// The benchmarks of `rialto-lab`.
-    static let laboratoryNames = ["all", "engine", "scale", "sick", "join", "replicate", "soak", "http", "diff"]
+    static let laboratoryNames = [
+      "all", "engine", "baselines", "scale", "sick", "join", "replicate", "soak", "http", "diff",
+    ]
 
     static let configuration = CommandConfiguration(
       commandName: "bench", abstract: "Benchmark parts of Rialto on this machine.",

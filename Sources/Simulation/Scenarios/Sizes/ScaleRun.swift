@@ -34,6 +34,8 @@ package struct ScaleOutcome: Sendable {
     package let viewChanges: UInt64
     /// The time to finality of each order that was sent in it.
     package var finalMicroseconds: [UInt64] = []
+    /// The tentative answers that were given in it.
+    package var answers: CorrectionMeter.Counts?
   }
 
   package let plan: ScalePlan
@@ -63,6 +65,7 @@ package final class ScaleRun {
   private let plan: ScalePlan
   private let world: Simulation
   private let timer = FinalityTimer()
+  private let corrections = CorrectionMeter()
   private let progress: (_ step: String, _ virtualMicroseconds: UInt64) -> Void
   private var generator: SeededGenerator
   private var sent: SentFrames
@@ -73,17 +76,13 @@ package final class ScaleRun {
   private var victim: SimulatedNode?
 
   private init(_ plan: ScalePlan, progress: @escaping (String, UInt64) -> Void) {
-    var profile = SimulationProfile()
-    (profile.nodes, profile.spares) = (plan.members - plan.joiners, plan.joiners)
+    var profile = SimulationProfile(measuring: plan.members - plan.joiners, delayMicroseconds: plan.delayMicroseconds)
+    profile.spares = plan.joiners
     profile.startGapMicroseconds = Self.startMicroseconds / UInt64(profile.nodes)
-    (profile.latencyMin, profile.latencyMax) = (plan.delayMicroseconds * 4 / 5, plan.delayMicroseconds * 6 / 5)
-    (profile.snapshotSeconds, profile.scrubMicroseconds) = (60, 10_000_000)
-    // The simulation's own clients only define the instrument.
-    profile.commandsMax = 1
     (self.plan, self.progress) = (plan, progress)
     generator = SeededGenerator(seed: ~plan.seed)
     sent = SentFrames(nodes: plan.members)
-    world = Simulation(seed: plan.seed, profile: profile, checkers: Checkers.ofBooks + [timer])
+    world = Simulation(seed: plan.seed, profile: profile, checkers: Checkers.ofBooks + [timer, corrections])
     for index in world.nodes.indices {
       world.nodes[index].timeline.listener = { [unowned self] in
         if case .sent(_, let type, let bytes) = $0 { sent.add(type: type, bodyBytes: bytes, from: index) }
@@ -99,19 +98,21 @@ package final class ScaleRun {
 
   private func run() -> ScaleOutcome {
     var outcome = ScaleOutcome(plan: plan)
-    outcome.start = measure { wait(for: "the start") { isEverybodyReady && world.views.newest.rules == .newest } }
-    wait(for: "the instrument") { !world.clients.instrument.isNone && isEverythingFinal }
+    outcome.start = measure {
+      wait(for: "the start") { world.isEverybodyReady && world.views.newest.rules == .newest }
+    }
+    wait(for: "the instrument") { !world.clients.instrument.isNone && world.isEverythingFinal }
     for node in world.nodes.suffix(plan.joiners) {
       node.isWanted = true
       world.start(node)
-      wait(for: "the join of \(node.name)") { isEverybodyReady }
+      wait(for: "the join of \(node.name)") { world.isEverybodyReady }
     }
     nextOrderMicroseconds = world.now
     advance("the warm-up", by: plan.warmUpMicroseconds)
     let steady = measure { advance("the measurement", by: plan.measuredMicroseconds) }
     let outage = plan.outage.flatMap(inflict)
     nextOrderMicroseconds = nil
-    wait(for: "finality of the last orders") { timer.waitingCount == 0 && isEverythingFinal }
+    wait(for: "finality of the last orders") { timer.waitingCount == 0 && world.isEverythingFinal }
     world.check(nil) { $0.end(world) }
     (outcome.steady, outcome.outage) = (steady.map(withTimes), outage.map(withTimes))
     outcome.victim = victim?.name
@@ -134,6 +135,7 @@ package final class ScaleRun {
   private func withTimes(_ step: ScaleOutcome.Step) -> ScaleOutcome.Step {
     var step = step
     step.finalMicroseconds = timer.microseconds(sentIn: step.span)
+    step.answers = corrections.counts(answeredIn: step.span)
     return step
   }
 
@@ -156,7 +158,7 @@ package final class ScaleRun {
         node.pauses -= 1
         world.resume(node)
       }
-      wait(for: "the return of \(node.name)") { isEverybodyReady }
+      wait(for: "the return of \(node.name)") { world.isEverybodyReady }
     }
   }
 
@@ -175,18 +177,6 @@ package final class ScaleRun {
   }
 
   // MARK: Waiting
-
-  private var started: [SimulatedNode] { world.nodes.filter(\.isWanted) }
-
-  private var isEverybodyReady: Bool {
-    started.allSatisfy { $0.viewNumber == world.views.newest.number && $0.process?.replica.isReady == true }
-  }
-
-  /// Whether every command is final at every node. Attestations may still follow; they change no book.
-  private var isEverythingFinal: Bool {
-    let newest = world.acknowledged.compactMap { $0.last?.stamp }.max() ?? .zero
-    return started.allSatisfy { ($0.process?.replica.finalKey.stamp ?? .zero) >= newest }
-  }
 
   private func wait(for step: String, until condition: () -> Bool) {
     let deadline = world.now + Self.patienceMicroseconds

@@ -85,6 +85,8 @@ extension EngineCommand {
 package enum Checkers {
   /// For runs with too many members for the others.
   package static var ofBooks: [any Checker] { [ConvergenceChecker(), ConservationChecker()] }
+  /// For runs with too many open orders for the others.
+  package static var ofAgreement: [any Checker] { [ConvergenceChecker()] }
   /// For runs with too many origins for the others.
   package static var ofLimits: [any Checker] { [LimitsChecker()] }
 
