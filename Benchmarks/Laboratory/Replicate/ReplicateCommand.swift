@@ -1,4 +1,5 @@
 import ArgumentParser
+import ClusterCommands
 import CommandSupport
 import Commands
 import Experiments
@@ -207,17 +208,9 @@ extension BenchCommand {
 
     private func measure(_ experiment: Experiment) async throws -> ReplicateReport {
       var experiment = experiment
-      let relay = try delayMs.map { try DelayRelay(members: nodes, delayMilliseconds: $0) }
+      let relay = try delayMs.map { try DelayRelay(members: nodes, delayMicroseconds: UInt64($0) * 1_000) }
       defer { relay?.stop() }
-      if let relay {
-        let (names, ports) = (ClusterDirectory.names(nodes), try PeerPrograms.freePorts(nodes))
-        let dialled = try relay.start(to: ports).map { "127.0.0.1:\($0)" }
-        experiment.further = { name in
-          let index = names.firstIndex(of: name) ?? 0
-          let peers = dialled[..<index].flatMap { ["--peer", $0] }
-          return ["--listen", "127.0.0.1:\(ports[index])", "--advertise", dialled[index]] + peers
-        }
-      }
+      if let relay { experiment.further = try relay.start(between: ClusterDirectory.names(nodes)) }
       return try await experiment.run { try await ReplicateRun(plan: self, cluster: $0).run() }
     }
 
@@ -226,7 +219,9 @@ extension BenchCommand {
         let seconds = searchTables ? min(seconds, Self.peakSecondsMax) : seconds
         return try await PeerRate.measure(name, system, seconds: Double(seconds), encodedBytes: encodedBytes)
       }
-      let relay = try delayMs.map { try DelayRelay(members: PeerServers.memberCount, delayMilliseconds: $0) }
+      let relay = try delayMs.map {
+        try DelayRelay(members: PeerServers.memberCount, delayMicroseconds: UInt64($0) * 1_000)
+      }
       defer { relay?.stop() }
       return try await PeerRate.measure(name, steady, rate: rate, warmUpSeconds: warmUp, seconds: seconds, relay: relay)
     }

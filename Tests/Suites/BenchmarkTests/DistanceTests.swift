@@ -11,7 +11,7 @@ import Testing
 struct DistanceTests {
   @Test("the relay holds bytes in both directions, and passes a close on after them")
   func relay() throws {
-    let (relay, listener) = (try DelayRelay(members: 1, delayMilliseconds: 20), try Sockets.listening())
+    let (relay, listener) = (try DelayRelay(members: 1, delayMicroseconds: 20_000), try Sockets.listening())
     defer { relay.stop() }
     let caller = try Sockets.connected(port: relay.start(to: [listener.port])[0])
     let member = try Sockets.accepted(from: listener.descriptor)
@@ -26,6 +26,28 @@ struct DistanceTests {
     }
     let count = recv(caller, &bytes, 3, 0)
     #expect(count == 0)
+  }
+
+  @Test("a member that does not read holds up no other link, and loses no bytes")
+  func pausedMember() throws {
+    let relay = try DelayRelay(members: 1, delayMicroseconds: 0)
+    let listener = try Sockets.listening()
+    defer { relay.stop() }
+    let port = try relay.start(to: [listener.port])[0]
+    let flooding = try Sockets.connected(port: port)
+    let paused = try Sockets.accepted(from: listener.descriptor)
+    let other = try Sockets.connected(port: port)
+    let awake = try Sockets.accepted(from: listener.descriptor)
+    defer { for socket in [flooding, paused, other, awake, listener.descriptor] { close(socket) } }
+    // More than the buffers of two sockets hold.
+    let size = 32 << 20
+    var bytes = [UInt8](repeating: 7, count: size)
+    try Sockets.write(bytes, to: flooding)
+    try Sockets.write([1], to: other)
+    let one = recv(awake, &bytes, 1, 0)
+    #expect(one == 1 && bytes[0] == 1)
+    let all = recv(paused, &bytes, size, Int32(MSG_WAITALL))
+    #expect(all == size && bytes[0] == 7)
   }
 
   @Test("links that no relay carries are found")

@@ -59,8 +59,8 @@ import Testing
     let flipped = try #require(output.firstMatch(of: /\ncause +its memory changed: order (\S+) had/)?.1, "\(output)")
     #expect(output.firstMatch(of: /\norder +(\S+)/)?.1 == flipped, "\(output)")
     #expect(Set(output.matches(of: /n[12]  ([0-9a-f]{16})\n/).map(\.1)).count == 2, "\(output)")
-    #expect(output.contains("the same book and fills before the bit flip, "), "\(output)")
-    #expect(output.contains("\nn2's book was wrong from ") && output.hasSuffix("nothing to do\n"), "\(output)")
+    #expect(output.contains("all 3 nodes have the same book and fills, "), "\(output)")
+    #expect(output.contains("\nn2's book was wrong from ") && output.contains("nothing to do\n\n"), "\(output)")
   }
 
   @Test func aNodeThatWasKilledAndRestartedGetsOrdersAgain() async throws {

@@ -93,7 +93,7 @@ extension ClusterCommand {
       // This plan replaces any that a node missed earlier.
       try note(paused.contains(node) ? plan : nil, missedBy: node, directory)
     }
-    try await directory.enforce(plan, at: nodes)
+    try await directory.enforce([plan], at: nodes)
     return (nodes, paused.map(\.name))
   }
 
@@ -107,7 +107,7 @@ extension ClusterCommand {
     try directory.claim()
     do {
       let client = try await node.connect()
-      try await directory.enforce(plan, at: [(node.name, client)])
+      try await directory.enforce([plan], at: [(node.name, client)])
       await client.close()
     } catch {
       throw CommandError(
@@ -128,17 +128,19 @@ extension ClusterCommand {
 extension ClusterDirectory {
   /// The smallest side goes first. Otherwise its nodes would lose their links one by one, and could have a writer of
   /// the majority dropped while they still hear the others.
-  func enforce(_ plan: PartitionPlan, at nodes: [HealProgress.Node]) async throws {
-    let faults = try nodes.map { (client: $0.client, cuts: try cuts(of: $0.name, in: plan)) }
+  func enforce(_ plans: [PartitionPlan], at nodes: [HealProgress.Node]) async throws {
+    let faults = try nodes.map { (client: $0.client, cuts: try cuts(of: $0.name, in: plans)) }
     for (client, cuts) in faults.sorted(by: { $0.cuts.count > $1.cuts.count }) { try await client.inject(.links(cuts)) }
   }
 
-  /// From whom a partition cuts a node off. Others need not run for that, but must have been started once.
-  private func cuts(of name: String, in plan: PartitionPlan) throws -> [CutLink] {
-    try plan.cuts(of: name).compactMap { cut in
+  /// From whom the partitions cut a node off. Others need not run for that, but must have been started once.
+  private func cuts(of name: String, in plans: [PartitionPlan]) throws -> [CutLink] {
+    let links = try plans.flatMap { $0.cuts(of: name) }.compactMap { cut -> CutLink? in
       let path = node(cut.name).keyPath
       guard FileManager.default.fileExists(atPath: path) else { return nil }
       return CutLink(node: try KeyFile.load(path).publicKey.nodeID, direction: cut.direction)
     }
+    // Of two cuts of one link, a node keeps the first.
+    return Set(links).sorted { $0.direction == .both && $1.direction != .both }
   }
 }

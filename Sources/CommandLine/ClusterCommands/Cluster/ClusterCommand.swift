@@ -34,11 +34,15 @@ extension ClusterCommand {
         A table shows each node's progress every second, or less often with ten nodes or more.
 
         At the end all nodes must have the same book and the same newest checkpoint, whose hash covers all orders and \
-        fills. With a file, --chaos, --dir or --tables, their history tables are compared instead. After a busy \
+        fills. With a file, faults, --dir or --tables, their history tables are compared instead. After a busy \
         run, writing those tables takes longer than the run itself. If the flow moves money, every node must also pass \
         its audit of the balances.
 
-        Faults of --chaos:
+        --scenario runs a file that sets the nodes, their latency, the order flow and a schedule of faults \
+        (docs/scenarios.md). It ends with the table of `rialto simulate --scenario`: after each fault, the time until \
+        the nodes agree, and the messages, bytes, corrections and void orders until then.
+
+        Built-in scenarios of --chaos:
           kill       kills and restarts each node in turn while the flow runs
           partition  isolates a minority for the middle third of the flow; the flow
                      (6 s by default) continues until the partition has healed
@@ -54,12 +58,13 @@ extension ClusterCommand {
           rialto cluster run --nodes 3 --mix all
           rialto cluster run --nodes 3 --chaos kill
           rialto cluster run --nodes 5 --chaos partition
+          rialto cluster run --scenario outage.scenario
 
-        Exit codes: 0 all nodes hold the same book (and, with --chaos, every acknowledged order); 1 they do not, or \
-        the run was interrupted; 2 error.
+        Exit codes: 0 all nodes hold the same book (and, after faults, every acknowledged order); 1 they do not, a \
+        step of the scenario failed, or the run was interrupted; 2 error.
         """)
 
-    @Option(help: "Nodes to run.") var nodes = 3
+    @Option(help: "Nodes to run. (default: 3)") var nodes: Int?
     @Option(help: "Duration of a random flow, in seconds.") var seconds: Int?
     @Option(help: "'random', or a CSV file of operations.") var flow = "random"
     @Option(help: "Order types of the random flow: basic, all (from four accounts), or protective (also lists).")
@@ -68,11 +73,13 @@ extension ClusterCommand {
       false
     @Option(help: "Operations per second, over all nodes. (default: as fast as they answer)") var rate: Int?
     @Option(help: FlowPace.help) var pace = FlowPace.answers
-    @Option(help: "A node gossips with twice this many random peers.") var fanout = 3
+    @Option(help: "A node gossips with twice this many random peers. (default: 3)") var fanout: Int?
     @Option(help: "Seed of the random flow; if omitted, one is chosen and printed.") var seed: UInt64?
     @Flag(help: "Wait for each answer and pass its timestamp on, so that operations apply in the flow's order.")
     var causal = false
-    @Option(help: "A fault to inject; see above.") var chaos: Chaos?
+    @Option(help: "A built-in scenario; see above.") var chaos: Chaos?
+    @Option(help: ArgumentHelp("A file with the nodes, the order flow and the faults.", valueName: "file"))
+    var scenario: String?
     @Option(
       help: "Keep the nodes' files in this directory. (default: a temporary one in TMPDIR or /var/tmp)",
       transform: DirectoryOption.plain)
@@ -85,8 +92,11 @@ extension ClusterCommand {
     @OptionGroup(title: "Flow files") var flowFile: FlowFileOptions
     @Flag(help: "Print the result as one JSON object on one line.") var json = false
 
+    var nodeCount: Int { nodes ?? 3 }
+
     func validate() throws {
-      guard (1...ClusterDirectory.nodesMax).contains(nodes) else {
+      if scenario != nil { try refuseWhatScenariosSet() }
+      guard (1...ClusterDirectory.nodesMax).contains(nodeCount) else {
         throw ValidationError("--nodes must be between 1 and \(ClusterDirectory.nodesMax).")
       }
       for (name, value) in [("seconds", seconds), ("rate", rate), ("fanout", fanout)] {
@@ -97,11 +107,24 @@ extension ClusterCommand {
       if mix != .basic || funded, flow != "random" {
         throw ValidationError("\(funded ? "--funded" : "--mix") applies only to a random flow.")
       }
-      try chaos?.check(nodes: nodes, isRandom: flow == "random", isPlain: mix == .basic && !funded)
+      try chaos?.check(nodes: nodeCount, isRandom: flow == "random", isPlain: mix == .basic && !funded)
+    }
+
+    private func refuseWhatScenariosSet() throws {
+      let given: KeyValuePairs<String, Bool> = [
+        "--nodes": nodes != nil, "--seconds": seconds != nil, "--flow": flow != "random", "--mix": mix != .basic,
+        "--funded": funded, "--rate": rate != nil, "--pace": pace != .answers, "--fanout": fanout != nil,
+        "--seed": seed != nil, "--causal": causal, "--chaos": chaos != nil,
+        "--drop-after": writers.given["--drop-after"] != nil, "--remove-after": writers.given["--remove-after"] != nil,
+        "--format, --tick, --lot and --reuse-ids": (try? flowFile.checkUnused()) == nil,
+      ]
+      guard let name = given.first(where: { $0.value })?.key else { return }
+      throw ValidationError("The file of --scenario sets the nodes, the order flow and the faults: leave \(name) out.")
     }
 
     func review(_ options: inout OptionReview) {
       options.ignores("mix", "seed", if: flow != "random", "with a file")
+      options.ignores("flow", "mix", "pace", if: scenario != nil, "with --scenario")
       options.ignores("pace", if: rate != nil, "with --rate")
       options.ignores("format", if: flow == "random", "on a random flow")
     }

@@ -2,21 +2,22 @@ import CommandSupport
 import EventLog
 import Flow
 import Foundation
+import Measuring
 import OperatorCommands
 import Reports
 import RialtoClient
+import ScenarioLanguage
 import Storage
 import TraderCommands
 import Workloads
 
-/// `cluster run`: starts local nodes, sends an order flow, injects a fault if asked, and compares the nodes.
+/// `cluster run`: starts local nodes, sends an order flow, plays a scenario if asked, and compares the nodes.
 struct ClusterRun {
   /// The default account of operations and status requests. Every node knows an account, so any node may
   /// cancel any of its orders.
   static let account = AccountID(1)
   static let secondsDefault = 30
   static let agreementSecondsMax = 60
-  static let appliedMillisecondsMax: UInt64 = 15_000
   /// The checkpoint of the second in which the last order came is closed by then; and how long it may take.
   static let closedMilliseconds = 1_500
   static let checkpointSecondsMax = 5
@@ -26,30 +27,38 @@ struct ClusterRun {
 
   let options: ClusterCommand.Run
 
+  private var hasFaults: Bool { options.chaos != nil || options.scenario != nil }
+
   func run() async throws -> ClusterSummary {
-    let content =
-      options.flow == "random" ? nil : try options.flowFile.readToSend(options.flow, account: Self.account)
-    let instrument = try (content?.units ?? (options.funded ? .funded(nil) : FlowUnits())).instrument()
+    let file = try options.scenario.map { try ScenarioFile(path: $0) }
+    try file?.checkForRealNodes()
+    let settings = file?.scenario.settings
+    let seed = settings?.seed ?? options.seed ?? UInt64.random(in: 0..<1 << 32)
+    let plan = try file.map(Self.plan) ?? planOfOptions(seed: seed)
+    let nodeOptions = try (file?.scenario ?? options.chaos?.scenario(plan))?.nodeOptions ?? [:]
+    let (count, fanout) = (settings?.nodes ?? options.nodeCount, settings?.fanout ?? options.fanout ?? 3)
     let directory = ClusterDirectory(path: options.dir ?? ScratchLocation.path("rialto"))
     ScratchLocation.warnIfInMemory(directory.path)
-    let seed = options.seed ?? UInt64.random(in: 0..<1 << 32)
-    if options.seed == nil { Output.note("seed \(seed)") }
+    if options.seed == nil, file == nil { Output.note("seed \(seed)") }
     let cluster = LocalCluster(directory: directory)
+    let names = ClusterDirectory.names(settings?.machines ?? count)
+    let relay = try settings?.latency.map { try DelayRelay(members: names.count, delayMicroseconds: $0.lowerBound) }
+    defer { relay?.stop() }
+    let direct: @Sendable (String) -> [String] = { _ in [] }
+    let arguments = try relay?.start(between: names) ?? direct
     try directory.claim(making: true)
     return try await StopSignals.cancelling {
-      try directory.create(.init(nodes: options.nodes, fanout: options.fanout, seed: seed, logLevel: options.logLevel))
+      try directory.create(.init(nodes: count, fanout: fanout, seed: seed, logLevel: options.logLevel))
       try directory.set(http: !options.isWithoutHTTP)
       try directory.set(options.writers)
-      try await cluster.startAll(options.nodes)
+      try directory.set(nodeOptions: nodeOptions)
+      try await cluster.startAll(count, further: arguments)
       for name in cluster.names { Output.note("\(name) listens on \(cluster.process(name)?.places ?? "")") }
       if let http = cluster.process(cluster.names[0])?.http { Output.note("watch it live: http://\(http)/") }
       // Others may kill, pause and cut off nodes while orders come.
       directory.release()
-      let random = RandomFlow(seed: seed, configuration: RandomFlow.Configuration(mix: options.mix))
-      var source = content.map { FlowSource($0.operations) } ?? FlowSource(random)
-      source.fund(instrument, besides: Self.account)
-      var summary = try await trade(source, instrument, cluster, seed: seed)
-      if options.chaos == .corrupt, summary.isGood { summary.corruption = try await CorruptionDrill.run(cluster) }
+      var summary = try await trade(plan, file?.scenario, WatchedNodes(cluster), arguments: arguments)
+      summary.seed = seed
       return summary
     } cleanUp: { isInterrupted in
       await cluster.end(removing: options.dir == nil)
@@ -57,110 +66,98 @@ struct ClusterRun {
     }
   }
 
-  private func trade(
-    _ source: FlowSource, _ instrument: Instrument, _ cluster: LocalCluster, seed: UInt64
-  ) async throws -> ClusterSummary {
-    var nodes: [FlowNode] = []
-    for account in try NodeConnector.checked(source.accounts(besides: Self.account)) {
-      let clients = try await cluster.connectAll(account: account)
-      nodes += zip(clients, cluster.names).map { client, name in
-        FlowNode(name: name, account: account, client: client) { try await cluster.connect(name, account: account) }
-      }
-    }
-    let record = try await Instruments.findOrDefine(instrument, at: nodes.prefix(cluster.names.count).map(\.client))
-    let acknowledged = Acknowledged()
-    var settings = FlowDriver.Settings(instrument: record.dot, account: Self.account)
+  private static func plan(of file: ScenarioFile) -> ClusterFlow.Plan {
+    guard let flow = file.flow, let step = file.scenario.flow else { return ClusterFlow.Plan(nodes: ["n1"]) }
+    return ClusterFlow.Plan(
+      source: FlowSource(flow.operations), instrument: flow.instrument, nodes: step.nodes.map(Scenario.nodeName),
+      ratePerSecond: step.ratePerSecond)
+  }
+
+  private func planOfOptions(seed: UInt64) throws -> ClusterFlow.Plan {
+    let content =
+      options.flow == "random" ? nil : try options.flowFile.readToSend(options.flow, account: Self.account)
+    let instrument = try (content?.units ?? (options.funded ? .funded(nil) : FlowUnits())).instrument()
+    let random = RandomFlow(seed: seed, configuration: RandomFlow.Configuration(mix: options.mix))
+    var source = content.map { FlowSource($0.operations) } ?? FlowSource(random)
+    source.fund(instrument, besides: Self.account)
     let defaults = options.chaos?.flowDefaults
-    settings.ratePerSecond = options.rate ?? (options.pace == .tables || options.causal ? nil : defaults?.rate)
-    settings.isPacedByHistory = options.pace == .tables
-    settings.isCausal = options.causal
-    settings.onNotice = { Output.note($0) }
-    settings.lookUpRejections = RejectionLookup.reasons
-    if options.chaos != nil { settings.onAccepted = { acknowledged.add($0, $1) } }
-    let driver = FlowDriver(nodes: nodes, settings: settings)
-    let table = ClusterTable(cluster: cluster)
-    // Connected now: the time until all agree must not include that of connecting.
-    let watchers = try await cluster.connectAll(account: Self.account)
-    let droppedBefore = try await Self.statuses(watchers).compactMap(\.writersDropped).max() ?? 0
+    let seconds = options.seconds ?? (content == nil ? defaults?.seconds ?? Self.secondsDefault : nil)
+    let rate = options.rate ?? (options.pace == .tables || options.causal ? nil : defaults?.rate)
+    return ClusterFlow.Plan(
+      source: source, instrument: instrument, nodes: ClusterDirectory.names(options.nodeCount), ratePerSecond: rate,
+      length: seconds.map { Duration.seconds($0) }, isPacedByHistory: options.pace == .tables, isCausal: options.causal)
+  }
+
+  private func trade(
+    _ plan: ClusterFlow.Plan, _ scenario: Scenario?, _ nodes: WatchedNodes,
+    arguments: @escaping @Sendable (String) -> [String]
+  ) async throws -> ClusterSummary {
+    let (cluster, table) = (nodes.cluster, ClusterTable(cluster: nodes.cluster))
+    let flow = try await ClusterFlow(plan, to: nodes, hasFaults: hasFaults)
+    // Connects now: the time until all agree must not include that of connecting.
+    let droppedBefore = await nodes.read().statuses.compactMap(\.writersDropped).max() ?? 0
+    var player = await ScenarioPlayer(nodes, flow: flow, arguments: arguments)
     let watcher = Task { await table.watch() }
-    let chaos = options.chaos == .kill ? Task { try await disturb(cluster) } : nil
-    let limit = options.seconds ?? (options.flow == "random" ? defaults?.seconds ?? Self.secondsDefault : nil)
-    let timer = limit.map { limit in Task { try await end(driver, after: .seconds(limit), cluster, watchers) } }
-    // The driver runs in a task of its own: after Ctrl-C it stops cleanly instead of being cancelled.
-    let flow = Task { await driver.run(source) }
-    let report = await withTaskCancellationHandler(operation: { await flow.value }, onCancel: driver.stop)
-    timer?.cancel()
-    chaos?.cancel()
-    let kills = try await chaos?.value ?? 0
+    defer {
+      watcher.cancel()
+      flow.driver.stop()
+    }
+    if let scenario {
+      // An empty flow asks its node for the time, which a fault could prevent later.
+      if scenario.flow == nil { _ = try await flow.end() }
+      try await player.play(scenario)
+    } else if let chaos = options.chaos {
+      try await chaos.play(flow, with: &player, awaitsDrop: options.writers.given["--drop-after"] == nil)
+    } else {
+      flow.start()
+    }
+    let end = try await flow.end()
+    if hasFaults { try await player.finish() }
     watcher.cancel()
-    try Task.checkCancellation()
-    let partition = options.chaos == .partition ? try await timer?.value : nil
-    // A kill, or a long pause of this process, has ended connections.
-    let areThere = kills == 0 && watchers.allSatisfy(\.isConnected)
-    let settled = areThere ? await Self.whenApplied(driver.newestStamp, at: watchers) : nil
-    var summary = try await agree(cluster, connected: areThere ? watchers : nil, settled: settled, report, table)
-    (summary.partition, summary.droppedBefore) = (partition, droppedBefore)
-    summary.report = await driver.verdicts(on: summary.report)
+    var report = end.report
+    let requests = player.requests.accepted
+    report.total.lastAccepted = (requests.map(\.at) + [report.total.lastAccepted].compactMap { $0 }).max()
+    report.total.acknowledged += requests.map(\.entry.dot)
+    let settled = requests.isEmpty && report.total.accepted > 0 ? end.settled : nil
+    var summary = try await agree(cluster, connected: try? await nodes.clients(), settled: settled, report, table)
+    summary.report = await flow.driver.verdicts(on: summary.report)
     summary.report.gateways = cluster.names.count { cluster.process($0)?.http != nil }
-    (summary.seed, summary.rateLimit) = (seed, settings.ratePerSecond)
-    summary.report.noteMoney(file: options.flow)
-    summary.kills = kills
+    if let source = scenario?.flow?.source, case .generated = source { summary.report.isRandom = true }
+    summary.report.noteMoney(file: scenario?.flowPath ?? options.flow)
+    (summary.rateLimit, summary.droppedBefore) = (plan.ratePerSecond, droppedBefore)
+    (summary.kills, summary.partition, summary.corruption) = (player.kills, player.partition, player.diagnosis)
+    (summary.hasFlow, summary.hasFlips) = (plan.instrument != nil, player.hasFlipped)
+    try findMissing(flow.acknowledged, in: cluster, &summary)
+    guard let name = options.scenario ?? options.chaos?.rawValue else { return summary }
+    // A view change cuts the tail of a log, and the log never grows again.
+    let ends = summary.statuses.max { $0.entries < $1.entries }?.vector ?? []
+    func isVoid(_ dot: Dot) -> Bool { dot.origin.int < ends.count && ends[dot.origin.int] < dot.sequence }
+    let ofRequests: [Stamp] = requests.filter { $0.isOrder && isVoid($0.entry.dot) }.map(\.entry.stamp)
+    let ofFlow: [Stamp] = flow.acknowledged.filter { isVoid($0.dot) }.map(\.stamp)
+    summary.add(player.result(voidStamps: ofRequests + ofFlow), ofScenario: name)
+    return summary
+  }
+
+  // MARK: Acknowledged orders
+
+  private func findMissing(
+    _ acknowledged: [ClusterFlow.Order], in cluster: LocalCluster, _ summary: inout ClusterSummary
+  ) throws {
     let stores = try cluster.names.map { try Store.openReadOnly(directory: cluster.directory.node($0).path) }
     defer { for store in stores { store.close() } }
     // Logs have no holes: a node with an origin's newest acknowledged entry has all earlier ones.
-    for dot in report.total.acknowledged {
+    for dot in summary.report.total.acknowledged {
       let lacking = summary.statuses.count {
         $0.vector.count <= dot.origin.int || $0.vector[dot.origin.int] < dot.sequence
       }
       if lacking > 0, try !stores.contains(where: { try $0.voidEntry(dot) != nil }) { summary.missing += lacking }
     }
-    if options.chaos != nil { try lookUp(acknowledged, stores, &summary) }
-    return summary
-  }
-
-  /// Stops the flow when its time is up, and a partition has healed.
-  private func end(
-    _ driver: FlowDriver, after length: Duration, _ cluster: LocalCluster, _ clients: [RialtoClient]
-  ) async throws -> PartitionDrill? {
-    defer { driver.stop() }
-    let end = AwakeClock().now + length
-    var partition: PartitionDrill?
-    if options.chaos == .partition {
-      try await Task.sleep(for: length / 3, clock: AwakeClock())
-      partition = try await PartitionDrill.run(cluster, clients, under: driver, for: length / 3)
-    }
-    try? await Task.sleep(until: end, clock: AwakeClock())
-    return partition
-  }
-
-  // MARK: Chaos
-
-  /// Kills and restarts each node in turn until it is cancelled; never leaves one down.
-  private func disturb(_ cluster: LocalCluster) async throws -> Int {
-    var kills = 0
-    while !Task.isCancelled {
-      for name in cluster.names {
-        do { try await Task.sleep(for: .milliseconds(1_500)) } catch { return kills }
-        Output.note("chaos: kill -9 \(name)")
-        cluster.kill(name)
-        kills += 1
-        // A task of its own, which the end of the flow does not cut short: a node that is down must come back.
-        let comeBack = Task {
-          try await Task.sleep(for: .milliseconds(700))
-          try await cluster.restart(name)
-          try await cluster.connectWhenReady(name, account: Self.account).close()
-        }
-        try await comeBack.value
-        Output.note("chaos: \(name) is back")
-      }
-    }
-    return kills
+    try lookUp(acknowledged, stores, &summary)
   }
 
   /// Looks up acknowledged orders in every node's file. Each must be there under its order id, or under another id if a
   /// sealed node resubmitted it. Otherwise its author must have kept it as void.
-  private func lookUp(_ acknowledged: Acknowledged, _ stores: [StoreReader], _ summary: inout ClusterSummary) throws {
-    let all = acknowledged.all
+  private func lookUp(_ all: [ClusterFlow.Order], _ stores: [StoreReader], _ summary: inout ClusterSummary) throws {
     let step = max(1, all.count / Self.lookedUpMax)
     for order in stride(from: 0, to: all.count, by: step).lazy.map({ all[$0] }) {
       summary.lookedUp += 1
@@ -178,15 +175,6 @@ struct ClusterRun {
   }
 
   // MARK: Agreement
-
-  /// Waits until all entries up to a timestamp are final and applied at every node. Polling would slow the nodes down,
-  /// since each status hashes the book.
-  /// - Returns: when the last node confirmed that; nil if any node did not.
-  private static func whenApplied(_ stamp: Stamp, at clients: [RialtoClient]) async -> AwakeClock.Instant? {
-    let level = ReadLevel.atLeast(stamp, waitMilliseconds: appliedMillisecondsMax)
-    let stamps = try? await clients.mapAtOnce { try await $0.finalStamp(level: level) }
-    return stamps == nil ? nil : .now
-  }
 
   /// A node that repairs itself from a peer's snapshot ends its connections. The comparison then begins again, at most
   /// once for each node.
@@ -249,7 +237,7 @@ struct ClusterRun {
   /// Whether the run must wait for the history tables. They provide the hash of a flow file's trades, the lookup of
   /// acknowledged orders after a fault, and the contents of the files that `--dir` keeps.
   private var needsHistory: Bool {
-    options.tables || options.chaos != nil || options.flow != "random" || options.dir != nil
+    options.tables || hasFaults || options.flow != "random" || options.dir != nil
   }
 
   /// The checkpoint that all nodes have closed over this many fills; nil if there is none in time, or they differ.

@@ -2,6 +2,7 @@ import CommandSupport
 import Formats
 import Reports
 import RialtoClient
+import ScenarioLanguage
 import TraderCommands
 import Workloads
 
@@ -18,8 +19,12 @@ struct ClusterSummary {
   /// The limit on the order flow, in operations per second.
   var rateLimit: Int?
   var kills = 0
-  var partition: PartitionDrill?
-  var corruption: CorruptionDrill?
+  var partition: PartitionSides?
+  var corruption: FlipDiagnosis?
+  var hasFlow = true
+  /// A bit was flipped, so nodes may have seen each other's hashes differ.
+  var hasFlips = false
+  var scenario: (name: String, result: ScenarioResult)?
   /// Writers that were dropped while the nodes started.
   var droppedBefore: UInt64 = 0
   var missing = 0
@@ -37,10 +42,22 @@ struct ClusterSummary {
   var isConverged: Bool {
     convergence != nil && !cluster.agreement.hasFault && Set(statuses.map(\.bookHash)).count == 1
       && (checkpoint != nil || Set(statuses.map(\.tradesHash)).count == 1)
-      && statuses.allSatisfy { $0.tentative == 0 && $0.bookMismatches == 0 }
+      && statuses.allSatisfy { $0.tentative == 0 && (hasFlips || $0.bookMismatches == 0) }
   }
   var isGood: Bool {
     isConverged && missing == 0 && report.isGood && audit?.isConserved != false && corruption?.isGood != false
+      && scenario?.result.failure == nil
+  }
+
+  /// Call it last: the scenario passes only if everything else is good.
+  mutating func add(_ result: ScenarioResult, ofScenario name: String) {
+    var result = result
+    let unaccepted = report.total.refused + report.total.unknown + report.unsent
+    if hasFlow { result.flow = ScenarioResult.FlowCounts(accepted: report.total.accepted, unaccepted: unaccepted) }
+    if !isGood, result.failure == nil {
+      result.failure = report.isGood ? "the final check of the nodes failed" : "the nodes did not accept the whole flow"
+    }
+    scenario = (name, result)
   }
 
   /// A failed audit if there is one, otherwise the first.
@@ -52,7 +69,7 @@ struct ClusterSummary {
 
   var json: JSONLine {
     let total = report.total
-    return JSONLine([
+    var line = JSONLine([
       "nodes": statuses.map(json), "checkpoint_hash": checkpoint?.hash.description, "converged": isConverged,
       "convergence_ms": convergence.map { $0.microseconds / 1_000 }, "orders_per_second": ordersPerSecond,
       "entries_per_second": report.acceptedPerSecond, "accepted": total.accepted,
@@ -66,6 +83,8 @@ struct ClusterSummary {
       "final_us_p50": total.finality.value(permille: 500), "final_us_p99": total.finality.value(permille: 990),
       "partition": partition?.json, "corruption": corruption?.json, "verdict": cluster.verdict.json,
     ])
+    if let scenario { scenario.result.add(to: &line, name: scenario.name) }
+    return line
   }
 
   private func json(_ status: NodeStatus) -> JSONLine {
@@ -78,7 +97,7 @@ struct ClusterSummary {
 
   func show() {
     if report.failures > 0 { Output.result(report.total.rejections.text) }
-    report.workload.lines.forEach(Output.result)
+    if hasFlow { report.workload.lines.forEach(Output.result) }
     // A node that was killed has lost its count.
     if kills == 0, let all = writersDropped {
       Output.result(
@@ -90,7 +109,7 @@ struct ClusterSummary {
     }
     if kills > 0 || partition != nil || missing > 0 {
       Output.result(
-        (kills > 0 ? "\(kills) kills; " : "")
+        (kills > 0 ? "\(kills.counted("kill")); " : "")
           + "acknowledged entries missing anywhere: \(missing) (all checked by log length, "
           + "\(lookedUp.grouped) by content)"
           + (void > 0 ? "; \(void) are void because their node was sealed before it had replicated them" : ""))
@@ -104,7 +123,7 @@ struct ClusterSummary {
     if report.isCutShort { Output.result("the flow stopped early; not sent: \(report.unsent.grouped)") }
     if let audit { LedgerText.lines(audit.assets).forEach(Output.result) }
     // Nodes can agree at an old checkpoint, and yet not converge.
-    if isConverged || !cluster.isGood { cluster.verdict.lines.forEach(Output.result) }
+    if isConverged && corruption == nil || !cluster.isGood { cluster.verdict.lines.forEach(Output.result) }
     if !isConverged, convergence != nil, !cluster.agreement.hasFault, auditLag > 0 {
       Output.result(
         "all hold the same book, but \(auditLag.grouped) entries are missing from the stalled history tables: "
@@ -112,12 +131,13 @@ struct ClusterSummary {
     } else if !isConverged {
       Output.result("the nodes did NOT converge; keep their files with --dir and look at `rialto status`")
     }
-    ([""] + headline).forEach(Output.result)
     if let corruption { ([""] + corruption.lines).forEach(Output.result) }
+    ([""] + headline).forEach(Output.result)
+    if let scenario { ([""] + scenario.result.lines).forEach(Output.result) }
   }
 
   private var headline: [String] {
-    ["agreement   " + agreementText, "throughput  " + throughputText, "latency     " + latencyText]
+    ["agreement   " + agreementText] + (hasFlow ? ["throughput  " + throughputText, "latency     " + latencyText] : [])
   }
 
   private var agreementText: String {
@@ -128,7 +148,7 @@ struct ClusterSummary {
       missing > 0 ? "acknowledged entries are MISSING" : nil,
       audit?.isConserved == false ? "the audit of the money FAILED" : nil,
     ]
-    let time = (corruption == nil ? "" : " before the bit flip") + ", \(convergence.short) after the last order"
+    let time = hasFlow ? ", \(convergence.short) after the last order" : ""
     return (["yes, " + same + time] + faults.compactMap { $0 }).joined(separator: ", but ")
   }
 

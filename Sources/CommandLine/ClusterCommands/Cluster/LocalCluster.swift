@@ -1,5 +1,4 @@
 import CommandSupport
-import Flow
 import Foundation
 import RialtoClient
 import Synchronization
@@ -115,17 +114,5 @@ package final class LocalCluster: Sendable {
     // Also stop the nodes that other commands have added or restarted, for example from the live page.
     if !running.isEmpty, let names = try? directory.settings().names { _ = try? await directory.stop(names) }
     if removing { try? FileManager.default.removeItem(atPath: directory.path) }
-  }
-}
-
-final class Acknowledged: Sendable {
-  typealias Order = (dot: Dot, account: AccountID, id: UInt64)
-  private let orders = Mutex<[Order]>([])
-
-  var all: [Order] { orders.withLock { $0 } }
-
-  func add(_ operation: FlowOperation, _ acceptance: Acceptance) {
-    let account = operation.account ?? ClusterRun.account
-    orders.withLock { $0 += operation.placedOrders(at: acceptance.dot).map { ($0.dot, account, $0.id) } }
   }
 }

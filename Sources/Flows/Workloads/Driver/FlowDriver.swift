@@ -24,6 +24,8 @@ package final class FlowDriver: Sendable {
     package var isPacedByHistory = false
     /// Waits for each answer and passes its timestamp on, so that the cluster orders the operations as the flow does.
     package var isCausal = false
+    /// Takes all updates of its orders, as a trader does, and not only the rejections. That costs the nodes throughput.
+    package var takesUpdates = false
     /// When no node has taken anything for this long, the flow ends.
     var patience = Duration.seconds(10)
     /// Called for each acceptance, on the event loop; must not block.
@@ -247,7 +249,7 @@ package final class FlowDriver: Sendable {
 
   private func prepare() async {
     await askForTime()
-    for lane in lanes { await lane.follow(lane.client) }
+    for lane in lanes { await lane.follow(lane.client, takesUpdates: settings.takesUpdates) }
   }
 
   private func askForTime() async {
@@ -276,7 +278,7 @@ package final class FlowDriver: Sendable {
     while !isFinished.load(ordering: .acquiring) {
       do {
         let client = try await connect()
-        await lane.follow(client)
+        await lane.follow(client, takesUpdates: settings.takesUpdates)
         lane.resume(with: client)
         return signal.notify()
       } catch {

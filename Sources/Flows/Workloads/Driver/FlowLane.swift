@@ -215,8 +215,8 @@ final class FlowLane: Sendable {
   // MARK: Rejections
 
   /// Records the book's rejections of operations sent over this connection from now on.
-  func follow(_ client: RialtoClient) async {
-    try? await client.followRejections()
+  func follow(_ client: RialtoClient, takesUpdates: Bool = false) async {
+    if !takesUpdates { try? await client.followRejections() }
     let updates = client.updates
     let reader = Task { [weak self] in
       // A rejection may arrive before `settle` has marked its entry as late, so the newest ones wait here.
@@ -273,7 +273,7 @@ final class FlowLane: Sendable {
     for var connection in state.withLock({ $0.connections }) {
       await connection.client.close()
       connection.unconfirmed.confirm(through: await connection.reader.value)
-      isComplete = isComplete && connection.unconfirmed.isComplete
+      isComplete = isComplete && connection.unconfirmed.isComplete && connection.client.updatesDropped == 0
       missing += connection.unconfirmed.entries
     }
     return isComplete ? missing : nil

@@ -1,6 +1,5 @@
 import DequeModule
 import Foundation
-import Measuring
 import Synchronization
 
 /// A TCP relay that adds network delay between the members of a cluster on this machine, without privileges or a kernel
@@ -13,8 +12,8 @@ package final class DelayRelay: Sendable {
   private let listeners: [(descriptor: Int32, port: UInt16)]
   private let isStopped = Atomic(false)
 
-  package init(members: Int, delayMilliseconds: Int) throws {
-    delayMicroseconds = UInt64(delayMilliseconds) * 1_000
+  package init(members: Int, delayMicroseconds: UInt64) throws {
+    self.delayMicroseconds = delayMicroseconds
     listeners = try (0..<members).map { _ in try Sockets.listening(backlog: SOMAXCONN) }
   }
 
@@ -40,6 +39,7 @@ private final class RelayLinks: @unchecked Sendable {
   private static let heldBytesMax = 64 << 20
   private static let readBytes = 1 << 18
   private static let idleMicroseconds: UInt64 = 100_000
+  private static let retryMicroseconds: UInt64 = 1_000
 
   private let routes: [(listener: Int32, port: UInt16)]
   private let delayMicroseconds: UInt64
@@ -49,6 +49,8 @@ private final class RelayLinks: @unchecked Sendable {
   private var nextTag: Int
   /// In the order of their times. An element without bytes closes its socket.
   private var held: Deque<(due: UInt64, tag: Int, bytes: [UInt8])> = []
+  /// By tag, the bytes that are due but did not fit into their socket. A paused member must not block other links.
+  private var unsent: [Int: [UInt8]] = [:]
   private var heldBytes = 0
   private var chunk = [UInt8](repeating: 0, count: readBytes)
 
@@ -63,11 +65,13 @@ private final class RelayLinks: @unchecked Sendable {
   deinit { for socket in sockets.values { close(socket) } }
 
   func turn() {
+    for tag in Array(unsent.keys) { write([], to: tag) }
     while let next = held.first, next.due <= Timing.microseconds() {
-      heldBytes -= held.removeFirst().bytes.count
-      if next.bytes.isEmpty || !write(next.bytes, to: next.tag) { end(next.tag) }
+      held.removeFirst()
+      if next.bytes.isEmpty { end(next.tag) } else { write(next.bytes, to: next.tag) }
     }
-    let wait = held.first.map { $0.due - min($0.due, Timing.microseconds()) } ?? Self.idleMicroseconds
+    let due = held.first.map { $0.due - min($0.due, Timing.microseconds()) } ?? Self.idleMicroseconds
+    let wait = unsent.isEmpty ? due : min(due, Self.retryMicroseconds)
     guard heldBytes < Self.heldBytesMax else { return Thread.sleep(forTimeInterval: Double(wait) / 1e6) }
     for tag in poller.readable(waitMicroseconds: wait) {
       if tag < routes.count { link(routes[tag].listener, to: routes[tag].port) } else { read(tag) }
@@ -100,9 +104,21 @@ private final class RelayLinks: @unchecked Sendable {
     }
   }
 
-  /// Blocks while the socket is full.
-  private func write(_ bytes: [UInt8], to tag: Int) -> Bool {
-    sockets[tag].flatMap { try? Sockets.write(bytes, to: $0) } != nil
+  private func write(_ bytes: [UInt8], to tag: Int) {
+    guard let socket = sockets[tag] else {
+      heldBytes -= bytes.count
+      return
+    }
+    var all = unsent.removeValue(forKey: tag) ?? []
+    all += bytes
+    let count = send(socket, all, all.count, Int32(MSG_DONTWAIT | MSG_NOSIGNAL))
+    let isLost = count < 0 && errno != EAGAIN && errno != EINTR
+    if count > 0 {
+      all.removeFirst(count)
+      heldBytes -= count
+    }
+    if !all.isEmpty { unsent[tag] = all }
+    if isLost { end(tag) }
   }
 
   private func hold(_ bytes: [UInt8], for tag: Int) {
@@ -113,6 +129,7 @@ private final class RelayLinks: @unchecked Sendable {
   private func end(_ tag: Int) {
     guard let socket = sockets.removeValue(forKey: tag) else { return }
     close(socket)
+    heldBytes -= unsent.removeValue(forKey: tag)?.count ?? 0
     hold([], for: tag ^ 1)
   }
 }

@@ -1,8 +1,7 @@
 import Glibc
-import Measuring
 
 /// Reports which of many sockets have input, at a cost that does not grow with their number.
-final class Poller {
+package final class Poller {
   // Swift's Glibc has no epoll, so its functions are looked up by name.
   private typealias Create = @convention(c) (Int32) -> Int32
   private typealias Control = @convention(c) (Int32, Int32, Int32, UnsafeRawPointer) -> Int32
@@ -29,7 +28,7 @@ final class Poller {
   private var events = [UInt32](repeating: 0, count: eventsMax * eventWords)
 
   /// Create it before the sockets: see `waitForInput`.
-  init() throws {
+  package init() throws {
     func function<Function>(_ name: String) throws -> Function {
       guard let address = dlsym(nil, name) else { throw BenchError("the C library has no \(name)") }
       return unsafeBitCast(address, to: Function.self)
@@ -44,7 +43,7 @@ final class Poller {
 
   deinit { close(descriptor) }
 
-  func add(_ socket: Int32, tag: Int) throws {
+  package func add(_ socket: Int32, tag: Int) throws {
     var event = [UInt32](repeating: 0, count: Self.eventWords)
     (event[0], event[Self.tagWord]) = (UInt32(POLLIN), UInt32(tag))
     guard control(descriptor, Self.addOperation, socket, event) == 0 else {
@@ -53,7 +52,7 @@ final class Poller {
   }
 
   /// The tags of the sockets that have input or are closed, now or within that time.
-  func readable(waitMicroseconds: UInt64) -> [Int] {
+  package func readable(waitMicroseconds: UInt64) -> [Int] {
     let count = fillEvents(waitMicroseconds)
     return (0..<max(0, Int(count))).map { Int(events[$0 * Self.eventWords + Self.tagWord]) }
   }
