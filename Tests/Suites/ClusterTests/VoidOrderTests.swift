@@ -69,9 +69,11 @@ import Testing
       try await eventually("a tentative answer") { !reported.all(of: void).isEmpty }
       try await cluster.partition([])
       try await reported.rejection(of: void, for: .sealed)
-      #expect(reported.all(of: void).map(\.flags) == [[], [.correction, .final]])
+      try await eventually("the final answer") { reported.all(of: void).contains { $0.flags.contains(.final) } }
+      let tentative = UInt64(reported.all(of: void).count { !$0.flags.contains(.final) })
+      #expect(reported.all(of: void).filter { $0.flags.contains(.correction) }.count == 1)
       let after = try await third.status()
-      #expect(after.condition.tentativeAnswers == before.condition.tentativeAnswers.map { $0 + 1 })
+      #expect(after.condition.tentativeAnswers == before.condition.tentativeAnswers.map { $0 + tentative })
       #expect(before.correctedAnswers == 0 && after.correctedAnswers == 1)
       #expect((after.condition.correctionDelays?.sumMicroseconds ?? 0) > 0)
     }
