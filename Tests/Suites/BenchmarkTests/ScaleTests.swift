@@ -26,7 +26,10 @@ struct ScaleTests {
     #expect(ScaleReport.growthFailures([(8, 300), (32, 501), (128, 700)]).count == 1)
   }
 
-  @Test(arguments: [["--members", "129"], ["--rate", "0"], ["--seconds", "600"]])
+  @Test(arguments: [
+    ["--members", "129"], ["--rate", "0"], ["--seconds", "600"], ["--delay-us", "1,200001"], ["--seed", "2..1"],
+    ["--rate", "1..1000", "--delay-us", "1..1000"],
+  ])
   func refuses(_ options: [String]) {
     #expect(throws: (any Error).self) { try BenchCommand.parseAsRoot(["scale"] + options) }
   }
