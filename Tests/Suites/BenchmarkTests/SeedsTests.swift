@@ -71,6 +71,13 @@ struct SeedsTests {
       ])
   }
 
+  @Test func aSingleRowListsEveryFigure() {
+    let (table, results) = Self.table([#"{"delay_us":500,"time_us":1000}"#, #"{"delay_us":500,"time_us":3000}"#])
+    let lines = table.lines(ofRuns: results.map { (name: "", result: $0) })
+    let words: [String] = lines.map { $0.split(separator: " ").joined(separator: " ") }
+    #expect(words == ["", "Times", "delay, ms 0.5", "time, ms 2.0 ± 12.7"])
+  }
+
   @Test func runsWithDifferentRowsAreNotAveraged() {
     let (table, results) = Self.table([#"{"size":1,"time_us":1000}"#, ""])
     let lines = table.lines(ofRuns: [("seed 1", results[0]), ("seed 2", results[1])])

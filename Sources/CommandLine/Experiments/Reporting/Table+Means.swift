@@ -18,7 +18,8 @@ extension Table {
     var shown = columns.map { (column: $0, cells: $0.meanCells(matched, isAligned: !isTransposed)) }
     shown.removeAll { $0.column.key == "seed" || $0.cells.allSatisfy(\.isEmpty) }
     guard !shown.isEmpty else { return [] }
-    if isTransposed {
+    // A single row becomes a list, or a result that all seeds share would hide among the settings below the table.
+    if isTransposed || matched.count == 1 {
       let blocks = stride(from: 0, to: matched.count, by: Self.rowsPerBlock).map { start -> [String] in
         let block = start..<min(matched.count, start + Self.rowsPerBlock)
         let lines: [[String]] = shown.map { [$0.column.heading] + Array($0.cells[block]) }
