@@ -262,7 +262,7 @@ extension Scenario.Expectation {
       self = .members(try words.nodes(of: count))
     } else if words.accept("rules") {
       self = .rules(try words.rules())
-    } else if let word = words.peek, word == "all" || ScenarioWords.node(word, of: count) != nil {
+    } else if let word = words.peek, word.lowercased() == "all" || ScenarioWords.node(word, of: count) != nil {
       let nodes = try words.nodes(of: count)
       let expected = "has, lacks, is or follows"
       switch try words.keyword(expected) {
@@ -293,7 +293,8 @@ extension Scenario.Expectation {
     let isNone = words.accept("no")
     let expected = "bids, asks, trades\(isNone ? "" : ", balance, or an order's id or dot")"
     let word = try words.word(expected)
-    switch word {
+    let keyword = word.lowercased()
+    switch keyword {
     case "bids", "asks", "trades":
       var levels: [Scenario.Level] = []
       if !isNone {
@@ -304,8 +305,8 @@ extension Scenario.Expectation {
         } while words.accept(",")
       }
       self =
-        word == "trades"
-        ? .trades(nodes: nodes, levels) : .levels(nodes: nodes, word == "bids" ? .buy : .sell, levels)
+        keyword == "trades"
+        ? .trades(nodes: nodes, levels) : .levels(nodes: nodes, keyword == "bids" ? .buy : .sell, levels)
     case "balance" where !isNone: self = .balance(nodes: nodes, try words.balance())
     default:
       guard !isNone else { throw words.errorBefore(expected) }

@@ -238,6 +238,7 @@ import Testing
     arguments: [
       ("kill n1 for 20ms", "crash n1 for 20 ms"), ("add n3", "start n3"),
       ("remove n2 for 1.5m", "leave n2 for 90 s"), ("loss 5% for 1h", "loss 5 % for 3600 s"),
+      ("EXPECT ALL HAVE BIDS 5 @ 100", "expect all have bids 5 @ 100"),
       ("partition n1,n2/n3", "partition n1 n2 | n3"), ("partition n1, n2 / n3", "partition n1 n2 | n3"),
       ("flow \"a.csv\" --rate 9 --tick 0.5 --to n1,n2", "flow a.csv rate 9 tick 0.5 to n1 n2"),
     ])
