@@ -50,6 +50,7 @@ import Testing
       """, "--json")
     let row = try #require(try rows(outcome.json()).first)
     #expect(outcome.code == 0 && row["void_orders"] as? Int == 1, "\(outcome)")
+    #expect(try outcome.json()["orders_per_second"] as? Int == 0, "without a flow, there is no throughput")
   }
 
   @Test func aFlowFileRunsOverDelayedLinks() async throws {

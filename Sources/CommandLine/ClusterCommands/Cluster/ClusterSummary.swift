@@ -65,7 +65,7 @@ struct ClusterSummary {
 
   /// Orders that the log holds, rejected ones included; the same at every node once they agree.
   private var orders: UInt64 { statuses.map(\.orders).max() ?? 0 }
-  private var ordersPerSecond: Int { report.duration.perSecond(Int(orders)) }
+  private var ordersPerSecond: Int { hasFlow ? report.duration.perSecond(Int(orders)) : 0 }
 
   var json: JSONLine {
     let total = report.total
