@@ -24,7 +24,9 @@ extension Scenario.ScenarioFault {
       let first = try words.nodes(of: nodes)
       if !words.accept("/") { try words.expect("|") }
       let second = try words.nodes(of: nodes)
-      guard (first + second).sorted() == Array(0..<nodes) else { throw words.errorBefore("each node on one side") }
+      guard (first + second).sorted() == Array(0..<nodes) else {
+        throw words.errorBefore("two sides, with each node on one of them")
+      }
       self.init(kind: .partition(first, second))
     case "cut": self.init(kind: try Self.cut(&words, nodes: nodes))
     case "reset":

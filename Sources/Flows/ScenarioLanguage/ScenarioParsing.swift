@@ -82,7 +82,11 @@ extension Scenario {
       action = .expect(try Expectation(&words, nodes: settings.machines))
     } else if words.accept("heal") {
       action = .heal
-    } else if words.accept("start") || words.accept("add") {
+    } else if words.accept("add") {
+      let node = try words.node(of: settings.machines)
+      guard node >= settings.nodes else { throw words.errorBefore("a spare node (the setting `spares` adds some)") }
+      action = .start(node: node)
+    } else if words.accept("start") {
       action = .start(node: try words.node(of: settings.machines))
     } else if words.accept("restart") {
       action = .restart(node: try words.node(of: settings.machines))

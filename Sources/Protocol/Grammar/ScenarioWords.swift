@@ -189,7 +189,8 @@ package struct ScenarioWords {
   // MARK: Nodes
 
   package static func node(_ word: String, of count: Int) -> Int? {
-    guard word.first == "n", let number = Int(word.dropFirst()), (1...count).contains(number) else { return nil }
+    guard word.first == "n" || word.first == "N", let number = Int(word.dropFirst()), (1...count).contains(number)
+    else { return nil }
     return number - 1
   }
 

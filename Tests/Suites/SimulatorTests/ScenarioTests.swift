@@ -201,7 +201,8 @@ import Testing
       ("at 0 s n1 cancel a", "line 1: expected an account, or the id of an order of this script, found ‘a’"),
       ("at 0 s n1 replace a sell 1 @ 9", "line 1: expected ‘with’, found ‘sell’"),
       ("at 0 s n1 repeats a", "line 1: expected the id of an order above, found ‘a’"),
-      ("at 0 s partition n1 | n2", "line 1: expected each node on one side, found ‘n2’"),
+      ("at 0 s partition n1 | n2", "line 1: expected two sides, with each node on one of them, found ‘n2’"),
+      ("at 0 s ADD N2", "line 1: expected a spare node (the setting `spares` adds some), found ‘N2’"),
       ("at 0 s cut n1 -> n1", "line 1: expected a node of the other side, found ‘n1’"),
       ("at 0 s crash n1 soon", "line 1: expected nothing more, found ‘soon’"),
       (
