@@ -31,7 +31,7 @@ import Testing
     for heading in Self.stepSections {
       for line in try blocks(under: heading).joined() {
         let step = line.hasPrefix("at ") ? line : "at 0s " + line
-        texts.append("transport datagram\nat 0s n1 buy 1 @ 1 id a\n" + step)
+        texts.append("nodes 2\nspares 1\ntransport datagram\nat 0s n1 buy 1 @ 1 id a\n" + step)
       }
     }
     for text in texts { #expect(throws: Never.self, "\(text)") { try Scenario(text) } }

@@ -244,7 +244,8 @@ import Testing
       ("flow \"a.csv\" --rate 9 --tick 0.5 --to n1,n2", "flow a.csv rate 9 tick 0.5 to n1 n2"),
     ])
   func spellings(one: String, other: String) throws {
-    let (first, second) = (try Scenario("at 0s " + one), try Scenario("at 0 s " + other))
+    let settings = "nodes 2\nspares 1\n"
+    let (first, second) = (try Scenario(settings + "at 0s " + one), try Scenario(settings + "at 0 s " + other))
     #expect(first.steps[0].action == second.steps[0].action)
   }
 
