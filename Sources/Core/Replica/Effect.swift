@@ -85,6 +85,9 @@ public enum DamageKind: Equatable, Sendable {
 
 /// The commands that one client has submitted, in order.
 public struct Submission: Sendable {
+  /// Who has sent commands that must be logged in their order. An admin's may be of any accounts.
+  package enum Block: Sendable { case ofCustomer, ofAdmin }
+
   public var session: SessionID
   /// Number of the first request; the others follow it.
   public var firstRequest: UInt64
@@ -101,6 +104,8 @@ public struct Submission: Sendable {
   package var account: AccountID?
   /// The admin who sends the commands. In protocol version 4, the entries that can have an author record this one.
   package var author: Author?
+  /// For the host: nil if cancels may pass the other commands.
+  package var block: Block?
 
   package init(
     session: SessionID, firstRequest: UInt64, after: Stamp = .zero, commands: [EngineCommand], wantsReports: Bool,

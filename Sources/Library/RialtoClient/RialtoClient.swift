@@ -101,6 +101,14 @@ public final class RialtoClient: Sendable {
     try? await link.channel.eventLoop.submit { [route] in route.end(error) }.get()
     try? await link.ended.get()
   }
+
+  /// A client for another account, on the same connection. Its lane closes when it is released.
+  package func lane(for account: AccountID) async throws(ClientError) -> RialtoClient {
+    let link = link
+    let opening = link.channel.eventLoop.submit { link.openLane(for: account, onUpdates: { _ in }) }
+    guard let lane = try? await opening.get() else { throw link.outbox.endReason ?? .closed }
+    return lane
+  }
 }
 
 extension RialtoClient.Route {
@@ -134,12 +142,27 @@ extension RialtoClient {
   package func submit(
     _ commands: [EngineCommand], after: Stamp = .zero, onOutcome: @escaping @Sendable (Int, Outcome) -> Void
   ) {
+    put(.submit(commands: commands, after: after, sink: .callback(onOutcome)), commands, onOutcome)
+  }
+
+  /// Whether the node accepts blocks, and the client stays at that node.
+  package var takesBlocks: Bool { if case .direct(let link) = route { link.features.contains(.blocks) } else { false } }
+
+  /// Submits commands that the node logs in their order; see `SubmitRequest.isBlock`.
+  /// - Precondition: `takesBlocks`.
+  package func submit(
+    block commands: [EngineCommand], after: Stamp, onOutcome: @escaping @Sendable (Int, Outcome) -> Void
+  ) {
+    precondition(takesBlocks)
+    put(.block(commands: commands, after: after, sink: .callback(onOutcome)), commands, onOutcome)
+  }
+
+  private func put(_ call: ClientCall, _ commands: [EngineCommand], _ onOutcome: (Int, Outcome) -> Void) {
     if commands.isEmpty { return }
     guard commands.hasWholeGroups else {
       for position in commands.indices { onOutcome(position, .refused(.partOfList)) }
       return
     }
-    let call = ClientCall.submit(commands: commands, after: after, sink: .callback(onOutcome))
     guard let refusal = outbox.put(call) else { return }
     let outcome: Outcome =
       refusal == .tooManyWaiting ? .refused(RequestRefusal(.busy, "\(refusal)")) : .unknown(refusal)

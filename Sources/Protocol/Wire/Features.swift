@@ -13,13 +13,15 @@ package struct Features: OptionSet, Hashable, Sendable, ByteMessage {
   package static let version6 = Features(rawValue: 1 << 16)
   /// The sender supports the entry of protocol version 7.
   package static let version7 = Features(rawValue: 1 << 17)
+  /// The node accepts blocks of commands.
+  package static let blocks = Features(rawValue: 1 << 18)
 
   // Release 0.6.0 tests the other bits below 16 one by one; docs/internals/wire.md lists them.
 
   /// Every client of this program names these.
   package static let client: Features = [Features(rawValue: 0b0110_0100_0000_0011), .version6, .version7]
   /// Every node of this program names these.
-  static let node: Features = [Features(rawValue: 0b1111_1111_1111_1011), .version6, .version7]
+  static let node: Features = [Features(rawValue: 0b1111_1111_1111_1011), .version6, .version7, .blocks]
 
   package let rawValue: UInt64
 

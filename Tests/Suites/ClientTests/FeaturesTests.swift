@@ -47,7 +47,7 @@ import Testing
   @Test func bothSidesNameTheirFeaturesWithinTheHandshakesRoundTrip() throws {
     let meeting = try meet()
     #expect(meeting.typesToNode == [1, 5] && meeting.typesToClient == [1, 2, 3, 5])
-    #expect(meeting.client?.rawValue == 0x3_6407 && meeting.node?.rawValue == 0x3_fffb)
+    #expect(meeting.client?.rawValue == 0x3_6407 && meeting.node?.rawValue == 0x7_fffb)
     #expect(Hello.newNonce().starts(with: "rialto.2features".utf8))
   }
 

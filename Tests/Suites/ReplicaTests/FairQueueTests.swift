@@ -32,10 +32,11 @@ import Testing
   private var cancelAll: EngineCommand { .cancelAll(CancelAll(account: hostile)) }
   private var cancelAfter: EngineCommand { .cancelAfter(CancelAfter(account: hostile, milliseconds: 500)) }
 
-  private func add(_ commands: [EngineCommand]) {
+  private func add(_ commands: [EngineCommand], block: Submission.Block? = nil) {
     var submission = Submission(
       session: SessionID(1), firstRequest: UInt64(nextRequest), commands: commands, wantsReports: false)
     submission.account = commands.first?.account
+    submission.block = block
     nextRequest += commands.count
     queue.add(submission, at: now)
   }
@@ -243,6 +244,52 @@ import Testing
     #expect(send().isEmpty)
     pass(microseconds: quantumMicroseconds)
     #expect(send() == [1..<2])
+  }
+
+  // MARK: Blocks
+
+  @Test func onlyAnAdminsBlockLeavesWhole() {
+    finalize(honest)
+    let block = (0..<1_000).map { (row: UInt64) in EngineCommand.order(Self.order(of: AccountID(66 + row % 9))) }
+    add(block, block: .ofAdmin)
+    #expect(send() == [0..<1_000])
+    finalize(honest)
+    add(300, of: hostile)
+    #expect(send().map(\.count) == [quantum])
+    finalize(honest)
+    #expect(send().map(\.count) == [300 - quantum])
+    add(block, block: .ofAdmin)
+    #expect(send().isEmpty, "it waits until all of it fits")
+    finalize(honest)
+    #expect(send().map(\.count) == [1_000])
+    finalize(honest)
+    add(Array(repeating: order(), count: 1_000), block: .ofCustomer)
+    #expect(send().map(\.count) == [quantum])
+  }
+
+  @Test func anExpensiveBlockLeavesInPiecesAndInOrder() {
+    dryRun = { _, _ in (1, FairQueue.blockQuantum) }
+    finalize(honest)
+    add([order(1), order(2), cancel(9)], block: .ofAdmin)
+    #expect(send() == [0..<1] && send().isEmpty)
+    finalize(honest)
+    #expect(send() == [1..<2])
+  }
+
+  @Test(arguments: [true, false]) func theCancelsOfABlockPassNothing(isAdmin: Bool) {
+    throttle()
+    add([cancel(7), order(1), cancel(9), cancelAfter], block: isAdmin ? .ofAdmin : .ofCustomer)
+    #expect(send() == [0..<1])
+    pass(microseconds: FairQueue.deficitMicrosecondsMax)
+    #expect(send() == [1..<4])
+  }
+
+  @Test func aTimerOfOneAccountRemovesNothingFromAnAdminsBlock() {
+    throttle()
+    add([order(1), .order(Self.order(of: honest))], block: .ofAdmin)
+    add([order(2)], block: .ofCustomer)
+    pass(microseconds: 10_000)
+    #expect(removeOrders(firedMillisecondsAgo: 0) == [2..<3])
   }
 
   // MARK: Cancels

@@ -4,7 +4,8 @@ import Primitives
 
 /// One account's commands that wait in a `FairQueue`, in the order in which they leave.
 ///
-/// That is their order of arrival, except that `letCancelsPass` moves cancels and cancel-afters to the front.
+/// That is their order of arrival, except that `letCancelsPass` moves cancels and cancel-afters to the front. Those of
+/// a block pass nothing.
 struct AccountQueue {
   struct Request {
     /// Counts arrivals. The pieces of a request have the same number.
@@ -47,6 +48,11 @@ struct AccountQueue {
       if !command.needsMatching { cheapCommands += sign }
       if command.isOrder { orders += sign } else if command.isReplacement { orders -= sign }
     }
+  }
+
+  /// The size of the first request, if it is an admin's block.
+  var adminBlockCommands: Int? {
+    !requests.isEmpty && requests[0].submission.block == .ofAdmin ? requests[0].submission.commands.count : nil
   }
 
   /// The first `count` commands, plus the remainder of a group.
@@ -97,7 +103,8 @@ struct AccountQueue {
     front.requests < requests.count ? requests[front.requests].arrivedMicroseconds : nil
   }
 
-  /// Removes the orders, lists and replacements that arrived by this time. Other commands stay.
+  /// Removes the orders, lists and replacements that arrived by this time. Other commands stay, and so does an
+  /// admin's block, whose orders may be those of other accounts.
   mutating func removeOrders(arrivedBy time: UInt64) -> [Request] {
     var (kept, removed): ([Request], [Request]) = ([], [])
     while let request = requests.first, kept.count < front.requests || request.arrivedMicroseconds <= time {
@@ -106,7 +113,7 @@ struct AccountQueue {
       var start = 0
       while start < all.count {
         let end = all[start...].firstIndex { $0.placesOrder != all[start].placesOrder } ?? all.count
-        if all[start].placesOrder {
+        if all[start].placesOrder, request.submission.block != .ofAdmin {
           removed.append(request.piece(start..<end))
         } else {
           kept.append(request.piece(start..<end))
@@ -140,7 +147,8 @@ struct AccountQueue {
         start = end
       }
       for (index, command) in all.enumerated() {
-        let passes = mayPass(command, isFirst: seen.requests == 0 && (runPasses || index == 0))
+        let isFirst = seen.requests == 0 && (runPasses || index == 0)
+        let passes = isFirst && !command.needsMatching || request.submission.block == nil && mayPass(command)
         if passes != runPasses { endRun(at: index) }
         runPasses = passes
         if !passes { command.forEachMentionedOrder { seen.orders.insert($0) } }
@@ -157,12 +165,11 @@ struct AccountQueue {
     seen.requests += 1
   }
 
-  /// - Parameter isFirst: no earlier command waits.
-  private func mayPass(_ command: EngineCommand, isFirst: Bool) -> Bool {
+  private func mayPass(_ command: EngineCommand) -> Bool {
     switch command {
     case .cancel(let cancel): !seen.orders.contains(cancel.target)
     case .cancelAfter: true
-    default: isFirst && !command.needsMatching
+    default: false
     }
   }
 }

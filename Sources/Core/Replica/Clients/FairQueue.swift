@@ -10,10 +10,15 @@ import Primitives
 /// beyond that of plain commands becomes its deficit, which it repays with time. An account that owes more than a
 /// quantum is throttled: its orders wait, and its cancels pass them. An account that is alone in the cluster delays
 /// nobody, so it has a larger quantum and no deficit.
+///
+/// An admin's block waits in the queue of its connection's account, whichever accounts its commands name. It leaves as
+/// one unit, unless it is expensive.
 /// - Source: `docs/internals/protocol.md`.
 package struct FairQueue {
   /// The work that an account may have in flight while others are active.
   static let quantum = 256
+  /// The same while an admin's block is first in its queue.
+  static let blockQuantum = 1_024
   /// With distant members, an account has one such quantum for each this much of the shortest time to finality.
   static let quantumMicroseconds: UInt64 = 2_500
   /// The quantum of an account that is alone. It is large enough to keep the cluster busy.
@@ -117,7 +122,8 @@ package struct FairQueue {
     if conditions.isStalled { return Self.loneQuantum - account.inFlight.surplus }
     let distant = min(
       Self.quantum * Int(conditions.fastestMicroseconds) / Int(Self.quantumMicroseconds), Self.loneQuantum)
-    let quantum = isAlone(account, at: now) ? Self.loneQuantum : max(Self.quantum, distant)
+    let near = account.queue.adminBlockCommands == nil ? Self.quantum : Self.blockQuantum
+    let quantum = isAlone(account, at: now) ? Self.loneQuantum : max(near, distant)
     return quantum - account.inFlight.commands - account.inFlight.surplus
   }
 
@@ -131,7 +137,8 @@ package struct FairQueue {
     }
     let room = room(of: account, at: now)
     // A batch has a fixed cost, however small it is.
-    let offer = room >= min(ready, Self.quantum / 2) ? min(ready, room) : 0
+    let least = min(account.queue.adminBlockCommands ?? Self.quantum / 2, Self.blockQuantum)
+    let offer = room >= min(ready, least) ? min(ready, room) : 0
     offered += offer - exchange(&account.offer, with: offer)
   }
 

@@ -124,6 +124,10 @@ extension ClientSession {
       case .submit(let commands, let after, let sink):
         waiting.append(
           .batch(SubmitBatch(commands: commands, after: after, deadlineMilliseconds: deadline, sink: sink)))
+      case .block(let commands, let after, let sink):
+        let batch = SubmitBatch(commands: commands, after: after, deadlineMilliseconds: deadline, sink: sink)
+        batch.isBlock = true
+        waiting.append(.batch(batch))
       case .execute(let commands, let after, let caller, let timeout, let reply):
         // An order has no single outcome, so the first entry of a replacement answers for both.
         let position = commands[0].isReplacement ? 0 : commands.count - 1
@@ -218,11 +222,16 @@ extension ClientSession {
         // A list goes into one frame.
         let least = batch.commands.group(at: batch.sent).count
         guard least <= room else { return close() }
-        if let open = builder, !open.canTake(least) || open.after != batch.after || open.caller != batch.caller {
+        if let open = builder,
+          !open.canTake(least) || open.after != batch.after || open.caller != batch.caller
+            || open.isBlock != batch.isBlock
+        {
           close()
         }
         var open =
-          builder.take() ?? SubmitFrameBuilder(firstRequest: nextRequest, after: batch.after, caller: batch.caller)
+          builder.take()
+          ?? SubmitFrameBuilder(
+            firstRequest: nextRequest, after: batch.after, caller: batch.caller, isBlock: batch.isBlock)
         if open.isEmpty { open.commands.bytes = spareBytes.take() }
         let offset = batch.sent
         var added = 0

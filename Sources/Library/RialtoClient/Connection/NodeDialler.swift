@@ -9,6 +9,8 @@ final class NodeLink: Sendable {
   let clusterID: Hash256
   /// The client has logged in with a credential.
   let hasKey: Bool
+  /// The node's.
+  let features: Features
   let channel: any Channel
   let outbox: Outbox
   let ended: EventLoopFuture<Void>
@@ -16,13 +18,13 @@ final class NodeLink: Sendable {
   private let lane: UInt64
 
   fileprivate init(
-    address: Address, welcome: Welcome, nodeKey: PublicKey, clusterID: Hash256, hasKey: Bool,
+    address: Address, welcome: Welcome, nodeKey: PublicKey, clusterID: Hash256, hasKey: Bool, features: Features,
     channel: any Channel, outbox: Outbox, ended: EventLoopFuture<Void>, handler: NIOLoopBound<ClientHandler>,
     lane: UInt64 = 0
   ) {
     (self.address, self.welcome, self.nodeKey, self.clusterID) = (address, welcome, nodeKey, clusterID)
     (self.channel, self.outbox, self.ended) = (channel, outbox, ended)
-    (self.hasKey, self.handler, self.lane) = (hasKey, handler, lane)
+    (self.hasKey, self.features, self.handler, self.lane) = (hasKey, features, handler, lane)
   }
 
   // MARK: On the event loop
@@ -38,8 +40,8 @@ final class NodeLink: Sendable {
   func openLane(for account: AccountID, onUpdates: @escaping @Sendable ([OrderUpdate]) -> Void) -> RialtoClient? {
     guard let opened = handler.value.openLane(for: account, onUpdates: onUpdates) else { return nil }
     let link = NodeLink(
-      address: address, welcome: welcome, nodeKey: nodeKey, clusterID: clusterID, hasKey: hasKey, channel: channel,
-      outbox: opened.outbox, ended: opened.ended, handler: handler, lane: opened.id)
+      address: address, welcome: welcome, nodeKey: nodeKey, clusterID: clusterID, hasKey: hasKey, features: features,
+      channel: channel, outbox: opened.outbox, ended: opened.ended, handler: handler, lane: opened.id)
     return RialtoClient(.direct(link), account: account, updates: OwnUpdates(callback: onUpdates))
   }
 }
@@ -83,7 +85,8 @@ struct NodeDialler: Sendable {
     }
     let link = NodeLink(
       address: address, welcome: welcome, nodeKey: key, clusterID: established.clusterID, hasKey: credential != nil,
-      channel: opened.channel, outbox: opened.outbox, ended: opened.channel.closeFuture, handler: opened.handler)
+      features: established.features, channel: opened.channel, outbox: opened.outbox,
+      ended: opened.channel.closeFuture, handler: opened.handler)
     return RialtoClient(.direct(link), account: account, updates: updates)
   }
 

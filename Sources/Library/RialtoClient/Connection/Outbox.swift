@@ -4,6 +4,8 @@ import Synchronization
 /// A call from any thread to the connection's event loop.
 enum ClientCall: Sendable {
   case submit(commands: [EngineCommand], after: Stamp, sink: SubmitBatch.Sink)
+  /// As `submit`, for a node that has `Features.blocks`.
+  case block(commands: [EngineCommand], after: Stamp, sink: SubmitBatch.Sink)
   /// One command, or those of one list. The outcome is that of the last.
   case execute(
     [EngineCommand], after: Stamp = .zero, caller: KeyName?, timeoutMilliseconds: UInt64, Reply<FinalOutcome>)
@@ -25,7 +27,7 @@ enum ClientCall: Sendable {
   /// How much room it takes among what waits.
   var weight: Int {
     switch self {
-    case .submit(let commands, _, _), .execute(let commands, _, _, _, _): commands.count
+    case .submit(let commands, _, _), .block(let commands, _, _), .execute(let commands, _, _, _, _): commands.count
     case .query, .subscribe, .follow, .ping, .ownRejections: 1
     // Not refused for lack of room: their number is bounded by that of the subscriptions, or they replace each other.
     case .restart, .unsubscribe, .unfollow, .ownUpdates: 0

@@ -11,6 +11,7 @@ final class SubmitBatch {
 
   let after: Stamp
   let caller: KeyName?
+  var isBlock = false
   let count: Int
   let deadlineMilliseconds: UInt64
   private(set) var commands: [EngineCommand]

@@ -11,7 +11,7 @@
 package enum Request: Equatable, Sendable {
   package enum Kind: UInt8 {
     case features = 0x05
-    case submit = 0x20, query, subscribe, unsubscribe, ping, ownUpdates, lane, closeLane, followAccount
+    case submit = 0x20, query, subscribe, unsubscribe, ping, ownUpdates, lane, closeLane, followAccount, block
   }
 
   /// Only as the first frame after the handshake.
@@ -38,7 +38,7 @@ package enum Request: Equatable, Sendable {
     func frame(_ kind: Kind, _ body: (inout ByteWriter) -> Void) { writer.writeFrame(type: kind.rawValue, body) }
     switch self {
     case .features(let features): frame(.features) { features.write(to: &$0) }
-    case .submit(let submit): frame(.submit) { submit.write(to: &$0) }
+    case .submit(let submit): frame(submit.isBlock ? .block : .submit) { submit.write(to: &$0) }
     case .query(let request, let query): frame(.query) { $0.writeFields(request, query) }
     case .subscribe(let subscribe): frame(.subscribe) { subscribe.write(to: &$0) }
     case .unsubscribe(let subscription): frame(.unsubscribe) { $0.writeVarint(subscription) }
@@ -61,7 +61,7 @@ package enum Request: Equatable, Sendable {
   package static func read(_ type: UInt8, _ reader: inout ByteReader) throws(CodecError) -> Request {
     switch Kind(rawValue: type) {
     case .features: .features(try reader.readField())
-    case .submit: .submit(try SubmitRequest(&reader))
+    case .submit, .block: .submit(try SubmitRequest(&reader, isBlock: type == Kind.block.rawValue))
     case .query: .query(request: try reader.readVarint("request number"), try Query(from: &reader))
     case .subscribe: .subscribe(try SubscribeRequest(from: &reader))
     case .unsubscribe: .unsubscribe(subscription: try reader.readVarint("subscription"))
@@ -83,7 +83,7 @@ package enum Request: Equatable, Sendable {
     }
     var (reader, count) = (ByteReader(body), 1)
     guard (0x20...0x3f).contains(type), let first = try? reader.readVarint("request number") else { return nil }
-    if type == Kind.submit.rawValue {
+    if type == Kind.submit.rawValue || type == Kind.block.rawValue {
       guard (try? reader.readVarint("after-stamp")) != nil else { return nil }
       count = (try? reader.readCount("command count", max: Limits.requestsPerFrameMax)) ?? 0
     }

@@ -1,4 +1,4 @@
-/// A request to append commands to the node's log. Frame `0x20`, client to node.
+/// A request to append commands to the node's log. Frame `0x20`, or `0x29` for a block; client to node.
 ///
 /// ```
 /// first request number · after-timestamp · count (1 … Limits.requestsPerFrameMax) · that many commands ·
@@ -21,6 +21,9 @@ package struct SubmitRequest: Equatable, Sendable {
   package var engineCommands: [EngineCommand]
   /// The admin for whom a gateway sends the commands.
   package var caller: KeyName?
+  /// The node logs the commands in their order, and none after one that exceeds a limit of its account. An admin's
+  /// block may hold the commands of any accounts.
+  package var isBlock = false
 
   package init(firstRequest: UInt64, after: Stamp = .zero, commands: [EngineCommand]) {
     self.firstRequest = firstRequest
@@ -38,7 +41,8 @@ package struct SubmitRequest: Equatable, Sendable {
     caller?.write(to: &writer)
   }
 
-  init(_ reader: inout ByteReader) throws(CodecError) {
+  init(_ reader: inout ByteReader, isBlock: Bool) throws(CodecError) {
+    self.isBlock = isBlock
     firstRequest = try reader.readVarint("first request number")
     after = Stamp(try reader.readVarint("after-stamp"))
     let count = try reader.readCount("command count", max: Limits.requestsPerFrameMax)
@@ -70,12 +74,14 @@ struct SubmitFrameBuilder {
   let firstRequest: UInt64
   let after: Stamp
   let caller: KeyName?
+  let isBlock: Bool
   private(set) var count = 0
   var commands = ByteWriter()
   private var context = CommandContext()
 
-  init(firstRequest: UInt64, after: Stamp, caller: KeyName?) {
+  init(firstRequest: UInt64, after: Stamp, caller: KeyName?, isBlock: Bool) {
     self.caller = caller
+    self.isBlock = isBlock
     self.firstRequest = firstRequest
     self.after = after
   }
@@ -95,7 +101,7 @@ struct SubmitFrameBuilder {
   }
 
   func write(to writer: inout ByteWriter) {
-    writer.writeFrame(type: Request.Kind.submit.rawValue) { writer in
+    writer.writeFrame(type: (isBlock ? Request.Kind.block : .submit).rawValue) { writer in
       writer.writeVarint(firstRequest)
       writer.writeVarint(after.value)
       writer.writeVarint(UInt64(count))

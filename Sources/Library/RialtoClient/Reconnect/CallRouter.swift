@@ -79,6 +79,7 @@ final class CallRouter: @unchecked Sendable {
     for call in outbox.take() {
       switch call {
       case .submit(let commands, let after, let sink): route(RoutedSubmission(commands, after: after, sink, self))
+      case .block: preconditionFailure("a client that reconnects takes no blocks")
       case .execute(let commands, _, let caller, let timeout, let reply):
         route(RoutedExecution(commands, for: caller, timeoutMilliseconds: timeout, reply, self))
       case .query(let query, let reply):

@@ -41,18 +41,21 @@ final class CommandHandler: NodePart {
     if let outage = phase.outage { return refuse(.storage, outage.text) }
     // A restore would keep these commands.
     if !lostDisks.names.isEmpty, let text = lostDisks.lastingObstacle { return refuse(.notReady, text) }
-    if let foreign = submit.engineCommands.first(where: { !$0.mayBeSent(by: account) }) {
+    if let foreign = submit.firstForeignCommand(of: session) {
       if foreign == .tick || foreign.isAdoption || foreign.locksPayouts {
         return refuse(.malformed, "only nodes log ticks and locks, and adopt rules; leave the command out")
       }
       access.count(.scope, from: session.connection)
-      return refuse(.wrongAccount, "this connection acts for account \(account); a command names another one")
+      let advice = submit.isBlock && session.confinement != nil ? ", which needs an admin key" : ""
+      return refuse(.wrongAccount, "this connection acts for account \(account); a command names another one\(advice)")
     }
     if let text = payouts.withdrawalRefusal(submit.engineCommands, of: session) { return refuse(.unsupported, text) }
-    let all = submit.engineCommands.indices
-    var runs = access.runsWithinLimits(of: submit, session) {
-      replica.openOrderCount(of: account) + orders.count(of: account)
+    // The cancels of a block must not pass its refused orders.
+    if submit.isBlock, let refusal = memory.refusal, submit.engineCommands.contains(where: growsBook) {
+      return refuse(refusal.cause, refusal.text)
     }
+    let all = submit.engineCommands.indices
+    var runs = access.runsWithinLimits(of: submit, session) { replica.openOrderCount(of: $0) + orders.count(of: $0) }
     if let refusal = memory.refusal {
       runs = refuseGroups(in: runs ?? [all], of: submit, session, with: refusal, where: growsBook)
     }
@@ -84,7 +87,7 @@ final class CommandHandler: NodePart {
   /// Whether a submission has orders, and its account's cancel-after has become due during the dry runs of this turn.
   private func hasTimerFired(for submission: Submission, since start: NIODeadline) -> Bool {
     let elapsed = UInt64((NIODeadline.now() - start).nanoseconds / 1_000_000)
-    guard elapsed > 0, replica.isReady, let account = submission.account,
+    guard elapsed > 0, replica.isReady, submission.block != .ofAdmin, let account = submission.account,
       let since = replica.millisecondsSinceCancelAfter(of: account, driver.now())
     else { return false }
     return since < elapsed && submission.commands.contains(where: \.placesOrder)
@@ -204,6 +207,21 @@ final class CommandHandler: NodePart {
 extension RequestRefusal {
   fileprivate static let timerFired = RequestRefusal(
     .cancelAfterFired, "the account's cancel-after fired while this order waited at the node, so it was not placed")
+}
+
+extension SubmitRequest {
+  /// The first command that the session may not send. In an admin's block, each group acts for its own account.
+  /// - Precondition: its groups are whole.
+  fileprivate func firstForeignCommand(of session: ClientSession) -> EngineCommand? {
+    guard isBlock, session.confinement == nil else {
+      return engineCommands.first { !$0.mayBeSent(by: session.account) }
+    }
+    for (index, command) in engineCommands.enumerated() {
+      let owner = engineCommands[index + command.followers].account ?? session.account
+      if !command.mayBeSent(by: owner) { return command }
+    }
+    return nil
+  }
 }
 
 extension EngineCommand {

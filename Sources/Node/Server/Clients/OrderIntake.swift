@@ -52,6 +52,7 @@ final class OrderIntake {
       commands: run.count == submit.engineCommands.count ? submit.engineCommands : Array(submit.engineCommands[run]),
       wantsReports: session.wantsReports, wantsRejections: session.wantsRejections)
     submission.author = author
+    if submit.isBlock { submission.block = session.confinement == nil ? .ofAdmin : .ofCustomer }
     let now = NIODeadline.now()
     lastArrival = now
     if overtakes(submission, from: session) { return queues.add(submission, at: now.microseconds) }

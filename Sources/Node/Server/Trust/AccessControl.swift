@@ -182,24 +182,28 @@ final class AccessControl: NodePart {
   }
 
   /// Refuses the new orders, lists, replacements and payments that go beyond their account's limits. A cancel always
-  /// gets through.
-  /// - Parameter openOrders: counts the account's orders that rest or wait for the end of the turn.
-  /// - Returns: the indices of the other commands, in runs; nil if the account has no limits.
+  /// gets through, except in a block, which ends at its first refusal.
+  /// - Parameter openOrders: counts an account's orders that rest or wait for the end of the turn.
+  /// - Returns: the indices of the other commands, in runs; nil if no limits apply.
   func runsWithinLimits(
-    of submit: SubmitRequest, _ session: ClientSession, openOrders: () -> Int
+    of submit: SubmitRequest, _ session: ClientSession, openOrders: (AccountID) -> Int
   ) -> [Range<Int>]? {
-    guard var allowance = allowances[session.account] else { return nil }
-    defer { allowances[session.account] = allowance }
-    let (account, now) = (session.account, NIODeadline.now())
-    var (runs, taken, next): ([Range<Int>], Int, Int) = ([], 0, 0)
+    guard submit.isBlock ? !allowances.isEmpty : allowances[session.account] != nil else { return nil }
+    let now = NIODeadline.now()
+    var (runs, taken, next): ([Range<Int>], [AccountID: Int], Int) = ([], [:], 0)
     for index in submit.engineCommands.indices where index >= next {
       let (command, group) = (submit.engineCommands[index], submit.engineCommands.group(at: index))
       next = group.upperBound
+      let account = if case .transfer = command { session.account } else { command.account ?? session.account }
+      guard var allowance = allowances[account] else {
+        runs.join(group)
+        continue
+      }
       var excess: AccountAllowance.Excess?
       if case .order = command {
-        let orders = max(1, command.followers)
-        excess = allowance.takeOrders(orders, of: account, now: now) { openOrders() + taken }
-        if excess == nil { taken += orders }
+        let (orders, earlier) = (max(1, command.followers), taken[account] ?? 0)
+        excess = allowance.takeOrders(orders, of: account, now: now) { openOrders(account) + earlier }
+        if excess == nil { taken[account] = earlier + orders }
       } else if command.isReplacement {
         // The book places the new order only if it cancels an open one.
         excess = allowance.takeTurns(1, of: account, now: now)
@@ -210,14 +214,28 @@ final class AccessControl: NodePart {
       } else {
         allowance.noteCancel()
       }
-      if let excess {
-        count(excess.reason, from: session.connection)
-        session.refuse(submit.firstRequest + UInt64(index), count: group.count, excess.refusal)
+      allowances[account] = allowance
+      guard let excess else {
+        runs.join(group)
         continue
       }
-      runs.join(group)
+      // The earlier commands of a block may close orders, so only its first command exceeds a limit for certain.
+      let isCertain = !submit.isBlock || index == 0
+      if isCertain {
+        count(excess.reason, from: session.connection)
+        session.refuse(submit.firstRequest + UInt64(index), count: group.count, excess.refusal)
+      }
+      guard submit.isBlock else { continue }
+      endBlock(submit, before: isCertain ? next : index, session, atLimitOf: account)
+      break
     }
     return runs
+  }
+
+  private func endBlock(_ block: SubmitRequest, before end: Int, _ session: ClientSession, atLimitOf owner: AccountID) {
+    guard end < block.engineCommands.count else { return }
+    let refusal = RequestRefusal(.busy, "the block has reached a limit of account \(owner); send its remainder again")
+    session.refuse(block.firstRequest + UInt64(end), count: block.engineCommands.count - end, refusal)
   }
 
   // MARK: Expelled nodes
