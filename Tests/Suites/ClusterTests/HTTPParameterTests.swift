@@ -158,6 +158,8 @@ import Testing
           if reply.status != 200 { reply = try await http.ask(request[0], request[1], query, as: account) }
           #expect(reply.status == 200, "\(operation): \(reply)")
           #expect(sent.filter { reply.warning?.contains("'\($0)'") == true } == [], "\(operation)")
+          let isRemoved = request[1] == "/api/v3/userDataStream"
+          #expect((reply.warning ?? "").contains("Binance removed") == isRemoved, "\(operation)")
         }
       }
     }

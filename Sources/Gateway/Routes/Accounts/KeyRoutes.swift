@@ -40,6 +40,9 @@ actor KeyRoutes: LoopActor {
   /// Creates, renews or ends the caller's listen key.
   func listenKey(_ call: Call) throws(APIError) -> JSON {
     guard let owner = call.account else { throw .noKey }
+    call.parameters.warn(
+      "Binance removed listen keys on 2026-02-20. Use userDataStream.subscribe.signature on /ws-api/v3, which works "
+        + "at Binance and here.")
     if call.operation == .createListenKey {
       let name = try access.listenKeys.create(for: owner)
       return JSON.object { $0["listenKey"] = name }
