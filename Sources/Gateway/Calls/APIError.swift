@@ -11,6 +11,8 @@ struct APIError: Error, Hashable, Sendable {
   var retryAfter: Int?
   /// The answer reaches back before the history that members keep, so a retry would not help.
   var isBeforeHistory = false
+  /// The new order of a replacement whose cancel has failed.
+  var placed: PlacedOrder?
 
   init(_ status: Int, _ code: Int, _ message: String, data: JSON? = nil, retryAfter: Int? = nil) {
     self.status = status
@@ -29,6 +31,13 @@ struct APIError: Error, Hashable, Sendable {
   }
 
   var json: JSON { JSON.object { write(to: &$0) } }
+
+  /// Writes the members of `data` that stand in for the header `Retry-After`, which a socket does not have.
+  func writeRetryTime(now: UInt64, to json: inout JSON) {
+    guard let retryAfter else { return }
+    json[time: "serverTime"] = now
+    json[time: "retryAfter"] = now + UInt64(retryAfter) * 1_000
+  }
 
   /// The same with the times of `data` in a client's unit.
   func converted(to unit: TimeUnit) -> APIError {

@@ -37,6 +37,22 @@ struct Call: Sendable {
 /// Receives the result of a call, on the gateway's event loop.
 typealias AnswerHandler = @Sendable (Result<Answer, APIError>) -> Void
 
+/// The order or list that a response reports as placed. `FaultInjector` judges resends by it.
+struct PlacedOrder: Hashable, Sendable {
+  /// The `orderId`; of a list, that of its first order.
+  let id: UInt64
+  /// Of a list: all its orders have ended.
+  let isClosed: Bool
+  /// An earlier request has placed it.
+  let isRepeat: Bool
+}
+
+extension PlacedOrder {
+  init(_ order: OrderDetail, isRepeat: Bool) {
+    self.init(id: order.dot.orderNumber, isClosed: order.status.isTerminal, isRepeat: isRepeat)
+  }
+}
+
 /// An operation's result: JSON text, the same over HTTP and over a socket.
 struct Answer: Sendable {
   var json: JSON
@@ -46,9 +62,11 @@ struct Answer: Sendable {
   var missingStops: [MissingStop] = []
   /// Likewise: the order has ended before it was filled.
   var hasEndedUnfilled = false
+  var placed: PlacedOrder?
 
-  init(_ json: JSON, orderCount: Int? = nil) {
+  init(_ json: JSON, orderCount: Int? = nil, placed: PlacedOrder? = nil) {
     self.json = json
+    self.placed = placed
     self.orderCount = orderCount
   }
 }

@@ -1,3 +1,5 @@
+import NIOCore
+
 extension HTTPRequest {
   private static let userAgentBytesMax = 100
 
@@ -19,20 +21,76 @@ extension HTTPRequest {
 extension Call {
   private static let termsBytesMax = 1_000
 
-  /// The client order id of the order or list that it places or looks up.
-  var clientID: String? {
-    ["origClientOrderId", "listClientOrderId", "newClientOrderId"].compactMap(parameters.peek).first
+  /// The client order ids of all orders and lists that it places, looks up or cancels.
+  var clientIDs: Set<String> {
+    Set(operation.parameters.filter { $0.hasSuffix("ClientOrderId") }.compactMap(parameters.peek))
   }
 
   /// Nil if the call places no order.
-  func order(placedBy answer: Answer) -> UnknownOrders.Placed? {
-    guard operation.placesOrder, let response = JSONValue(answer.json.utf8) else { return nil }
-    var order = response["newOrderResponse"] ?? response
-    if case .array(let orders)? = response["orders"]?.content, let first = orders.first { order = first }
-    guard let id = order["orderId"].flatMap({ UInt64($0.text) }) else { return nil }
-    let names = operation.parameters.subtracting(Operation.commonParameters).filter { !$0.hasSuffix("ClientOrderId") }
+  var attempt: OrderAttempt? {
+    guard operation.placesOrder else { return nil }
+    let names = operation.parameters.filter { $0.hasSuffix("ClientOrderId") && !$0.hasPrefix("cancel") }
+    return OrderAttempt(
+      clientIDs: Set(names.compactMap(parameters.peek)), terms: terms(as: operation),
+      termsAlone: operation == .cancelReplace ? terms(as: .placeOrder) : nil)
+  }
+
+  private func terms(as operation: Operation) -> String {
+    let names = operation.parameters.subtracting(Operation.commonParameters).filter {
+      !$0.hasSuffix("ClientOrderId") || $0 == "cancelOrigClientOrderId"
+    }
     let pairs = names.sorted().compactMap { name in parameters.peek(name).map { "\(name)=\($0)" } }
-    let terms = "\(operation.request)?\(pairs.joined(separator: "&"))".clipped(utf8Max: Self.termsBytesMax)
-    return UnknownOrders.Placed(id: id, clientID: clientID, terms: terms)
+    return "\(operation.request)?\(pairs.joined(separator: "&"))".clipped(utf8Max: Self.termsBytesMax)
+  }
+
+  /// Whether a second copy of it can place a second order. With `STOP_ON_FAILURE`, it finds the old order gone.
+  var canDouble: Bool { operation.placesOrder && parameters.peek("cancelReplaceMode") != "STOP_ON_FAILURE" }
+
+  /// The kinds of orders whose existence its response would reveal.
+  var coverage: UnknownOrders.Coverage {
+    switch operation {
+    case .openOrders, .openLists, .cancelOpenOrders, .customerOrders: .open
+    case .accountTrades: .closed
+    case .allOrders, .allLists, .account: [.open, .closed]
+    default: []
+    }
+  }
+}
+
+extension UnknownOrders {
+  /// Notes all that a call and its result say about the client's orders.
+  mutating func note(_ call: Call, _ result: Result<Answer, APIError>, arrival: NIODeadline) -> Resend? {
+    if case .failure(let error) = result, error.status >= 500 { return nil }
+    let parameters = call.parameters
+    if call.operation == .cancelReplace {
+      let orderID = parameters.peek("cancelOrderId").flatMap { UInt64($0) }
+      forget(clientID: parameters.peek("cancelOrigClientOrderId"), orderID: orderID)
+    } else if call.operation == .order || call.operation == .orderList {
+      forget(clientID: parameters.peek("origClientOrderId"))
+    }
+    guard let attempt = call.attempt else { return nil }
+    if let placed = result.placed { return note(attempt, placed: placed, arrival: arrival) }
+    // A replacement may have this error inside its `data`.
+    guard case .failure(let error) = result, error.json.utf8.contains(Array(APIError.duplicate.message.utf8)) else {
+      return nil
+    }
+    return resend(rejectedAsDuplicate: attempt)
+  }
+}
+
+extension Result where Success == Answer, Failure == APIError {
+  var placed: PlacedOrder? {
+    switch self {
+    case .success(let answer): answer.placed
+    case .failure(let error): error.placed
+    }
+  }
+
+  /// The text that may show orders. A replacement that has failed in part has it in `data`.
+  var shown: JSON? {
+    switch self {
+    case .success(let answer): answer.json
+    case .failure(let error): error.data
+    }
   }
 }

@@ -11,6 +11,7 @@ package final class FaultInjector: Sendable {
   static let clientsMax = 1_000
   private static let streamMilliseconds = 10_000...20_000
   private static let notice = "The demo has injected this fault."
+  private static let advice = "Query an order by its client order id, and resend it only if it does not exist."
 
   private struct State {
     var random: SeededGenerator
@@ -49,10 +50,13 @@ package final class FaultInjector: Sendable {
       }
       // The bot of any account may also send requests without its key.
       let bots = client.hasKey ? 1 : max(state.accountCount, 1)
-      switch state.clients[client]?.schedule.refusal(at: now, bots: bots) {
+      switch state.clients[client]?.schedule.refusal(at: now, bots: bots, isOrder: call.canDouble) {
       case nil: return nil
       case .unavailable:
         state.report.unavailable += 1
+        if call.canDouble, let attempt = call.attempt {
+          state.clients[client]?.unknown.add(attempt, placed: nil, at: now)
+        }
         log("503 to \(client) for \(request), which had no effect")
         return .unavailable(Self.notice)
       case .rateLimit(let seconds):
@@ -65,37 +69,38 @@ package final class FaultInjector: Sendable {
       }
     }
     if let error { throw error }
-    return { result in
-      let answer: Answer
-      switch result {
-      case .success(let success): answer = success
-      case .failure(let error):
-        // A replacement whose cancel has failed may still have placed its order.
-        guard let data = error.data else { return result }
-        answer = Answer(data)
-      }
-      return self.hides(answer, to: call, from: client, arrival: now) ? .failure(.timeout) : result
-    }
+    return { self.hides($0, of: call, from: client, arrival: now) ? .failure(.timeout) : $0 }
   }
 
-  /// Whether the client gets -1007 instead of the response to an order that was placed.
+  /// Judges a call, and warns its client of a resend that is safe only at Rialto.
+  /// - Returns: whether the client gets -1007 instead of the response to an order that was placed.
   func hides(
-    _ answer: Answer, to call: Call, from client: Client, arrival: NIODeadline, now: NIODeadline = .now()
+    _ result: Result<Answer, APIError>, of call: Call, from client: Client, arrival: NIODeadline,
+    now: NIODeadline = .now()
   ) -> Bool {
     state.withLock { state in
       guard var (schedule, unknown) = state.clients[client] else { return false }
       defer { state.clients[client] = (schedule, unknown) }
       state.report.add(unknown.expire(at: now), of: client)
-      if let order = call.order(placedBy: answer) {
-        unknown.notePlaced(order, arrival: arrival)
-        if schedule.timesOut(at: now) {
-          unknown.add(order, at: now)
-          state.report.timeouts += 1
-          log("-1007 to \(client) for \(call.operation.request), which placed order \(order.id)")
-          return true
-        }
+      switch unknown.note(call, result, arrival: arrival) {
+      case nil: break
+      case .refused:
+        state.report.riskyResends += 1
+        call.parameters.warn("Binance refuses such a resend (-2010) only while the order is open. \(Self.advice)")
+      case .placedAgain(let mistake):
+        state.report.add([mistake], of: client)
+        call.parameters.warn("\(mistake.cause.reason). \(Self.advice)")
       }
-      unknown.noteResponse(to: call.clientID) { answer.json.utf8.contains(Array(#""orderId":\#($0),"#.utf8)) }
+      if let order = result.placed, let attempt = call.attempt, schedule.timesOut(at: now) {
+        unknown.add(attempt, placed: order, at: now)
+        state.report.timeouts += 1
+        log("-1007 to \(client) for \(call.operation.request), which placed order \(order.id)")
+        return true
+      }
+      guard let text = result.shown?.utf8 else { return false }
+      unknown.noteResponse(to: call.clientIDs, covering: call.coverage) {
+        text.contains(Array(#""orderId":\#($0),"#.utf8))
+      }
       return false
     }
   }

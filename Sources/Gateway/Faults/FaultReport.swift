@@ -16,8 +16,25 @@ package struct FaultReport: Sendable {
     }
   }
 
+  package enum Cause: String, Sendable {
+    case newID = "new_id"
+    case resentClosed = "resent_closed"
+    case resentAfter503 = "resent_after_503"
+
+    /// A sentence without its full stop.
+    package var reason: String {
+      switch self {
+      case .newID: "An equal order followed -1007 without a query, so the order was placed twice"
+      case .resentClosed: "Binance would place this order twice: it accepts an id again once its order has closed"
+      case .resentAfter503: "Binance could place this order twice: a 503 may mean success there, so it needs a query"
+      }
+    }
+  }
+
   package struct DoubledOrder: Sendable {
     package let client: Client
+    package let cause: Cause
+    /// Two if Rialto has placed both copies; otherwise one.
     package let orderIDs: [UInt64]
     package let request: String
   }
@@ -30,14 +47,16 @@ package struct FaultReport: Sendable {
   package var closedStreams = 0
   /// How many requests have ignored `Retry-After`, by client and route.
   package var earlyRequests: [Client: [String: Int]] = [:]
+  /// Resends that Binance would have refused only because the order was still open.
+  package var riskyResends = 0
   package private(set) var doubledCount = 0
   /// At most `listedOrdersMax`.
   package private(set) var doubled: [DoubledOrder] = []
 
-  mutating func add(_ pairs: [UnknownOrders.Pair], of client: Client) {
-    doubledCount += pairs.count
-    doubled += pairs.prefix(Self.listedOrdersMax - doubled.count).map {
-      DoubledOrder(client: client, orderIDs: [$0.first.id, $0.secondID], request: $0.first.terms)
+  mutating func add(_ mistakes: [UnknownOrders.Mistake], of client: Client) {
+    doubledCount += mistakes.count
+    doubled += mistakes.prefix(Self.listedOrdersMax - doubled.count).map {
+      DoubledOrder(client: client, cause: $0.cause, orderIDs: $0.orderIDs, request: $0.terms)
     }
   }
 }

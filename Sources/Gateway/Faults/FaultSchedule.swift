@@ -46,6 +46,8 @@ struct FaultSchedule {
   private var random: SeededGenerator
   private var refusals = Pace()
   private var timeouts = Pace()
+  /// Nil once an order has got a 503. Few requests of a bot may be orders, so chance alone may never refuse one.
+  private var firstRefusedOrder: Pace? = Pace()
   private var wait: Range<NIODeadline>?
   /// How many requests have got 429 in this wait, except for those that may have been in flight.
   private var refused = 0
@@ -54,13 +56,19 @@ struct FaultSchedule {
   init(_ random: SeededGenerator) { self.random = random }
 
   /// Call it for each request, before the request has any effect. The two kinds of refusal alternate.
-  /// - Parameter bots: how many programs may share this client. Each learns of a wait only from a 429 of its own.
-  mutating func refusal(at now: NIODeadline, bots: Int = 1) -> Refusal? {
+  /// - Parameters:
+  ///   - bots: how many programs may share this client. Each learns of a wait only from a 429 of its own.
+  ///   - isOrder: whether a second copy of the request could place a second order.
+  mutating func refusal(at now: NIODeadline, bots: Int = 1, isOrder: Bool = false) -> Refusal? {
     if let wait, now + Self.tolerance < wait.upperBound {
       let seconds = Int(((wait.upperBound - now).nanoseconds + 999_999_999) / 1_000_000_000)
       let isLate = now > wait.lowerBound + Self.inFlightTime
       if isLate { refused += 1 }
       return .stillLimited(seconds: seconds, isIgnored: isLate && refused > bots)
+    }
+    if isOrder, firstRefusedOrder?.strikes(at: now, &random) == true {
+      firstRefusedOrder = nil
+      return .unavailable
     }
     guard refusals.strikes(at: now, &random) else { return nil }
     wasRateLimit.toggle()

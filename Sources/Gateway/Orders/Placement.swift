@@ -15,6 +15,7 @@ struct Placement: Sendable {
 
   func answer(_ state: AccountOrder, _ trades: some Sequence<AccountTrade>, isRepeat: Bool) -> Answer {
     var answer = Answer(state.placed(market, responseType, trades), orderCount: orderCount)
+    answer.placed = PlacedOrder(state.detail, isRepeat: isRepeat)
     answer.hasEndedUnfilled = state.detail.hasEndedUnfilled
     if order.isStop { answer.missingStops = MissingStop.all(in: [state.detail], asked: [order], isRepeat: isRepeat) }
     return answer

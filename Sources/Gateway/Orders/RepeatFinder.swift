@@ -197,6 +197,7 @@ extension OrderRequest {
   func answer(repeating first: OrderReport, in market: Market) throws(APIError) -> Answer {
     guard repeats(first.order, in: market) else { throw .duplicate }
     var answer = Answer(first.order.placed(market, responseType, first.trades))
+    answer.placed = PlacedOrder(first.order.detail, isRepeat: true)
     answer.missingStops = MissingStop.all(in: [first.order.detail], asked: [order], isRepeat: true)
     return answer
   }

@@ -275,14 +275,10 @@ final class CallSession: SocketSession, @unchecked Sendable {
 extension APIError {
   fileprivate static let notSubscribed = APIError(400, -2036, "User Data Stream subscription not active.")
 
-  /// A socket has no header `Retry-After`, so `data` names the time.
   fileprivate func withRetryTime(now: UInt64) -> APIError {
-    guard let retryAfter, data == nil else { return self }
+    guard retryAfter != nil, data == nil else { return self }
     var error = self
-    error.data = JSON.object {
-      $0[time: "serverTime"] = now
-      $0[time: "retryAfter"] = now + UInt64(retryAfter) * 1_000
-    }
+    error.data = JSON.object { writeRetryTime(now: now, to: &$0) }
     return error
   }
 }

@@ -40,6 +40,23 @@ import Testing
     #expect(report["closed_streams"] as? Int == 2 && line["results"] == nil, "\(line)")
   }
 
+  @Test func resendsThatOnlyRialtoForgivesAreCaught() async throws {
+    let place = try TemporaryDirectory()
+    let demo = try await Demo(in: place, options: "--faults")
+    let bots = try await shell(
+      #"PYTHONPATH=$1/Kit exec python3 -B "$1/Bots/resends.py" "$2""#, [Self.outside, demo.start.http])
+    #expect(bots.code == 0, "\(bots)")
+    let line = try await lastLine(of: demo)
+    let report = try #require(line["faults"] as? [String: Any])
+    let rows = try #require(report["doubled_orders"] as? [[String: Any]])
+    func accounts(_ cause: String) -> Set<Int> {
+      Set(rows.filter { $0["cause"] as? String == cause }.compactMap { $0["account"] as? Int })
+    }
+    #expect(accounts("resent_closed") == [1, 2, 3, 4] && accounts("new_id").isEmpty, "\(report)")
+    // On a slow machine, the first four accounts may meet a 503 too.
+    #expect(accounts("resent_after_503").subtracting([1, 2, 3, 4]) == [5], "\(report)")
+  }
+
   @Test func theReportSharesTheLastLineWithTheResults() async throws {
     let place = try TemporaryDirectory()
     let line = try await lastLine(of: try await Demo(in: place, options: "--faults --market SOL-USDT@150"))

@@ -106,7 +106,7 @@ import Testing
         #expect(try await open(at: http) == ["s\(number)"])
 
         let half = try await refusal("CANCEL_ONLY")
-        #expect(half.status == 409 && half.description.contains(words), "\(half)")
+        #expect(half.status == (isShortOfMemory ? 409 : 429) && half.description.contains(words), "\(half)")
         #expect(half.description.contains(#""cancelResult":"SUCCESS","newOrderResult":"FAILURE""#), "\(half)")
         #expect(half.warning?.contains("is not open") == true)
         #expect(try await open(at: http).isEmpty)

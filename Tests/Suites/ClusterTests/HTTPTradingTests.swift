@@ -191,8 +191,13 @@ import Testing
         #expect(refused.status == 429)
         #expect(try await http.get("openOrders", as: 7).rows.count == 1)
         let only = terms + "&orderRateLimitExceededMode=CANCEL_ONLY"
-        #expect(try await http.ask("POST", "order/cancelReplace", only, as: 7).status == 409)
+        let half = try await http.ask("POST", "order/cancelReplace", only, as: 7)
+        #expect(half.status == 429 && half["code"] == "-2021", "\(half)")
         #expect(try await http.get("openOrders", as: 7).description == "[]")
+        let neither = try await http.ask("POST", "order/cancelReplace", only, as: 7)
+        #expect(neither.status == 429 && neither["code"] == "-2022", "\(neither)")
+        let allowed = only.replacing("STOP_ON", with: "ALLOW")
+        #expect(try await http.ask("POST", "order/cancelReplace", allowed, as: 7).status == 400)
       }
     }
   }

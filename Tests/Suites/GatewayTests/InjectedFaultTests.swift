@@ -31,6 +31,18 @@ private func at(_ milliseconds: Int) -> NIODeadline { .uptimeNanoseconds(UInt64(
     for seed: UInt64 in 0..<100 { #expect(Set(minute(stepMilliseconds: step, seed: seed)) == [200, 429, 503, 504]) }
   }
 
+  @Test func aBotThatMostlyReadsGetsA503ForAnOrder() {
+    for seed: UInt64 in 0..<100 {
+      var schedule = FaultSchedule(SeededGenerator(seed: seed))
+      var refusedOrders = 0
+      for time in stride(from: 0, through: 60_000, by: 100) {
+        let isOrder = time % 10_000 == 0
+        if schedule.refusal(at: at(time), isOrder: isOrder) == .unavailable, isOrder { refusedOrders += 1 }
+      }
+      #expect(refusedOrders > 0, "seed \(seed)")
+    }
+  }
+
   @Test func aFastBotCanWork() {
     for seed: UInt64 in 0..<100 { #expect(minute(stepMilliseconds: 10, seed: seed).count { $0 == 200 } > 4_000) }
   }
@@ -56,34 +68,130 @@ private func at(_ milliseconds: Int) -> NIODeadline { .uptimeNanoseconds(UInt64(
 }
 
 @Suite(.takesTurns) struct FaultInjectorTests {
-  /// A client whose order 10, with the client order id `a`, has just got -1007.
+  /// A client whose order with the client order id `a` has just got -1007 (it is order 10), or 503.
   private struct Bot {
+    typealias Pairs = [(String, String)]
+
     let injector = FaultInjector(seed: 1) { _ in }
     let client = FaultReport.Client.account(AccountID(7))
 
-    init() throws {
+    init(_ operation: Operation = .placeOrder, _ more: Pairs = [], isClosed: Bool = false) throws {
       _ = try injector.admit(Call(operation: .ping, parameters: Parameters()), from: client, now: at(0))
-      try #require(!place(9, "before", time: 0) && place(10, "a", time: 10_000))
+      try #require(!place(9, "before", time: 0))
+      let pairs = [("price", "5"), ("newClientOrderId", "a")] + more
+      let isHidden = get(10, operation, pairs, isClosed: isClosed, time: 10_000)
+      try #require(isHidden)
+    }
+
+    init(refused operation: Operation, _ more: Pairs = []) throws {
+      let call = Call(operation: operation, parameters: Parameters([("price", "5"), ("newClientOrderId", "a")] + more))
+      _ = try injector.admit(call, from: client, now: at(0))
+      // Other requests get a 429 first.
+      for time in call.canDouble ? [10_000] : [10_000, 20_000, 30_000] {
+        _ = try? injector.admit(call, from: client, now: at(time))
+      }
+      try #require(injector.report.unavailable == 1)
     }
 
     var doubled: [[UInt64]] { injector.report.doubled.map(\.orderIDs) }
+    var causes: [FaultReport.Cause] { injector.report.doubled.map(\.cause) }
 
     /// - Returns: whether it gets -1007.
     @discardableResult
-    func place(_ id: Int, _ name: String, price: String = "5", time: Int = 11_000, arrival: Int? = nil) -> Bool {
+    func place(
+      _ id: Int, _ name: String, price: String = "5", isClosed: Bool = false, isRepeat: Bool = false,
+      time: Int = 11_000, arrival: Int? = nil
+    ) -> Bool {
       let pairs = [("price", price), ("newClientOrderId", name), ("timestamp", "\(time)")]
-      return get(id, .placeOrder, pairs, time: time, arrival: arrival)
+      return get(id, .placeOrder, pairs, isClosed: isClosed, isRepeat: isRepeat, time: time, arrival: arrival)
     }
 
     @discardableResult
     func get(
-      _ id: Int, _ operation: Operation, _ pairs: [(String, String)] = [], time: Int = 11_000, arrival: Int? = nil
+      _ id: Int, _ operation: Operation, _ pairs: Pairs = [], isClosed: Bool = false, isRepeat: Bool = false,
+      time: Int = 11_000, arrival: Int? = nil
     ) -> Bool {
-      injector.hides(
-        Answer(JSON(Array(#"{"orderId":\#(id),"orderListId":-1}"#.utf8))),
-        to: Call(operation: operation, parameters: Parameters(pairs)), from: client, arrival: at(arrival ?? time),
-        now: at(time))
+      var answer = Answer(JSON(Array(#"{"orderId":\#(id),"orderListId":-1}"#.utf8)))
+      if operation.placesOrder { answer.placed = PlacedOrder(id: UInt64(id), isClosed: isClosed, isRepeat: isRepeat) }
+      let call = Call(operation: operation, parameters: Parameters(pairs))
+      return injector.hides(.success(answer), of: call, from: client, arrival: at(arrival ?? time), now: at(time))
     }
+
+    /// - Returns: the warnings of the response.
+    @discardableResult
+    func fail(_ operation: Operation, _ pairs: Pairs, with error: APIError) -> String? {
+      let call = Call(operation: operation, parameters: Parameters(pairs))
+      _ = injector.hides(.failure(error), of: call, from: client, arrival: at(11_000), now: at(11_000))
+      return call.parameters.warnings(isRefused: true).header
+    }
+  }
+
+  @Test(arguments: [true, false]) func binancePlacesAResendAgainOnceTheOrderHasClosed(isClosed: Bool) throws {
+    let bot = try Bot()
+    bot.place(10, "a", isClosed: isClosed, isRepeat: true)
+    // A query after the resend comes too late.
+    bot.get(10, .order, [("origClientOrderId", "a")])
+    #expect(bot.causes == (isClosed ? [.resentClosed] : []))
+    #expect(bot.injector.report.riskyResends == (isClosed ? 0 : 1))
+  }
+
+  @Test func binancePlacesAResendThatRialtoRejectsForItsOtherPrice() throws {
+    let bot = try Bot(isClosed: true)
+    #expect(bot.fail(.placeOrder, [("price", "6"), ("newClientOrderId", "a")], with: .funds) == nil)
+    #expect(bot.fail(.placeOrder, [("price", "6"), ("newClientOrderId", "b")], with: .duplicate) == nil)
+    let warning = bot.fail(.placeOrder, [("price", "6"), ("newClientOrderId", "a")], with: .duplicate)
+    #expect(warning?.hasPrefix("Binance would place this order twice") == true)
+    #expect(bot.doubled == [[10]] && bot.causes == [.resentClosed])
+  }
+
+  @Test(arguments: ["a", "b"], [true, false]) func a503NeedsAQueryToo(name: String, isClosed: Bool) throws {
+    let blind = try Bot(refused: .placeOrder)
+    blind.fail(.order, [("origClientOrderId", "other")], with: .unknownOrder)
+    blind.fail(.order, [("origClientOrderId", "a")], with: .timeout)
+    blind.fail(.cancelOrder, [("origClientOrderId", "a")], with: .unknownToCancel)
+    blind.get(1, isClosed ? .openOrders : .accountTrades)
+    blind.place(11, name, isClosed: isClosed)
+    let isRefusedByBinance = name == "a" && !isClosed
+    #expect(blind.causes == (isRefusedByBinance ? [] : [.resentAfter503]))
+    #expect(blind.injector.report.riskyResends == (isRefusedByBinance ? 1 : 0))
+
+    let queries: [Operation] = [.order, .allOrders, isClosed ? .accountTrades : .openOrders]
+    for query in queries {
+      let bot = try Bot(refused: .placeOrder)
+      if query == .order {
+        bot.fail(query, [("origClientOrderId", "a")], with: .unknownOrder)
+      } else {
+        bot.get(1, query)
+      }
+      bot.place(11, name, isClosed: isClosed)
+      bot.place(12, "c", isClosed: !isClosed)
+      #expect(bot.doubled.isEmpty && bot.injector.report.riskyResends == 0, "\(query)")
+    }
+  }
+
+  @Test(arguments: ["STOP_ON_FAILURE", "ALLOW_FAILURE"])
+  func aReplacementThatNeedsItsOldOrderMayBeResentAfterA503(mode: String) throws {
+    let terms = [("cancelReplaceMode", mode), ("cancelOrderId", "3")]
+    let bot = try Bot(refused: .cancelReplace, terms)
+    bot.get(11, .cancelReplace, terms + [("price", "5"), ("newClientOrderId", "a")], isClosed: true, time: 31_000)
+    #expect(bot.causes == (mode == "ALLOW_FAILURE" ? [.resentAfter503] : []))
+  }
+
+  @Test(arguments: [("cancelOrigClientOrderId", "a"), ("cancelOrderId", "10")])
+  func anOrderThatIsReplacedByItsIDIsNotBlamed(name: String, value: String) throws {
+    let replacement = [("price", "5"), (name, value), ("newClientOrderId", "c")]
+    let chain = try Bot(.cancelReplace, [("cancelOrigClientOrderId", "before")])
+    chain.get(11, .cancelReplace, replacement)
+    let both = try Bot()
+    both.place(11, "b")
+    both.get(12, .cancelReplace, replacement)
+    #expect(chain.doubled.isEmpty && both.doubled.isEmpty)
+  }
+
+  @Test func aPlainOrderCanDoubleAReplacement() throws {
+    let bot = try Bot(.cancelReplace, [("cancelOrderId", "9"), ("cancelReplaceMode", "STOP_ON_FAILURE")])
+    bot.place(11, "b")
+    #expect(bot.doubled == [[10, 11]] && bot.causes == [.newID])
   }
 
   @Test func aResendUnderANewIDLooksDoubledOnce() throws {
@@ -108,7 +216,7 @@ private func at(_ milliseconds: Int) -> NIODeadline { .uptimeNanoseconds(UInt64(
   @Test func aClientThatKeepsTrackOfBothOrdersHasMeantBoth() throws {
     let bot = try Bot()
     bot.place(11, "b")
-    bot.place(10, "a")
+    bot.place(10, "a", isRepeat: true)
     #expect(bot.doubled.isEmpty)
   }
 
@@ -142,16 +250,13 @@ private func at(_ milliseconds: Int) -> NIODeadline { .uptimeNanoseconds(UInt64(
   }
 
   @Test func aReplacementThatFailsInPartCanDoubleAnOrder() throws {
-    let (injector, client) = (FaultInjector(seed: 1) { _ in }, FaultReport.Client.account(AccountID(7)))
-    let call = Call(operation: .cancelReplace, parameters: Parameters([("price", "5")]))
-    func response(_ id: Int) -> JSON { JSON(Array(#"{"newOrderResponse":{"orderId":\#(id),"price":"5"}}"#.utf8)) }
-    let past = NIODeadline.now() - .seconds(10)
-    _ = try injector.admit(call, from: client, now: .now())
-    try #require(!injector.hides(Answer(response(9)), to: call, from: client, arrival: past, now: past))
-    try #require(injector.hides(Answer(response(10)), to: call, from: client, arrival: past, now: past + .seconds(9)))
-    let filter = try injector.admit(call, from: client, now: past + .seconds(10))
-    _ = filter(.failure(APIError(409, -2021, "", data: response(11))))
-    #expect(injector.report.doubled.map(\.orderIDs) == [[10, 11]])
+    let bot = try Bot(.cancelReplace, [("cancelOrderId", "9")])
+    var answer = Answer(.raw("{}"))
+    answer.placed = PlacedOrder(id: 11, isClosed: false, isRepeat: false)
+    let half = CancelReplace(cancelled: .failure(.unknownToCancel), placed: .success(answer))
+    let error = try #require(#expect(throws: APIError.self) { try half.answer(now: 0) })
+    bot.fail(.cancelReplace, [("price", "5"), ("cancelOrderId", "9"), ("newClientOrderId", "b")], with: error)
+    #expect(bot.doubled == [[10, 11]])
   }
 
   @Test func botsThatShareAClientEachLearnOfItsWaitWithoutBlame() {

@@ -164,20 +164,32 @@ import Testing
 
   @Test func bothHalvesOfAReplacementAreTold() throws {
     let both = CancelReplace(cancelled: .success(Self.done), placed: .success(Answer(Self.done, orderCount: 3)))
-    #expect(try both.answer().orderCount == 3)
+    #expect(try both.answer(now: 0).orderCount == 3)
     #expect(
-      try both.answer().json.text == """
+      try both.answer(now: 0).json.text == """
         {"cancelResult":"SUCCESS","newOrderResult":"SUCCESS","cancelResponse":{},"newOrderResponse":{}}
         """)
   }
 
   private static func failure(_ outcome: CancelReplace) -> APIError? {
     do throws(APIError) {
-      _ = try outcome.answer()
+      _ = try outcome.answer(now: 5_000)
       return nil
     } catch {
       return error
     }
+  }
+
+  @Test func aReplacementAtTheLimitSaysHowLongToWait() {
+    let limit = APIError.tooManyOrders(limit: 1, retryAfter: 3)
+    let half = Self.failure(CancelReplace(cancelled: .success(Self.done), placed: .failure(limit), limit: limit))
+    let neither = Self.failure(CancelReplace(cancelled: .failure(.unknownToCancel), limit: limit))
+    #expect(half?.code == -2021 && neither?.code == -2022)
+    for error in [half, neither] {
+      #expect(error?.status == 429 && error?.retryAfter == 3)
+      #expect(error?.data?.text.hasSuffix(#","serverTime":5000,"retryAfter":8000}"#) == true)
+    }
+    #expect(Self.failure(CancelReplace(cancelled: .failure(.timeout), limit: limit)) == .timeout)
   }
 
   @Test func halfAReplacementIsAConflict() {

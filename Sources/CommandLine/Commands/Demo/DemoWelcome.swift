@@ -159,15 +159,39 @@ struct DemoWelcome {
 
 
       def call(method: str, path: str, signed: bool = True, **parameters: object) -> Any:
+          """For requests that may take effect twice without harm. Returns None if an order does not exist."""
           for _ in range(5):
               status, seconds, answer = send(method, path, signed, parameters)
               if status == 200:
                   return answer
-              # After 429 and 503 nothing has happened. After 504 (-1007) the request may have taken effect.
-              if status not in (429, 503, 504):
+              if answer["code"] == -2013:
+                  return None
+              if status != 429 and status < 500:
                   break
               print(f"{answer['msg']} Resending in {seconds} s.", flush=True)
               time.sleep(seconds)
+          raise RuntimeError(answer["msg"])
+
+
+      def place(**terms: str) -> None:
+          """Places an order once. Its id alone cannot ensure that: Binance accepts the id of a filled order again."""
+          name = uuid.uuid4().hex
+          order: dict[str, object] = {"symbol": SYMBOL, "newClientOrderId": name, "recvWindow": 2_000, **terms}
+          for _ in range(5):
+              status, seconds, answer = send("POST", "/api/v3/order", True, order)
+              if status == 200:
+                  return
+              if status == 429:
+                  print(f"{answer['msg']} Resending in {seconds} s.", flush=True)
+                  time.sleep(seconds)
+              elif status >= 500:
+                  # After any 5XX the order may exist, or may still arrive until its recvWindow has passed.
+                  print(f"{answer['msg']} Querying the order in 2 s.", flush=True)
+                  time.sleep(2)
+                  if call("GET", "/api/v3/order", symbol=SYMBOL, origClientOrderId=name):
+                      return
+              else:
+                  break
           raise RuntimeError(answer["msg"])
 
 
@@ -180,9 +204,7 @@ struct DemoWelcome {
           best = call("GET", "/api/v3/ticker/bookTicker", signed=False, symbol=SYMBOL)
           tick = Decimal("\#(tick.decimal(Int64(1)))")
           for side, price in ("BUY", Decimal(best["bidPrice"]) + tick), ("SELL", Decimal(best["askPrice"]) - tick):
-              order = {"side": side, "type": "LIMIT_MAKER", "price": f"{price:f}", "quantity": QUANTITY}
-              # With a client order id, the order takes effect once, however often `call` resends it.
-              call("POST", "/api/v3/order", signed=True, symbol=SYMBOL, newClientOrderId=uuid.uuid4().hex, **order)
+              place(side=side, type="LIMIT_MAKER", price=f"{price:f}", quantity=QUANTITY)
 
 
       def main() -> None:

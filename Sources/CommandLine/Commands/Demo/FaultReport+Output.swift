@@ -17,11 +17,15 @@ extension FaultReport {
       row.add(present: members)
       return row
     }
+    let orders: [JSONLine] = doubled.map { order in
+      let (cause, reason) = (order.cause.rawValue, order.cause.reason)
+      return row(
+        of: order.client, ["request": order.request, "order_ids": order.orderIDs, "cause": cause, "reason": reason])
+    }
     return JSONLine([
       "rate_limits": rateLimits, "unavailable": unavailable, "timeouts": timeouts, "closed_streams": closedStreams,
       "ignored_retry_after": earlyRows.map { row(of: $0.client, ["request": $0.request, "count": $0.count]) },
-      "doubled_order_count": doubledCount,
-      "doubled_orders": doubled.map { row(of: $0.client, ["request": $0.request, "order_ids": $0.orderIDs]) },
+      "risky_resends": riskyResends, "doubled_order_count": doubledCount, "doubled_orders": orders,
     ])
   }
 
@@ -33,8 +37,14 @@ extension FaultReport {
       "Requests that ignored Retry-After: \(early == 0 ? "none" : early.grouped)",
     ]
     lines += earlyRows.map { "  \($0.client): \($0.request), \($0.count.counted("time"))" }
-    lines.append("Orders that look doubled: \(doubledCount == 0 ? "none" : doubledCount.grouped)")
-    lines += doubled.map { "  \($0.client): order \($0.orderIDs[1]) repeats \($0.orderIDs[0]), \($0.request)" }
+    if riskyResends > 0 {
+      lines.append("Resends that Binance would refuse only because the order was still open: \(riskyResends.grouped)")
+    }
+    lines.append("Orders that look doubled, here or at Binance: \(doubledCount == 0 ? "none" : doubledCount.grouped)")
+    for order in doubled {
+      let ids = order.orderIDs.reversed().map { "\($0)" }.joined(separator: " repeats ")
+      lines += ["  \(order.client): order \(ids), \(order.request)", "    \(order.cause.reason)."]
+    }
     return lines + (doubledCount > doubled.count ? ["  and \((doubledCount - doubled.count).grouped) more"] : [])
   }
 

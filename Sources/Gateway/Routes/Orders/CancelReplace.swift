@@ -26,7 +26,7 @@ struct ReplaceRequest: Sendable {
   func doubt(about old: AccountOrder) -> APIError {
     parameters.warn(
       "The replacement of order \(old.dot.orderNumber) may still take effect, even if that order is shown as open. "
-        + "Send it again with the same 'newClientOrderId'.")
+        + "Query the new order. Send it again with the same 'newClientOrderId' if it does not exist.")
     return .timeout
   }
 
@@ -42,9 +42,16 @@ struct ReplaceRequest: Sendable {
   /// - Parameter reason: why it was not. Only `unknownToCancel` is a final answer that the order is not open.
   func placesAlone(after reason: APIError) -> Bool { !needsOldOrder && reason == .unknownToCancel }
 
+  /// The refusal of the new order, if it turns the response into a 429. Binance does that only for `STOP_ON_FAILURE`.
+  func limit<Value>(in result: Result<Value, APIError>) -> APIError? {
+    guard needsOldOrder, case .failure(let refusal) = result, refusal.status == 429 else { return nil }
+    return refusal
+  }
+
   /// The results once an order is cancelled. It warns of each stop that no longer protects the account.
   func results(of cancellation: Cancellation, _ old: AccountOrder, placed: Result<Answer, APIError>) -> CancelReplace {
-    let results = CancelReplace(cancelled: .success(cancellation.json(market)), placed: result(of: placed))
+    let results = CancelReplace(
+      cancelled: .success(cancellation.json(market)), placed: result(of: placed), limit: limit(in: placed))
     var lost = cancellation.orders.map(\.detail).filter(\.isStopLoss)
     if case .success(let answer) = placed {
       // The client has chosen what replaces the order that it named, but may not think of the rest of its list.
@@ -72,26 +79,36 @@ struct CancelReplace {
   var cancelled: Result<JSON, APIError>
   /// Nil if it was not attempted.
   var placed: Result<Answer, APIError>?
+  /// As `ReplaceRequest.limit`.
+  var limit: APIError?
 
   /// - Throws: -2021 if one of them took effect, -2022 if none did; -1007 if that is not known; or the 503 of a half
   ///   that the node could not judge, if neither took effect.
-  func answer() throws(APIError) -> Answer {
+  func answer(now: UInt64) throws(APIError) -> Answer {
     let placedJSON = placed.map { $0.map(\.json) }
     let data = JSON.object { json in
       json["cancelResult"] = Self.word(cancelled)
       json["newOrderResult"] = Self.word(placedJSON)
       json.member("cancelResponse", Self.response(cancelled))
       json.member("newOrderResponse", Self.response(placedJSON))
+      limit?.writeRetryTime(now: now, to: &json)
     }
+    var failure: APIError
     switch (cancelled, placed) {
-    case (.success, .success(let answer)): return Answer(data, orderCount: answer.orderCount)
+    case (.success, .success(let answer)): return Answer(data, orderCount: answer.orderCount, placed: answer.placed)
     case (.failure(.timeout), _), (_, .failure(.timeout)): throw .timeout
     case (.success, _), (_, .success):
-      throw APIError(409, -2021, "Order cancel-replace partially failed.", data: data)
+      failure = APIError(409, -2021, "Order cancel-replace partially failed.", data: data)
     case (.failure(let error), _) where error.status == 503: throw error
     case (_, .failure(let error)) where error.status == 503: throw error
-    case (.failure, _): throw APIError(400, -2022, "Order cancel-replace failed.", data: data)
+    case (.failure, _): failure = APIError(400, -2022, "Order cancel-replace failed.", data: data)
     }
+    if case .success(let answer)? = placed { failure.placed = answer.placed }
+    if let limit {
+      failure.status = limit.status
+      failure.retryAfter = limit.retryAfter
+    }
+    throw failure
   }
 
   private static func word(_ result: Result<JSON, APIError>?) -> String {

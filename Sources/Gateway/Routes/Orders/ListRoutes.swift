@@ -51,7 +51,10 @@ actor ListRoutes: LoopActor {
     let found = placed.reports.map(\.order.detail)
     call.parameters.warn(of: MissingStop.all(in: found, asked: request.list.orders, isRepeat: placed.isRepeat), market)
     let reports = placed.reports.map { $0.order.placed(market, request.responseType, $0.trades) }
-    return Answer(placed.list.json(market, reports: reports, isFinal: placed.isFinal), orderCount: placed.orderCount)
+    let isClosed = found.allSatisfy(\.status.isTerminal)
+    return Answer(
+      placed.list.json(market, reports: reports, isFinal: placed.isFinal), orderCount: placed.orderCount,
+      placed: PlacedOrder(id: found[0].dot.orderNumber, isClosed: isClosed, isRepeat: placed.isRepeat))
   }
 
   /// Places a list, or finds the first one with its client id.

@@ -8,6 +8,7 @@ actor ReplaceRoutes: LoopActor {
   private let repeats: RepeatFinder
   private let marketData: MarketData
   nonisolated var executor: LoopExecutor { marketData.executor }
+  private var now: UInt64 { admission.catalog.milliseconds }
 
   init(
     _ orders: OrderRoutes, _ cancels: CancelRoutes, _ previews: PreviewRoutes, _ freshness: Freshness,
@@ -31,7 +32,7 @@ actor ReplaceRoutes: LoopActor {
       if request.forgotten == nil { try await previews.checkAlone(request.new.order, request.parameters) }
       let count = Result { () throws(APIError) in try admission.countReplacement(of: account) }
       if !request.cancelsAtLimit { _ = try count.get() }
-      return try await withoutOldOrder(request, because: error, count: count).answer()
+      return try await withoutOldOrder(request, because: error, count: count).answer(now: now)
     }
     guard request.forgotten == nil else { throw .duplicate }
     if old.mayEndStop {
@@ -39,7 +40,7 @@ actor ReplaceRoutes: LoopActor {
       request.cancel.finalWithinMilliseconds = max(
         request.cancel.finalWithinMilliseconds, Parameters.finalWithinMillisecondsDefault)
     }
-    return try await replace(old, request).answer()
+    return try await replace(old, request).answer(now: now)
   }
 
   private func replace(_ old: AccountOrder, _ request: ReplaceRequest) async throws(APIError) -> CancelReplace {
@@ -142,7 +143,9 @@ actor ReplaceRoutes: LoopActor {
   private func withoutOldOrder(
     _ request: ReplaceRequest, because reason: APIError, count: Result<Int, APIError>
   ) async -> CancelReplace {
-    guard request.placesAlone(after: reason) else { return CancelReplace(cancelled: .failure(reason)) }
+    guard request.placesAlone(after: reason) else {
+      return CancelReplace(cancelled: .failure(reason), limit: request.limit(in: count))
+    }
     let placed = await place(request, count: count)
     return CancelReplace(cancelled: .failure(reason), placed: request.result(of: placed))
   }
