@@ -108,9 +108,7 @@ extension BenchCommand {
     private func fill(_ cluster: BenchCluster, _ instrument: Dot, _ clients: [RialtoClient]) async throws {
       var settings = FlowDriver.Settings(instrument: instrument, account: BenchCluster.account)
       settings.ratePerSecond = Self.fillPerSecond
-      let nodes = zip(cluster.names, clients).map {
-        FlowNode(name: $0, account: BenchCluster.account, client: $1)
-      }
+      let nodes = zip(cluster.names, clients).map { FlowNode(name: $0, client: $1) }
       let driver = FlowDriver(nodes: nodes, settings: settings)
       let flow = RandomFlow(seed: seed, configuration: RandomFlow.Configuration(firstID: 1, mix: .basic))
       let filling = Task { await driver.run(FlowSource(flow)) }

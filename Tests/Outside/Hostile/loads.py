@@ -75,7 +75,8 @@ def flow(venue: Venue, symbol: str, rows: Iterable[str], ids: Iterator[int], acc
     lines = (row if row == START else f"{'' if row[0] == 'X' else next(ids)},{row},,,," for row in rows)
     Path("flow.csv").write_text("\n".join([HEADER, *lines, ""]))
     node = venue.nodes[0]["address"]
-    return ["flow", "flow.csv", f"--symbol={symbol}", f"--account={account}", f"--to={node}", "--wait-final=60s"]
+    options = [f"--symbol={symbol}", f"--account={account}", f"--to={node}", "--wait-final=60s"]
+    return ["flow", "flow.csv", "--concurrent", *options]
 
 
 @dataclasses.dataclass

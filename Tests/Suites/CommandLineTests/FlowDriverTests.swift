@@ -17,15 +17,16 @@ struct FlowDriverTests {
 
   private static func driver(
     _ nodes: [(name: String, node: ScriptedNode)], patience: Duration = .seconds(300), comesBack: Bool = true,
-    isCausal: Bool = false, lookUp: (@Sendable ([Acceptance], RialtoClient) async throws -> [RejectCause])? = nil
+    isOrdered: Bool = false, lookUp: (@Sendable ([Acceptance], RialtoClient) async throws -> [RejectCause])? = nil
   ) async throws -> FlowDriver {
     var settings = FlowDriver.Settings(instrument: Dot(origin: OriginIndex(0), sequence: 1), account: AccountID(1))
     settings.patience = patience
-    settings.isCausal = isCausal
+    settings.isOrdered = isOrdered
+    settings.namesOwnOrders = isOrdered
     settings.lookUpRejections = lookUp
     var flowNodes: [FlowNode] = []
     for (name, node) in nodes {
-      var flowNode = FlowNode(name: name, account: AccountID(1), client: try await node.connect())
+      var flowNode = FlowNode(name: name, client: try await node.connect())
       if comesBack { flowNode.reconnect = { try await node.connect() } }
       flowNodes.append(flowNode)
     }
@@ -92,13 +93,13 @@ struct FlowDriverTests {
   }
 
   /// An order of an earlier flow: only the node knows what is open of it.
-  @Test(arguments: [true, false]) func aPartialCancelTakesFromWhatTheNodeHas(isCausal: Bool) async throws {
+  @Test(arguments: [true, false]) func aPartialCancelTakesFromWhatTheNodeHas(isOrdered: Bool) async throws {
     let order = OrderDetail(
       dot: Dot(origin: OriginIndex(1), sequence: 9), stamp: Stamp(4), clientOrderID: ClientOrderID(77),
       symbol: try #require(Symbol("X-Y")), account: AccountID(1), side: .buy, type: .limit,
       timeInForce: .goodTillCancel, priceTicks: 50, quantityLots: 12, openLots: 10, filledLots: 2, status: .open)
     let node = try await ScriptedNode.trading(orders: [order]) { _ in .accept }
-    let driver = try await Self.driver([("a", node)], isCausal: isCausal)
+    let driver = try await Self.driver([("a", node)], isOrdered: isOrdered)
     let rows = "op,id,side,price,qty\nL,1,B,50,5\nP,77,,,3\nP,77,,,10\nP,78,,,1\nC,1\n"
     let report = await driver.verdicts(on: await driver.run(FlowSource(try FlowFile.parse(Array(rows.utf8)))))
     #expect(report.isGood && report.total.accepted == 5 && report.unsent == 0)
@@ -118,14 +119,14 @@ struct FlowDriverTests {
   }
 
   /// One node refuses its first frames, and the other one hangs up once.
-  @Test(arguments: [true, false]) func aListIsAlwaysSentWhole(isCausal: Bool) async throws {
+  @Test(arguments: [true, false]) func aListIsAlwaysSentWhole(isOrdered: Bool) async throws {
     let flow = RandomFlow(seed: 3, configuration: RandomFlow.Configuration(mix: .protective))
     let lists = flow.prefix(600).filter { $0.kind.isList || $0.kind == .limit }.map {
       $0.kind.isList ? FlowOperation(list: $0.kind, id: $0.id, $0.orders) : FlowOperation(.limit, id: $0.id)
     }
     let shy = try await ScriptedNode.trading { $0 < 3 ? .refuse(Self.full) : .accept }
     let rude = try await ScriptedNode.trading { $0 == 0 ? .hangUp : .accept }
-    let driver = try await Self.driver([("shy", shy), ("rude", rude)], isCausal: isCausal)
+    let driver = try await Self.driver([("shy", shy), ("rude", rude)], isOrdered: isOrdered)
     let report = await driver.verdicts(on: await driver.run(FlowSource(ContiguousArray(lists))))
     #expect(report.isGood && report.total.retried > 0)
     #expect(report.total.accepted == lists.reduce(0) { $0 + $1.rowCount })
@@ -139,21 +140,21 @@ struct FlowDriverTests {
 
   @Test func aCancelNamesTheEntryOfAListOrOfItsOrder() async throws {
     let node = try await ScriptedNode.trading { _ in .accept }
-    let driver = try await Self.driver([("a", node)], isCausal: true)
+    let driver = try await Self.driver([("a", node)], isOrdered: true)
     let rows = "op,id,side,price,qty\nOTO,7,,,\nL,8,B,50,5\nL,9,S,60,5\nC,8\nC,9\nC,7\n"
     _ = await driver.verdicts(on: await driver.run(FlowSource(try FlowFile.parse(Array(rows.utf8)))))
     let targets = node.commands.compactMap { command -> UInt64? in
       if case .cancel(let cancel) = command, case .dot(let dot) = cancel.target { dot.sequence } else { nil }
     }
     let first = try #require(targets.first)
-    #expect(targets == [first, first + 1, first + 2] && node.frameSizes == [3, 1, 1, 1])
+    #expect(targets == [first, first + 1, first + 2] && node.frameSizes == [3, 3])
     await node.stop()
   }
 
   /// Its id may be that of somebody's order; then the book has rejected the flow's.
   @Test func aCancelNamesTheEntryOfAnOrderOfTheFlow() async throws {
     let node = try await ScriptedNode.trading { _ in .accept }
-    let driver = try await Self.driver([("a", node)], isCausal: true)
+    let driver = try await Self.driver([("a", node)], isOrdered: true)
     let rows = "op,id,side,price,qty\nL,1,B,50,5\nC,1\nC,2\nL,1,B,50,6\nC,1\n"
     let report = await driver.verdicts(on: await driver.run(FlowSource(try FlowFile.parse(Array(rows.utf8)))))
     #expect(report.total.accepted == 5)
@@ -170,17 +171,75 @@ struct FlowDriverTests {
     await node.stop()
   }
 
+  // MARK: Order
+
+  private static func bids(_ count: Int) -> FlowSource {
+    FlowSource(ContiguousArray((1...count).map { FlowOperation(.limit, id: UInt64($0), line: $0 + 1) }))
+  }
+
+  @Test func blocksGoToTheNodesInTurnEachAfterTheLast() async throws {
+    // Later than the start of the flow.
+    let start = Stamp(milliseconds: NodeClock.machineMilliseconds + 60_000)
+    var nodes: [(name: String, node: ScriptedNode)] = []
+    for name in ["a", "b"] { nodes.append((name, try await ScriptedNode.trading { _ in .acceptInOrder(from: start) })) }
+    let driver = try await Self.driver(nodes, isOrdered: true)
+    let report = await driver.verdicts(on: await driver.run(Self.bids(3_500)))
+    #expect(report.isGood && report.isInOrder)
+    #expect(nodes[0].node.frameSizes == [1_000, 1_000] && nodes[1].node.frameSizes == [1_000, 500])
+    #expect(nodes[0].node.submits.allSatisfy { $0.isBlock })
+    #expect(nodes[0].node.submits.last?.after == Stamp(start.value + 2_000))
+    #expect(nodes[1].node.submits.map { $0.after.value - start.value } == [1_000, 3_000])
+    for (_, node) in nodes { await node.stop() }
+  }
+
+  @Test func aRefusedBlockIsSentAgainInItsOrder() async throws {
+    let node = try await ScriptedNode.trading { $0 < 3 ? .refuse(Self.full) : .accept }
+    let driver = try await Self.driver([("a", node)], isOrdered: true)
+    let report = await driver.verdicts(on: await driver.run(Self.bids(1_200)))
+    var ids: [ClientOrderID] = []
+    for case .order(let order) in node.frames.dropFirst(3).joined() { ids.append(order.clientOrderID) }
+    #expect(report.isGood && report.isInOrder && ids == (1...1_200).map { (id: UInt64) in ClientOrderID(id) })
+    await node.stop()
+  }
+
+  @Test(arguments: [true, false]) func aLostOrVoidBlockPutsTheOrderInDoubt(isVoid: Bool) async throws {
+    let node = try await ScriptedNode.trading(keepsLog: !isVoid) { $0 == 1 && !isVoid ? .hangUp : .accept }
+    let driver = try await Self.driver([("a", node)], isOrdered: true)
+    let report = await driver.verdicts(on: await driver.run(Self.bids(1_200)))
+    #expect(report.total.accepted == 1_200 && !report.isInOrder)
+    #expect(report.orderWarning?.contains(isVoid ? "became void" : "at line 1002") == true)
+    await node.stop()
+  }
+
+  @Test func aRowThatPassesAnotherPutsTheOrderInDoubt() {
+    func accepted(_ stamp: UInt64) -> Outcome { .accepted(Acceptance(dot: .none, stamp: Stamp(stamp))) }
+    func doubt(_ outcomes: [Outcome], wasSent: Bool = true) -> String? {
+      let block = outcomes.indices.map {
+        FlowPending(
+          operation: FlowOperation(.limit, id: 1, line: $0 + 2), dueMicroseconds: 0, clientTimeMilliseconds: 0)
+      }
+      var order = RowOrder()
+      order.note(block, outcomes, at: "a", wasSent: wasSent)
+      return order.doubt
+    }
+    let forGood = Outcome.refused(RequestRefusal(.tooMany, ""))
+    #expect(doubt([accepted(1), forGood, accepted(2), .refused(Self.full)]) == nil)
+    #expect(doubt([.unknown(.closed)], wasSent: false) == nil)
+    #expect(doubt([accepted(1), .refused(Self.full), accepted(2)]) == "a let a later row pass, at line 3")
+    #expect(doubt([accepted(2), accepted(1)]) != nil)
+  }
+
   // MARK: Lost connections and pauses
 
-  /// The first order is accepted, and the connection is lost at the second.
+  /// The first order is accepted, and the connection is lost at its cancel, which begins the second block.
   @Test(arguments: [true, false], [true, false])
   func theOutcomesOfALostConnectionAreLookedUp(keepsLog: Bool, isFound: Bool) async throws {
     let node = try await ScriptedNode.trading(keepsLog: keepsLog) { $0 == 1 ? .hangUp : .accept }
-    let driver = try await Self.driver([("a", node)], isCausal: true) { entries, _ in
+    let driver = try await Self.driver([("a", node)], isOrdered: true) { entries, _ in
       guard isFound else { throw ClientError.closed }
       return entries.map { _ in .invalidPrice }
     }
-    let rows = "op,id,side,price,qty\nL,1,B,50,5\nL,2,B,50,5\nL,3,B,50,5\n"
+    let rows = "op,id,side,price,qty\nL,1,B,50,5\nC,1\nL,3,B,50,5\n"
     let report = await driver.verdicts(on: await driver.run(FlowSource(try FlowFile.parse(Array(rows.utf8)))))
     #expect(report.total.accepted == 3 && report.hasVerdicts == (keepsLog && isFound))
     #expect(report.total.rejections.total == (report.hasVerdicts ? 1 : 0))
@@ -202,9 +261,9 @@ struct FlowDriverTests {
   }
 
   /// The machine sleeps while the order is on its way. If the second copy is late too, the clocks are at fault.
-  @Test(arguments: [true, false], [1, 2]) func aLateOrderIsSentOnceMore(isCausal: Bool, lateCopies: Int) async throws {
+  @Test(arguments: [true, false], [1, 2]) func aLateOrderIsSentOnceMore(isOrdered: Bool, lateCopies: Int) async throws {
     let node = try await ScriptedNode.trading { $0 < lateCopies ? .acceptLate : .accept }
-    let driver = try await Self.driver([("a", node)], isCausal: isCausal)
+    let driver = try await Self.driver([("a", node)], isOrdered: isOrdered)
     let rows = "op,id,side,price,qty\nL,1,B,50,5\n"
     let report = await driver.verdicts(on: await driver.run(FlowSource(try FlowFile.parse(Array(rows.utf8)))))
     #expect(node.frameSizes == [1, 1] && report.total.accepted == 1 && report.hasVerdicts)
@@ -231,14 +290,15 @@ struct FlowDriverTests {
     return FlowSource(try FlowFile.parse(Array(rows.utf8)))
   }
 
-  @Test(arguments: [true, false]) func consecutiveTransfersShareFramesAndWaits(isCausal: Bool) async throws {
+  @Test(arguments: [true, false]) func consecutiveTransfersShareFramesAndWaits(isOrdered: Bool) async throws {
     let node = try await ScriptedNode.trading { _ in .accept }
-    let driver = try await Self.driver([("a", node)], isCausal: isCausal)
+    let driver = try await Self.driver([("a", node)], isOrdered: isOrdered)
     let report = await driver.run(try Self.fundedFlow(deposits: 1_200))
     #expect(report.isGood && report.total.accepted == 1_202)
     let steps = node.asked.compactMap { request -> String? in
       if case .submit(let submit) = request { return "\(submit.engineCommands.count)" }
       if case .query(_, .finality) = request { return "final" }
+      if case .query(_, .money) = request { return "lookup" }
       return nil
     }
     #expect(steps == ["1000", "final", "201", "final", "1"])
@@ -251,7 +311,7 @@ struct FlowDriverTests {
   @Test(arguments: [true, false]) func aLostWindowIsSentAgainAndCountsOnce(isVoid: Bool) async throws {
     let lost = try await ScriptedNode.trading(keepsLog: false) { _ in isVoid ? .accept : .hangUp }
     let node = try await ScriptedNode.trading { _ in .accept }
-    let driver = try await Self.driver([("lost", lost), ("here", node)], comesBack: false, isCausal: true)
+    let driver = try await Self.driver([("lost", lost), ("here", node)], comesBack: false, isOrdered: true)
     let report = await driver.run(try Self.fundedFlow(deposits: 9))
     #expect(report.isGood && report.total.accepted == 11 && report.total.retried == 10)
     #expect(lost.frameSizes.first == 10 && node.frameSizes.first == 10)
@@ -307,6 +367,8 @@ struct FlowDriverTests {
 extension ScriptedNode {
   fileprivate enum Deed: Sendable {
     case accept
+    /// Assigns the timestamps that follow this one and the frame's.
+    case acceptInOrder(from: Stamp)
     /// Logs the first command an hour from now, and rejects it as stale.
     case acceptLate
     case refuse(RequestRefusal)
@@ -345,6 +407,10 @@ extension ScriptedNode {
       case .submit(let submit):
         switch deed(frames.add(1, ordering: .relaxed).oldValue) {
         case .accept: connection.accept(submit)
+        case .acceptInOrder(let start):
+          let dot = Dot(origin: OriginIndex(1), sequence: submit.firstRequest)
+          let stamps = submit.engineCommands.indices.map { Stamp(max(start, submit.after).value + 1 + UInt64($0)) }
+          connection.send(.accepted([AcceptedRun(firstRequest: submit.firstRequest, firstDot: dot, stamps: stamps)]))
         case .acceptLate:
           let dot = Dot(origin: OriginIndex(1), sequence: submit.firstRequest)
           let stamp = Stamp(milliseconds: NodeClock.machineMilliseconds + 3_600_000)
@@ -366,10 +432,11 @@ extension ScriptedNode {
     try await RialtoClient.connect(to: address, account: AccountID(1))
   }
 
-  /// The commands of each frame, in order.
-  fileprivate var frames: [[EngineCommand]] {
-    asked.compactMap { if case .submit(let submit) = $0 { submit.engineCommands } else { nil } }
+  fileprivate var submits: [SubmitRequest] {
+    asked.compactMap { if case .submit(let submit) = $0 { submit } else { nil } }
   }
+  /// The commands of each frame, in order.
+  fileprivate var frames: [[EngineCommand]] { submits.map(\.engineCommands) }
   fileprivate var frameSizes: [Int] { frames.map(\.count) }
   fileprivate var commands: [EngineCommand] { frames.flatMap(\.self) }
 }

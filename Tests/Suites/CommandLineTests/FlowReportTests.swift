@@ -79,10 +79,4 @@ struct FlowReportTests {
     #expect(all.columns(ofFirst: .max) == .all)
     #expect(all.columns(ofFirst: 1).contains(FlowColumns(.account)))
   }
-
-  @Test func tooManyAccountsAreRefused() throws {
-    let many = (1...UInt64(FlowDriver.accountsMax)).map { AccountID($0) }
-    #expect(try NodeConnector.checked(many) == many)
-    #expect(throws: CommandError.self) { try NodeConnector.checked(many + [AccountID(1_000)]) }
-  }
 }

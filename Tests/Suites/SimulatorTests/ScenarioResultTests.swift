@@ -34,6 +34,19 @@ import Testing
     #expect(row.counts.bytes > 5 * row.counts.messages)
   }
 
+  /// An ask stays in the book if its bid overtakes it.
+  @Test func aFileKeepsItsOrder() throws {
+    var operations = ContiguousArray([FlowOperation(.limit, id: 1, side: .sell, priceTicks: 900, quantityLots: 1)])
+    for pair in UInt64(1)...200 {
+      operations.append(FlowOperation(.limit, id: 2 * pair, side: .sell, priceTicks: 100, quantityLots: 1))
+      operations.append(FlowOperation(.immediateOrCancel, id: 2 * pair + 1, priceTicks: 100, quantityLots: 1))
+    }
+    let flow = ScenarioFlow(instrument: Instrument(symbol: try #require(Symbol("BTC-USD"))), operations: operations)
+    let scenario = try Scenario("at 0s flow a.csv rate 20000\nat 1s expect n1 has asks 1 @ 900")
+    let result = ScenarioRun.run(scenario, flow: flow, keepsTranscript: false).measured
+    #expect(result.failure == nil && result.flow?.accepted == operations.count)
+  }
+
   @Test func countsTheVoidOrdersOfAMinority() throws {
     let result = try measure(
       """

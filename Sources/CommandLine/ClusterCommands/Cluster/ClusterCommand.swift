@@ -54,7 +54,7 @@ extension ClusterCommand {
           rialto cluster run --nodes 3 --seconds 20
           rialto cluster run --nodes 3 --seconds 20 --pace tables
           rialto cluster run --nodes 5 --fanout 2 --seed 7 --json
-          rialto cluster run --nodes 3 --flow orders.csv --causal
+          rialto cluster run --nodes 3 --flow orders.csv
           rialto cluster run --nodes 3 --mix all
           rialto cluster run --nodes 3 --chaos kill
           rialto cluster run --nodes 5 --chaos partition
@@ -66,7 +66,7 @@ extension ClusterCommand {
 
     @Option(help: "Nodes to run. (default: 3)") var nodes: Int?
     @Option(help: "Duration of a random flow, in seconds.") var seconds: Int?
-    @Option(help: "'random', or a CSV file of operations.") var flow = "random"
+    @Option(help: "'random', or a CSV file of operations, which keeps its order.") var flow = "random"
     @Option(help: "Order types of the random flow: basic, all (from four accounts), or protective (also lists).")
     var mix: RandomFlow.Mix = .basic
     @Flag(help: "Run the random flow with money: deposits first, then fees, and an audit at the end.") var funded =
@@ -75,8 +75,7 @@ extension ClusterCommand {
     @Option(help: FlowPace.help) var pace = FlowPace.answers
     @Option(help: "A node gossips with twice this many random peers. (default: 3)") var fanout: Int?
     @Option(help: "Seed of the random flow; if omitted, one is chosen and printed.") var seed: UInt64?
-    @Flag(help: "Wait for each answer and pass its timestamp on, so that operations apply in the flow's order.")
-    var causal = false
+    @OptionGroup var order: FlowOrderOptions
     @Option(help: "A built-in scenario; see above.") var chaos: Chaos?
     @Option(help: ArgumentHelp("A file with the nodes, the order flow and the faults.", valueName: "file"))
     var scenario: String?
@@ -102,7 +101,7 @@ extension ClusterCommand {
       for (name, value) in [("seconds", seconds), ("rate", rate), ("fanout", fanout)] {
         if let value, value < 1 { throw ValidationError("--\(name) must be at least 1.") }
       }
-      try pace.check(rate: rate, isCausal: causal)
+      try pace.check(rate: rate)
       if flow == "random" { try flowFile.checkUnused() }
       if mix != .basic || funded, flow != "random" {
         throw ValidationError("\(funded ? "--funded" : "--mix") applies only to a random flow.")
@@ -114,7 +113,7 @@ extension ClusterCommand {
       let given: KeyValuePairs<String, Bool> = [
         "--nodes": nodes != nil, "--seconds": seconds != nil, "--flow": flow != "random", "--mix": mix != .basic,
         "--funded": funded, "--rate": rate != nil, "--pace": pace != .answers, "--fanout": fanout != nil,
-        "--seed": seed != nil, "--causal": causal, "--chaos": chaos != nil,
+        "--seed": seed != nil, "--causal": order.causal, "--concurrent": order.concurrent, "--chaos": chaos != nil,
         "--drop-after": writers.given["--drop-after"] != nil, "--remove-after": writers.given["--remove-after"] != nil,
         "--format, --tick, --lot and --reuse-ids": (try? flowFile.checkUnused()) == nil,
       ]

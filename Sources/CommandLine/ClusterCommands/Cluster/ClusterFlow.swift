@@ -17,7 +17,7 @@ final class ClusterFlow: Sendable {
     /// Nil sends all operations.
     var length: Duration?
     var isPacedByHistory = false
-    var isCausal = false
+    var isOrdered = false
   }
 
   struct End: Sendable {
@@ -56,16 +56,16 @@ final class ClusterFlow: Sendable {
     if let instrument = plan.instrument { record = try await Instruments.findOrDefine(instrument, at: clients) }
     for client in clients { await client.close() }
     var lanes: [FlowNode] = []
-    for account in try NodeConnector.checked(plan.source.accounts(besides: ClusterRun.account)) {
-      for name in plan.nodes {
-        let connect: @Sendable () async throws -> RialtoClient = { try await cluster.connect(name, account: account) }
-        lanes.append(FlowNode(name: name, account: account, client: try await connect(), reconnect: connect))
-      }
+    let accounts = plan.source.accounts(besides: ClusterRun.account)
+    for name in plan.nodes {
+      let connect: @Sendable () async throws -> RialtoClient = { try await cluster.connect(name, account: accounts[0]) }
+      lanes.append(FlowNode(name: name, client: try await connect(), reconnect: connect))
     }
     var settings = FlowDriver.Settings(instrument: record?.dot ?? Dot.none, account: ClusterRun.account)
+    settings.accounts = accounts.count
     settings.ratePerSecond = plan.ratePerSecond
     settings.isPacedByHistory = plan.isPacedByHistory
-    settings.isCausal = plan.isCausal
+    settings.isOrdered = plan.isOrdered
     settings.takesUpdates = hasFaults
     settings.onNotice = { Output.note($0) }
     settings.lookUpRejections = RejectionLookup.reasons

@@ -68,9 +68,10 @@ struct ClusterRun {
 
   private static func plan(of file: ScenarioFile) -> ClusterFlow.Plan {
     guard let flow = file.flow, let step = file.scenario.flow else { return ClusterFlow.Plan(nodes: ["n1"]) }
+    let isFile = if case .file = step.source { true } else { false }
     return ClusterFlow.Plan(
       source: FlowSource(flow.operations), instrument: flow.instrument, nodes: step.nodes.map(Scenario.nodeName),
-      ratePerSecond: step.ratePerSecond)
+      ratePerSecond: step.ratePerSecond, isOrdered: isFile)
   }
 
   private func planOfOptions(seed: UInt64) throws -> ClusterFlow.Plan {
@@ -82,10 +83,11 @@ struct ClusterRun {
     source.fund(instrument, besides: Self.account)
     let defaults = options.chaos?.flowDefaults
     let seconds = options.seconds ?? (content == nil ? defaults?.seconds ?? Self.secondsDefault : nil)
-    let rate = options.rate ?? (options.pace == .tables || options.causal ? nil : defaults?.rate)
+    let rate = options.rate ?? (options.pace == .tables || options.order.causal ? nil : defaults?.rate)
     return ClusterFlow.Plan(
       source: source, instrument: instrument, nodes: ClusterDirectory.names(options.nodeCount), ratePerSecond: rate,
-      length: seconds.map { Duration.seconds($0) }, isPacedByHistory: options.pace == .tables, isCausal: options.causal)
+      length: seconds.map { Duration.seconds($0) }, isPacedByHistory: options.pace == .tables,
+      isOrdered: options.order.keepsOrder(isRandom: content == nil))
   }
 
   private func trade(

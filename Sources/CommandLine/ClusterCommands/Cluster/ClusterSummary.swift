@@ -82,6 +82,7 @@ struct ClusterSummary {
       "audit": audit?.assets.map(\.json), "conserved": audit?.isConserved, "judgement": cluster.verdict.summary,
       "final_us_p50": total.finality.value(permille: 500), "final_us_p99": total.finality.value(permille: 990),
       "partition": partition?.json, "corruption": corruption?.json, "verdict": cluster.verdict.json,
+      "in_order": report.isInOrder,
     ])
     if let scenario { scenario.result.add(to: &line, name: scenario.name) }
     return line
@@ -120,6 +121,7 @@ struct ClusterSummary {
     if let refusal = report.total.firstRefusal {
       Output.result("refused: \(report.total.refused.grouped); the first: \(refusal)")
     }
+    if let warning = report.orderWarning { Output.result(warning) }
     if report.isCutShort { Output.result("the flow stopped early; not sent: \(report.unsent.grouped)") }
     if let audit { LedgerText.lines(audit.assets).forEach(Output.result) }
     // Nodes can agree at an old checkpoint, and yet not converge.

@@ -1,7 +1,6 @@
 import ArgumentParser
 import Foundation
 import RialtoClient
-import Workloads
 
 /// The options that select the nodes that a command connects to, and the account that it acts for.
 package struct NodeOptions<Scope: AccountScope>: ParsableArguments {
@@ -90,16 +89,6 @@ package enum NodeConnector {
     else { return }
     let names = [first, other].map { "\($0.client.welcome.nodeName) (\($0.address))" }
     throw CommandError("\(names[0]) and \(names[1]) belong to different clusters", advice: oneClusterAdvice)
-  }
-
-  /// Whether a flow has not too many accounts: each needs a connection to each node.
-  package static func checked(_ accounts: [AccountID]) throws -> [AccountID] {
-    guard accounts.count <= FlowDriver.accountsMax else {
-      throw CommandError(
-        "the flow has \(accounts.count.grouped) accounts, but the limit is \(FlowDriver.accountsMax)",
-        advice: "split the file by account, or try it with `rialto replay`")
-    }
-    return accounts
   }
 
   /// Connects to all nodes at once; fails if one cannot be reached, or belongs to another cluster.

@@ -30,6 +30,7 @@ struct OptionVariables {
   private static let rivals: [(command: String?, options: [String])] = [
     (nil, ["to", "data"]), (nil, ["to", "dir"]), (nil, ["final", "tentative"]), ("order", ["price", "market"]),
     (nil, ["wait-final", "tentative"]), ("account", ["to", "data", "keys"]), ("flow", ["to", "out"]),
+    (nil, ["causal", "concurrent"]),
   ]
 
   private let root: any ParsableCommand.Type

@@ -22,20 +22,23 @@ package struct FlowCommand: AsyncParsableCommand, ReviewsOptions {
       first row, give the tick and lot sizes. Partial cancels and reused ids are resolved first, as if the flow were \
       applied in order. For an order that is not in the file, the node is asked for its open quantity.
 
-      The column 'account' names the account of an operation; the default is --account. Each account gets \
-      its own connection to each node. An order with an 'expire' expires that many milliseconds after it was sent.
+      The column 'account' names the account of an operation; the default is --account. In a secure cluster, \
+      several accounts need an admin key. An order with an 'expire' expires that many milliseconds after it was sent.
 
       A transfer, or a change to the settings of an instrument or account, waits for the rows above it, and must be \
       final before the flow continues. Consecutive transfers are sent together, in their order. If a node refuses one, \
       or it does not become final, the flow stops. A secure cluster requires an admin key.
 
-      Operations are sent to the nodes in round robin. Without --rate, they are sent as fast as the nodes \
-      answer, with up to 1,000 in flight per node. An operation that a node could not accept is retried; its client \
-      order id makes the retry idempotent. A failing node is reported and retried with backoff. The flow ends if no \
-      node is available for ten seconds. With --pace tables it runs at the highest throughput at which the given nodes \
-      keep their order history up to date. An order list is sent to one node with all its orders, and counts as one \
-      operation for --count and --rate. A pause, such as Ctrl-Z or the machine's sleep, does not count for --rate and \
-      --seconds.
+      A file keeps its order, and gives the trades of 'rialto replay': its rows go to the nodes in turn, in blocks of \
+      up to 1,000. A random flow, or a file with --concurrent, goes to all nodes at once, with up to 1,000 operations \
+      in flight per node.
+
+      Without --rate, operations are sent as fast as the nodes answer. An operation that a node could not accept is \
+      retried; its client order id makes the retry idempotent. A failing node is reported and retried with backoff. \
+      The flow ends if no node is available for ten seconds. With --pace tables it runs at the highest throughput at \
+      which the given nodes keep their order history up to date. An order list is sent to one node with all its \
+      orders, and counts as one operation for --count and --rate. A pause, such as Ctrl-Z or the machine's sleep, does \
+      not count for --rate and --seconds.
 
       Rejections are counted by reason. A random flow has some, as any market does: a cancel arrives after the trade, \
       or a short-lived order arrives too late. These rejections are not failures.
@@ -43,12 +46,12 @@ package struct FlowCommand: AsyncParsableCommand, ReviewsOptions {
       Examples:
         rialto flow random --seconds 10
         rialto flow random --to 127.0.0.1:7001 --rate 500 --seed 7 --json
-        rialto flow orders.csv --to 127.0.0.1:7001,127.0.0.1:7002 --causal
+        rialto flow orders.csv --to 127.0.0.1:7001,127.0.0.1:7002
         rialto flow random --count 100000 --seed 7 --out flow.csv
         rialto flow random --mix all --seconds 10 --to 127.0.0.1:7001
 
       Exit codes: 0 everything was accepted, and is final; 1 something was rejected, refused or not sent, or is not \
-      known to be final; 2 error (no node, malformed file).
+      known to be final, or a file's order is not certain; 2 error (no node, malformed file).
       """)
 
   @Argument(help: ArgumentHelp("'random', or a CSV file of operations; - for stdin.", valueName: "flow"))
@@ -65,13 +68,7 @@ package struct FlowCommand: AsyncParsableCommand, ReviewsOptions {
   @Option(help: "Stop after this many seconds; a random flow stops after 30 unless --count is given.") var seconds: Int?
   @Option(help: "Seed of the random flow; by default, a new seed is chosen and printed.") var seed: UInt64?
   @Option(help: "Stop after this many operations.") var count: Int?
-  @Flag(
-    help: """
-      Wait for each answer, and send its timestamp with the next operation, so that the cluster applies the operations \
-      in the flow's order.
-      """
-  )
-  var causal = false
+  @OptionGroup var order: FlowOrderOptions
   @Option(help: "Order types in a random flow: basic, all or protective.") var mix: RandomFlow.Mix = .basic
   @Flag(help: "Run the random flow on a funded instrument: deposits first, then fees of 0.1 % and 0.2 %.")
   var funded = false
@@ -113,7 +110,7 @@ package struct FlowCommand: AsyncParsableCommand, ReviewsOptions {
       if let value, value < 1 { throw ValidationError("--\(name) must be at least 1.") }
     }
     if let rate, rate > 1_000_000_000 { throw ValidationError("--rate must be at most 1,000,000,000.") }
-    try pace.check(rate: rate, isCausal: causal)
+    try pace.check(rate: rate)
     if !configuration.isValid {
       let least = RandomFlow.Configuration.midPriceTicksMin
       throw ValidationError("--mid must be \(least) to 2^60, --first-id at most 2^61, and so --account with --mix.")
@@ -127,7 +124,7 @@ package struct FlowCommand: AsyncParsableCommand, ReviewsOptions {
     options.ignores("seed", "mid", "first-id", "mix", if: !isRandom, "with a file")
     options.ignores("format", if: isRandom, "on a random flow")
     options.ignores(
-      "rate", "pace", "seconds", "causal", "cluster-secret", "wait-final", "tentative", if: out != nil,
+      "rate", "pace", "seconds", "causal", "concurrent", "cluster-secret", "wait-final", "tentative", if: out != nil,
       "with --out, which sends nothing")
     options.ignores("pace", if: rate != nil && out == nil, "with --rate")
     guard let out else { return }
@@ -213,19 +210,11 @@ package struct FlowCommand: AsyncParsableCommand, ReviewsOptions {
     var source =
       content.map { FlowSource($0.operations, count: count) }
       ?? randomSource(firstIDDefault: NodeClock.machine.nowMilliseconds << 20, count: count)
-    let accounts = try NodeConnector.checked(source.accounts(besides: account))
-    var nodes: [FlowNode] = []
-    for account in accounts {
-      let clients = try await NodeConnector.connect(toAll: addresses, account: account)
-      nodes += zip(clients, addresses).map { client, address in
-        FlowNode(name: client.welcome.nodeName, account: account, client: client) {
-          [cluster = client.clusterID] in
-          try await NodeConnector.connect(to: address, account: account, cluster: cluster)
-        }
-      }
-    }
-    let clients = nodes.prefix(addresses.count).map(\.client)
+    let accounts = source.accounts(besides: account)
+    let nodes = try await connect(to: addresses, for: accounts)
+    let clients = nodes.map(\.client)
     var settings = FlowDriver.Settings(instrument: .none, account: account)
+    settings.accounts = accounts.count
     let rows = content?.operations.prefix(count ?? .max) ?? []
     try await checkAccount(for: rows, hasMoney: units.funding != nil, at: clients[0])
     let needsNoBook =
@@ -244,7 +233,9 @@ package struct FlowCommand: AsyncParsableCommand, ReviewsOptions {
     await Instruments.warnOfUntradedAssets(in: rows.lazy.compactMap(\.transfer), at: clients[0])
     settings.ratePerSecond = rate
     settings.isPacedByHistory = pace == .tables
-    settings.isCausal = causal
+    settings.isOrdered = order.keepsOrder(isRandom: isRandom)
+    // In a cluster without orders, no other order has one of the file's ids.
+    if order.causal, !isRandom { settings.namesOwnOrders = try await clients[0].briefStatus().orders > 0 }
     settings.onNotice = { Output.note($0) }
     settings.lookUpRejections = RejectionLookup.reasons
     let driver = FlowDriver(nodes: nodes, settings: settings)
@@ -263,7 +254,27 @@ package struct FlowCommand: AsyncParsableCommand, ReviewsOptions {
         "the accepted operations may still take effect, or become void",
         advice: "Before you repeat them, look at `rialto order show --account \(accounts[0]) --final`.")
     }
-    if !report.isGood || report.failures > 0 { throw ExitCode.notGood }
+    if !report.isGood || report.failures > 0 || !isRandom && report.orderWarning != nil { throw ExitCode.notGood }
+  }
+
+  /// Connects to the nodes that can take a flow of these accounts.
+  private func connect(to addresses: [Address], for accounts: [AccountID]) async throws -> [FlowNode] {
+    let account = accounts[0]
+    let all = Array(zip(try await NodeConnector.connect(toAll: addresses, account: account), addresses))
+    let able = all.filter { accounts.count == 1 || $0.0.takesBlocks }
+    if able.count < all.count {
+      let names = all.filter { !$0.0.takesBlocks }.map { $0.0.welcome.nodeName }.joined(separator: ", ")
+      let text = "release 0.6.0 takes no flow of several accounts, and runs on \(names)"
+      guard !able.isEmpty else {
+        throw CommandError(text, advice: "upgrade a node, or use the `rialto` of 0.6.0; nothing was sent")
+      }
+      Output.warning("\(text); the flow goes to the other nodes")
+    }
+    return able.map { client, address in
+      FlowNode(name: client.welcome.nodeName, client: client) { [cluster = client.clusterID] in
+        try await NodeConnector.connect(to: address, account: account, cluster: cluster)
+      }
+    }
   }
 
   private func instrument(_ units: FlowUnits, at clients: [RialtoClient]) async throws -> InstrumentRecord {

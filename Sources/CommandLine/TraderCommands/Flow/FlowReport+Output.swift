@@ -23,6 +23,7 @@ extension FlowReport {
     if !hasVerdicts, total.accepted > 0 {
       Output.note("not everything is known to be final: the book may have rejected more than is shown here")
     }
+    if let orderWarning { Output.note(orderWarning) }
     if let pacedText { Output.note(pacedText) }
     workload.lines.forEach(Output.note)
     Output.result(json ? line.text : sum)
@@ -92,6 +93,7 @@ extension FlowReport {
       "repeated": total.rejections.repeated, "unsent": unsent, "final": hasVerdicts,
       "troubles": outages.map { "\($0.name): \($0.reason)" }, "workload": workload.json,
       "final_us_p50": total.finality.value(permille: 500), "final_us_p99": total.finality.value(permille: 990),
+      "in_order": isInOrder,
     ])
   }
 }

@@ -12,13 +12,12 @@ extension FlowOperation.Kind {
 /// Transfers and changes go out in windows, and each window is final before the flow continues.
 ///
 /// The book rejects an uncovered transfer for ever, so none may overtake another. A window is therefore one frame,
-/// which a node logs in order. It goes through a connection of the flow's first account: a flow of several accounts
-/// has an admin's key, and an admin may move any account's money.
+/// which a node logs in order. The lanes learn the outcomes from their streams of rejections.
 extension FlowDriver {
   /// The outcomes of the operations that must be final.
   struct LedgerResults {
-    var rejections = ReplayRejections()
-    var duplicates = 0
+    /// The newest withdrawal that is final, and the lane that has sent it.
+    var withdrawal: (id: TransferID, lane: FlowLane)?
     /// The operation at which the flow ended.
     var failure: FlowPending?
   }
@@ -34,11 +33,11 @@ extension FlowDriver {
     from first: FlowPending, _ source: inout FlowSource, issued: inout Int, _ start: Int64
   ) -> [FlowPending] {
     var window = [first]
-    let now = Self.microseconds
+    let (now, sender) = (Self.microseconds, lanes[0].client.account)
     while window.count < Self.windowMax {
       let due = dueTime(of: issued, start) ?? now
       let last = window[window.count - 1].operation
-      guard due <= now, let operation = source.next(if: { mayShareWindow(last, $0) }) else { break }
+      guard due <= now, let operation = source.next(if: { mayShareWindow(last, $0, sentBy: sender) }) else { break }
       window.append(
         FlowPending(operation: operation, dueMicroseconds: due, clientTimeMilliseconds: first.clientTimeMilliseconds))
       issued += 1
@@ -48,37 +47,35 @@ extension FlowDriver {
 
   /// A node takes or refuses a frame whole, with one exception: beyond the rate limit of the connection's account it
   /// refuses that account's payments. Only more of them may follow one, so that a node always takes a prefix.
-  private func mayShareWindow(_ earlier: FlowOperation, _ later: FlowOperation) -> Bool {
+  private func mayShareWindow(_ earlier: FlowOperation, _ later: FlowOperation, sentBy sender: AccountID) -> Bool {
     guard let earlier = earlier.transfer, let later = later.transfer else { return false }
-    return earlier.idOwner != groups[0].account || later.idOwner == earlier.idOwner
+    return earlier.idOwner != sender || later.idOwner == earlier.idOwner
   }
 
   /// Sends a window, after all that was accepted before, and waits until it is final.
   ///
   /// No node sends these entries again if they become void, so the flow does. A transfer's id counts once.
   /// - Returns: nil if the flow may continue. Otherwise, how many operations of the window it has never sent.
-  func sendUntilFinal(_ window: [FlowPending], _ state: inout CausalState) async -> Int? {
+  func sendUntilFinal(_ window: [FlowPending], since start: Stamp, turn: inout Int) async -> Int? {
     var window = window
-    state.last = max(state.last, lanes.map(\.newest).max() ?? .zero)
     var deadline = Self.clock.now + settings.patience
     var refused: FlowPending?
-    while refused == nil, let lane = await nextLane(of: 0, &state) {
+    while refused == nil, let lane = await nextLane(&turn) {
       let sent = Array(window.prefix(max(1, lane.capacity(of: Self.windowMax))))
       let client = lane.begin(sent.count)
-      let outcomes = await finalOutcomes(of: sent, after: state.last, at: client, before: deadline)
+      let outcomes = await finalOutcomes(of: sent, after: newest(since: start), on: lane, client, before: deadline)
       let now = Self.clock.now
       var again: [FlowPending] = []
+      let verdict = lane.settle(outcomes, sent, of: client) { again.append($0) }
+      react(to: verdict, on: lane)
       for (pending, outcome) in zip(sent, outcomes) {
-        let verdict = lane.settle([outcome], [pending], of: client) { again.append($0) }
-        react(to: verdict, on: lane)
         if case .accepted(let acceptance) = outcome {
-          state.last = max(state.last, acceptance.stamp)
           settings.onAccepted?(pending.operation, acceptance)
           deadline = now + settings.patience
         } else if case .refused(let refusal) = outcome, refusal.cause == .tooMany, refusal.isOfAccountLimit {
           // A payment beyond its account's share counts as refused. Like a rejected one, it does not end the flow.
           deadline = now + settings.patience
-        } else if !verdict.mustRetry, refused == nil {
+        } else if case .refused(let refusal) = outcome, !refusal.cause.isPassing, refused == nil {
           refused = pending
           refused?.isUncertain = false
         }
@@ -101,23 +98,39 @@ extension FlowDriver {
 
   /// Submits operations in one frame. An accepted one that does not become final has an unknown outcome.
   private func finalOutcomes(
-    of sent: [FlowPending], after: Stamp, at client: RialtoClient, before deadline: AwakeClock.Instant
+    of sent: [FlowPending], after: Stamp, on lane: FlowLane, _ client: RialtoClient, before deadline: AwakeClock.Instant
   ) async -> [Outcome] {
-    var outcomes: [Outcome] = []
+    let outcomes = await answers(to: sent, after: after, on: lane, client)
+    var accepted: [(pending: FlowPending, entry: Acceptance)] = []
+    for case (let pending, .accepted(let entry)) in zip(sent, outcomes) { accepted.append((pending, entry)) }
+    guard let last = accepted.last?.entry else { return outcomes }
     do throws(ClientError) {
-      outcomes = try await client.submit(sent.map { command($0, targetStamp: after) }, after: after)
-      var accepted: [(operation: FlowOperation, entry: Acceptance)] = []
-      for case (let pending, .accepted(let entry)) in zip(sent, outcomes) {
-        accepted.append((pending.operation, entry))
-      }
-      guard let last = accepted.last else { return outcomes }
       // A log loses only its tail, so the last entry stands for all.
-      try await waitUntilFinal(last.entry, at: client, before: deadline)
-      try await recordRejections(of: accepted, at: client)
-      return outcomes
+      try await waitUntilFinal(last, at: client, before: deadline)
+      for (pending, entry) in accepted where pending.isUncertain {
+        try await recordFirstCopy(of: pending.operation, besides: entry.dot, on: lane, client)
+      }
     } catch {
-      if outcomes.isEmpty { return sent.map { _ in .unknown(error) } }
       return outcomes.map { if case .accepted = $0 { .unknown(error) } else { $0 } }
+    }
+    order.withLock { $0.advance(to: last.stamp) }
+    if let id = accepted.last(where: { $0.pending.operation.kind == .withdrawal })?.pending.operation.transfer?.id {
+      ledgerResults.withLock { $0.withdrawal = (id, lane) }
+    }
+    return outcomes
+  }
+
+  private func answers(
+    to sent: [FlowPending], after: Stamp, on lane: FlowLane, _ client: RialtoClient
+  ) async -> [Outcome] {
+    let (commands, answers) = (sent.map { command($0, targetStamp: after) }, BatchAnswers(count: sent.count))
+    return await withCheckedContinuation { (continuation: CheckedContinuation<[Outcome], Never>) in
+      submit(commands, after: after, at: client) { position, outcome in
+        if case .accepted(let entry) = outcome, sent[position].operation.kind.isTransfer {
+          lane.noteAccepted(transfer: sent[position].operation, as: entry.dot)
+        }
+        if let all = answers.add(outcome, at: position) { continuation.resume(returning: all) }
+      }
     }
   }
 
@@ -134,31 +147,41 @@ extension FlowDriver {
     }
   }
 
-  /// Asks for the first transfer of each id, all at once, and notes the rows that moved no money.
-  private func recordRejections(
-    of accepted: [(operation: FlowOperation, entry: Acceptance)], at client: RialtoClient
+  // MARK: Outcomes
+
+  /// The book calls a transfer that was sent twice `repeated`, even if it has rejected the first copy.
+  private func recordFirstCopy(
+    of operation: FlowOperation, besides entry: Dot, on lane: FlowLane, _ client: RialtoClient
   ) async throws(ClientError) {
-    let lookups = accepted.map { operation, entry in
-      Task { () -> Result<RejectCause?, ClientError> in
-        guard let transfer = operation.transfer else { return .success(nil) }
-        do throws(ClientError) {
-          guard let first = try await client.transfer(id: transfer.id, owner: transfer.idOwner) else {
-            return .success(.tooManyTransfers)
-          }
-          guard first.transfer == transfer else { return .success(.duplicateID) }
-          return .success(first.rejectCause ?? (first.entry == entry.dot ? nil : .repeated))
-        } catch {
-          return .failure(error)
-        }
+    guard let transfer = operation.transfer,
+      let first = try await client.transfer(id: transfer.id, owner: transfer.idOwner),
+      first.entry != entry, first.transfer == transfer, let reason = first.rejectCause
+    else { return }
+    lane.add(reason, ofTransfer: operation)
+  }
+
+  /// Money leaves on the word of a majority, not of one node. A node's lookup of the last withdrawal waits for that.
+  func areWithdrawalsConfirmed() async -> Bool {
+    guard let last = ledgerResults.withLock({ $0.withdrawal }) else { return true }
+    for lane in [last.lane] + lanes.filter({ $0 !== last.lane }) {
+      do {
+        _ = try await lane.client.transfer(id: last.id, owner: nil)
+        return true
+      } catch {
+        continue
       }
     }
-    var rejections: [RejectCause?] = []
-    for lookup in lookups { rejections.append(try await lookup.value.get()) }
-    ledgerResults.withLock { results in
-      for case (let row, let rejection?) in zip(accepted, rejections) {
-        results.rejections.add(rejection, row.operation)
-        if rejection == .duplicateID { results.duplicates += 1 }
-      }
+    return false
+  }
+
+  /// - Precondition: the lanes have finished.
+  func explainRejectedTransfers(in report: inout FlowReport) {
+    var rejections = ReplayRejections()
+    let rejected = lanes.flatMap { $0.rejectedTransfers }
+    for (reason, operation) in rejected.sorted(by: { $0.operation.line < $1.operation.line }) {
+      rejections.add(reason, operation)
     }
+    report.lineNotes = rejections.notes(reusesIDs: false) + report.lineNotes
+    report.ledgerDuplicates = rejected.count { $0.reason == .duplicateID }
   }
 }

@@ -2,11 +2,11 @@ import Flow
 import RialtoClient
 import Synchronization
 
-/// Sends an order flow to several nodes, and counts the outcomes. It distributes the operations round robin among the
-/// nodes that have spare capacity.
+/// Sends an order flow to several nodes, and counts the outcomes.
 ///
-/// Each account of the flow needs its own connection to each node. An operation is sent through a connection of its own
-/// account.
+/// It has one connection to each node, for all accounts of the flow. An ordered flow goes to the nodes in turn, one
+/// block at a time: each block names the last timestamp of the one before, and so gets later ones. Otherwise the driver
+/// distributes the operations round robin among all nodes that have spare capacity.
 ///
 /// The driver retries an operation at the next node if a lost connection leaves the outcome unknown, or if a node
 /// temporarily refuses the operation. The client order id makes the retry idempotent. The driver backs off from a node
@@ -18,12 +18,17 @@ package final class FlowDriver: Sendable {
     package var instrument: Dot
     /// The account of operations that name none.
     var account: AccountID
+    /// The number of the flow's accounts. Several need nodes that take blocks, and an admin's key in a secure cluster.
+    package var accounts = 1
     /// Operations per second to all nodes together; nil sends as fast as answers come.
     package var ratePerSecond: Int?
-    /// Sends no faster than the nodes write their tables. For a flow that has no rate and is not causal.
+    /// Sends no faster than the nodes write their tables. For a flow that has no rate.
     package var isPacedByHistory = false
-    /// Waits for each answer and passes its timestamp on, so that the cluster orders the operations as the flow does.
-    package var isCausal = false
+    /// The cluster applies the operations in the flow's order.
+    package var isOrdered = false
+    /// Cancels and amends name the flow's orders by order id, since another order may have the same client order id.
+    /// A block then ends before an operation that names one of its orders. Only for an ordered flow.
+    package var namesOwnOrders = false
     /// Takes all updates of its orders, as a trader does, and not only the rejections. That costs the nodes throughput.
     package var takesUpdates = false
     /// When no node has taken anything for this long, the flow ends.
@@ -42,14 +47,6 @@ package final class FlowDriver: Sendable {
     }
   }
 
-  struct Group {
-    var account: AccountID
-    var lanes: [Int]
-    var turn = 0
-  }
-
-  /// Accounts that a flow may have: each costs a connection to each node.
-  package static let accountsMax = 64
   static let clock = AwakeClock()
   private static let epoch = clock.now
   /// The time on `clock`, from an arbitrary start.
@@ -62,11 +59,12 @@ package final class FlowDriver: Sendable {
 
   let settings: Settings
   let lanes: [FlowLane]
-  let groups: [Group]
   private let queueLimit: Mutex<QueueLimit>
   let pacer: HistoryPacer?
   let signal = FlowSignal()
   let retries = Mutex<[FlowPending]>([])
+  let order = Mutex(RowOrder())
+  let ownOrders = Mutex(FlowOrders())
   let ledgerResults = Mutex(LedgerResults())
   /// An operation was sent again: a cancel may have overtaken its order.
   let hasRetried = Atomic(false)
@@ -74,22 +72,13 @@ package final class FlowDriver: Sendable {
   private let isFinished = Atomic(false)
   private let nodeClock = Mutex(NodeClock.machine)
 
-  /// - Precondition: at least one node, and one for every account of the flow that is to be run.
+  /// - Precondition: at least one node. All connections act for the same account of the flow.
   package init(nodes: [FlowNode], settings: Settings) {
     precondition(!nodes.isEmpty)
     self.settings = settings
     pacer = settings.isPacedByHistory ? HistoryPacer() : nil
     lanes = nodes.map { FlowLane($0) }
-    var groups: [Group] = []
-    for (index, node) in nodes.enumerated() {
-      if let position = groups.firstIndex(where: { $0.account == node.account }) {
-        groups[position].lanes.append(index)
-      } else {
-        groups.append(Group(account: node.account, lanes: [index]))
-      }
-    }
-    self.groups = groups
-    queueLimit = Mutex(QueueLimit(nodes: groups[0].lanes.count))
+    queueLimit = Mutex(QueueLimit(nodes: nodes.count))
   }
 
   /// Sends nothing more; `run` returns when everything sent is answered. May be called from anywhere.
@@ -98,17 +87,7 @@ package final class FlowDriver: Sendable {
     signal.notify()
   }
 
-  package func counts() -> [(name: String, counts: FlowCounts)] {
-    var found: [(name: String, counts: FlowCounts)] = []
-    for lane in lanes {
-      if let index = found.firstIndex(where: { $0.name == lane.name }) {
-        found[index].counts.merge(lane.counts)
-      } else {
-        found.append((lane.name, lane.counts))
-      }
-    }
-    return found
-  }
+  package func counts() -> [(name: String, counts: FlowCounts)] { lanes.map { (name: $0.name, counts: $0.counts) } }
 
   /// The timestamp of the newest entry that was accepted over the current connections.
   package var newestStamp: Stamp { lanes.map(\.newest).max() ?? .zero }
@@ -118,13 +97,11 @@ package final class FlowDriver: Sendable {
   package func run(_ source: FlowSource) async -> FlowReport {
     await prepare()
     var source = source
-    source.findStrangers(besides: settings.account)
+    if !settings.isOrdered { source.findStrangers(besides: settings.account) }
     let watcher = Task { await watch() }
-    let pacing = Task {
-      await pacer?.watch(nodes: groups[0].lanes.count) { self.lanes[self.groups[0].lanes[$0]].client }
-    }
+    let pacing = Task { await pacer?.watch(nodes: lanes.count) { self.lanes[$0].client } }
     let (start, first) = (Self.clock.now, Self.microseconds)
-    let unsent = settings.isCausal ? await runCausally(source, first) : await runPipelined(source, first)
+    let unsent = await sendAll(source, first)
     isFinished.store(true, ordering: .releasing)
     watcher.cancel()
     pacing.cancel()
@@ -132,11 +109,10 @@ package final class FlowDriver: Sendable {
     report.unsent = unsent
     report.worstLag = pacer?.worst
     report.isRandom = source.isRandom
-    report.accounts = groups.count
-    let ledger = ledgerResults.withLock { $0 }
-    report.lineNotes = ledger.rejections.notes(reusesIDs: false)
-    report.ledgerDuplicates = ledger.duplicates
-    if let failure = ledger.failure {
+    report.accounts = settings.accounts
+    report.isOrdered = settings.isOrdered
+    if settings.isOrdered { report.orderDoubt = order.withLock { $0.doubt } }
+    if let failure = ledgerResults.withLock({ $0.failure }) {
       let fate = failure.isUncertain ? "did not become final, and may still do so" : "was not accepted"
       report.lineNotes.append("\(failure.operation.line): the flow stopped here, because this row \(fate)")
       report.isCutShort = true
@@ -146,7 +122,7 @@ package final class FlowDriver: Sendable {
 
   /// The largest current lag of any node's history tables, in entries; nil if no node answers in time.
   package func historyBehind() async -> UInt64? {
-    let asking = groups[0].lanes.map { lane in Task { try await lanes[lane].client.briefStatus().auditLag } }
+    let asking = lanes.map { lane in Task { try await lane.client.briefStatus().auditLag } }
     let timer = Task {
       try await Task.sleep(for: .milliseconds(Self.finalMillisecondsMax))
       for task in asking { task.cancel() }
@@ -159,12 +135,18 @@ package final class FlowDriver: Sendable {
 
   /// Waits until all accepted operations are final, adds their rejections, and closes the connections.
   package func verdicts(on report: FlowReport, waitMilliseconds: UInt64 = finalMillisecondsMax) async -> FlowReport {
+    var isConfirmed = true
+    if waitMilliseconds > 0 { isConfirmed = await areWithdrawalsConfirmed() }
     let isComplete = await withTaskGroup(of: Bool.self) { group in
       for lane in lanes { group.addTask { await self.finish(lane, waitMilliseconds: waitMilliseconds) } }
       return await group.reduce(true) { $0 && $1 }
     }
     var report = report
-    report.hasVerdicts = isComplete
+    report.hasVerdicts = isComplete && isConfirmed
+    explainRejectedTransfers(in: &report)
+    if report.orderDoubt == nil, let lane = lanes.first(where: { $0.hasVoidEntries }) {
+      report.orderDoubt = "rows that \(lane.name) had accepted became void, and took effect later or never"
+    }
     report.total.rejections = FlowRejections()
     report.total.finality = LatencyHistogram()
     for (index, node) in counts().enumerated() {
@@ -177,13 +159,14 @@ package final class FlowDriver: Sendable {
 
   /// - Returns: whether all outcomes of the lane are known.
   private func finish(_ lane: FlowLane, waitMilliseconds: UInt64) async -> Bool {
-    guard let missing = await lane.finish(waitMilliseconds: waitMilliseconds) else { return false }
+    let found = await lane.finish(waitMilliseconds: waitMilliseconds, findsVoids: settings.isOrdered)
+    guard let missing = found else { return false }
     if missing.isEmpty { return true }
     guard let lookUp = settings.lookUpRejections, waitMilliseconds > 0 else { return false }
     // A log loses only its tail, so the last entry of each origin stands for all.
     let newest = Dictionary(missing.map { ($0.dot.origin, $0) }) { $1 }.values
-    for index in groups[0].lanes {
-      guard let client = try? await lanes[index].reconnect?() else { continue }
+    for other in lanes {
+      guard let client = try? await other.reconnect?() else { continue }
       var reasons: [RejectCause]?
       var isFinal = true
       for entry in newest where isFinal {
@@ -206,20 +189,20 @@ package final class FlowDriver: Sendable {
       if let refusal = pending.refusal, !pending.isUncertain { total.refuse(refusal) } else { total.unknown += 1 }
     }
     var report = FlowReport(total: total, nodes: nodes, duration: start.duration(to: total.lastAccepted ?? start))
-    for lane in lanes where !report.outages.contains(where: { $0.name == lane.name }) {
+    for lane in lanes {
       if let backoff = lane.backoff { report.outages.append((lane.name, backoff.reason)) }
     }
     return report
   }
 
-  var outstandingPerLaneMax: Int { max(1, queueLimit.withLock { $0.perNode } / groups.count) }
+  var outstandingPerLaneMax: Int { max(1, queueLimit.withLock { $0.perNode }) }
   var mustStop: Bool { isStopped.load(ordering: .acquiring) }
   /// The current time by the clock from which the nodes assign timestamps to orders.
   var nowMilliseconds: UInt64 { nodeClock.withLock { $0.nowMilliseconds } }
 
   var isStuck: Bool {
     let limit = Self.clock.now - settings.patience
-    return groups.contains { $0.lanes.allSatisfy { lanes[$0].isGivenUp(failingSince: limit) } }
+    return lanes.allSatisfy { $0.isGivenUp(failingSince: limit) }
   }
 
   /// The commands of a list go to one node in one frame. The last one's outcome is that of the operation.
@@ -235,14 +218,6 @@ package final class FlowDriver: Sendable {
     pending.operation.command(
       instrument: settings.instrument, account: settings.account, targetStamp: targetStamp,
       clientTimeMilliseconds: pending.clientTimeMilliseconds)
-  }
-
-  func group(of operation: FlowOperation, in groups: [Group]) -> Int {
-    let account = operation.account ?? settings.account
-    guard let index = groups.firstIndex(where: { $0.account == account }) else {
-      preconditionFailure("no connection acts for account \(account)")
-    }
-    return index
   }
 
   // MARK: Nodes
@@ -300,7 +275,7 @@ package final class FlowDriver: Sendable {
           guard backoff.since + Backoff.reportedAfter <= now, reported[lane.name] == nil else { continue }
           reported[lane.name] = backoff.reason
           settings.onNotice?("\(lane.name) takes no orders: \(backoff.reason)")
-        } else if reported[lane.name] != nil, lanes.allSatisfy({ $0.name != lane.name || $0.backoff == nil }) {
+        } else if reported[lane.name] != nil {
           reported[lane.name] = nil
           settings.onNotice?("\(lane.name) takes orders again")
         }

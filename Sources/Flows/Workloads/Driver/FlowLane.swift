@@ -2,20 +2,15 @@ import Flow
 import RialtoClient
 import Synchronization
 
-/// A node that receives an order flow, and the one account for which the connection to that node acts.
+/// A node that receives an order flow.
 package struct FlowNode: Sendable {
   var name: String
-  var account: AccountID
   package var client: RialtoClient
   /// Makes a new connection after this one was lost; nil if the node is not to be used again then.
   var reconnect: (@Sendable () async throws -> RialtoClient)?
 
-  package init(
-    name: String, account: AccountID, client: RialtoClient,
-    reconnect: (@Sendable () async throws -> RialtoClient)? = nil
-  ) {
+  package init(name: String, client: RialtoClient, reconnect: (@Sendable () async throws -> RialtoClient)? = nil) {
     self.name = name
-    self.account = account
     self.client = client
     self.reconnect = reconnect
   }
@@ -47,14 +42,14 @@ struct FlowPending: Sendable {
   }
 
   /// Whether the book will reject this entry only because the machine slept between sending and logging it.
-  fileprivate func isLate(as entry: Acceptance) -> Bool {
+  func isLate(as entry: Acceptance) -> Bool {
     let ageMax = Limits.clientOrderIDWindowMilliseconds - Limits.stampAheadMillisecondsMax
     return entry.stamp.milliseconds > clientTimeMilliseconds + ageMax && !isUncertain && !wasLate
       && (operation.kind.isOrder || operation.kind.isList)
   }
 }
 
-/// The part of an order flow that is sent to one node for one account.
+/// The part of an order flow that is sent to one node.
 ///
 /// A lane uses the client library's retry delays and its classification of failures, but has no `ReconnectPolicy`. That
 /// policy would move the lane to another node, or hold back its operations. The driver counts operations per node, so
@@ -94,6 +89,10 @@ final class FlowLane: Sendable {
     var isConfirming = false
     /// Entries that arrived too late. Their operations are sent again, so their rejections do not count.
     var late: Set<Dot> = []
+    /// The accepted transfers, in the order of their entries. A file has them in memory too, and a random flow has few.
+    var transfers: [(entry: Dot, operation: FlowOperation)] = []
+    var rejectedTransfers: [(reason: RejectCause, operation: FlowOperation)] = []
+    var hasVoidEntries = false
     /// Operations that are being timed until they are final, and when the next may begin.
     var samples = 0
     var nextSampleMicroseconds: Int64 = 0
@@ -120,6 +119,9 @@ final class FlowLane: Sendable {
   var accepted: Int { state.withLock { $0.counts.accepted } }
   var newest: Stamp { state.withLock { $0.newest } }
   var backoff: Backoff? { state.withLock { $0.backoff } }
+  /// These two are complete after `finish`.
+  var rejectedTransfers: [(reason: RejectCause, operation: FlowOperation)] { state.withLock { $0.rejectedTransfers } }
+  var hasVoidEntries: Bool { state.withLock { $0.hasVoidEntries } }
 
   /// Whether the node is down for good, or has failed for too long to wait for it.
   func isGivenUp(failingSince limit: AwakeClock.Instant) -> Bool {
@@ -233,7 +235,20 @@ final class FlowLane: Sendable {
   }
 
   private func count(_ rejection: (entry: Dot, reason: RejectCause)) {
-    state.withLock { if $0.late.remove(rejection.entry) == nil { $0.counts.rejections.add(rejection.reason) } }
+    state.withLock { $0.count(rejection.reason, of: rejection.entry) }
+  }
+
+  /// Remembers a transfer's row, for its rejection. Call it on the event loop, before the rejection can arrive.
+  func noteAccepted(transfer operation: FlowOperation, as entry: Dot) {
+    state.withLock { $0.transfers.append((entry, operation)) }
+  }
+
+  /// Records a rejection that no connection has reported.
+  func add(_ reason: RejectCause, ofTransfer operation: FlowOperation) {
+    state.withLock { state in
+      state.counts.rejections.add(reason)
+      state.rejectedTransfers.append((reason, operation))
+    }
   }
 
   /// Asks the node which entries are final, if many are unconfirmed. It does not wait for the answer.
@@ -263,12 +278,13 @@ final class FlowLane: Sendable {
 
   /// Waits until all accepted operations are final and their outcomes have arrived, and closes the connections.
   /// - Returns: the entries of lost connections, whose outcomes are missing; nil if more than those is missing.
-  func finish(waitMilliseconds: UInt64) async -> [Acceptance]? {
+  func finish(waitMilliseconds: UInt64, findsVoids: Bool) async -> [Acceptance]? {
     let (client, newest) = state.withLock { ($0.client, $0.newest) }
     var isComplete = true
     if newest != .zero, await !confirm(.atLeast(newest, waitMilliseconds: waitMilliseconds), at: client) {
       isComplete = !client.isConnected
     }
+    if findsVoids, isComplete { await findVoidEntries(at: client) }
     var missing: [Acceptance] = []
     for var connection in state.withLock({ $0.connections }) {
       await connection.client.close()
@@ -277,6 +293,14 @@ final class FlowLane: Sendable {
       missing += connection.unconfirmed.entries
     }
     return isComplete ? missing : nil
+  }
+
+  /// A log loses only its tail, so the last entry of each origin stands for all.
+  private func findVoidEntries(at client: RialtoClient) async {
+    for last in counts.acknowledged {
+      let end = try? await client.log(of: last.origin, from: Query.endOfLog, through: Query.endOfLog)
+      if let end, end.held < last.sequence { state.withLock { $0.hasVoidEntries = true } }
+    }
   }
 
   func add(rejections: [RejectCause]) {
@@ -294,6 +318,15 @@ extension FlowLane.State {
     guard client === sender else { return }
     if backoff != nil { backoff = nil }
     newest = max(newest, entry.stamp)
+  }
+
+  fileprivate mutating func count(_ reason: RejectCause, of entry: Dot) {
+    guard late.remove(entry) == nil else { return }
+    counts.rejections.add(reason)
+    let index = transfers.indices.firstInOrder { entry <= transfers[$0].entry }
+    // The flow sends a void transfer again.
+    guard index < transfers.count, transfers[index].entry == entry, reason != .sealed else { return }
+    rejectedTransfers.append((reason, transfers[index].operation))
   }
 
   fileprivate func index(of client: RialtoClient) -> Int? { connections.lastIndex { $0.client === client } }

@@ -2,10 +2,26 @@ import Flow
 import OrderBook
 import Primitives
 
+/// The order ids of a flow's orders, by account and client order id.
 struct FlowOrders {
   private struct Name: Hashable {
     let account: AccountID
     let id: UInt64
+  }
+
+  /// The orders of a block that is being filled. They have no order ids yet.
+  struct Unanswered {
+    private var names: Set<Name> = []
+
+    /// - Returns: false if the operation names one of these orders, and so belongs in the next block.
+    mutating func admit(_ operation: FlowOperation, _ account: AccountID) -> Bool {
+      let owner = operation.account ?? account
+      guard operation.kind.isOrder || operation.kind.isList else {
+        return !operation.kind.usesID || !names.contains(Name(account: owner, id: operation.id))
+      }
+      for placed in operation.orders + [operation] { names.insert(Name(account: owner, id: placed.id)) }
+      return true
+    }
   }
 
   /// None for an id that the flow has used more than once: which order has it then, only the book knows.

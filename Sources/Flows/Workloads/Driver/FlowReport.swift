@@ -106,6 +106,10 @@ package struct FlowReport: Sendable {
   package var hasVerdicts = false
   package var isRandom = false
   var accounts = 1
+  /// The flow was to keep its order.
+  var isOrdered = false
+  /// Why an ordered flow may have taken effect in another order.
+  var orderDoubt: String?
   /// Nodes with a gateway; nil if that is not known.
   package var gateways: Int?
   /// The largest lag of any node's history tables when the order flow ended, in entries; nil if no node reported it.
@@ -114,8 +118,9 @@ package struct FlowReport: Sendable {
   var worstLag: HistoryPace.Lag?
 
   package var workload: Workload {
+    let name = isRandom ? "random order flow" + (isOrdered ? ", in order" : "") : isOrdered ? "file" : "concurrent file"
     var workload = Workload(
-      isRandom ? "random order flow" : "file", accounts: accounts, hasClientOrderIDs: true, gateways: gateways,
+      name, accounts: accounts, hasClientOrderIDs: true, gateways: gateways,
       historyLag: worstLag.map { Workload.HistoryLag($0) }
         ?? historyBehind.map { Workload.HistoryLag(behind: $0, operationsPerSecond: acceptedPerSecond) })
     workload.count(cancels: total.cancels, amends: total.amends, of: total.accepted)
@@ -123,6 +128,9 @@ package struct FlowReport: Sendable {
   }
 
   package var acceptedPerSecond: Int { duration.perSecond(total.accepted) }
+
+  package var isInOrder: Bool { isOrdered && orderDoubt == nil }
+  package var orderWarning: String? { orderDoubt.map { "the order of the rows is not certain: \($0)" } }
 
   package var isGood: Bool { total.refused == 0 && total.unknown == 0 && unsent == 0 && !isCutShort }
 

@@ -38,7 +38,7 @@ package struct FlowSource: @unchecked Sendable, IteratorProtocol {
     opening = flow.configuration.deposits(for: instrument, besides: account)[...]
   }
 
-  /// The accounts that need a connection, each once: those that operations name or, where one names none, `account`.
+  /// The accounts that the flow acts for, each once: those that operations name or, where one names none, `account`.
   package func accounts(besides account: AccountID) -> [AccountID] {
     switch kind {
     case .random(let flow):

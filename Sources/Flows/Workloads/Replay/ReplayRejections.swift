@@ -46,7 +46,7 @@ package struct ReplayRejections: Sendable {
     let money = "\(transfer.amount) \(transfer.asset)"
     let usedUp = "transfer \(transfer.id) is rejected, and its id is used up"
     return switch reason {
-    case .repeated: "transfer \(transfer.id) was made before, and counts once"
+    case .repeated: "transfer \(transfer.id) was sent before, and its first outcome stands"
     case .duplicateID: "id \(transfer.id) belongs to another transfer; give this one a new id"
     case .insufficientFunds: "\(usedUp): account \(transfer.account) did not have \(money) free"
     case .frozen: "\(usedUp): account \(transfer.account) was frozen"

@@ -288,7 +288,7 @@ extension ScenarioRecorder: ScriptedClient {
 
   func accepted(_ request: UInt64, _ first: Dot, _ stamps: [Stamp], _ node: SimulatedNode) {
     let submission = Int(request >> 16)
-    flow?.noteAccepted(submission, as: first, at: node)
+    flow?.noteAccepted(submission, as: first, through: stamps.last ?? .zero, at: node)
     guard let ask = askedBySubmission[submission], !stamps.isEmpty else { return }
     askedBySubmission[submission]?.answer = .accepted
     for (offset, (stamp, label)) in zip(stamps, ask.labels).enumerated() {

@@ -9,6 +9,7 @@ import Simulator
 ///
 /// Operations go round robin to the nodes that accept orders. An operation is sent again if its node refuses it for
 /// now, or ends before it answers. A transfer or a change of settings must be final before the next operation goes.
+/// A file keeps its order: all rows that are due go to one node, once the rows before them are answered.
 final class SimulatedFlow {
   private static let inFlightPerNodeMax = 1_000
   /// How often it looks while it waits.
@@ -24,6 +25,11 @@ final class SimulatedFlow {
   private let plan: Scenario.OrderFlow
   private let instrument: Dot
   private let start: UInt64
+  private let isOrdered: Bool
+  /// The timestamp of the newest accepted operation.
+  private var newest = Stamp.zero
+  /// Operations of an earlier call of `send` are in flight.
+  private var awaitsAnswers = false
   private var issued = 0
   private var turn = 0
   /// By node, oldest first.
@@ -39,6 +45,7 @@ final class SimulatedFlow {
     operations = flow.operations
     self.plan = plan
     self.instrument = instrument
+    if case .file = plan.source { isOrdered = true } else { isOrdered = false }
     start = world.now
     nextMicroseconds = world.now
     inFlight = Array(repeating: [], count: world.nodes.count)
@@ -67,6 +74,7 @@ final class SimulatedFlow {
         accepted -= 1
       }
     }
+    awaitsAnswers = !inFlight.allSatisfy(\.isEmpty)
     // A node may refuse at once, which adds to the retries.
     for _ in 0..<retries.count {
       guard let node = nextNode(world) else { break }
@@ -84,9 +92,10 @@ final class SimulatedFlow {
     nextMicroseconds = isDone ? .max : dueMicroseconds > world.now ? min(dueMicroseconds, poll) : poll
   }
 
-  func noteAccepted(_ submission: Int, as first: Dot, at node: SimulatedNode) {
+  func noteAccepted(_ submission: Int, as first: Dot, through stamp: Stamp, at node: SimulatedNode) {
     guard let commands = answered(submission, node) else { return }
     accepted += 1
+    newest = max(newest, stamp)
     if barrier?.commands == commands { barrier = (commands, first) }
   }
 
@@ -105,6 +114,9 @@ final class SimulatedFlow {
   }
 
   private func nextNode(_ world: Simulation) -> SimulatedNode? {
+    if isOrdered, let busy = inFlight.firstIndex(where: { !$0.isEmpty }) {
+      return awaitsAnswers || inFlight[busy].count >= Self.inFlightPerNodeMax ? nil : world.nodes[busy]
+    }
     for _ in plan.nodes {
       let node = world.nodes[plan.nodes[turn]]
       turn = (turn + 1) % plan.nodes.count
@@ -118,14 +130,17 @@ final class SimulatedFlow {
     if let list = operation.list(instrument: instrument, account: account, clientTimeMilliseconds: now) {
       return list.commands
     }
+    // In a file, a cancel that finds no order does not wait for one.
+    let target = isOrdered ? Stamp(1) : .zero
     return [
-      operation.command(instrument: instrument, account: account, targetStamp: .zero, clientTimeMilliseconds: now)
+      operation.command(instrument: instrument, account: account, targetStamp: target, clientTimeMilliseconds: now)
     ]
   }
 
   private func send(_ commands: [EngineCommand], to node: SimulatedNode, _ world: Simulation) {
+    let after = isOrdered ? newest : .zero
     let submission = world.clients.add(
-      ClientSubmission(client: 0, commands: commands, after: .zero, node: node.index, isRepeatable: false))
+      ClientSubmission(client: 0, commands: commands, after: after, node: node.index, isRepeatable: false))
     inFlight[node.index].append(Sent(submission: submission, boot: node.boots, commands: commands))
     world.receive(submission, at: node.index)
   }
