@@ -1,5 +1,5 @@
-/// The columns of an order flow file, by their names in the header. The first five are required, and the others are
-/// optional.
+/// The columns of an order flow file, by their names in the header. Rialto writes the first five in every file, and the
+/// others where a row needs them.
 public enum FlowColumn: String, Hashable, Sendable, CaseIterable {
   case op
   case id

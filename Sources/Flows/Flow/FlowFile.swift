@@ -18,9 +18,9 @@ public struct FlowContent: Sendable {
 
 /// Reads and writes order flows as CSV.
 ///
-/// A header names the columns, in any order: the five required columns, and any optional ones. Editors, spreadsheets
-/// and other tools each save CSV in their own dialect. The reader accepts any dialect that is unambiguous; see
-/// `FlowRows`, `FlowHeader` and `FlowNumber`.
+/// A header names the columns, in any order. Editors, spreadsheets and other programs each save CSV in their own
+/// dialect, and have their own names and words. The reader accepts any that is unambiguous; see `FlowRows`,
+/// `UsualNames` and `FlowNumber`.
 public enum FlowFile {
   /// Largest magnitude of an integer: 2^62.
   public static let integerMax: Int64 = 1 << 62
@@ -48,7 +48,8 @@ public enum FlowFile {
   ///   - memoryBytesMax: a file that needs more, besides `bytes`, is refused before its rows are read.
   /// - Complexity: O(bytes); about 50 ns a row of five columns.
   public static func read(
-    _ bytes: [UInt8], format: FlowFormat = .auto, units: FlowUnits? = nil, memoryBytesMax: Int = .max
+    _ bytes: [UInt8], format: FlowFormat = .auto, units: FlowUnits? = nil, reading: FileReading = FileReading(),
+    memoryBytesMax: Int = .max
   ) throws(FlowFileError) -> FlowContent {
     var text = SavedText(start: bytes)
     let copied = text.bytesToConvert(bytes.count)
@@ -58,11 +59,15 @@ public enum FlowFile {
       buffer -> Result<FlowContent, FlowFileError> in
       Result { () throws(FlowFileError) -> FlowContent in
         let rows = FlowRows(buffer)
-        if format == .lobster || format == .auto && LobsterFile.isRecognized(rows) {
+        if format == .lobster || format == .auto && reading.entries.isEmpty && LobsterFile.isRecognized(rows) {
+          guard reading.isEmpty else {
+            throw FlowFileError(
+              line: 1, column: nil, .foreign("in LOBSTER's format, which takes no --columns or --time-format"))
+          }
           return try LobsterFile.read(rows, units: units, memoryBytesMax: memoryBytesMax)
         }
-        var parser = try FlowParser(rows, units: units)
-        let operations = try parser.parse(memoryBytesMax: memoryBytesMax)
+        var parser = try FlowParser(rows, units: units, reading: reading, memoryBytesMax: memoryBytesMax)
+        let operations = try parser.parse()
         return FlowContent(operations: operations, units: parser.units, notes: parser.notes)
       }
     }

@@ -29,12 +29,21 @@ public struct FlowFileError: Error, Hashable, Sendable, CustomStringConvertible 
     case other(String)
   }
 
+  /// An option that lets the reader pass the error.
+  package enum Remedy: Hashable, Sendable {
+    /// Entries of `--columns`. Those for a flow file add to the user's, and those for a recording replace them.
+    case columns(String)
+    /// A tick or lot with this many decimals.
+    case decimals(isPrice: Bool, count: UInt8)
+  }
+
   /// The first line of the file is line 1.
   public var line: Int
   public var column: String?
   /// The field's text, made printable and cut to `valueBytesMax`.
   public var value: String
   public var problem: Problem
+  package var remedy: Remedy?
 
   static let valueBytesMax = 40
 
@@ -43,6 +52,12 @@ public struct FlowFileError: Error, Hashable, Sendable, CustomStringConvertible 
     self.column = column
     self.value = value
     self.problem = problem
+  }
+
+  func suggesting(_ columns: String?) -> FlowFileError {
+    var error = self
+    error.remedy = columns.map { .columns($0) }
+    return error
   }
 
   /// Describes the error and the expected input. The caller prefixes the file and line.
@@ -56,9 +71,10 @@ public struct FlowFileError: Error, Hashable, Sendable, CustomStringConvertible 
     case .foreign(let form): "the file is \(form)"
     case .empty: "the file is empty; it must start with a header such as \(FlowFile.header)"
     case .noHeader: "the file has no header: the first line must name the columns, such as \(FlowFile.header)"
-    case .repeatedColumn: "appears in the header twice; keep one"
+    case .repeatedColumn: "means the same as an earlier column; keep one"
     case .missingColumns(let missing):
-      "the header lacks \(missing.map { "'\($0.rawValue)'" }.joined(separator: ", ")); it needs \(FlowFile.header)"
+      "the header lacks \(missing.map { "'\($0.rawValue)'" }.joined(separator: ", ")); a usual one is "
+        + FlowFile.header
     case .absentColumn: "this row needs it, and the header lacks it"
     case .secondInstrument(let first): "'\(value)' differs from '\(first)' above; a flow has only one instrument"
     case .tooLarge(let bytes): "the file needs \(bytes) bytes of memory"

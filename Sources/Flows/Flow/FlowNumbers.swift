@@ -17,6 +17,8 @@ struct FlowNumbers {
   private var doubt: Dispute?
   /// Decimal marks of the row `T` and of plain decimals. They bind no other number, but they may contradict a guess.
   private var hints = (point: false, comma: false)
+  /// Whether a plain decimal such as 72.50 has shown that a comma in `2,500` separates thousands.
+  private var hasPlainPoint = false
   /// The first number that can be read in two ways, and the decimal mark that it was read with.
   private var guess: (error: FlowFileError, mark: FlowNumber.DecimalMark)?
 
@@ -61,7 +63,7 @@ struct FlowNumbers {
     guard decimals <= increment.scale, decimals != 3 || habit == .point, field.count > 1 || point == nil else {
       return nil
     }
-    if point != nil { hints.point = true }
+    if point != nil { (hints.point, hasPlainPoint) = (true, true) }
     let (product, overflow) = value.multipliedReportingOverflow(by: Self.powersOfTen[Int(increment.scale) - decimals])
     guard !overflow, product <= FlowFile.integerMax else { return nil }
     if increment.mantissa == 1 { return product }
@@ -124,7 +126,8 @@ struct FlowNumbers {
     let bytes = UnsafeBufferPointer(rebasing: rows.bytes[field])
     // In a file with commas between its fields, a comma within one separates thousands.
     let usual: FlowNumber.DecimalMark =
-      separator != FlowRows.comma && bytes.contains(FlowNumber.DecimalMark.comma.rawValue) ? .comma : .point
+      separator != FlowRows.comma && !hasPlainPoint && bytes.contains(FlowNumber.DecimalMark.comma.rawValue)
+      ? .comma : .point
     func failure(_ problem: FlowFileError.Problem) -> FlowFileError {
       rows.error(column, field, problem)
     }
@@ -175,7 +178,7 @@ struct FlowNumbers {
   /// Call it after the last number.
   /// - Throws: if a number can be read in two ways, and no other number shows which is right.
   func finish() throws(FlowFileError) {
-    if habit == nil, let doubt, !doubt.isUsual { throw doubt.error }
+    if habit == nil, let doubt, !doubt.isUsual, !hasPlainPoint || doubt.mark != .point { throw doubt.error }
     if let guess, !isShown(guess.mark), isShown(guess.mark.other) { throw guess.error }
   }
 

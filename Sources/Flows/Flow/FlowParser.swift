@@ -2,21 +2,70 @@ import OrderBook
 import Primitives
 
 /// Parses the rows of an order flow file in one pass. It must not outlive its buffer.
+///
+/// A method that runs for each row is `mutating`, so that no call copies this large value.
 struct FlowParser {
   typealias Field = FlowRows.Field
   typealias Fields = UnsafeMutableBufferPointer<Field>
 
+  /// Where the fields of a row are kept: first those of `FlowColumn`, then one that stays empty, then one for each
+  /// position in the file.
+  struct Slots {
+    let type, newID, targetID, time: Int
+    /// The columns that only amends use, each with the column that it replaces.
+    let newValues: [(role: OrderRole, slot: Int, own: FlowColumn)]
+    let unsupported: [Int]
+
+    init(_ header: FlowHeader) {
+      func slot(_ place: OrderRole) -> Int { Slots.slot(at: header.position(of: place)) }
+      (type, newID, targetID, time) = (slot(.type), slot(.newID), slot(.targetID), slot(.time))
+      let pairs: [(OrderRole, FlowColumn)] = [
+        (.newPrice, .price), (.newQuantity, .quantity), (.newID, .id), (.targetID, .id),
+      ]
+      newValues = pairs.filter { header.has($0.0) }.map { (role: $0.0, slot: slot($0.0), own: $0.1) }
+      unsupported = header.positions(of: .unsupported)
+    }
+
+    static func slot(at position: Int?) -> Int { FlowColumn.postOnly.index + 2 + (position ?? -1) }
+  }
+
   var rows: FlowRows
   var numbers: FlowNumbers
-  private let header: FlowHeader
+  let header: FlowHeader
+  let slots: Slots
   private(set) var units: FlowUnits
   /// Whether the caller has said what the units are: then the file's own tick and lot are no matter.
   private let hasGivenUnits: Bool
   /// Whether there are more columns than every file has.
-  private let hasFurther: Bool
+  let hasFurther: Bool
+  let hasLetters, hasOperations, hasIDs, hasAccounts, hasTraders, hasNewValues: Bool
+  /// Whether a capital letter needs no look at other columns or at `--columns`.
+  let hasOnlyLetters: Bool
+  /// The instrument that the user has chosen, as `FlowRows.word` spells it.
+  let only: String?
+  var opWords, typeWords, sideWords, timeInForceWords: WordColumn
 
-  /// By column that names instruments: the first name in it.
-  private var instruments: [Field?]
+  /// The most rows that the file can have, and the memory for them.
+  private(set) var rowCount = 0
+  private var memory: (used: Int, max: Int)
+  private(set) var operations = ContiguousArray<FlowOperation>()
+  var placedOrders = PlacedOrders()
+  var ids = FlowNames()
+  var accounts = FlowNames()
+  /// The id under which an order was placed, by the id that an amend has given it.
+  var formerIDs: [UInt64: UInt64] = [:]
+  private var times: RowTimes?
+  /// Whether an order above the row could rest in the book.
+  private(set) var hasRestingKinds = false
+  var skippedRowCount = 0
+
+  /// Of the current row: what its words say, the id that it gives its order, and whether it has an unused value.
+  var said = OrderWord()
+  var newID: Field = 0..<0
+  private(set) var hasSurplus = false
+
+  /// The columns that name instruments, each with the first name in it. A transfer's asset is no instrument.
+  var instruments: [(position: Int, isOfOrders: Bool, first: Field?)]
   private var hasLedgerRows = false
   private var hasControlRows = false
   /// A row may trail, or is another order with a distance. That order would enter at once, so it is refused.
@@ -26,8 +75,8 @@ struct FlowParser {
   private var strays: [(column: LedgerColumn, error: FlowFileError)] = []
   /// About the first transfer of an asset that the file's instrument does not trade: it may be misspelt.
   private var assetNote: String?
-  /// About the row `T`.
-  private var unitNotes: [String] = []
+  /// About the row `T`, and about what was assumed.
+  private var otherNotes: [String] = []
   /// By the raw value of an operation: the columns in which it has skipped a value, and the first such line.
   private var skipped = [(columns: UInt16, ledgerColumns: [LedgerColumn], line: Int)](repeating: (0, [], 0), count: 128)
   /// About the first `expire` that looks like a point in time.
@@ -35,31 +84,65 @@ struct FlowParser {
 
   /// Memory of what an operation keeps apart: an account, a stop price and so on.
   private static let furtherBytes = 96
-  private static let unitNotesMax = 4
   /// Over 31 years.
   private static let doubtfulLifetimeMilliseconds: Int64 = 1_000_000_000_000
-  private static let columnCount = FlowColumn.allCases.count
   private static let cancelAfterMax = Int64(Limits.cancelAfterMillisecondsMax)
-  static let unitsLetter = UInt8(ascii: "T")
+  private static let unitsLetter = UInt8(ascii: "T")
 
   /// - Parameter units: what the numbers are; nil if the file may say it.
-  init(_ rows: FlowRows, units: FlowUnits?) throws(FlowFileError) {
+  init(_ rows: FlowRows, units: FlowUnits?, reading: FileReading, memoryBytesMax: Int) throws(FlowFileError) {
     var rows = rows
-    header = try FlowHeader(reading: &rows)
-    self.rows = rows
-    self.units = units ?? FlowUnits()
-    hasGivenUnits = units != nil
+    let header = try FlowHeader(reading: &rows, reading)
+    (self.rows, self.header, slots) = (rows, header, Slots(header))
+    (self.units, hasGivenUnits) = (units ?? FlowUnits(), units != nil)
+    memory = (0, memoryBytesMax)
     numbers = FlowNumbers(separator: rows.separator)
     hasFurther = header.columns.contains { $0.map { !$0.isRequired } ?? false }
     hasTrailColumn = header.ledgerPositions.contains { $0.column == .trail }
-    instruments = header.instrumentPositions.map { _ in nil }
+    (hasLetters, hasOperations) = (header.hasLetters, header.has(.op) || header.has(.type))
+    (hasIDs, hasAccounts, hasTraders) = (header.has(.id), header.has(.account), header.has(.trader))
+    hasNewValues = !Slots(header).newValues.isEmpty
+    hasOnlyLetters =
+      header.hasLetters && !header.has(.type) && header.stated.words.isEmpty && header.roles.contains(.side)
+    only = header.stated.only.map { FlowRows.word($0.utf8) }
+    (opWords, typeWords) = (header.words(of: .op), header.words(of: .type))
+    (sideWords, timeInForceWords) = (header.words(of: .side), header.words(of: .timeInForce))
+    let assets = header.ledgerPositions.filter { $0.column == .asset }.map(\.position)
+    instruments = (header.positions(of: .symbol) + assets).map {
+      (position: $0, isOfOrders: assets.contains($0), first: nil)
+    }
+    times = header.position(of: .time).map {
+      RowTimes(position: $0, name: header.name(at: $0), format: reading.timeFormat)
+    }
+    if header.roles.contains(.textID) { ids.form = .text }
+    guard times != nil || reading.timeFormat == nil else {
+      let reason = "--time-format is given, and no column has times; name one with --columns time=COLUMN"
+      throw FlowFileError(line: header.line.number, column: nil, .other(reason))
+    }
   }
 
   var notes: [String] {
     let named = skipped.flatMap(\.ledgerColumns)
     let unknown = header.notes { isRead($0) || named.contains($0) }
-    return unknown + unitNotes + [assetNote, lifetimeNote, numbers.note].compactMap(\.self)
-      + skipped.indices.compactMap { note(ofSkipsBy: UInt8($0)) }
+    let assumed = [
+      assetNote, lifetimeNote, numbers.note,
+      skippedRowCount == 0 ? nil : "skipped \(skippedRowCount.counted("row")), as --columns says",
+      hasIDs && ids.form != .text ? nil : "the orders have no numbers as ids, so they are numbered from 1",
+      accounts.form != .text ? nil : "the accounts are names, so they are numbered from \(SpareIDs.first + 1)",
+    ]
+    return unknown + otherNotes + assumed.compactMap(\.self) + skipped.indices.compactMap { note(ofSkipsBy: UInt8($0)) }
+  }
+
+  @inline(__always) mutating func noteOnce(_ note: String) {
+    if !otherNotes.contains(note), otherNotes.count < 8 { otherNotes.append(note) }
+  }
+
+  /// - Throws: if this much more memory for each row is too much.
+  mutating func reserve(bytesEach: Int) throws(FlowFileError) {
+    memory.used += rowCount * bytesEach
+    guard memory.used <= memory.max else {
+      throw FlowFileError(line: rows.line, column: nil, .tooLarge(bytes: memory.used))
+    }
   }
 
   private func note(ofSkipsBy letter: UInt8) -> String? {
@@ -74,6 +157,7 @@ struct FlowParser {
   private mutating func skip(_ column: FlowColumn, of letter: UInt8) {
     if skipped[Int(letter)].line == 0 { skipped[Int(letter)].line = rows.line }
     skipped[Int(letter)].columns |= 1 << column.index
+    hasSurplus = true
   }
 
   private mutating func skip(ledgerColumn column: LedgerColumn, of letter: UInt8) {
@@ -81,33 +165,65 @@ struct FlowParser {
     if !skipped[Int(letter)].ledgerColumns.contains(column) { skipped[Int(letter)].ledgerColumns.append(column) }
   }
 
-  mutating func parse(memoryBytesMax: Int) throws(FlowFileError) -> ContiguousArray<FlowOperation> {
-    var operations = ContiguousArray<FlowOperation>()
-    let rowBytes = MemoryLayout<FlowOperation>.stride + (hasFurther || hasTrailColumn ? Self.furtherBytes : 0)
-    operations.reserveCapacity(try rows.countRows(bytesEach: rowBytes, memoryBytesMax: memoryBytesMax))
-    // By column rather than by position; then one for all that are passed over, those that name instruments, and those
-    // of rows about money.
-    let fields = Fields.allocate(capacity: firstLedgerSlot + header.ledgerPositions.count)
+  mutating func parse() throws(FlowFileError) -> ContiguousArray<FlowOperation> {
+    rowCount = try rows.countRows(bytesEach: 0, memoryBytesMax: 0)
+    try reserve(bytesEach: MemoryLayout<FlowOperation>.stride + (hasFurther || hasTrailColumn ? Self.furtherBytes : 0))
+    if ids.form == .text { try reserve(bytesEach: FlowNames.bytesEach) }
+    operations.reserveCapacity(rowCount)
+    let fields = Fields.allocate(capacity: Slots.slot(at: header.roles.count))
     fields.initialize(repeating: 0..<0)
     defer { fields.deallocate() }
-    let slots = UnsafeMutableBufferPointer<Int>.allocate(capacity: header.columns.count)
-    _ = slots.initialize(from: header.columns.map { $0?.index ?? Self.columnCount })
-    defer { slots.deallocate() }
-    for (index, position) in header.instrumentPositions.enumerated() { slots[position] = Self.columnCount + 1 + index }
-    for (index, column) in header.ledgerPositions.enumerated() { slots[column.position] = firstLedgerSlot + index }
+    let places = UnsafeMutableBufferPointer<Int>.allocate(capacity: header.roles.count)
+    _ = places.initialize(from: header.columns.enumerated().map { $1?.index ?? Slots.slot(at: $0) })
+    defer { places.deallocate() }
+    do throws(FlowFileError) {
+      try readRows(UnsafeBufferPointer(places), fields)
+      try finish()
+    } catch {
+      throw explained(error, fields)
+    }
+    return operations
+  }
+
+  private mutating func readRows(_ places: UnsafeBufferPointer<Int>, _ fields: Fields) throws(FlowFileError) {
+    // A user who names the times wants the rows in their order.
+    let isSorted = header.isStated(.time) || times?.format != nil
+    if isSorted { try reserve(bytesEach: RowTimes.bytesEach) }
+    var sorted = try isSorted ? times?.placesFromLast(in: rows) ?? [] : []
+    let checksTimes = times != nil && !isSorted
     let hasLedgerColumns = !header.ledgerPositions.isEmpty
+    let isAlwaysLinked = !hasOnlyLetters || hasTraders || hasNewValues || header.isStated(.account)
     var list: ListRows?
-    while let row = try rows.next(UnsafeBufferPointer(slots), into: fields) {
-      for position in row.count..<slots.count { fields[slots[position]] = 0..<0 }
-      guard let kind = try kind(fields[0]) else {
-        if !rows.isBlankRow { try readUnits(row, fields, isFirst: operations.isEmpty && list == nil) }
+    while !isSorted || !sorted.isEmpty {
+      if isSorted { rows.place = sorted.removeLast() }
+      fields[FlowColumn.stop.index] = 0..<0
+      guard let row = try rows.next(places, into: fields) else { break }
+      for position in row.count..<places.count { fields[places[position]] = 0..<0 }
+      (newID, hasSurplus) = (0..<0, false)
+      guard let kind = try kind(fields) else {
+        if said.marks.contains(.units) { try readUnits(row, fields, isFirst: operations.isEmpty && list == nil) }
         continue
       }
-      if row.count < slots.count { try checkShortRow(row, kind, fields) }
-      if !instruments.isEmpty { try checkInstrument(fields) }
+      if row.count < places.count { try checkShortRow(row, kind, fields) }
+      if !instruments.isEmpty, try !checkInstrument(kind, fields) { continue }
+      if checksTimes, times?.runsBackwards(fields[slots.time], in: rows) == true { throw backwardsError(fields) }
+      if !slots.unsupported.isEmpty { try checkUnsupported(fields) }
       if hasLedgerColumns { checkLedgerColumns(kind, fields) }
-      let isPlain = !hasFurther && !kind.hasTerms && kind != .cancelAfter && !kind.mayTrail
-      let operation = isPlain ? try operation(kind, fields) : try furtherOperation(kind, fields)
+      if kind == .cancelAll || kind == .cancelAfter { try checkCancelAll(kind, fields) }
+      if kind == .market, said.isLetter,
+        !hasLetters || !isMissing(fields, .price) || fields[FlowColumn.side.index].isEmpty
+      {
+        try checkLetterM(fields)
+      }
+      let isOwn = hasLetters && said.marks == .letter && said.timeInForce == nil
+      if !isOwn || hasNewValues { try translate(kind, fields) }
+      let hasDetails = !isOwn && (said.timeInForce != nil || !said.marks.isDisjoint(with: [.stop, .postOnly]))
+      let isPlain = !hasFurther && !hasDetails && !kind.hasTerms && kind != .cancelAfter && !kind.mayTrail
+      var operation = isPlain ? try self.operation(kind, fields) : try furtherOperation(kind, fields)
+      // A cancel that describes its order is the most frequent row of recorded flows.
+      let isDescribed = kind == .cancel && !isMissing(fields, .price)
+      if isAlwaysLinked || !isOwn || hasSurplus && !isDescribed { operation = try linked(operation, fields) }
+      if kind == .limit { hasRestingKinds = true }
       if list == nil, !kind.isList {
         operations.append(operation)
       } else if list == nil {
@@ -118,39 +234,38 @@ struct FlowParser {
       }
     }
     if let list { throw list.unfinished }
+  }
+
+  private func finish() throws(FlowFileError) {
     if let error = header.repeatedLedgerColumn(isRead) ?? strays.first(where: { isRead($0.column) })?.error {
       throw error
     }
+    if let name = header.stated.only, instruments.allSatisfy({ $0.first == nil }) {
+      throw FlowFileError(
+        line: header.line.number, column: nil, .other("no row has the instrument '\(name)' of --columns"))
+    }
     try numbers.finish()
-    return operations
+  }
+
+  private func backwardsError(_ fields: Fields) -> FlowFileError {
+    let column = header.position(of: .time).map(header.line.reference) ?? ""
+    let text = "lies before the time above it, and rows are applied from the top; to sort them by time, give "
+    return doubt(.time, fields, text + "--columns time=" + column)
   }
 
   // MARK: Rows
 
   /// A row may end after the last field that its operation needs: some spreadsheets leave out what is empty.
   /// - Throws: if a field may be missing in the middle of the row, or the file was cut off in it.
-  private func checkShortRow(_ row: FlowRows.Row, _ kind: FlowOperation.Kind, _ fields: Fields) throws(FlowFileError) {
+  private mutating func checkShortRow(
+    _ row: FlowRows.Row, _ kind: FlowOperation.Kind, _ fields: Fields
+  ) throws(FlowFileError) {
     let absent = header.columns[row.count...]
     let used = FlowColumn.allCases.filter { $0.isRequired && kind.uses($0) }
     let mayHaveShifted = FlowColumn.allCases.contains { !$0.isRequired && !rows.isBlank(fields[$0.index]) }
     let lacksValue = absent.contains { column in column.map { used.contains($0) } ?? false }
     if row.isLast || mayHaveShifted || lacksValue || kind.hasTerms || kind.mayTrail {
-      throw FlowFileError(line: rows.line, column: header.names[row.count], .missingField)
-    }
-  }
-
-  /// - Throws: if the row names another instrument than an earlier one: their orders would trade with each other.
-  @inline(never) private mutating func checkInstrument(_ fields: Fields) throws(FlowFileError) {
-    for index in instruments.indices {
-      let field = rows.trimmed(fields[Self.columnCount + 1 + index])
-      if let first = instruments[index], rows.bytes[first].elementsEqual(rows.bytes[field]) { continue }
-      if field.isEmpty || rows.isMissing(field) { continue }
-      // Different invalid bytes are read as the same character.
-      if let first = instruments[index], rows.word(first) != rows.word(field) || rows.text(field).contains("\u{fffd}") {
-        throw rows.error(
-          header.names[header.instrumentPositions[index]], field, .secondInstrument(first: rows.text(first)))
-      }
-      instruments[index] = field
+      throw FlowFileError(line: rows.line, column: header.name(at: row.count), .missingField)
     }
   }
 
@@ -163,9 +278,9 @@ struct FlowParser {
     }
     let found = FlowUnits(tick: try increment(fields, .price), lot: try increment(fields, .quantity))
     if hasGivenUnits, found.tick ?? units.tick != units.tick || found.lot ?? units.lot != units.lot {
-      noteOfUnits("--tick or --lot replaces both tick and lot of the row T")
+      noteOnce("--tick or --lot replaces both tick and lot of the row T")
     }
-    if units.funding != nil || !hasGivenUnits && units != FlowUnits() { noteOfUnits("only the last row T counts") }
+    if units.funding != nil || !hasGivenUnits && units != FlowUnits() { noteOnce("only the last row T counts") }
     for column in FlowColumn.allCases where ![.op, .price, .quantity].contains(column) && !isMissing(fields, column) {
       skip(column, of: Self.unitsLetter)
     }
@@ -176,17 +291,13 @@ struct FlowParser {
     for stray in strays { skip(ledgerColumn: stray.column, of: Self.unitsLetter) }
     guard units.funding != nil else { return }
     hasLedgerRows = true
-    if row.count < header.columns.count {
-      throw FlowFileError(line: rows.line, column: header.names[row.count], .missingField)
+    if row.count < header.roles.count {
+      throw FlowFileError(line: rows.line, column: header.name(at: row.count), .missingField)
     }
     guard units.instrument?.isValid == true else {
       throw conflict(
         .op, fields, "defines a funded instrument, which needs a tick and a lot whose product has at most 18 decimals")
     }
-  }
-
-  private mutating func noteOfUnits(_ note: String) {
-    if unitNotes.count < Self.unitNotesMax { unitNotes.append(note) }
   }
 
   private mutating func increment(_ fields: Fields, _ column: FlowColumn) throws(FlowFileError) -> Increment? {
@@ -200,7 +311,7 @@ struct FlowParser {
       throw invalid(column, fields, expected: "a positive decimal with at most \(Increment.scaleMax) decimals")
     }
     if let mark = number.mark { numbers.hint(mark) }
-    if number.isDoubtful { noteOfUnits(FlowNumbers.note(line: rows.line, rows.text(field), readWith: habit)) }
+    if number.isDoubtful { noteOnce(FlowNumbers.note(line: rows.line, rows.text(field), readWith: habit)) }
     return increment
   }
 
@@ -226,14 +337,14 @@ struct FlowParser {
   @inline(never) private mutating func furtherOperation(
     _ kind: FlowOperation.Kind, _ fields: Fields
   ) throws(FlowFileError) -> FlowOperation {
-    let account = try isMissing(fields, .account) ? nil : AccountID(UInt64(integer(fields, .account, from: 0)))
+    let account = try account(fields)
     let plain = try kind.hasTerms ? ledgerOperation(kind, fields, account) : operation(kind, fields)
     let timeInForce = try timeInForce(fields, kind)
     let lifetime = try integerOrZero(fields, .expire)
     let display = try amountOrZero(fields, .display)
     let stop = try amountOrZero(fields, .stop)
     let selfTradePrevention = try selfTradePrevention(fields)
-    let postOnly = try postOnly(fields)
+    let postOnly = try postOnly(fields) || kind.isOrder && said.marks.contains(.postOnly)
     let trail = try kind.mayTrail ? trailingBasisPoints(kind, fields, stop: stop) : 0
     if kind.isOrder, lifetime != 0 && timeInForce != .goodTillDate {
       throw conflict(.expire, fields, "needs tif GTD; write GTD there, or leave this field empty")
@@ -298,25 +409,24 @@ struct FlowParser {
 // MARK: - Money
 
 extension FlowParser {
-  private var firstLedgerSlot: Int { Self.columnCount + 1 + instruments.count }
-
   private func isRead(_ column: LedgerColumn) -> Bool {
     column == .trail ? hasTrailRows : column.isControl ? hasControlRows : hasLedgerRows
   }
 
-  private func ledgerRow(_ fields: Fields) -> LedgerRow {
-    LedgerRow(rows: rows, fields: zip(header.ledgerPositions, fields[firstLedgerSlot...]).map { ($0.column, $1) })
+  private mutating func ledgerRow(_ fields: Fields) -> LedgerRow {
+    LedgerRow(rows: rows, fields: header.ledgerPositions.map { ($0.column, fields[Slots.slot(at: $0.position)]) })
   }
 
   @inline(never) private mutating func checkLedgerColumns(_ kind: FlowOperation.Kind, _ fields: Fields) {
-    for (index, (column, _)) in header.ledgerPositions.enumerated() {
-      let field = fields[firstLedgerSlot + index]
+    for (column, position) in header.ledgerPositions {
+      let field = fields[Slots.slot(at: position)]
       guard !field.isEmpty, !skipped[Int(kind.rawValue)].ledgerColumns.contains(column), !rows.isMissing(field),
         !kind.ledgerColumns.contains(column)
       else { continue }
       if column == .trail, kind.isOrder { hasTrailRows = true }
       skip(ledgerColumn: column, of: kind.rawValue)
-      strays += ledgerRow(fields).strays(besides: kind.ledgerColumns + strays.map(\.column), op: kind.word)
+      let row = ledgerRow(fields)
+      strays += row.strays(besides: kind.ledgerColumns + strays.map(\.column), op: kind.word)
     }
   }
 
@@ -351,11 +461,5 @@ extension FlowParser {
       assetNote = "line \(rows.line) moves '\(transfer.asset)', which is neither \(funding.base) nor \(funding.quote)"
     }
     return FlowOperation(transfer)
-  }
-
-  private func lacking(_ column: FlowColumn, _ fields: Fields, expected: String) -> FlowFileError {
-    header.columns.contains(column)
-      ? invalid(column, fields, expected: expected)
-      : FlowFileError(line: rows.line, column: column.rawValue, .absentColumn)
   }
 }

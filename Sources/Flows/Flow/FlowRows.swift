@@ -14,6 +14,9 @@ struct FlowRows {
     var isLast: Bool
   }
 
+  /// Where a row starts, or the empty lines above it.
+  typealias Place = (position: Int, line: Int)
+
   static let comma = UInt8(ascii: ",")
   static let tab = UInt8(ascii: "\t")
   static let semicolon = UInt8(ascii: ";")
@@ -41,6 +44,11 @@ struct FlowRows {
   }
 
   // MARK: Rows
+
+  var place: Place {
+    get { (position, nextLine) }
+    set { (position, nextLine) = newValue }
+  }
 
   /// Reads the next row that is not empty.
   /// - Parameters:
@@ -89,10 +97,11 @@ struct FlowRows {
   private mutating func startRow() -> Bool {
     while position < bytes.count {
       let first = bytes[position]
-      if first == Self.hash {
+      let isComment = first == Self.hash && !startsWithCellError
+      if isComment {
         while position < bytes.count, !isLineEnd(bytes[position]) { position += 1 }
       }
-      if first != Self.hash && !isLineEnd(first) {
+      if !isComment && !isLineEnd(first) {
         line = nextLine
         start = position
         return true
@@ -101,6 +110,11 @@ struct FlowRows {
     }
     line = nextLine
     return false
+  }
+
+  /// A row whose first cell has a spreadsheet's error is no comment.
+  private var startsWithCellError: Bool {
+    ["#N/A", "#VALUE!", "#REF!", "#DIV/0!", "#NAME?", "#NUM!"].contains { bytes[position...].starts(with: $0.utf8) }
   }
 
   /// Whether the row that was read last has nothing but blanks, separators and quotes.
@@ -223,7 +237,10 @@ struct FlowRows {
   }
 
   /// Whether a field is blank, or holds what some tools write for nothing.
-  @inline(never) func isMissing(_ field: Field) -> Bool { isBlank(field) || Self.missingWords.contains(word(field)) }
+  @inline(never) func isMissing(_ field: Field) -> Bool {
+    let count = trimmed(field).count
+    return count == 0 || (2...4).contains(count) && Self.missingWords.contains(word(field))
+  }
 
   /// Nil unless the field says yes or no.
   func flag(_ field: Field) -> Bool? {
@@ -238,8 +255,10 @@ struct FlowRows {
   func text(_ field: Field) -> String { printable(UnsafeBufferPointer(rebasing: bytes[field])) }
 
   /// For comparisons: without blanks around it, in small letters, with `_` for a hyphen or a blank.
-  func word(_ field: Field) -> String {
-    let small = bytes[trimmed(field)].prefix(Self.wordBytesMax).map { byte -> UInt8 in
+  func word(_ field: Field) -> String { Self.word(bytes[trimmed(field)]) }
+
+  static func word(_ text: some Collection<UInt8>) -> String {
+    let small = text.prefix(wordBytesMax).map { byte -> UInt8 in
       switch byte {
       case UInt8(ascii: "A")...UInt8(ascii: "Z"): byte | 0x20
       case Self.space, UInt8(ascii: "-"): UInt8(ascii: "_")

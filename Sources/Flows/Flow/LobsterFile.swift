@@ -43,7 +43,13 @@ enum LobsterFile {
   /// Whether the first row is a message, or names the columns of one: no other flow file starts so.
   static func isRecognized(_ rows: FlowRows) -> Bool {
     guard let (rows, fields) = firstRow(rows) else { return false }
-    return isMessage(fields, in: rows) || rows.word(fields[0]) == columns[0] && rows.word(fields[5]) == columns[5]
+    guard rows.word(fields[0]) == columns[0], rows.word(fields[5]) == columns[5] else {
+      return isMessage(fields, in: rows)
+    }
+    // Other files with these two names have other columns between them, or words for their types.
+    var below = rows
+    guard let second = try? below.next() else { return true }
+    return second.count >= columns.count && isMessage(second, in: below)
   }
 
   static func read(_ rows: FlowRows, units: FlowUnits?, memoryBytesMax: Int) throws(FlowFileError) -> FlowContent {

@@ -7,8 +7,9 @@ extension Scenario.OrderFlow {
 
   /// `random for 5s rate 500`, or `orders.csv to n1`. An option may keep the dashes that it has on the command line.
   init(_ words: inout ScenarioWords, _ settings: Scenario.Settings) throws(ScenarioError) {
-    let path = words.accept("random") ? nil : try Self.path(&words)
-    let expected = path == nil ? "for, rate, mix or to" : "rate, to, tick, lot, format or reuse-ids"
+    let path = words.accept("random") ? nil : try Self.text(&words, "random, or the path of a flow file")
+    let expected =
+      path == nil ? "for, rate, mix or to" : "rate, to, tick, lot, format, columns, time-format or reuse-ids"
     var (rate, nodes) = (Self.rateDefault, Array(0..<settings.nodes))
     var mix = RandomFlow.Mix.basic
     var microseconds: UInt64?
@@ -25,6 +26,8 @@ extension Scenario.OrderFlow {
       case ("format", false):
         let format: FlowFormat = try words.choice(["auto": .auto, "csv": .csv, "lobster": .lobster])
         options.append("--format=" + format.rawValue)
+      case ("columns", false), ("time-format", false):
+        options.append("--\(option)=" + (try Self.text(&words, "the value of \(option)")))
       case ("reuse-ids", false): options.append("--" + option)
       default: throw words.errorBefore(expected)
       }
@@ -40,11 +43,11 @@ extension Scenario.OrderFlow {
     self.init(source: .generated(mix, microseconds: microseconds), ratePerSecond: rate, nodes: nodes)
   }
 
-  /// A path with spaces stands in double quotes.
-  private static func path(_ words: inout ScenarioWords) throws(ScenarioError) -> String {
-    var path = try words.word("random, or the path of a flow file")
-    guard path.hasPrefix("\"") else { return path }
-    while path.count < 2 || !path.hasSuffix("\"") { path += " " + (try words.word("the closing quote of the path")) }
-    return String(path.dropFirst().dropLast())
+  /// A path or value with spaces stands in double quotes.
+  private static func text(_ words: inout ScenarioWords, _ expected: String) throws(ScenarioError) -> String {
+    var text = try words.word(expected)
+    guard text.hasPrefix("\"") else { return text }
+    while text.count < 2 || !text.hasSuffix("\"") { text += " " + (try words.word("the closing quote")) }
+    return String(text.dropFirst().dropLast())
   }
 }

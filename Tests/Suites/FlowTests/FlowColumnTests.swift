@@ -14,7 +14,8 @@ private func failure(_ text: String) -> FlowFileError? {
     _ = try parse(text)
     return nil
   } catch {
-    return error
+    // `ForeignFileTests` checks the remedies.
+    return error.suggesting(nil)
   }
 }
 
@@ -116,7 +117,7 @@ struct FlowColumnTests {
     ])
   func malformed(fields: String, column: String, value: String, expected: String) throws {
     for ending in ["", "\n", "\r\n"] {
-      let error = try #require(failure(wholeHeader + "L,9,B,1,1,,,,,,,\nL,1,B,1,1," + fields + ending))
+      let error = try #require(failure(wholeHeader + "L,9,B,1,1,7,,,,,,\nL,1,B,1,1," + fields + ending))
       #expect(error == FlowFileError(line: 3, column: column, value: value, .invalid(expected: expected)))
       #expect(error.description.hasPrefix("3: column '\(column)': '\(value)' is not "))
     }
@@ -144,7 +145,7 @@ struct FlowColumnTests {
         == FlowFileError(line: 1, column: "stop", value: "stop", .repeatedColumn))
     let missing = try #require(failure("op,id,side,price,stop\n"))
     #expect(missing == FlowFileError(line: 1, column: nil, .missingColumns([.quantity])))
-    #expect(missing.description.hasSuffix("it needs op,id,side,price,qty"))
+    #expect(missing.description.hasSuffix("a usual one is op,id,side,price,qty"))
     #expect(
       failure(wholeHeader + "L,1,B,1,1,7\n") == FlowFileError(line: 2, column: "tif", .missingField))
     #expect(

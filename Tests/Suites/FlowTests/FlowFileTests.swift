@@ -87,21 +87,26 @@ struct FlowFileTests {
 
 @Suite("Flow file: what is refused, and where", .takesTurns)
 struct FlowFileErrorTests {
+  static let operations =
+    "one of L, M, I, F, C, R, A, P, X, K, Q, D, W, Y, U, N, G, TP, TS, OCO, OTO, OTOCO, or a word such as add, limit, "
+    + "market, cancel or modify"
+
   private func failure(_ text: String) -> FlowFileError? {
     do throws(FlowFileError) {
       _ = try parse(text)
       return nil
     } catch {
-      return error
+      // `ForeignFileTests` checks the remedies.
+      return error.suggesting(nil)
     }
   }
 
   @Test(
     "each malformed field names line, column and value",
     arguments: [
-      ("Z,1,B,1,1", "op", "Z", "one of L, M, I, F, C, R, A, P, X, K, Q, D, W, Y, U, N, G, TP, TS, OCO, OTO, OTOCO"),
-      ("LL,1,B,1,1", "op", "LL", "one of L, M, I, F, C, R, A, P, X, K, Q, D, W, Y, U, N, G, TP, TS, OCO, OTO, OTOCO"),
-      (",1,B,1,1", "op", "", "one of L, M, I, F, C, R, A, P, X, K, Q, D, W, Y, U, N, G, TP, TS, OCO, OTO, OTOCO"),
+      ("Z,1,B,1,1", "op", "Z", FlowFileErrorTests.operations),
+      ("LL,1,B,1,1", "op", "LL", FlowFileErrorTests.operations),
+      (",1,B,1,1", "op", "", FlowFileErrorTests.operations),
       ("L,x,B,1,1", "id", "x", "an integer from 0 to 4611686018427387904"),
       ("L,-1,B,1,1", "id", "-1", "an integer from 0 to 4611686018427387904"),
       ("C,,,,", "id", "", "an integer from 0 to 4611686018427387904"),
@@ -259,7 +264,7 @@ struct FlowCommandTests {
 
   @Test("an amend changes what it says and keeps the rest; a cancel-all names nothing")
   func amendAndCancelAll() throws {
-    let file = "op,id,side,price,qty,account\nA,1,,,9,3\nA,1,,98,,\nA,1,B,98,9,\nX,,,,,3\nX,7,B,1,1,\n"
+    let file = "op,id,side,price,qty,account\nA,1,,,9,3\nA,1,,98,,\nA,1,,98,9,\nX,,,,,3\nX,0,,0,0,\n"
     let operations = try FlowFile.parse(Array(file.utf8))
     func amend(_ account: UInt64, _ price: Int64?, _ quantity: Int64?) -> EngineCommand {
       .amend(

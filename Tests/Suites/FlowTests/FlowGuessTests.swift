@@ -1,3 +1,4 @@
+import OrderBook
 import TestSupport
 import Testing
 
@@ -22,6 +23,13 @@ import Testing
       #expect(error?.line == 3 && error?.value == number)
     }
     #expect(try read("T|||0.01|0.01", row.replacing("#", with: "1.500")).notes == [])
+  }
+
+  @Test(arguments: [",", "\t"]) func aPlainDecimalShowsThatACommaSeparatesThousands(separator: String) throws {
+    let text = "op|id|side|price|qty\nL|1|S|72.50|40\nL|2|S|72.75|\"2,500\"\n".replacing("|", with: separator)
+    let content = try FlowFile.read(
+      Array(text.utf8), units: FlowUnits(tick: Increment(mantissa: 1, scale: 2), lot: .one))
+    #expect(content.operations.map(\.quantityLots) == [40, 2_500] && content.notes.isEmpty)
   }
 
   @Test func aGuessIsNamedIfTheFileShowsNoMarkOrBoth() throws {
@@ -58,7 +66,7 @@ import Testing
 
   @Test func ignoredValuesAreNamed() throws {
     #expect(
-      try read("M|1|B|0|1", "M|2|B|5|1", "A|1|B|5|1|||4", "C|1|||3").notes == [
+      try read("L|1|B|5|3|||2", "M|2|B|5|1", "A|1|B|5|3|||2", "C|1|||3").notes == [
         "op A ignores side, display; first in line 4", "op C ignores qty; first in line 5",
         "op M ignores price; first in line 3",
       ])

@@ -25,7 +25,7 @@ import Testing
         let values =
           zip("OHLCV", candle).map { ($0, "\($1)") } + [
             ("T", "\(start + 60 * Int64(index))"), ("M", "\(index / 10)\(index % 10)"), ("N", "\(4 * index + trade)"),
-            ("P", "\(candle[trade])"), ("Q", "\(candle[4] / 4)"),
+            ("W", "\(candle[4] * candle[3])"), ("P", "\(candle[trade])"), ("Q", "\(candle[4] / 4)"),
             ("K", "\(candle[4] / 1_000).\(candle[4] / 100 % 10)K"),
           ]
         return values.reduce(parts[1]) { $0.replacing("#\($1.0)", with: $1.1) }
@@ -35,8 +35,10 @@ import Testing
     return parts[0] + (newestFirst ? rows.reversed() : rows).joined(separator: isList ? "," : "\n") + parts[2]
   }
 
-  private func read(_ text: String) throws(FlowFileError) -> (recording: Recording, said: String) {
-    var reader = RecordingReader(pair: "ABC-USD")
+  private func read(
+    _ text: String, columns: String? = nil, timeFormat: String? = nil
+  ) throws(FlowFileError) -> (recording: Recording, said: String) {
+    var reader = RecordingReader(pair: "ABC-USD", reading: try FileReading(columns: columns, timeFormat: timeFormat))
     try reader.append(Array(text.utf8)[...])
     return (try reader.finish(), ([reader.columnSummary] + reader.warnings).joined(separator: "\n"))
   }
@@ -68,6 +70,10 @@ import Testing
     // OKX.
     "instrument_name,open,high,low,close,vol,vol_ccy,vol_quote,open_time,confirm\n«ABC-USD,#O,#H,#L,#C,#V,2,3,#T000,1»",
     "instrument_name,trade_id,side,price,size,created_time\n«ABC-USD,#N,buy,#P,#Q,#T000»",
+    "instrument_name,open,high,low,close,vol,vol_ccy,vol_quote,open_time\n«A-SWAP,#O,#H,#L,#C,#V00,#V,#W,#T000»",
+    // Either of these names may be the value in money.
+    "time,open,high,low,close,vol,amount\n«#T,#O,#H,#L,#C,#V,#W»",
+    "time,open,high,low,close,vol,amount\n«#T,#O,#H,#L,#C,#W,#V»",
     ##"{"code":"0","data":[«[#T000,#O,#H,#L,#C,#V,2,3,1]»]}"##,
     // Bitfinex, KuCoin and Gate.
     "[«[#T000,#O,#C,#H,#L,#V]»]", "[«[11280606#N,#T000,-#Q,#P]»]", ##"{"data":[«[#T,#O,#C,#H,#L,#V,9]»]}"##,
@@ -140,6 +146,7 @@ import Testing
     ("time,price,qty\n«#T,#P,»", "assumed a volume of 1 for 80 rows without one"),
     ("time,price\n«03/04/2024 00:#M,#P»\n03/05/2024 00:00,1", "'03/04/2024 00:00' is read with the month first"),
     ("time,price\n«04/03/2024 00:#M,#P»\n05/03/2024 00:00,1", "'04/03/2024 00:00' is read with the day first"),
+    ("time,open,high,low,close,vol,amount\n«#T,#O,#H,#L,#C,#V,7»", "give --columns volume=6"),
     ("«#T,#O,#H,#L,#C,0»", "every volume is 0"),
     ("«#T,#O,#H,#L,#C»\n1709514000,99,70,60,65", "widened the high or low of 1 row whose open or close lies outside"),
     ("close_time,open,high,low,close\n«#T,#O,#H,#L,#C»", "'close_time' seems to hold the end of each candle"),
@@ -152,10 +159,10 @@ import Testing
   }
 
   @Test(arguments: [
-    ("«#T,#H,#L,#O,#C,#V»", "1: the columns seem to be in another order"),
+    ("«#T,#H,#L,#O,#C,#V»", "1: the order of the columns is not a known one"),
     ("time,open,high,low,close\n«#T,#L,#H,#O,#C»", "2: the columns seem to be in another order"),
     ("«#T,#C,#H,#L,#O,#V»", "1: the open and close seem to be in another order"),
-    ("«#T,#O,#V,#L,#C,#H»", "1: the columns seem to be in another order"),
+    ("«#T,#O,#V,#L,#C,#H»", "1: the order of the columns is not a known one"),
     ("«#P,#Q,#T»", "1: the order of the columns is not a known one; add a header"),
     ("time,symbol,price\n«#T,X,#P\n#T,Y,#P»", "3: column 'symbol': the file has several symbols (X, Y), and none is"),
     ("Price,Open,High,Low,Close,Close\nTicker,X,X,X,X,Y\n«#T,#O,#H,#L,#C,1»", "2: the file has several symbols (X, Y)"),
@@ -187,6 +194,49 @@ import Testing
   ])
   func aDoubtfulResultGetsAWarning(text: String, words: String) throws {
     #expect(try read(text).said.contains(words))
+  }
+
+  @Test(arguments: [
+    "«#T,#H,#L,#O,#C,#V»", "«#T,#C,#H,#L,#O,#V»", "«#P,#Q,#T»", "Dag;Sist;Först;Högst;Lägst;Antal\n«#T;#C;#O;#H;#L;#V»",
+    "time,open,high,bottom,close,volume\n«#T,#O,#H,#L,#C,#V»", "«#T.1,2157#N00,#P,#Q,1»", "«#T.1,2157#N00,#P,-#Q»",
+  ])
+  func aRefusalShowsTheColumnsThatReadTheFile(template: String) throws {
+    let error = #expect(throws: FlowFileError.self) { try read(Self.file(template)) }
+    guard case .columns(let columns)? = error?.remedy else { throw try #require(error) }
+    expectCandles(try read(Self.file(template), columns: columns).recording)
+  }
+
+  @Test(
+    arguments: [
+      ("when,a,b,c,d,n\n«#T,#O,#H,#L,#C,#V»", "time=when,open=a,high=b,low=c,close=d,volume=6", nil),
+      ("time,open,high,low,close,volume,n\n«#T,#O,#H,#L,#C,7,#V»", "volume=n", nil),
+      ("«#T,#O,#H,#L,#C,7,#V,8,9»", "volume=7", nil),
+      ("time,open,high,low,close,fill,size\n«#T,1,1,1,1,#P,#Q»", "price=fill", nil),
+      ("«04/03/2024,00:#M,#O,#H,#L,#C,#V»", "date,time,open,high,low,close,volume", "%d/%m/%Y"),
+      ("time,price,qty\n«04/03/2024 00:#M,#P,#Q»", nil, "%d/%m/%Y"),
+      ("time,price,qty\n«20240304-00:#M:00.250,#P,#Q»", nil, "%Y%m%d-%T"),
+      ("time,price,qty\n«Mar 3 24 11.#M PM -0100,#P,#Q»", nil, "%b %d %y %I.%M %p %z"),
+    ] as [(String, String?, String?)])
+  func optionsOverruleNamesAndGuesses(template: String, columns: String?, timeFormat: String?) throws {
+    expectCandles(try read(Self.file(template), columns: columns, timeFormat: timeFormat).recording)
+  }
+
+  @Test(arguments: [("", 60_000, "ms"), ("time,open,high,low,close,volume\n", 60, "s")])
+  func aCountSinceMidnightNeedsItsUnit(header: String, minute: Int, unit: String) throws {
+    let text = header + (570..<960).map { "\(minute * $0),70,76,68,71,1\n" }.joined()
+    let error = #expect(throws: FlowFileError.self) { try read(text) }
+    #expect(error?.reason.contains("--time-format ms") == true)
+    let (recording, said) = try read(text, timeFormat: unit)
+    #expect(recording.candleMilliseconds == 60_000 && !said.contains("\n"))
+  }
+
+  @Test(arguments: [
+    ("1/2/2025 2:00 PM", "%d/%m/%Y or --time-format %m/%d/%Y"), ("2025-01-13 14:00 CET", "'%Y-%m-%d %H:%M CET'"),
+    ("14:00:05.25", "%H:%M:%S.%f"), ("20250113-14:00:05", "%Y%m%d-%H:%M:%S"),
+  ])
+  func aRefusalShowsTheFormOfTheTimes(time: String, form: String) {
+    let error = #expect(throws: FlowFileError.self) { try read("time,price\n\(time),5\n") }
+    #expect(error?.reason.hasSuffix("give --time-format " + form) == true, "\(error as Any)")
   }
 
   @Test func aDayMayBeRepeatedOrUpdatedManyTimes() throws {
@@ -228,6 +278,6 @@ import Testing
   @Test func anOrderThatOnlyLaterRowsContradictIsRefused() {
     let flat = (1...400).map { "\(Self.start - 60 * Int64($0)),50,50,50,50,0\n" }.joined()
     let error = #expect(throws: FlowFileError.self) { try read(Self.file(flat + "«#T,#L,#H,#O,#C,#V»")) }
-    #expect(error?.description.hasPrefix("401: the columns seem to be in another order") == true)
+    #expect(error?.description.hasPrefix("401: the order of the columns is not a known one") == true)
   }
 }

@@ -184,9 +184,12 @@ import Testing
       ("at 0s corrupt n1 for 1s", "line 1: expected nothing more, found ‘for’"),
       ("at 0s flow random", "line 1: expected ‘for’ and a time, such as ‘for 5s’, found the end of the line"),
       ("at 0s flow random for 1s tick 0.01", "line 1: expected for, rate, mix or to, found ‘tick’"),
-      ("at 0s flow a.csv for 1s", "line 1: expected rate, to, tick, lot, format or reuse-ids, found ‘for’"),
+      (
+        "at 0s flow a.csv for 1s",
+        "line 1: expected rate, to, tick, lot, format, columns, time-format or reuse-ids, found ‘for’"
+      ),
       ("at 0s flow a.csv\nat 1s flow b.csv", "line 2: expected only one flow in a scenario, found ‘flow’"),
-      ("at 0s flow \"a b.csv", "line 1: expected the closing quote of the path, found the end of the line"),
+      ("at 0s flow \"a b.csv", "line 1: expected the closing quote, found the end of the line"),
       (
         "at 0s flow random for 1h",
         "line 1: expected a rate and a time that give at most 1000000 operations, found the end of the line"

@@ -4,6 +4,7 @@ import CommandSupport
 import Flow
 import Foundation
 import Server
+import TraderCommands
 
 struct DemoCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
@@ -27,7 +28,8 @@ struct DemoCommand: AsyncParsableCommand {
 
       With --faults the API fails now and then, so that you can test a bot's error handling: it returns 429 or 503, \
       returns -1007 for an order that it did place, and closes streams. The demo prints each fault. At its end it \
-      lists the requests that ignored Retry-After and the orders that look doubled. The page and FIX get no faults.
+      lists the requests that ignored Retry-After and the orders that look doubled, or that Binance would place \
+      twice. The page and FIX get no faults.
 
       Other commands find the demo without --to or --dir, unless the current directory contains a rialto-cluster. If \
       several demos are running, commands use the oldest, or the demo whose directory RIALTO_CLUSTER names.
@@ -65,6 +67,17 @@ struct DemoCommand: AsyncParsableCommand {
       "Where in the recording to start: ISO 8601 (UTC by default) or Unix time. By default the middle of the files.",
       valueName: "time"), transform: Self.time)
   var from: Int64?
+  @Option(
+    help: ArgumentHelp(
+      """
+      What the files' columns mean, where Rialto does not know them: pairs of Rialto's name and the file's, such as \
+      volume=vol,time=day; or a name for each column in turn, such as time,skip,price,volume.
+      """, valueName: "names"))
+  var columns: String?
+  @Option(
+    help: ArgumentHelp(
+      "The form of the files' times: s, ms, us, ns, or a pattern such as '%d/%m/%Y %H:%M'.", valueName: "form"))
+  var timeFormat: String?
   @Option(help: "Playback speed of the files, as a multiple of real time: 1 to 3600. (default: 1)") var speed: Int64?
   @Flag(help: "Inject faults into the HTTP and WebSocket API, and report how bots handle them.") var faults = false
   @Flag(
@@ -84,8 +97,11 @@ struct DemoCommand: AsyncParsableCommand {
       throw ValidationError("--file-megabytes must be between 1 and 1,000,000.")
     }
     guard Playback.speeds.contains(speed ?? 1) else { throw ValidationError("--speed must be between 1 and 3600.") }
-    guard from ?? speed == nil || market.contains(where: { $0.path != nil }) else {
-      throw ValidationError("--\(from == nil ? "speed" : "from") needs a recording: add --market PAIR=FILE.")
+    let given = [
+      ("from", from != nil), ("speed", speed != nil), ("columns", columns != nil), ("time-format", timeFormat != nil),
+    ]
+    if let option = given.first(where: { $0.1 }), !market.contains(where: { $0.path != nil }) {
+      throw ValidationError("--\(option.0) needs a recording: add --market PAIR=FILE.")
     }
     _ = try MarketOption.byPair(market)
   }
@@ -99,9 +115,10 @@ struct DemoCommand: AsyncParsableCommand {
   /// - Returns: no playback if there are none.
   func markets() throws -> (markets: [DemoMarket], playback: Playback?) {
     guard !market.isEmpty else { return (DemoMarket.defaults, nil) }
+    let reading = try FileReading.given(columns: columns, timeFormat: timeFormat)
     let pairs = try MarketOption.byPair(market).map { options in
       let files = options.compactMap(\.path)
-      return (option: options[0], path: files.isEmpty ? nil : try MarketFiles.read(files, of: options[0].pair))
+      return (option: options[0], path: files.isEmpty ? nil : try MarketFiles.read(files, of: options[0].pair, reading))
     }
     let paths = pairs.compactMap { option, path in path.map { (option.pair, $0) } }
     let playback = paths.isEmpty ? nil : try Playback(paths, from: from, speed: speed ?? 1)

@@ -16,6 +16,18 @@ package struct FlowFileOptions: ParsableArguments {
     help: ArgumentHelp(
       "Quantities in the file are decimals, and this is one lot, such as 0.00000001.", valueName: "size"))
   var lot: String?
+  @Option(
+    help: ArgumentHelp(
+      """
+      What the file's columns and words mean, where Rialto does not know them: pairs of Rialto's name and the file's, \
+      such as qty=size,cancel=X,skip=venue; or a name for each column in turn, such as op,id,side,qty,price.
+      """, valueName: "names"))
+  var columns: String?
+  @Option(
+    help: ArgumentHelp(
+      "Sort the rows by their times, which have this form: s, ms, us, ns, or a pattern such as '%d/%m/%Y %H:%M'.",
+      valueName: "form"))
+  var timeFormat: String?
   @Flag(help: "Let an id in the file be used again once its order is closed.") var reuseIds = false
 
   /// Memory for each row while it is sent: the driver looks up which orders the file has placed.
@@ -25,8 +37,9 @@ package struct FlowFileOptions: ParsableArguments {
 
   /// - Throws: if one is given, and there is no file.
   package func checkUnused() throws {
-    if format != .auto || tick != nil || lot != nil || reuseIds {
-      throw ValidationError("--format, --tick, --lot and --reuse-ids are for a file; a random flow needs none of them.")
+    if format != .auto || reuseIds || [tick, lot, columns, timeFormat].contains(where: { $0 != nil }) {
+      throw ValidationError(
+        "--format, --tick, --lot, --columns, --time-format and --reuse-ids are for a file, not for a random flow.")
     }
   }
 
@@ -36,11 +49,15 @@ package struct FlowFileOptions: ParsableArguments {
     let units = FlowUnits(
       tick: try tick.map { try InstrumentCommand.increment($0, "--tick") },
       lot: try lot.map { try InstrumentCommand.increment($0, "--lot") })
+    let reading = try FileReading.given(columns: columns, timeFormat: timeFormat)
     let bytes = try Files.read(path)
     let room = AvailableMemory.now()
+    func parse(_ reading: FileReading, _ units: FlowUnits) throws(FlowFileError) -> FlowContent {
+      try FlowFile.read(
+        bytes, format: format, units: units == FlowUnits() ? nil : units, reading: reading, memoryBytesMax: room.bytes)
+    }
     do throws(FlowFileError) {
-      let content = try FlowFile.read(
-        bytes, format: format, units: units == FlowUnits() ? nil : units, memoryBytesMax: room.bytes)
+      let content = try parse(reading, units)
       for note in content.notes { Output.note("\(name): \(note)") }
       return content
     } catch {
@@ -48,18 +65,31 @@ package struct FlowFileOptions: ParsableArguments {
       case .tooLarge(let needed): throw room.refusal("\(name) needs \(needed.byteText) for its rows")
       // No line is at fault, and the reason says what to do.
       case .foreign, .empty: throw CommandError("\(name): \(error.reason)")
-      default: throw CommandError("\(name):\(error)", advice: Self.advice(error.problem))
+      default:
+        let options = FlowFile.options(after: error, reading: reading, units: units) {
+          (reading, units) throws(FlowFileError) in _ = try parse(reading, units)
+        }
+        throw CommandError("\(name):\(error)", advice: options.map(Self.advice(options:)) ?? Self.advice(error.problem))
       }
     }
+  }
+
+  private static func advice(options: String) -> String {
+    guard options.contains(FlowFile.placeholder + "=") else {
+      return "nothing was applied; if this is what the file means, run it again with \(options)"
+    }
+    let meanings = FlowFile.meanings.joined(separator: ", ")
+    return "nothing was applied; choose a \(FlowFile.placeholder) from \(meanings), and run it again with \(options)"
   }
 
   private static func advice(_ problem: FlowFileError.Problem) -> String {
     switch problem {
     case .decimal: "for decimals, say what one tick and one lot are: --tick 0.01 --lot 0.00000001"
     case .noHeader, .missingColumns:
-      "a flow file is CSV in UTF-8, with one order, cancel or amend a row; see `rialto replay --help`; "
-        + "nothing was applied"
+      "a flow file is CSV in UTF-8, with one order, cancel or amend a row; name its columns with --columns, and "
+        + "see `rialto replay --help`; nothing was applied"
     case .secondInstrument: "make one file for each instrument; nothing was applied"
+    case .other: "nothing was applied"
     default: "correct the line and run it again; nothing was applied"
     }
   }
@@ -80,6 +110,17 @@ package struct FlowFileOptions: ParsableArguments {
     try AvailableMemory.require(
       count * Self.sendingBytes, "\(path == "-" ? "stdin" : path) has \(count.counted("row"))")
     return content
+  }
+}
+
+extension FileReading {
+  /// The values of `--columns` and `--time-format`.
+  package static func given(columns: String?, timeFormat: String?) throws -> FileReading {
+    do throws(FlowFileError) {
+      return try FileReading(columns: columns, timeFormat: timeFormat)
+    } catch {
+      throw CommandError(error.reason)
+    }
   }
 }
 

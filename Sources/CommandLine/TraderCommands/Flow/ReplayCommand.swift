@@ -10,8 +10,9 @@ package struct ReplayCommand: ParsableCommand, ReviewsOptions {
     commandName: "replay",
     abstract: "Run an order flow, or a node's history, through one matching engine.",
     discussion: """
-      FILE is CSV with a header and at least the columns op,id,side,price,qty, in any order; - reads stdin. It may \
-      come from a spreadsheet, and be in a zip or gzip file. Operations:
+      FILE is CSV with the columns op,id,side,price,qty, in any order; - reads stdin. It may come from a spreadsheet, \
+      and be in a zip or gzip file. The usual names and words of other programs work too, such as a column action with \
+      add, cancel and modify. If Rialto refuses such a file, it shows the --columns that reads it. Operations:
         L  limit order, good till cancelled
         M  market order (price ignored)
         I  limit order, immediate or cancel
@@ -96,6 +97,7 @@ package struct ReplayCommand: ParsableCommand, ReviewsOptions {
         rialto replay orders.csv --trades trades.csv --book book.csv --json
         rialto replay orders.csv --events events.csv --stops stops.csv
         rialto replay prices-in-dollars.csv --tick 0.01 --lot 0.00000001
+        rialto replay other-engine.csv --columns qty=units,add=A,cancel=X
         rialto flow random --mix all --count 5000 --out - | rialto replay -
 
       Exit codes: 0 done; 1 the audit fails; 2 error (no such file, malformed file, too little memory, \
@@ -124,7 +126,8 @@ package struct ReplayCommand: ParsableCommand, ReviewsOptions {
   package func review(_ options: inout OptionReview) {
     options.doubtsStamps(of: "until")
     options.ignores(
-      "format", "tick", "lot", "reuse-ids", if: DataDirectory.isDirectory(file), "with a node's directory")
+      "format", "tick", "lot", "columns", "time-format", "reuse-ids", if: DataDirectory.isDirectory(file),
+      "with a node's directory")
   }
 
   package func run() throws {

@@ -5,8 +5,21 @@ struct RecordedTimes {
   private var doubt: (error: FlowFileError, point: Int)?
   /// About the first time with an exponent, and whether any such time has more digits than a spreadsheet shows.
   private var shortened: (error: FlowFileError, isExact: Bool)?
+  /// The first time: in billionths if it is a plain number, and as it was read.
+  private var first: (written: UInt128?, nanoseconds: Int64)?
 
   init(_ format: RecordedTime.Format) { self.format = format }
+
+  /// Whether the times seem to count from midnight. Such a count is too small to show its unit, and is read as seconds
+  /// since 1970 or as a spreadsheet's days. A day of it then lasts years.
+  func lacksUnit(in recording: Recording) -> Bool {
+    guard format.stated == nil, let first, let written = first.written else { return false }
+    let (candle, years) = (recording.candleMilliseconds, recording.span.upperBound / (365 * 86_400_000))
+    guard written == UInt128(first.nanoseconds) else {
+      return written < 100_000 * 1_000_000_000 && (years >= 70 || candle % (60 * 86_400_000) == 0)
+    }
+    return recording.span.lowerBound < 100_000_000_000 && (recording.isOfTrades ? years > 0 : candle % 1_000_000 == 0)
+  }
 
   /// - Parameter earlier: the points so far, which are corrected once the order of day and month is known.
   mutating func read(
@@ -22,8 +35,10 @@ struct RecordedTimes {
       if let index = columns.clock, RecordedTime(text, format: format) != nil {
         throw rows.error(columns.names[index], fields[index], .invalid(expected: "a time of day such as 14:00:05"))
       }
-      throw error(.invalid(expected: RecordedTime.forms))
+      let expected = format.stated == nil ? RecordedTime.forms : "a time in the form of --time-format"
+      throw error(.invalid(expected: expected + "; " + TimeFormat.advice(for: rows.text(rows.trimmed(field)))))
     }
+    if first == nil { first = ((try? FlowNumber(text, habit: .point))?.rounded(decimals: 9), time.nanoseconds) }
     if let digits = time.shortDigits {
       let advice = "has lost digits, as in a spreadsheet; take the original file, or format the column as whole numbers"
       shortened = shortened ?? (error(.conflict(advice)), false)
@@ -31,8 +46,11 @@ struct RecordedTimes {
     }
     guard let shown = time.order else { return time.nanoseconds }
     if shown == .unknown {
-      let advice = "may have the day or the month first, and no other row tells; write dates like 2025-01-02"
-      if doubt == nil { doubt = (error(.conflict(advice)), earlier.count) }
+      guard doubt == nil else { return time.nanoseconds }
+      let advice = TimeFormat.advice(for: rows.text(rows.trimmed(field)))
+      doubt = (
+        error(.conflict("may have the day or the month first, and no other row tells; " + advice)), earlier.count
+      )
       return time.nanoseconds
     }
     guard format.order == shown || format.order == .unknown else {

@@ -1,11 +1,8 @@
 /// The meaning of each column in a file of candles or trades.
 struct RecordingColumns {
-  /// Lines that may stand above the first row: a title, details of an export.
-  private static let linesAboveMax = 20
-  /// The comma is last, because a file with other separators may have decimal commas.
-  private static let separators = [FlowRows.semicolon, FlowRows.tab, UInt8(ascii: "|"), FlowRows.comma]
   static let needed = "a header needs a time, and either price or all of open, high, low and close"
-  static let headerAdvice = "add a header that names them, such as time,open,high,low,close,volume or time,price,volume"
+  static let unknownOrder =
+    "the order of the columns is not a known one; add a header that names them, or give --columns"
 
   /// By position, for messages. A column without a name has its number.
   var names: [String]
@@ -38,50 +35,55 @@ struct RecordingColumns {
 
   /// Finds the columns and the separator; then `rows` is at the first row of values.
   /// - Parameter pair: the market that the file is for.
-  static func find(in rows: inout FlowRows, pair: RecordedPair) throws(FlowFileError) -> RecordingColumns {
-    // A line that names prices, and is no whole header.
-    var incomplete: FlowFileError?
-    // The last line of text, as each separator splits it.
-    var above: [RecordingHeader] = []
-    var firstLine: Int?
-    for _ in 0...linesAboveMax {
-      var (following, splits) = (rows, [RecordingHeader]())
-      for separator in separators {
-        rows.separator = separator
-        var probe = rows
-        guard let line = RecordingHeader(reading: &probe) else { continue }
-        following = probe
-        guard !probe.isBlankRow else { continue }
-        firstLine = firstLine ?? line.number
-        let previous = above.first { $0.separator == separator && $0.keys.count == line.keys.count }
-        if line.isOfValues {
-          // Such a header says that the columns may be in another order.
-          if let incomplete { throw incomplete }
-          guard let previous, !previous.isOfNumbers else {
-            return try RecordingColumns(guessingFrom: RecordingSample(rows), first: line, pair: pair)
-          }
-          return try RecordingColumns(belowUnknown: previous, RecordingSample(rows), first: line, pair: pair)
-        }
-        splits.append(line)
-        guard line.namesPrices else { continue }
-        do throws(FlowFileError) {
-          let header = try line.completed(above: previous, below: &probe, pair: pair)
-          let columns = try RecordingColumns(header, RecordingSample(probe), pair: pair)
-          rows = probe
-          return columns
-        } catch {
-          incomplete = incomplete ?? error
+  static func find(
+    in rows: inout FlowRows, pair: RecordedPair, _ reading: FileReading
+  ) throws(FlowFileError) -> RecordingColumns {
+    try reading.checkRecordingNames()
+    // `incomplete` is about a line that names prices, and is no whole header.
+    var (lines, above, incomplete) = (TableLines(rows), [TableLine](), nil as FlowFileError?)
+    while let line = lines.next() {
+      let last = above.last { $0.start.separator == line.start.separator }
+      let previous = last?.keys.count == line.keys.count ? last : nil
+      let stated = line.stating(reading.entries)
+      let hasStatedNumber = stated.map { zip($0.isStated, $0.isNumber).contains { $0 && $1 } } ?? false
+      if line.isOfValues || hasStatedNumber && !line.isOfNumbers && line.columns(for: .high).isEmpty {
+        // Such a header says that the columns may be in another order.
+        if let incomplete { throw incomplete }
+        rows = line.start
+        return try advised(RowSample(rows, timeFormat: reading.timeFormat)) { (sample) throws(FlowFileError) in
+          try RecordingColumns(
+            ofRow: line, below: previous?.isOfNumbers == false ? previous : nil, sample, pair, reading)
         }
       }
-      (rows, above) = (following, splits.isEmpty ? above : splits)
+      above.append(line)
+      guard let stated, stated.namesPrices else { continue }
+      do throws(FlowFileError) {
+        let header = try stated.completed(above: previous, pair: pair)
+        rows = header.below
+        return try advised(RowSample(rows, timeFormat: reading.timeFormat)) { (sample) throws(FlowFileError) in
+          try RecordingColumns(header, sample, pair: pair)
+        }
+      } catch {
+        incomplete = incomplete ?? error
+      }
     }
-    let reason = firstLine == nil ? "the file has no rows" : "the file has neither candles nor trades; " + needed
-    throw incomplete ?? FlowFileError(line: firstLine ?? 1, column: nil, .other(reason))
+    let reason =
+      lines.firstNumber == nil ? "the file has no rows" : "the file has neither candles nor trades; " + needed
+    throw incomplete ?? FlowFileError(line: lines.firstNumber ?? 1, column: nil, .other(reason))
+  }
+
+  /// Adds a value of `--columns` to an error.
+  private static func advised(
+    _ sample: RowSample, _ find: (RowSample) throws(FlowFileError) -> RecordingColumns
+  ) throws(FlowFileError) -> RecordingColumns {
+    do throws(FlowFileError) { return try find(sample) } catch {
+      throw error.suggesting(ColumnAdvice(sample: sample).recording)
+    }
   }
 
   /// Takes from the rows what names and positions do not say, once each role has its column.
   /// - Throws: if the rows contradict the order of the prices.
-  mutating func complete(with sample: RecordingSample, countsDays: Bool) throws(FlowFileError) {
+  mutating func complete(with sample: RowSample, countsDays: Bool) throws(FlowFileError) {
     timeFormat = sample.timeFormat(time, clock: clock, countsDays: countsDays)
     let times = sample.times(time, clock: clock, countsDays: countsDays)
     isNewestFirst = times.first != times.last && zip(times, times.dropFirst()).allSatisfy { $0 >= $1 }
@@ -99,8 +101,34 @@ struct RecordingColumns {
     guard fit.outside >= 3, fit.outside * (source == nil ? 2 : 4) > fit.moving else { return }
     let reason =
       "the columns seem to be in another order: in \(fit.outside) of \(fit.rows) rows checked, the open or close lies "
-      + "outside the low and high; " + (source == nil ? "check the names in the header" : Self.headerAdvice)
-    throw FlowFileError(line: line, column: nil, .other(reason))
+      + "outside the low and high; check their names"
+    throw FlowFileError(line: line, column: nil, .other(source == nil ? reason : Self.unknownOrder))
+  }
+}
+
+extension RecordingColumns {
+  /// For a file that names no columns: takes those of `--columns`, or of a known layout.
+  /// - Parameter header: one with unknown names. Below it, only the usual order of prices is likely.
+  fileprivate init(
+    ofRow first: TableLine, below header: TableLine?, _ sample: RowSample, _ pair: RecordedPair, _ reading: FileReading
+  ) throws(FlowFileError) {
+    var line = first.unnamed(count: first.keys.count)
+    guard let stated = line.stating(reading.entries) else {
+      throw FileReading.absence(of: reading.entries, line: first.number)
+    }
+    let layout = stated.namesPrices ? nil : LayoutTrial(sample, first: first).best
+    let order = layout?.roles.filter(ColumnRole.candlePrices.contains) ?? []
+    guard stated.namesPrices || layout != nil && (header == nil || ColumnRole.candlePrices.starts(with: order)) else {
+      let reason = header == nil ? Self.unknownOrder : "the header is not understood; " + Self.needed
+      throw FlowFileError(line: (header ?? first).number, column: nil, .other(reason))
+    }
+    for (position, role) in zip(line.keys.indices, layout?.roles ?? []) where ColumnRole.stated.contains(role) {
+      line.state(role.rawValue, at: position)
+    }
+    try self.init(line.stating(reading.entries) ?? line, sample, pair: pair, source: layout?.source)
+    if let header, layout != nil {
+      warnings.append("line \(header.number): the header is not understood; check the columns' order")
+    }
   }
 }
 
@@ -114,7 +142,7 @@ struct CandleFit {
 
   init() {}
 
-  init(_ sample: RecordingSample, _ places: [Int]) {
+  init(_ sample: RowSample, _ places: [Int]) {
     for row in sample.numbers(places) { add(open: row[0], high: row[1], low: row[2], close: row[3]) }
   }
 

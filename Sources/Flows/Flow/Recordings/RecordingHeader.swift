@@ -1,41 +1,6 @@
-/// One of the first lines of a market file: a title, a header, or the first row of values.
-struct RecordingHeader {
-  let number: Int
-  let separator: UInt8
-  /// The fields as messages show them.
-  private(set) var names: [String]
-  /// The fields as `RecordingLayouts` compares them.
-  private(set) var keys: [String]
-  private let isNumber: [Bool]
-
-  /// - Returns: nil at the end of the text, or if this separator cannot split the line.
-  init?(reading rows: inout FlowRows) {
-    guard let fields = try? rows.next() else { return nil }
-    let rows = rows
-    (number, separator) = (rows.line, rows.separator)
-    let names = fields.map { rows.text(rows.trimmed($0)) }
-    let letters = Set(names.filter { $0.utf8.count == 1 })
-    self.names = names
-    keys = zip(names, fields).map { name, field in
-      let key = RecordingLayouts.columnKey(rows.bytes[rows.trimmed(field)].prefix(256))
-      // Beside `t`, `l` and `v`, an API's `T`, `L` and `V` mean something else.
-      return name != key && letters.contains(name) && letters.contains(key) ? "" : key
-    }
-    isNumber = fields.map { rows.bytes[rows.bareNumber($0).field].first?.isDigit ?? false }
-  }
-
-  /// The number of fields, without empty ones at the end.
-  var width: Int { (names.lastIndex { !$0.isEmpty } ?? -1) + 1 }
-
-  var namesPrices: Bool {
-    keys.count > 1 && (ColumnRole.candlePrices + [.price, .bid]).contains { !columns(for: $0).isEmpty }
-  }
-
-  /// Whether it is the header that pandas gives to columns without names: 0, 1, 2 and so on.
-  var isOfNumbers: Bool {
-    let numbers = names.drop(while: \.isEmpty)
-    return numbers.count > 2 && numbers.enumerated().allSatisfy { "\($0)" == $1 }
-  }
+/// Reads a line as the header of a market file.
+extension TableLine {
+  var namesPrices: Bool { keys.count > 1 && ColumnRole.prices.contains { !columns(for: $0).isEmpty } }
 
   var isOfValues: Bool {
     // A first row that is damaged must not pass for a title.
@@ -44,31 +9,30 @@ struct RecordingHeader {
     return isNumeric && !isOfNumbers && !namesSymbols && columns(for: .high).isEmpty
   }
 
-  private var namesSymbols: Bool { RecordingLayouts.symbolRowNames.contains(keys[0]) }
+  private var namesSymbols: Bool { UsualNames.symbolRowNames.contains(keys[0]) }
+
+  func states(_ role: ColumnRole) -> Bool { columns(for: role).contains { isStated[$0] } }
 
   /// The columns whose names fit a role, best first.
-  func columns(for role: ColumnRole) -> [Int] { RecordingLayouts.columns(for: role, among: keys).flatMap(\.self) }
+  func columns(for role: ColumnRole) -> [Int] { Array(columns(named: UsualNames.names(of: role)).joined()) }
 
   /// Adds the other rows of a header that has several, as pandas writes it for yfinance. One row names the symbol of
   /// each column, and another names only the index.
   /// - Throws: if the columns belong to several symbols, and none is the pair.
-  func completed(
-    above: RecordingHeader?, below rows: inout FlowRows, pair: RecordedPair
-  ) throws(FlowFileError) -> RecordingHeader {
+  func completed(above: TableLine?, pair: RecordedPair) throws(FlowFileError) -> TableLine {
     var (header, symbols) = (self, above?.namesSymbols == true ? above : nil)
     for _ in 0..<2 {
-      var probe = rows
-      guard let line = RecordingHeader(reading: &probe), line.keys.count == keys.count else { break }
+      guard let line = try? TableLine(header.below), line.keys.count == keys.count else { break }
       // After `reset_index`, the row of symbols has no name.
       let isUnnamed = line.names[0].isEmpty && line.width > 1 && !line.isNumber.contains(true)
       if line.namesSymbols && line.keys != keys || isUnnamed {
         symbols = line
       } else if line.width == 1, !line.isNumber[0] {
-        (header.names[0], header.keys[0]) = (line.names[0], line.keys[0])
+        (header.names[0], header.keys[0]) = (line.names[0], isStated[0] ? keys[0] : line.keys[0])
       } else {
         break
       }
-      rows = probe
+      header.below = line.below
     }
     guard let symbols else { return header }
     let named = keys.indices.dropFirst().filter { !symbols.keys[$0].isEmpty }
@@ -79,7 +43,7 @@ struct RecordingHeader {
     }
     for index in named {
       header.names[index] += " " + symbols.names[index]
-      if !pair.keys.contains(symbols.keys[index]) { header.keys[index] = "" }
+      if !pair.keys.contains(symbols.keys[index]), !isStated[index] { header.keys[index] = "" }
     }
     return header
   }
@@ -89,8 +53,8 @@ struct RecordingHeader {
 
 extension RecordingColumns {
   /// - Throws: if a column is missing, or the rows contradict the names.
-  init(_ header: RecordingHeader, _ sample: RecordingSample, pair: RecordedPair) throws(FlowFileError) {
-    self.init(names: header.names.enumerated().map { $1.isEmpty ? "\($0 + 1)" : $1 })
+  init(_ header: TableLine, _ sample: RowSample, pair: RecordedPair, source: String? = nil) throws(FlowFileError) {
+    self.init(names: header.names.enumerated().map { $1.isEmpty ? "\($0 + 1)" : $1 }, source: source)
     func missing(_ roles: [ColumnRole]) -> FlowFileError {
       let list = roles.map(\.rawValue).joined(separator: ", ")
       return FlowFileError(line: header.number, column: nil, .other("a column is missing (\(list)): " + Self.needed))
@@ -100,26 +64,28 @@ extension RecordingColumns {
     guard findTime(header, sample) else { throw missing([.time]) }
     findVolume(header, sample, pair: pair)
     findFilters(header, sample, pair: pair)
-    try complete(with: sample, countsDays: !RecordingLayouts.matches(header.keys[time], "*unix*"))
+    try complete(with: sample, countsDays: source == nil && !UsualNames.matches(header.keys[time], "*unix*"))
   }
 
   /// - Returns: the roles that have no column.
   private mutating func findPrices(
-    _ header: RecordingHeader, _ sample: RecordingSample, pair: RecordedPair
+    _ header: TableLine, _ sample: RowSample, pair: RecordedPair
   ) -> [ColumnRole] {
     var choices = ColumnRole.candlePrices.map { role in
-      let best = RecordingLayouts.columns(for: role, among: header.keys).first { !$0.isEmpty } ?? []
-      let own = best.filter { !pair.base.isEmpty && RecordingLayouts.matches(header.keys[$0], "*\(pair.base)*") }
+      let best = header.columns(named: UsualNames.names(of: role)).first { !$0.isEmpty } ?? []
+      let own = best.filter { !pair.base.isEmpty && UsualNames.matches(header.keys[$0], "*\(pair.base)*") }
       return own.isEmpty ? best : own
     }
     let (trades, bids) = (header.columns(for: .price), header.columns(for: .bid))
     // Some vendors call the close "price" or "last".
     if choices[3].isEmpty { choices[3] = Array(trades.prefix(1)) }
-    if choices.allSatisfy({ !$0.isEmpty }) {
+    let stated =
+      ColumnRole.candlePrices.contains(where: header.states) ? [] : (trades + bids).filter { header.isStated[$0] }
+    if stated.isEmpty, choices.allSatisfy({ !$0.isEmpty }) {
       usePrices(choices)
-    } else if let index = (trades + bids).first(where: sample.isUsed) ?? (trades + bids).first {
+    } else if let index = stated.first ?? (trades + bids).first(where: sample.isUsed) ?? (trades + bids).first {
       prices = [index]
-      if bids.contains(index) { warnings.append(Self.quotesWarning) }
+      if bids.contains(index) { warnings.append("the rows are quotes, not trades; the market follows the bid") }
     } else if choices.firstIndex(where: { !$0.isEmpty }) == 3 {
       usePrices([choices[3]])
       warnings.append("the file has only closing prices; each one plays as a trade")
@@ -135,7 +101,7 @@ extension RecordingColumns {
     warnings.append("both \(both) could be the same price; the first one is used")
   }
 
-  private mutating func findVolume(_ header: RecordingHeader, _ sample: RecordingSample, pair: RecordedPair) {
+  private mutating func findVolume(_ header: TableLine, _ sample: RowSample, pair: RecordedPair) {
     // `s` is a size for one vendor, and a symbol for another.
     let volumes = header.columns(for: .volume).filter {
       $0 != time && !prices.contains($0) && (header.keys[$0].count > 1 || sample.holdsNumbers($0))
@@ -145,20 +111,33 @@ extension RecordingColumns {
     var own = ["volume" + pair.base, "vol" + pair.base]
     if close != "close", close.hasPrefix("close") { own.append("volume" + close.dropFirst(5)) }
     if close != "close", close.hasSuffix("close") { own.append(close.dropLast(5) + "volume") }
-    volume = (volumes.filter { own.contains(header.keys[$0]) } + volumes).first(where: sample.isUsed) ?? volumes.first
+    // Vendors disagree on `vol` and `amount`. The volume is the column whose value in money another column has.
+    let turnovers = header.columns(named: UsualNames.turnoverNames)[0].prefix(8)
+    let proven = volumes.prefix(8).filter { volume in
+      turnovers.contains { $0 != volume && sample.isProduct($0, of: volume, prices[prices.count - 1]) }
+    }
+    volume =
+      (volumes.filter { own.contains(header.keys[$0]) } + proven + volumes).first(where: sample.isUsed) ?? volumes.first
+    if proven.isEmpty, volume.map({ header.keys[$0] }) == "amount",
+      let other = volumes.first(where: { header.keys[$0] == "vol" })
+    {
+      warnings.append("'amount' may be money; if '\(names[other])' is the volume, give --columns volume=\(other + 1)")
+    }
   }
 
   /// - Returns: whether there is a column of times.
-  private mutating func findTime(_ header: RecordingHeader, _ sample: RecordingSample) -> Bool {
+  private mutating func findTime(_ header: TableLine, _ sample: RowSample) -> Bool {
     let (named, indices) = (header.columns(for: .time).filter { !prices.contains($0) }, header.columns(for: .index))
+    let isStated = header.states(.time)
     // A column with another name counts only if its values leave no doubt.
     let others = header.keys.indices.prefix(32).filter { index in
       let isIndex = header.names[index].isEmpty || indices.contains(index)
-      return !named.contains(index) && !prices.contains(index) && (isIndex || !sample.holdsNumbers(index))
-        && sample.holdsLikelyTimes(index)
+      return !isStated && !header.isStated[index] && !named.contains(index) && !prices.contains(index)
+        && (isIndex || !sample.holdsNumbers(index)) && sample.holdsLikelyTimes(index)
     }
     let readable = named.filter(sample.holdsLikelyTimes) + others
-    if let clock = header.columns(for: .clock).first(where: sample.holdsClocks),
+    let clocks = UsualNames.columns(named: UsualNames.names(of: .clock), among: header.keys).joined()
+    if let clock = clocks.first(where: { sample.holdsClocks($0) && !(isStated && Set(named) == [$0]) }),
       let date = (readable + named).first(where: { $0 != clock && sample.holdsDates($0) }),
       readable.allSatisfy({ $0 == clock || $0 >= date || sample.holdsDates($0) })
     {
@@ -174,13 +153,13 @@ extension RecordingColumns {
     if sample.holdsDates(first), Set(dates).count < dates.count {
       time = readable.first { !sample.holdsDates($0) } ?? first
     }
-    if !isOfTrades, ["*close*", "end*", "*end"].contains(where: { RecordingLayouts.matches(header.keys[time], $0) }) {
+    if !isOfTrades, ["*close*", "end*", "*end"].contains(where: { UsualNames.matches(header.keys[time], $0) }) {
       warnings.append("'\(names[time])' seems to hold the end of each candle, but is used as its start")
     }
     return true
   }
 
-  private mutating func findFilters(_ header: RecordingHeader, _ sample: RecordingSample, pair: RecordedPair) {
+  private mutating func findFilters(_ header: TableLine, _ sample: RowSample, pair: RecordedPair) {
     func add(_ role: ColumnRole, _ place: Int, wanted: [String]) {
       filters.append(RowFilter(role, place: place, wanted: wanted, sample: sample))
     }
@@ -193,11 +172,11 @@ extension RecordingColumns {
     func kind(with words: [String]) -> Int? {
       header.columns(for: .kind).first { sample.keys($0).contains(where: words.contains) }
     }
-    if let place = kind(with: RecordingLayouts.tradeWords) {
-      add(.kind, place, wanted: RecordingLayouts.tradeWords + RecordingLayouts.sideWords)
-    } else if let place = kind(with: RecordingLayouts.bookWords), header.columns(for: .id).isEmpty {
+    if let place = kind(with: UsualNames.tradeWords) {
+      add(.kind, place, wanted: UsualNames.tradeWords + UsualNames.sideWords)
+    } else if let place = kind(with: UsualNames.bookWords), header.columns(for: .id).isEmpty {
       // Some exchanges call the sides of a trade bid and ask too, but then each row has a trade id.
-      add(.kind, place, wanted: RecordingLayouts.tradeWords + RecordingLayouts.sideWords)
+      add(.kind, place, wanted: UsualNames.tradeWords + UsualNames.sideWords)
     }
   }
 }

@@ -11,6 +11,7 @@ package struct RecordingReader {
   /// After `finish`: what was assumed, changed or left out. The recording's `grid` adds the rows with odd times.
   package private(set) var warnings: [String] = []
   private let pair: RecordedPair
+  private let reading: FileReading
   private var unconverted: [UInt8] = []
   /// The text from the first row that is not complete yet, and the number of its first line.
   private var unread: (text: [UInt8], line: Int) = ([], 1)
@@ -22,7 +23,9 @@ package struct RecordingReader {
   private var rows: RecordingRows?
 
   /// - Parameter pair: such as `BTC-USDT`. It selects the rows of a file that has several symbols.
-  package init(pair: String = "") { self.pair = RecordedPair(pair) }
+  package init(pair: String = "", reading: FileReading = FileReading()) {
+    (self.pair, self.reading) = (RecordedPair(pair), reading)
+  }
 
   /// Rows with prices so far.
   package var rowCount: Int { rows?.count ?? 0 }
@@ -96,7 +99,7 @@ package struct RecordingReader {
   private mutating func readRows(_ bytes: UnsafeBufferPointer<UInt8>, _ isLast: Bool) throws(FlowFileError) -> Int {
     var lines = FlowRows(bytes, firstLine: unread.line)
     do throws(FlowFileError) {
-      if rows == nil { rows = try RecordingRows(reading: &lines, pair: pair) }
+      if rows == nil { rows = try RecordingRows(reading: &lines, pair: pair, reading) }
       try rows?.read(&lines, isLast: isLast)
     } catch var error {
       // The header of JSON is part of its first row.

@@ -38,8 +38,8 @@ struct RecordingRows {
   private var widened = Tally()
 
   /// Finds the columns; then `rows` is at the first row of values.
-  init(reading rows: inout FlowRows, pair: RecordedPair) throws(FlowFileError) {
-    columns = try RecordingColumns.find(in: &rows, pair: pair)
+  init(reading rows: inout FlowRows, pair: RecordedPair, _ reading: FileReading) throws(FlowFileError) {
+    columns = try RecordingColumns.find(in: &rows, pair: pair, reading)
     (self.pair, separator, firstLine) = (pair, rows.separator, max(rows.nextLine, 1))
     numbers = FlowNumbers(separator: separator, habit: columns.decimalMark)
     times = RecordedTimes(columns.timeFormat)
@@ -199,10 +199,20 @@ struct RecordingRows {
       widened.warning { "widened the high or low of \($0) whose open or close lies outside" },
       hasVolume ? nil : "every volume is 0",
       recording.price(at: 0) < 100 ? "prices are rounded to eight decimals, which leaves them only two digits" : nil,
-      recording.span.upperBound < 365 * 86_400_000 ? "all times lie in 1970; a number counts seconds since then" : nil,
+      try checkUnit(of: recording),
     ]
     try checkRepeats(in: recording)
     return (recording, warnings.compactMap(\.self))
+  }
+
+  /// - Returns: a warning about times in 1970.
+  private func checkUnit(of recording: Recording) throws(FlowFileError) -> String? {
+    if times.lacksUnit(in: recording) {
+      let reason = "the times have no date, and do not show their unit; give --time-format ms, or s, us or ns"
+      throw FlowFileError(line: firstLine, column: columns.names[columns.time], .other(reason))
+    }
+    guard columns.timeFormat.stated == nil, recording.span.upperBound < 365 * 86_400_000 else { return nil }
+    return "all times lie in 1970; a number counts seconds since then, unless you give --time-format"
   }
 
   /// A log of updates repeats each candle's time, and its last row is right. But if whole days or hours repeat with
@@ -213,8 +223,8 @@ struct RecordingRows {
       recording.candleMilliseconds >= 86_400_000 || recording.candleCount == 1 || columns.timeFormat.clockDigits == 2
     guard isCoarse, 2 * recording.grid.conflictCount > count else { return }
     let reason =
-      "most rows have the same time as another row; put the time of day into one column named 'time', or the symbol "
-      + "into one named 'symbol'"
+      "most rows have the same time as another row; name the column with the time of day or the symbol, as in "
+      + "--columns clock=COLUMN or --columns symbol=COLUMN"
     throw FlowFileError(line: firstLine, column: columns.names[columns.time], .other(reason))
   }
 
@@ -224,6 +234,14 @@ struct RecordingRows {
     guard recording.seemsToRunBackwards else { return nil }
     let reason = "the open and close seem to be in another order: each candle closes where the one before it opens; "
     guard columns.source != nil else { return reason + "check the names in the header" }
-    throw FlowFileError(line: firstLine, column: nil, .other(reason + RecordingColumns.headerAdvice))
+    let prices = [3, 1, 2, 0].map { columns.prices[$0] }
+    let places = [columns.time, columns.clock] + prices.map { Optional($0) } + [columns.volume]
+    let pairs = zip(["time", "clock", "open", "high", "low", "close", "volume"], places).compactMap { name, place in
+      place.map { "\(name)=\($0 + 1)" }
+    }
+    throw FlowFileError(
+      line: firstLine, column: nil, .other(reason + "add a header that names them, or give --columns")
+    )
+    .suggesting(pairs.joined(separator: ","))
   }
 }

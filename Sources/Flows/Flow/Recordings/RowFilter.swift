@@ -3,15 +3,15 @@ import Primitives
 /// The market that a file is read for, such as `BTC-USDT`.
 struct RecordedPair {
   let name: String
-  /// As `RecordingLayouts.key` spells it.
+  /// As `UsualNames.key` spells it.
   let base: String
   /// What a file may call the market: both assets, or only the base asset, as for a share.
   let keys: [String]
 
   init(_ name: String) {
     self.name = name
-    base = RecordingLayouts.key(name.utf8.prefix { $0 != UInt8(ascii: "-") })
-    keys = name.isEmpty ? [] : [RecordingLayouts.key(name.utf8), base]
+    base = UsualNames.key(name.utf8.prefix { $0 != UInt8(ascii: "-") })
+    keys = name.isEmpty ? [] : [UsualNames.key(name.utf8), base]
   }
 
   /// The reason for refusing a file of other symbols.
@@ -43,8 +43,8 @@ struct RowFilter {
   /// The first few values of the rows that were left out, the number of those rows, and the first one's line.
   private var others: (values: [[UInt8]], count: Int, line: Int) = ([], 0, 0)
 
-  /// - Parameter wanted: as `RecordingLayouts.key` spells them.
-  init(_ role: ColumnRole, place: Int, wanted: [String], sample: RecordingSample) {
+  /// - Parameter wanted: as `UsualNames.key` spells them.
+  init(_ role: ColumnRole, place: Int, wanted: [String], sample: RowSample) {
     (self.role, self.place, self.wanted) = (role, place, wanted.map { Array($0.utf8) })
     isStrict = role == .kind || sample.keys(place).contains(where: wanted.contains)
   }
@@ -62,7 +62,7 @@ struct RowFilter {
   }
 
   private mutating func judgeOther(_ value: UnsafeBufferPointer<UInt8>, line: Int) -> Verdict {
-    let isWanted = wanted.contains { $0.elementsEqual(value.lazy.compactMap(RecordingLayouts.keyByte)) }
+    let isWanted = wanted.contains { $0.elementsEqual(value.lazy.compactMap(UsualNames.keyByte)) }
     guard isWanted || !isStrict && kept.value.isEmpty else {
       leaveOut(value, count: 1, line: line)
       return .leaveOut

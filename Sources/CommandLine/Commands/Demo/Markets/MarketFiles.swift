@@ -9,10 +9,10 @@ enum MarketFiles {
 
   /// Files of one kind and candle length are joined, and others follow one another.
   /// - Throws: for a file that cannot be read, and for files of different kinds that overlap.
-  static func read(_ paths: [String], of pair: String) throws -> PricePath {
+  static func read(_ paths: [String], of pair: String, _ reading: FileReading) throws -> PricePath {
     var (kinds, points) = ([[Recording]](), 0)
     for path in paths {
-      let recording = try read(path, of: pair, pointsMax: Recording.pointsMax - points)
+      let recording = try read(path, of: pair, reading, pointsMax: Recording.pointsMax - points)
       points += recording.pointCount
       if let index = kinds.firstIndex(where: { kind(of: $0[0]) == kind(of: recording) }) {
         kinds[index].append(recording)
@@ -37,8 +37,9 @@ enum MarketFiles {
     return joined
   }
 
-  private static func read(_ path: String, of pair: String, pointsMax: Int) throws -> Recording {
-    var (reader, progress) = (RecordingReader(pair: pair), ProgressLine())
+  private static func read(_ path: String, of pair: String, _ reading: FileReading, pointsMax: Int) throws -> Recording
+  {
+    var (reader, progress) = (RecordingReader(pair: pair, reading: reading), ProgressLine())
     defer { progress.clear() }
     let file = try LargeFile(path)
     // The points need their room twice while their array grows, and while it is sorted.
@@ -62,6 +63,10 @@ enum MarketFiles {
       describe(recording, path, reader)
       return recording
     } catch let error as FlowFileError {
+      if case .columns(let names)? = error.remedy, names != reading.columns {
+        let option = FileReading.option("--columns", names)
+        throw CommandError("\(path):\(error)", advice: "if this is what the file means, run it again with \(option)")
+      }
       let formats = "the demo reads CSV and JSON in UTF-8; convert a file of another format, such as Feather or Parquet"
       throw CommandError("\(path):\(error)", advice: reader.rowCount == 0 ? formats : nil)
     }

@@ -1,8 +1,8 @@
-/// The first rows of a market file. Every guess about the file is made once, and checked against these rows.
+/// The first rows of a file. Every guess about the file is made once, and checked against these rows.
 ///
 /// A test passes if it holds for most values. One damaged row then cannot change a guess, and gets its own error later.
 /// A value of this type must not outlive the buffer of its rows.
-struct RecordingSample {
+struct RowSample {
   typealias Text = UnsafeBufferPointer<UInt8>
 
   private static let rowsMax = 300
@@ -10,11 +10,12 @@ struct RecordingSample {
   private static let likelyNanosecondsMin: Int64 = 100_000_000_000_000_000
 
   private let rows: FlowRows
+  private let statedFormat: TimeFormat?
   private var cells: [[FlowRows.Field]] = []
   private var lines: [Int] = []
 
-  init(_ rows: FlowRows) {
-    self.rows = rows
+  init(_ rows: FlowRows, timeFormat: TimeFormat? = nil) {
+    (self.rows, statedFormat) = (rows, timeFormat)
     var rest = rows
     while cells.count < Self.rowsMax, let fields = try? rest.next() {
       guard !rest.isBlankRow else { continue }
@@ -25,6 +26,7 @@ struct RecordingSample {
 
   /// The number of the first row's line.
   var line: Int { lines.first ?? rows.nextLine }
+  var width: Int { cells.map(\.count).max() ?? 0 }
 
   // MARK: Values
 
@@ -37,7 +39,7 @@ struct RecordingSample {
   /// The values of a column, without the missing ones.
   func texts(_ index: Int) -> [Text] { cells.compactMap { field($0, index).map(text) } }
 
-  func keys(_ index: Int) -> [String] { texts(index).map { RecordingLayouts.key($0) } }
+  func keys(_ index: Int) -> [String] { texts(index).map { UsualNames.key($0) } }
 
   /// For each row, the magnitude of a column's number, in the units of a recording.
   private func numbers(_ index: Int) -> [UInt128?] {
@@ -58,8 +60,19 @@ struct RecordingSample {
 
   func holdsNumbers(_ index: Int) -> Bool { 2 * numbers(index).count { $0 != nil } >= texts(index).count }
 
+  func holdsSides(_ index: Int) -> Bool { keys(index).contains { OrderWord(key: $0)?.side != nil } }
+
   /// Whether a column has a number other than 0. Vendors fill columns that do not apply with zeros, or with nothing.
   func isUsed(_ index: Int) -> Bool { numbers(index).contains { $0 ?? 0 > 0 } }
+
+  /// Whether a column is about the product of two others, in most rows.
+  func isProduct(_ index: Int, of first: Int, _ second: Int) -> Bool {
+    let near = numbers([index, first, second]).count { row in
+      let (product, overflow) = (row[1] / 1_000).multipliedReportingOverflow(by: row[2])
+      return !overflow && row[0] > 0 && (9 * row[0]...11 * row[0]).contains(product / 10_000)
+    }
+    return isMost(near, of: index)
+  }
 
   /// Prices move little from one trade to the next, unlike volumes.
   func isSteady(_ index: Int) -> Bool {
@@ -85,7 +98,9 @@ struct RecordingSample {
 
   /// The spelling that the times of a column share.
   func timeFormat(_ index: Int, clock: Int? = nil, countsDays: Bool = false) -> RecordedTime.Format {
-    var format = RecordedTime.Format(countsDays: countsDays, isCompact: true)
+    let clockDigits = clock.map(self.clockDigits) ?? 0
+    guard statedFormat == nil else { return RecordedTime.Format(stated: statedFormat, clockDigits: clockDigits) }
+    var format = RecordedTime.Format(countsDays: countsDays, isCompact: true, clockDigits: clockDigits)
     let texts = texts(index)
     format.isCompact =
       !texts.isEmpty && texts.allSatisfy { $0.count > 8 && $0.allSatisfy(\.isDigit) }
@@ -96,7 +111,6 @@ struct RecordingSample {
     let (first, last) = (TimeSeries(texts, yearFirst), TimeSeries(texts, yearLast))
     format = first.isLikelier(than: last) ? yearFirst : yearLast
     if format.shortYear == .last, !last.isLikelier(than: first) { format.shortYear = nil }
-    if let clock { format.clockDigits = clockDigits(clock) }
     return format
   }
 
@@ -157,38 +171,4 @@ struct RecordingSample {
   }
 
   func isMost(_ count: Int, of index: Int) -> Bool { count > 0 && 2 * count >= texts(index).count }
-}
-
-extension FlowRows {
-  private static let currencySigns = ["$", "€", "£", "¥", "₹", "₩"].map { Array($0.utf8) }
-
-  /// Whether a field is empty, or holds a placeholder such as `null` or `-`.
-  @inline(__always) func lacksValue(_ field: Field) -> Bool {
-    if field.isEmpty { return true }
-    if bytes[field.lowerBound].isDigit || bytes[field.upperBound - 1].isDigit { return false }
-    return !bytes[field].contains(where: \.isDigit)
-      && (bytes[trimmed(field)].allSatisfy { $0 == UInt8(ascii: "-") } || isMissing(field))
-  }
-
-  /// A number without its currency sign, and without a suffix such as the `K` of `1.2K`.
-  /// - Returns: the rest of the field, and the power of ten that the suffix stands for.
-  @inline(__always) func bareNumber(_ field: Field) -> (field: Field, zeros: Int) {
-    if field.isEmpty || bytes[field.lowerBound].isDigit && bytes[field.upperBound - 1].isDigit { return (field, 0) }
-    return undecorated(trimmed(field))
-  }
-
-  @inline(never) private func undecorated(_ field: Field) -> (field: Field, zeros: Int) {
-    for sign in Self.currencySigns where field.count > sign.count {
-      if bytes[field].starts(with: sign) { return (trimmed(field.dropFirst(sign.count)), 0) }
-      if bytes[field.suffix(sign.count)].elementsEqual(sign) { return (trimmed(field.dropLast(sign.count)), 0) }
-    }
-    guard field.count > 1, bytes[field.upperBound - 2].isDigit else { return (field, 0) }
-    switch bytes[field.upperBound - 1] {
-    case UInt8(ascii: "K"), UInt8(ascii: "k"): return (field.dropLast(), 3)
-    case UInt8(ascii: "M"): return (field.dropLast(), 6)
-    case UInt8(ascii: "B"): return (field.dropLast(), 9)
-    case UInt8(ascii: "T"): return (field.dropLast(), 12)
-    default: return (field, 0)
-    }
-  }
 }

@@ -11,10 +11,106 @@ enum ColumnRole: String {
   case id, ask, average, side, flag, number, any
 
   static let candlePrices: [ColumnRole] = [.open, .high, .low, .close]
+  static let prices: [ColumnRole] = candlePrices + [.price, .bid]
+  /// The roles that a known layout or `--columns` can give to a column.
+  static let stated: [ColumnRole] = [.time, .clock] + prices + [.volume, .symbol, .interval, .kind]
 }
 
-/// The column names and column orders that vendors use. To support another vendor, add its names or its order here.
-enum RecordingLayouts {
+/// The usual names of columns, the usual words in them, and the column orders of vendors. A file that is not covered
+/// here needs `--columns`.
+///
+/// A role has groups of names, from best to worst. Names are compared as `key` spells them. A `*` at either end stands
+/// for any text, and a `-` excludes names from the group.
+enum UsualNames {
+  // MARK: Order files
+
+  /// A column gets the first role that fits it, unless an earlier role has taken that place.
+  static let orderColumns: [(role: OrderRole, names: [String])] = [
+    (.skip, ["skip"]),
+    (.type, ["ordertype ordtype orderkind", "type kind"]),
+    (.isMarket, ["ismarket"]),
+    (
+      .op,
+      [
+        "op", "operation action orderaction command cmd instruction request requesttype actiontype optype",
+        "event eventtype msgtype messagetype", "type kind",
+      ]
+    ),
+    (.textID, ["textid"]),
+    (.id, ["id orderid", "oid ordid orderno ordernumber orderref", "clientorderid clordid"]),
+    (.side, ["side", "orderside buysell buyorsell direction"]),
+    (.isBuy, ["isbuy isbid isbuyorder isbuyside buy"]),
+    (.isSell, ["issell isask"]),
+    (.price, ["price", "limitprice orderprice priceticks px", "limit"]),
+    (.quantity, ["qty quantity", "orderqty orderquantity ordersize", "size shares lots", "volume vol", "amount"]),
+    (.account, ["account"]),
+    (.timeInForce, ["tif timeinforce", "lifespan validity executionpolicy"]),
+    (.expire, ["expire"]),
+    (
+      .display,
+      ["display", "displayqty displayquantity displaysize visibleqty visiblequantity icebergqty peakqty peaksize"]
+    ),
+    (.stop, ["stop stopprice", "triggerprice stoppx"]),
+    (.selfTradePrevention, ["stp selftradeprevention"]),
+    (.postOnly, ["postonly", "ispostonly"]),
+    (.newPrice, ["newprice newpx"]),
+    (.newQuantity, ["newqty newquantity newsize newvolume newamount"]),
+    (.newID, ["newid neworderid"]),
+    (.targetID, ["targetid targetorderid cancelid cancelorderid origid origorderid originalorderid origclordid"]),
+    (.time, ["timestamp* ts tsns tsevent datetime eventtime transacttime", "date", "time timens timeus timems"]),
+    (
+      .symbol,
+      [
+        "*symbol* *ticker* *instrument* sym pair market marketid product productid security securityid secid contract "
+          + "isin stock stockid coin assetid book bookid -*type -*price"
+      ]
+    ),
+    (.trader, ["accountid trader* user* owner* client* customer* participant* -*order* -*ordid -*time*"]),
+    (
+      .unsupported,
+      [
+        "*stop* *trigger* trail* takeprofit* *iceberg* peak* *hidden* *display* *visible* minqty minquantity minfill* "
+          + "aon allornone ioc isioc fok isfok ismarket peg* *expir* ttl lifetime *reduceonly flags execinst *cancel* "
+          + "replace* newside ordertype -*reason -trailbps"
+      ]
+    ),
+  ]
+  /// Columns that say nothing about what an order does.
+  static let remarkColumns = "*time* *date* seq* index unnamed* row line note* comment* remark* description"
+
+  /// The words for what a row does. The first of each is Rialto's name for it in `--columns`. A field may join several,
+  /// as in `NEW_LIMIT_BUY`.
+  static let orderWords: [(words: String, meaning: OrderWord)] = [
+    ("add new insert place submit create created order", OrderWord()),
+    ("limit lmt", OrderWord(kind: .limit)),
+    ("market mkt", OrderWord(kind: .market)),
+    ("stop_loss stop", OrderWord(marks: .stop)),
+    ("iceberg", OrderWord(marks: .iceberg)),
+    ("limit_maker postonly gtx", OrderWord(marks: .postOnly)),
+    ("gtc goodtillcancel goodtillcancelled goodtillcanceled goodtilcancel", OrderWord(timeInForce: .goodTillCancel)),
+    ("ioc immediateorcancel fak fillandkill", OrderWord(timeInForce: .immediateOrCancel)),
+    ("fok fillorkill", OrderWord(timeInForce: .fillOrKill)),
+    ("gtd goodtilldate", OrderWord(timeInForce: .goodTillDate)),
+    ("cancel cancelled canceled cxl delete deleted remove", OrderWord(kind: .cancel)),
+    ("amend modify update change", OrderWord(kind: .amend)),
+    ("replace cancelreplace", OrderWord(kind: .replace)),
+    ("reduce partialcancel", OrderWord(kind: .partialCancel)),
+    ("cancel_all masscancel", OrderWord(kind: .cancelAll)),
+    ("buy bid b", OrderWord(side: .buy)),
+    ("sell ask offer s", OrderWord(side: .sell)),
+    ("skip_row", OrderWord(marks: .skipped)),
+  ]
+  /// Parts of such a field that mean nothing, as in `OrderType.LIMIT`.
+  static let fillerWords = ["type", "side", "action", "single", "request"]
+  /// Words that files use in several meanings. A refusal proposes the likeliest.
+  static let doubtfulWords: [(words: String, meaning: String)] = [
+    ("a n i p o open", "add"), ("d x k", "cancel"), ("m u", "amend"), ("r", "replace"), ("day gfd g", "gtc"),
+    ("long 1", "buy"), ("short 0 2 _1", "sell"),
+    ("e f t trade execute executed execution fill filled match print snapshot query", "skip_row"),
+  ]
+
+  // MARK: Recordings
+
   /// The columns of a file without a header.
   struct Layout {
     let source: String
@@ -54,11 +150,7 @@ enum RecordingLayouts {
     Layout("trades", 2...3, .time, .price, .volume),
   ]
 
-  /// The names that a header may give a role, as groups from best to worst.
-  ///
-  /// Names are compared as `key` spells them. A `*` at either end stands for any text, and a `-` excludes names from
-  /// the group.
-  private static func names(of role: ColumnRole) -> [String] {
+  static func names(of role: ColumnRole) -> [String] {
     switch role {
     case .time:
       [
@@ -80,7 +172,7 @@ enum RecordingLayouts {
         "volume* qty* quantity* amount* -*quote* -*usd* -volumeto -volumema -*weighted* -*24h*",
         "vol size sz v q realvolume lastsize lastqty tradesize",
         "*volume *qty *size -*quote* -*taker* -*buy* -*sell* -*bid* -*ask* -*24h* -tick*",
-        "volume* qty* quantity* amount* -*weighted*", "tickvol* s",
+        "volume* qty* quantity* amount* -*weighted*", "tickvol* s", "volccy",
       ]
     case .symbol:
       [
@@ -122,6 +214,8 @@ enum RecordingLayouts {
   /// The key of a column's name, in English.
   static func columnKey(_ name: some Collection<UInt8>) -> String { englishKeys[spelling(of: name)] ?? key(name) }
 
+  /// Columns that may hold the value of a volume, in money.
+  static let turnoverNames = ["*vol* *amount* *turnover* *value* *qty"]
   /// The first field of a header row that names the symbol of each column, as yfinance writes it.
   static let symbolRowNames = ["ticker", "symbol", "symbols"]
   /// Values of a `kind` column.
@@ -130,6 +224,8 @@ enum RecordingLayouts {
   /// Values of a `side` column and of a `flag` column.
   static let sideWords = ["buy", "sell", "b", "s"]
   static let flagWords = ["true", "false"]
+
+  // MARK: Comparing
 
   /// A name in lower case, without spaces and punctuation: `<OPEN>`, `Vol.` and `open_time` become `open`, `vol` and
   /// `opentime`.
@@ -142,9 +238,9 @@ enum RecordingLayouts {
     return byte.isDigit ? byte : nil
   }
 
-  /// The columns whose names fit a role, in groups from best to worst.
-  static func columns(for role: ColumnRole, among keys: [String]) -> [[Int]] {
-    names(of: role).map { group in
+  /// For each group of names, the columns that have one of them.
+  static func columns(named groups: [String], among keys: [String]) -> [[Int]] {
+    groups.map { group in
       let patterns = group.split(separator: " ")
       let (excluded, included) = (patterns.filter { $0.first == "-" }, patterns.filter { $0.first != "-" })
       return keys.indices.filter { index in

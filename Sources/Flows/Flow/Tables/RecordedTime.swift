@@ -10,6 +10,8 @@ package struct RecordedTime {
 
   /// What only a whole column of times can show about their spelling.
   struct Format {
+    /// The user's format overrules all others.
+    var stated: TimeFormat?
     /// Whether a number such as 45659.5 is a spreadsheet's count of days.
     var countsDays = false
     /// Whether a number such as 202501021400 is a date and a time of day.
@@ -25,15 +27,15 @@ package struct RecordedTime {
   private static let secondsMax: Int64 = 7_258_118_400
   private static let second: Int64 = 1_000_000_000
   static let day = 86_400 * second
-  private static let monthNames = "jan feb mar apr may jun jul aug sep oct nov dec".split(separator: " ")
+  static let monthNames = "jan feb mar apr may jun jul aug sep oct nov dec".split(separator: " ")
   private static let weekdayNames = "mon tue wed thu fri sat sun".split(separator: " ")
 
   /// Since 1970. A date of unknown order is read with the month first.
-  package private(set) var nanoseconds: Int64 = 0
+  package internal(set) var nanoseconds: Int64 = 0
   /// Nil if the form of the text allows only one.
   private(set) var order: DateOrder?
   /// The written digits of a number such as 1.73578E+15, which may have lost its others.
-  private(set) var shortDigits: UInt128?
+  var shortDigits: UInt128?
 
   /// - Returns: nil also for a date that can be read in two ways.
   package init?(_ text: String) {
@@ -44,7 +46,9 @@ package struct RecordedTime {
 
   /// - Parameter clock: the time of day, if it has a column of its own.
   init?(_ text: UnsafeBufferPointer<UInt8>, clock: UnsafeBufferPointer<UInt8>? = nil, format: Format) {
-    if !format.isCompact, let number = try? FlowNumber(text, habit: .point) {
+    if let stated = format.stated {
+      guard read(text, as: stated) else { return nil }
+    } else if !format.isCompact, let number = try? FlowNumber(text, habit: .point) {
       guard read(number, countsDays: format.countsDays) else { return nil }
     } else {
       var rest = text[...]
@@ -104,7 +108,9 @@ package struct RecordedTime {
     return true
   }
 
-  private mutating func setDate(_ year: Int64, _ month: Int64, _ day: Int64) -> Bool {
+  static func fullYear(_ year: Int64) -> Int64 { year >= 100 ? year : year + (year < 70 ? 2_000 : 1_900) }
+
+  mutating func setDate(_ year: Int64, _ month: Int64, _ day: Int64) -> Bool {
     guard (1_970..<2_200).contains(year), (1...12).contains(month), day > 0 else { return false }
     let months = UInt64((year - 1_970) * 12 + month - 1)
     let days = Months.firstDay(ofMonth: months) + UInt64(day - 1)
@@ -114,7 +120,7 @@ package struct RecordedTime {
   }
 
   /// `2025-01-02`, `2025/01/02`, `02.01.2025`, `1/2/25`, `20250102`, `Thu, 2 Jan 2025` or `Jan 2, 2025`.
-  private mutating func readDate(_ rest: inout Text, format: Format) -> Bool {
+  private mutating func readDate(_ rest: inout TimeText, format: Format) -> Bool {
     if rest.count >= 8, let date = FlowNumbers.digits(rest.base, rest.indices.prefix(8)) {
       rest.removeFirst(8)
       return setDate(date / 10_000, date / 100 % 100, date % 100)
@@ -135,12 +141,11 @@ package struct RecordedTime {
         (parts[index], named) = (Int64(month + 1), index)
       }
     }
-    func fullYear(_ year: Int64) -> Int64 { year >= 100 ? year : year + (year < 70 ? 2_000 : 1_900) }
     let isShort = parts[2] < 100 && named == nil
-    if isShort, format.shortYear == .first { return setDate(fullYear(parts[0]), parts[1], parts[2]) }
+    if isShort, format.shortYear == .first { return setDate(Self.fullYear(parts[0]), parts[1], parts[2]) }
     if parts[0] > 31 { return setDate(parts[0], parts[1], parts[2]) }
     if isShort, format.shortYear == nil, mark == UInt8(ascii: "-") { return false }
-    let year = fullYear(parts[2])
+    let year = Self.fullYear(parts[2])
     if named == nil, parts[0] != parts[1] {
       order = parts[0] > 12 || mark == UInt8(ascii: ".") ? .dayFirst : parts[1] > 12 ? .monthFirst : format.order
     }
@@ -150,7 +155,7 @@ package struct RecordedTime {
 
   /// `14:00:05.25+01:00`, `140005`, `2:00 PM` or `02-PM`, and nothing after it.
   /// - Parameter digits: as `Format.clockDigits`.
-  private mutating func readClock(_ text: Text, digits: Int = 0) -> Bool {
+  mutating func readClock(_ text: TimeText, digits: Int = 0) -> Bool {
     var rest = text
     guard var clock = rest.takeClock(digits: digits), clock.hour < 24, clock.minute < 60, clock.second < 61 else {
       return false
@@ -176,17 +181,17 @@ package struct RecordedTime {
   }
 }
 
-private typealias Text = Slice<UnsafeBufferPointer<UInt8>>
+typealias TimeText = Slice<UnsafeBufferPointer<UInt8>>
 
-extension Text {
+extension TimeText {
   /// - Returns: whether any of these bytes was next.
-  @discardableResult fileprivate mutating func skip(_ bytes: String) -> Bool {
+  @discardableResult mutating func skip(_ bytes: String) -> Bool {
     let before = count
     self = drop { bytes.utf8.contains($0) }
     return count < before
   }
 
-  fileprivate mutating func takeClock(digits: Int) -> (hour: Int64, minute: Int64, second: Int64, nanosecond: Int64)? {
+  mutating func takeClock(digits: Int) -> (hour: Int64, minute: Int64, second: Int64, nanosecond: Int64)? {
     guard let (value, count) = takeNumber() else { return nil }
     var clock = (hour: value, minute: Int64(0), second: Int64(0), nanosecond: Int64(0))
     switch isEmpty && digits > 0 ? (count <= digits ? digits : 0) : count {
@@ -211,22 +216,21 @@ extension Text {
   }
 
   /// An offset from UTC that ends the text, in minutes. The zone's name may follow: `+0100 (CET)`.
-  fileprivate mutating func takeZone() -> Int64? {
+  mutating func takeZone() -> Int64? {
     let sign: Int64 = first == UInt8(ascii: "-") ? -1 : 1
     guard skip("+-"), let hours = takeNumber(), let minutes = skip(":") ? takeNumber()?.value : 0 else { return nil }
     guard isEmpty || skip(" ([") && !contains(where: \.isDigit) else { return nil }
     return sign * (hours.count > 2 ? hours.value / 100 * 60 + hours.value % 100 : hours.value * 60 + minutes)
   }
 
-  /// One to nine digits.
-  fileprivate mutating func takeNumber() -> (value: Int64, count: Int)? {
-    let digits = prefix(9).prefix(while: \.isDigit)
+  mutating func takeNumber(digitsMax: Int = 9) -> (value: Int64, count: Int)? {
+    let digits = prefix(digitsMax).prefix(while: \.isDigit)
     removeFirst(digits.count)
     return FlowNumbers.digits(base, digits.indices).map { ($0, digits.count) }
   }
 
   /// Letters, in lower case.
-  fileprivate mutating func takeWord() -> String {
+  mutating func takeWord() -> String {
     let letters = prefix { ($0 | 0x20) &- UInt8(ascii: "a") < 26 }
     removeFirst(letters.count)
     return letters.isEmpty ? "" : String(decoding: letters, as: UTF8.self).lowercased()

@@ -1,53 +1,18 @@
 /// Recognises the columns of a file without a header, by trying each known layout on the first rows.
-extension RecordingColumns {
-  static let quotesWarning = "the rows are quotes, not trades; the market follows the bid"
+struct LayoutTrial {
+  typealias Layout = UsualNames.Layout
 
-  /// - Parameter first: the first row.
-  /// - Throws: if no known layout fits the rows.
-  init(guessingFrom sample: RecordingSample, first: RecordingHeader, pair: RecordedPair) throws(FlowFileError) {
-    let trial = LayoutTrial(sample, first: first)
-    guard let layout = trial.best else {
-      let reason = "the order of the columns is not a known one; " + Self.headerAdvice
-      throw FlowFileError(line: first.number, column: nil, .other(reason))
-    }
-    func place(_ role: ColumnRole) -> Int? { layout.roles.prefix(first.keys.count).firstIndex(of: role) }
-    self.init(names: first.keys.indices.map { "\($0 + 1)" }, source: layout.source)
-    (time, clock, volume) = (place(.time) ?? 0, place(.clock), place(.volume))
-    prices = (ColumnRole.candlePrices + [.price, .bid]).compactMap(place)
-    if place(.bid) != nil { warnings.append(Self.quotesWarning) }
-    if let place = place(.symbol) { filters = [RowFilter(.symbol, place: place, wanted: pair.keys, sample: sample)] }
-    try complete(with: sample, countsDays: false)
-  }
-
-  /// For a header whose names are unknown. Its vendor is unknown too, so only the usual order of prices is likely.
-  /// - Throws: if the rows do not fit that order.
-  init(
-    belowUnknown header: RecordingHeader, _ sample: RecordingSample, first: RecordingHeader, pair: RecordedPair
-  ) throws(FlowFileError) {
-    guard let guess = try? RecordingColumns(guessingFrom: sample, first: first, pair: pair),
-      guess.prices == guess.prices.sorted()
-    else {
-      throw FlowFileError(line: header.number, column: nil, .other("the header is not understood; " + Self.needed))
-    }
-    self = guess
-    warnings.append("line \(header.number): the header is not understood; check the columns' order")
-  }
-}
-
-private struct LayoutTrial {
-  typealias Layout = RecordingLayouts.Layout
-
-  private let sample: RecordingSample
+  private let sample: RowSample
   private let width: Int
   private let likelyTimes: [Int]
 
-  init(_ sample: RecordingSample, first: RecordingHeader) {
+  init(_ sample: RowSample, first: TableLine) {
     (self.sample, width) = (sample, first.width)
     likelyTimes = (0..<min(width, 16)).filter(sample.holdsLikelyTimes)
   }
 
   var best: Layout? {
-    let layouts = RecordingLayouts.layouts.filter { $0.widths.contains(width) }
+    let layouts = UsualNames.layouts.filter { $0.widths.contains(width) }
     var best: (layout: Layout, outside: Int)?
     for layout in layouts where fits(layout) {
       let prices = ColumnRole.candlePrices.compactMap(layout.roles.firstIndex)
@@ -81,8 +46,8 @@ private struct LayoutTrial {
     case .price: return sample.holdsNumbers(index) && (isMarked(layout) || sample.isSteady(index))
     case .id: return sample.isMost(sample.texts(index).count { $0.allSatisfy(\.isDigit) }, of: index)
     case .symbol: return !sample.holdsNumbers(index) && !sample.holdsTimes(index) && !sample.holdsClocks(index)
-    case .side: return holds(RecordingLayouts.sideWords)
-    case .flag: return holds(RecordingLayouts.flagWords)
+    case .side: return holds(UsualNames.sideWords)
+    case .flag: return holds(UsualNames.flagWords)
     case .ask:
       // Just above the bid.
       return isNearlyAlways(sample.numbers([index - 1, index])) { $0[0] <= $0[1] && $0[1] <= $0[0] + $0[0] / 50 }
