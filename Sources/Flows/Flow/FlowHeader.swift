@@ -167,7 +167,7 @@ struct FlowHeader {
     }
   }
 
-  /// - Throws: for an unknown column that may say what its rows do. Without a column of operations, any may.
+  /// - Throws: for an unknown column that may say what its rows do. Without a column `op`, any may.
   private func check() throws(FlowFileError) {
     try checkStatedNames()
     if let repeated { throw repeated }
@@ -177,7 +177,7 @@ struct FlowHeader {
     var taken = roles.map { $0?.place }
     let doubts = unknown.filter { position in
       let isUsed = !advice.sample.texts(position).isEmpty
-      taken[position] = advice.wordRole(position, besides: taken) ?? (isUsed && !has(.op) ? .skip : nil)
+      taken[position] = advice.wordRole(position, besides: taken) ?? (isUsed && !hasLetters ? .skip : nil)
       return taken[position] != nil
     }
     guard let first = doubts.first else { return }

@@ -34,7 +34,7 @@ struct ForeignFileTests {
     #expect(throws: FlowFileError.self) { try FlowFile.parse(Array(text.utf8)) }
   }
 
-  @Test(arguments: ["symbol", "Ticker", "instrument id", "symbol_id", "asset"])
+  @Test(arguments: ["symbol", "Ticker", "instrument id", "symbol_id", "asset", "stock_code", "trading_pair"])
   func twoInstrumentsNeverShareABook(column: String) throws {
     let one = "op,id,\(column),side,price,qty\nL,1,AAA,B,100,5\nC,1,,,,\nL,2, aaa,S,99,5\n"
     #expect(try FlowFile.parse(Array(one.utf8)).count == 3)
@@ -135,6 +135,19 @@ struct ForeignFileTests {
   func aValueThatCouldChangeTheResultIsRefused(text: String, column: String) {
     let error = failure(text.replacing(" / ", with: "\n") + "\n")
     #expect(error?.line == 3 && error?.column == column, "\(error as Any)")
+  }
+
+  @Test(arguments: ["is_limit", "condition", "ref_id", "code", "time_condition", "updated_size"])
+  func anotherProgramsUnknownColumnIsRefused(column: String) {
+    let error = failure("action,id,side,price,qty,\(column)\nadd,1,S,9,6,1\nadd,2,B,9,6,0\n")
+    #expect(error?.line == 1 && error?.column == column, "\(error as Any)")
+  }
+
+  @Test func aNameThatContainsTimeOrDateMayCount() throws {
+    try expect(
+      "update_type,id,side,price,qty,updated_price,order_time_in_force / add,1,S,9,6,,GTC / modify,1,S,9,6,8, / "
+        + "add,2,B,9,1,,IOC",
+      gives: "op,id,side,price,qty,tif\nL,1,S,9,6,GTC\nA,1,,8,6,\nL,2,B,9,1,IOC\n")
   }
 
   @Test func aSpreadsheetsErrorIsNoComment() {

@@ -28,12 +28,12 @@ enum UsualNames {
   static let orderColumns: [(role: OrderRole, names: [String])] = [
     (.skip, ["skip"]),
     (.type, ["ordertype ordtype orderkind", "type kind"]),
-    (.isMarket, ["ismarket"]),
+    (.isMarket, ["ismarket ismarketorder marketorder"]),
     (
       .op,
       [
         "op", "operation action orderaction command cmd instruction request requesttype actiontype optype",
-        "event eventtype msgtype messagetype", "type kind",
+        "event eventtype msgtype messagetype updatetype", "type kind",
       ]
     ),
     (.textID, ["textid"]),
@@ -44,25 +44,32 @@ enum UsualNames {
     (.price, ["price", "limitprice orderprice priceticks px", "limit"]),
     (.quantity, ["qty quantity", "orderqty orderquantity ordersize", "size shares lots", "volume vol", "amount"]),
     (.account, ["account"]),
-    (.timeInForce, ["tif timeinforce", "lifespan validity executionpolicy"]),
+    (.timeInForce, ["tif timeinforce", "lifespan validity executionpolicy *timeinforce"]),
     (.expire, ["expire"]),
     (
       .display,
-      ["display", "displayqty displayquantity displaysize visibleqty visiblequantity icebergqty peakqty peaksize"]
+      [
+        "display", "displayqty displayquantity displaysize visibleqty visiblequantity icebergqty peakqty peaksize",
+        "peak",
+      ]
     ),
     (.stop, ["stop stopprice", "triggerprice stoppx"]),
     (.selfTradePrevention, ["stp selftradeprevention"]),
     (.postOnly, ["postonly", "ispostonly"]),
-    (.newPrice, ["newprice newpx"]),
-    (.newQuantity, ["newqty newquantity newsize newvolume newamount"]),
+    (.newPrice, ["newprice newpx pricenew updatedprice"]),
+    (.newQuantity, ["newqty newquantity newsize newvolume newamount qtynew quantitynew updatedqty updatedquantity"]),
     (.newID, ["newid neworderid"]),
-    (.targetID, ["targetid targetorderid cancelid cancelorderid origid origorderid originalorderid origclordid"]),
+    (
+      .targetID,
+      ["targetid targetorderid cancelid cancelorderid origid origorderid originalorderid origclordid oldorderid"]
+    ),
     (.time, ["timestamp* ts tsns tsevent datetime eventtime transacttime", "date", "time timens timeus timems"]),
     (
       .symbol,
       [
         "*symbol* *ticker* *instrument* sym pair market marketid product productid security securityid secid contract "
-          + "isin stock stockid coin assetid book bookid -*type -*price"
+          + "isin stock stockid coin assetid book bookid currencypair tradingpair marketname productname stockname "
+          + "stockcode seccode assetname commodity scrip -*type -*price"
       ]
     ),
     (.trader, ["accountid trader* user* owner* client* customer* participant* -*order* -*ordid -*time*"]),
@@ -76,7 +83,9 @@ enum UsualNames {
     ),
   ]
   /// Columns that say nothing about what an order does.
-  static let remarkColumns = "*time* *date* seq* index unnamed* row line note* comment* remark* description"
+  static let remarkColumns =
+    "*time* *date* seq* index unnamed* row line note* comment* remark* description "
+    + "-*type -*action -*condition -*price -*qty -*size"
 
   /// The words for what a row does. The first of each is Rialto's name for it in `--columns`. A field may join several,
   /// as in `NEW_LIMIT_BUY`.
