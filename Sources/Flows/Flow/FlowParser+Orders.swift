@@ -116,8 +116,8 @@ extension FlowParser {
     let cancelled = try amount(fields, .quantity)
     guard cancelled > 0, cancelled < lots ?? 0 else { return }
     let (word, text) = (operationText(fields), "is less than the quantity of the order in line \(order.line)")
-    throw conflict(.quantity, fields, text + "; if only this much is cancelled, give --columns reduce=\(word)")
-      .suggesting("cancel=" + word)
+    throw conflict(.quantity, fields, text + "; to cancel the whole order, give --columns cancel=\(word)")
+      .suggesting("reduce=" + word)
   }
 
   private mutating func checkAmend(_ amend: FlowOperation, _ fields: Fields) throws(FlowFileError) {

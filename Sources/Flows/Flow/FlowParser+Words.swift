@@ -44,6 +44,10 @@ extension FlowParser {
     if said.marks.contains(.skipped) { skippedRowCount += 1 }
     guard said.marks.isDisjoint(with: [.units, .skipped]) else { return nil }
     if said.kind == nil { said.kind = try impliedType(fields) }
+    // A file may have one word for both kinds of cancel.
+    if said.kind == .partialCancel, said.isStated, rows.isVoid(fields[FlowColumn.quantity.index]) {
+      said.kind = .cancel
+    }
     if said.kind == .limit, said.timeInForce == .immediateOrCancel { said.kind = .immediateOrCancel }
     if said.kind == .limit, said.timeInForce == .fillOrKill { said.kind = .fillOrKill }
     return said.kind

@@ -111,6 +111,9 @@ struct ForeignFileTests {
     try expect(
       "op,id,side,price,qty / L,7,S,5,1 / C,x7,,,", gives: "L,1,S,5,1\nC,1000000000000000002,,,\n",
       with: "--columns text_id=id")
+    try expect(
+      "action,id,side,price,qty / A,1,S,9,6 / C,1,S,9,2 / C,1,,,", gives: "L,1,S,9,6\nP,1,,,2\nC,1,,,\n",
+      with: "--columns add=A,reduce=C")
     try expect("symbol,side,price,qty / A,S,5,1 / B,B,6,1", gives: "L,1,S,5,1\n", with: "--columns only=A")
     try expect(
       "op,id,user,side,price,qty / L,1,7,S,5,1 / L,1,8,S,5,1",
