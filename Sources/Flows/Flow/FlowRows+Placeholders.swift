@@ -1,5 +1,6 @@
 extension FlowRows {
   private static let currencySigns = ["$", "€", "£", "¥", "₹", "₩"].map { Array($0.utf8) }
+  private static let suffixes: KeyValuePairs<Unicode.Scalar, Int> = ["K": 3, "k": 3, "M": 6, "B": 9, "T": 12]
 
   /// Whether a field is empty, or holds a placeholder such as `null` or `-`.
   @inline(__always) func lacksValue(_ field: Field) -> Bool {
@@ -28,12 +29,7 @@ extension FlowRows {
       if bytes[field.suffix(sign.count)].elementsEqual(sign) { return (trimmed(field.dropLast(sign.count)), 0) }
     }
     guard field.count > 1, bytes[field.upperBound - 2].isDigit else { return (field, 0) }
-    switch bytes[field.upperBound - 1] {
-    case UInt8(ascii: "K"), UInt8(ascii: "k"): return (field.dropLast(), 3)
-    case UInt8(ascii: "M"): return (field.dropLast(), 6)
-    case UInt8(ascii: "B"): return (field.dropLast(), 9)
-    case UInt8(ascii: "T"): return (field.dropLast(), 12)
-    default: return (field, 0)
-    }
+    let last = Unicode.Scalar(bytes[field.upperBound - 1])
+    return Self.suffixes.first { $0.key == last }.map { (field.dropLast(), $0.value) } ?? (field, 0)
   }
 }

@@ -27,44 +27,43 @@ struct LayoutTrial {
   }
 
   private func fits(_ layout: Layout, from first: Int = 0) -> Bool {
-    layout.roles.indices.prefix(width).dropFirst(first).allSatisfy { fits(layout, at: $0) }
+    layout.roles.indices.prefix(width).dropFirst(first).allSatisfy { fits(layout.roles, at: $0) }
   }
 
   /// Whether the values of a column suit the role that a layout gives it.
-  private func fits(_ layout: Layout, at index: Int) -> Bool {
+  private func fits(_ roles: [ColumnRole], at index: Int) -> Bool {
     func holds(_ words: [String]) -> Bool { sample.isMost(sample.keys(index).count(where: words.contains), of: index) }
-    switch layout.roles[index] {
-    case .time:
-      return likelyTimes.contains(index) || (likelyTimes.isEmpty || isMarked(layout)) && sample.holdsTimes(index)
+    func rows(_ wanted: ColumnRole...) -> [[UInt128]] { sample.numbers(wanted.compactMap(roles.firstIndex)) }
+    // Only one vendor writes a flag at its place, so the other columns then need less proof.
+    let isMarked = roles.contains(.flag)
+    switch roles[index] {
+    case .time: return likelyTimes.contains(index) || (likelyTimes.isEmpty || isMarked) && sample.holdsTimes(index)
     case .clock: return sample.holdsClocks(index) && sample.holdsDates(index - 1)
     case .open, .high, .close, .bid, .number: return sample.holdsNumbers(index)
     case .low:
       // A quote's size is no low.
-      let rows = sample.numbers([.open, .low].compactMap(layout.roles.firstIndex))
+      let rows = rows(.open, .low)
       return sample.holdsNumbers(index) && !(rows.count >= 3 && isNearlyAlways(rows) { $0[0] > 10 * $0[1] })
-    case .volume: return sample.holdsNumbers(index) && !isPrice(index, in: layout)
-    case .price: return sample.holdsNumbers(index) && (isMarked(layout) || sample.isSteady(index))
+    case .volume:
+      return sample.holdsNumbers(index) && !(roles.contains(.open) && isPrice(rows(.open, .high, .low, .volume)))
+    case .price: return sample.holdsNumbers(index) && (isMarked || sample.isSteady(index))
     case .id: return sample.isMost(sample.texts(index).count { $0.allSatisfy(\.isDigit) }, of: index)
     case .symbol: return !sample.holdsNumbers(index) && !sample.holdsTimes(index) && !sample.holdsClocks(index)
     case .side: return holds(UsualNames.sideWords)
     case .flag: return holds(UsualNames.flagWords)
     case .ask:
       // Just above the bid.
-      return isNearlyAlways(sample.numbers([index - 1, index])) { $0[0] <= $0[1] && $0[1] <= $0[0] + $0[0] / 50 }
+      return isNearlyAlways(rows(.bid, .ask)) { $0[0] <= $0[1] && $0[1] <= $0[0] + $0[0] / 50 }
     case .average:
       // Within the candle. Kraken writes 0 for a candle without trades.
-      let rows = sample.numbers([.low, .high, .average].compactMap(layout.roles.firstIndex)).filter { $0[2] > 0 }
-      return isNearlyAlways(rows) { $0[0] <= $0[2] && $0[2] <= $0[1] } || movesWithClose(index, in: layout)
+      let traded = rows(.low, .high, .average).filter { $0[2] > 0 }
+      return isNearlyAlways(traded) { $0[0] <= $0[2] && $0[2] <= $0[1] } || movesWithClose(rows(.close, .average))
     case .index, .interval, .kind, .any: return true
     }
   }
 
-  /// Whether a layout has a column that only its vendor writes at that place, so that the others need less proof.
-  private func isMarked(_ layout: Layout) -> Bool { layout.roles.contains(.flag) }
-
   /// A close that is adjusted for dividends lies below the candle, but rises and falls with it.
-  private func movesWithClose(_ index: Int, in layout: Layout) -> Bool {
-    let rows = sample.numbers([.close].compactMap(layout.roles.firstIndex) + [index])
+  private func movesWithClose(_ rows: [[UInt128]]) -> Bool {
     let moves = zip(rows, rows.dropFirst()).map(+).filter { $0[0] != $0[2] }
     return moves.count >= 10 && isNearlyAlways(moves) { $0[1] <= $0[0] && ($0[0] < $0[2]) == ($0[1] < $0[3]) }
       && isNearlyAlways(moves) { $0[1] != $0[3] }
@@ -72,10 +71,8 @@ struct LayoutTrial {
 
   /// A column of volumes can pass for the high or the low. Then the candles are huge, and the column that is left for
   /// the volume stays near the open.
-  private func isPrice(_ volume: Int, in layout: Layout) -> Bool {
-    let prices = [.open, .high, .low].compactMap(layout.roles.firstIndex)
-    guard prices.count == 3, case let rows = sample.numbers(prices + [volume]), rows.count >= 3 else { return false }
-    return isNearlyAlways(rows) { 10 * (max($0[0], $0[3]) - min($0[0], $0[3])) <= $0[0] }
+  private func isPrice(_ rows: [[UInt128]]) -> Bool {
+    rows.count >= 3 && isNearlyAlways(rows) { 10 * (max($0[0], $0[3]) - min($0[0], $0[3])) <= $0[0] }
       && 2 * rows.count { 2 * $0[1] > 3 * $0[2] } > rows.count
   }
 

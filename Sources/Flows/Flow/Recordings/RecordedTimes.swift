@@ -29,6 +29,7 @@ struct RecordedTimes {
     func error(_ problem: FlowFileError.Problem) -> FlowFileError {
       rows.error(columns.names[columns.time], field, problem)
     }
+    func advice() -> String { TimeFormat.advice(for: rows.text(rows.trimmed(field))) }
     let text = UnsafeBufferPointer(rebasing: rows.bytes[rows.trimmed(field)])
     let clock = columns.clock.map { UnsafeBufferPointer(rebasing: rows.bytes[rows.trimmed(fields[$0])]) }
     guard let time = RecordedTime(text, clock: clock, format: format) else {
@@ -36,28 +37,24 @@ struct RecordedTimes {
         throw rows.error(columns.names[index], fields[index], .invalid(expected: "a time of day such as 14:00:05"))
       }
       let expected = format.stated == nil ? RecordedTime.forms : "a time in the form of --time-format"
-      throw error(.invalid(expected: expected + "; " + TimeFormat.advice(for: rows.text(rows.trimmed(field)))))
+      throw error(.invalid(expected: expected + "; " + advice()))
     }
     if first == nil { first = ((try? FlowNumber(text, habit: .point))?.rounded(decimals: 9), time.nanoseconds) }
     if let digits = time.shortDigits {
-      let advice = "has lost digits, as in a spreadsheet; take the original file, or format the column as whole numbers"
-      shortened = shortened ?? (error(.conflict(advice)), false)
+      let reason = "has lost digits, as in a spreadsheet; take the original file, or format the column as whole numbers"
+      shortened = shortened ?? (error(.conflict(reason)), false)
       if digits >= 1_000_000 { shortened?.isExact = true }
     }
-    guard let shown = time.order else { return time.nanoseconds }
-    if shown == .unknown {
-      guard doubt == nil else { return time.nanoseconds }
-      let advice = TimeFormat.advice(for: rows.text(rows.trimmed(field)))
-      doubt = (
-        error(.conflict("may have the day or the month first, and no other row tells; " + advice)), earlier.count
-      )
-      return time.nanoseconds
+    if time.order == .unknown, doubt == nil {
+      let reason = "may have the day or the month first, and no other row tells; " + advice()
+      doubt = (error(.conflict(reason)), earlier.count)
+    } else if let shown = time.order, shown != .unknown, shown != format.order {
+      guard format.order == .unknown else {
+        throw error(.conflict("has day and month in another order than the rows above"))
+      }
+      if shown == .dayFirst, let doubt { swapDayAndMonth(&earlier, from: doubt.point) }
+      format.order = shown
     }
-    guard format.order == shown || format.order == .unknown else {
-      throw error(.conflict("has day and month in another order than the rows above"))
-    }
-    if format.order == .unknown, shown == .dayFirst, let doubt { swapDayAndMonth(&earlier, from: doubt.point) }
-    format.order = shown
     return time.nanoseconds
   }
 
@@ -76,7 +73,7 @@ struct RecordedTimes {
   private static func likelyOrder(of points: ArraySlice<Recording.Point>) -> (isDayFirst: Bool, reason: String)? {
     let written = points.lazy.map(\.nanoseconds)
     let swapped = written.map(RecordedTime.swappingDayAndMonth)
-    let spans = [(written.min(), written.max()), (swapped.min(), swapped.max())].map { ($1 ?? 0) - ($0 ?? 0) }
+    let spans = [written.spread, swapped.spread]
     let hasClocks = written.contains { ($0 - (written.first ?? 0)) % RecordedTime.day != 0 }
     if hasClocks, spans[0] < spans[1] / 10 || spans[1] < spans[0] / 10 {
       return (spans[1] < spans[0], "lie days apart, and not months")

@@ -40,59 +40,32 @@ struct RecordingColumns {
   ) throws(FlowFileError) -> RecordingColumns {
     try reading.checkRecordingNames()
     // `incomplete` is about a line that names prices, and is no whole header.
-    var (lines, above, incomplete) = (TableLines(rows), [TableLine](), nil as FlowFileError?)
+    var (lines, above, incomplete) = (TableLines(rows), [UInt8: TableLine](), nil as FlowFileError?)
     while let line = lines.next() {
-      let last = above.last { $0.start.separator == line.start.separator }
+      let last = above.updateValue(line, forKey: line.start.separator)
       let previous = last?.keys.count == line.keys.count ? last : nil
       let stated = line.stating(reading.entries)
       let hasStatedNumber = stated.map { zip($0.isStated, $0.isNumber).contains { $0 && $1 } } ?? false
-      if line.isOfValues || hasStatedNumber && !line.isOfNumbers && line.columns(for: .high).isEmpty {
-        // Such a header says that the columns may be in another order.
-        if let incomplete { throw incomplete }
-        rows = line.start
-        return try advised(RowSample(rows, timeFormat: reading.timeFormat)) { (sample) throws(FlowFileError) in
-          try RecordingColumns(
-            ofRow: line, below: previous?.isOfNumbers == false ? previous : nil, sample, pair, reading)
-        }
-      }
-      above.append(line)
-      guard let stated, stated.namesPrices else { continue }
+      let isRow = line.isOfValues || hasStatedNumber && !line.isOfNumbers && line.columns(for: .high).isEmpty
+      // Such a header says that the columns may be in another order.
+      if isRow, let incomplete { throw incomplete }
+      guard isRow || stated?.namesPrices == true else { continue }
+      var advice: ColumnAdvice?
       do throws(FlowFileError) {
-        let header = try stated.completed(above: previous, pair: pair)
-        rows = header.below
-        return try advised(RowSample(rows, timeFormat: reading.timeFormat)) { (sample) throws(FlowFileError) in
-          try RecordingColumns(header, sample, pair: pair)
-        }
+        let header = isRow ? nil : try stated?.completed(above: previous, pair: pair)
+        rows = header?.below ?? line.start
+        let sample = RowSample(rows, timeFormat: reading.timeFormat)
+        advice = ColumnAdvice(sample: sample)
+        if let header { return try RecordingColumns(header, sample, pair: pair) }
+        return try Self(ofRow: line, below: previous?.isOfNumbers == false ? previous : nil, sample, pair, reading)
       } catch {
-        incomplete = incomplete ?? error
+        incomplete = incomplete ?? error.suggesting(advice?.recording)
+        if isRow { break }
       }
     }
     let reason =
       lines.firstNumber == nil ? "the file has no rows" : "the file has neither candles nor trades; " + needed
     throw incomplete ?? FlowFileError(line: lines.firstNumber ?? 1, column: nil, .other(reason))
-  }
-
-  /// Adds a value of `--columns` to an error.
-  private static func advised(
-    _ sample: RowSample, _ find: (RowSample) throws(FlowFileError) -> RecordingColumns
-  ) throws(FlowFileError) -> RecordingColumns {
-    do throws(FlowFileError) { return try find(sample) } catch {
-      throw error.suggesting(ColumnAdvice(sample: sample).recording)
-    }
-  }
-
-  /// Takes from the rows what names and positions do not say, once each role has its column.
-  /// - Throws: if the rows contradict the order of the prices.
-  mutating func complete(with sample: RowSample, countsDays: Bool) throws(FlowFileError) {
-    timeFormat = sample.timeFormat(time, clock: clock, countsDays: countsDays)
-    let times = sample.times(time, clock: clock, countsDays: countsDays)
-    isNewestFirst = times.first != times.last && zip(times, times.dropFirst()).allSatisfy { $0 >= $1 }
-    decimalMark = sample.decimalMark(prices + (volume.map { [$0] } ?? []), hasHeader: source == nil)
-    if !isOfTrades {
-      try check(CandleFit(sample, prices), line: sample.line)
-    } else if filters.isEmpty, !sample.isSteady(prices[0]) {
-      warnings.append("the price jumps back and forth; if the file has several symbols, name their column 'symbol'")
-    }
   }
 
   /// - Throws: if the share of impossible candles shows that the prices are in another order.

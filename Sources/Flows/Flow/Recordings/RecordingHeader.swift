@@ -55,25 +55,31 @@ extension RecordingColumns {
   /// - Throws: if a column is missing, or the rows contradict the names.
   init(_ header: TableLine, _ sample: RowSample, pair: RecordedPair, source: String? = nil) throws(FlowFileError) {
     self.init(names: header.names.enumerated().map { $1.isEmpty ? "\($0 + 1)" : $1 }, source: source)
-    func missing(_ roles: [ColumnRole]) -> FlowFileError {
-      let list = roles.map(\.rawValue).joined(separator: ", ")
-      return FlowFileError(line: header.number, column: nil, .other("a column is missing (\(list)): " + Self.needed))
-    }
     let lacking = findPrices(header, sample, pair: pair)
-    guard lacking.isEmpty else { throw missing(lacking) }
-    guard findTime(header, sample) else { throw missing([.time]) }
+    guard lacking.isEmpty, findTime(header, sample) else {
+      let list = (lacking.isEmpty ? [.time] : lacking).map(\.rawValue).joined(separator: ", ")
+      throw FlowFileError(line: header.number, column: nil, .other("a column is missing (\(list)): " + Self.needed))
+    }
     findVolume(header, sample, pair: pair)
-    findFilters(header, sample, pair: pair)
-    try complete(with: sample, countsDays: source == nil && !UsualNames.matches(header.keys[time], "*unix*"))
+    filters = findFilters(header, sample, pair: pair)
+    // The rows show what names and positions do not say.
+    let countsDays = source == nil && !header.keys[time].contains("unix")
+    timeFormat = sample.timeFormat(time, clock: clock, countsDays: countsDays)
+    let times = sample.times(time, clock: clock, as: timeFormat)
+    isNewestFirst = times.first != times.last && zip(times, times.dropFirst()).allSatisfy { $0 >= $1 }
+    decimalMark = sample.decimalMark(prices + (volume.map { [$0] } ?? []), hasHeader: source == nil)
+    if !isOfTrades {
+      try check(CandleFit(sample, prices), line: sample.line)
+    } else if filters.isEmpty, !sample.isSteady(prices[0]) {
+      warnings.append("the price jumps back and forth; if the file has several symbols, name their column 'symbol'")
+    }
   }
 
   /// - Returns: the roles that have no column.
-  private mutating func findPrices(
-    _ header: TableLine, _ sample: RowSample, pair: RecordedPair
-  ) -> [ColumnRole] {
+  private mutating func findPrices(_ header: TableLine, _ sample: RowSample, pair: RecordedPair) -> [ColumnRole] {
     var choices = ColumnRole.candlePrices.map { role in
       let best = header.columns(named: UsualNames.names(of: role)).first { !$0.isEmpty } ?? []
-      let own = best.filter { !pair.base.isEmpty && UsualNames.matches(header.keys[$0], "*\(pair.base)*") }
+      let own = best.filter { !pair.base.isEmpty && header.keys[$0].contains(pair.base) }
       return own.isEmpty ? best : own
     }
     let (trades, bids) = (header.columns(for: .price), header.columns(for: .bid))
@@ -81,24 +87,21 @@ extension RecordingColumns {
     if choices[3].isEmpty { choices[3] = Array(trades.prefix(1)) }
     let stated =
       ColumnRole.candlePrices.contains(where: header.states) ? [] : (trades + bids).filter { header.isStated[$0] }
-    if stated.isEmpty, choices.allSatisfy({ !$0.isEmpty }) {
-      usePrices(choices)
-    } else if let index = stated.first ?? (trades + bids).first(where: sample.isUsed) ?? (trades + bids).first {
-      prices = [index]
-      if bids.contains(index) { warnings.append("the rows are quotes, not trades; the market follows the bid") }
-    } else if choices.firstIndex(where: { !$0.isEmpty }) == 3 {
-      usePrices([choices[3]])
-      warnings.append("the file has only closing prices; each one plays as a trade")
+    let lacking = zip(ColumnRole.candlePrices, choices).filter(\.1.isEmpty).map(\.0)
+    let single = stated.first ?? (trades + bids).first(where: sample.isUsed) ?? (trades + bids).first
+    if !stated.isEmpty || !lacking.isEmpty, let single {
+      prices = [single]
+      if bids.contains(single) { warnings.append("the rows are quotes, not trades; the market follows the bid") }
+      return []
     }
-    return prices.isEmpty ? zip(ColumnRole.candlePrices, choices).filter(\.1.isEmpty).map(\.0) : []
-  }
-
-  /// - Parameter choices: for each price, the columns that could hold it.
-  private mutating func usePrices(_ choices: [[Int]]) {
-    prices = choices.map { $0[0] }
-    guard let places = choices.first(where: { $0.count > 1 }) else { return }
-    let both = places.prefix(2).map { "'\(names[$0])' (column \($0 + 1))" }.joined(separator: " and ")
-    warnings.append("both \(both) could be the same price; the first one is used")
+    guard lacking.isEmpty || lacking == [.open, .high, .low] else { return lacking }
+    prices = choices.compactMap(\.first)
+    if let places = choices.first(where: { $0.count > 1 }) {
+      let both = places.prefix(2).map { "'\(names[$0])' (column \($0 + 1))" }.joined(separator: " and ")
+      warnings.append("both \(both) could be the same price; the first one is used")
+    }
+    if isOfTrades { warnings.append("the file has only closing prices; each one plays as a trade") }
+    return []
   }
 
   private mutating func findVolume(_ header: TableLine, _ sample: RowSample, pair: RecordedPair) {
@@ -135,7 +138,8 @@ extension RecordingColumns {
       return !isStated && !header.isStated[index] && !named.contains(index) && !prices.contains(index)
         && (isIndex || !sample.holdsNumbers(index)) && sample.holdsLikelyTimes(index)
     }
-    let readable = named.filter(sample.holdsLikelyTimes) + others
+    let likely = named.filter(sample.holdsLikelyTimes)
+    let readable = likely + others
     let clocks = UsualNames.columns(named: UsualNames.names(of: .clock), among: header.keys).joined()
     if let clock = clocks.first(where: { sample.holdsClocks($0) && !(isStated && Set(named) == [$0]) }),
       let date = (readable + named).first(where: { $0 != clock && sample.holdsDates($0) }),
@@ -144,9 +148,7 @@ extension RecordingColumns {
       (time, self.clock) = (date, clock)
       return true
     }
-    guard let first = (named.filter(readable.contains) + named.filter(sample.holdsTimes) + others + named).first else {
-      return false
-    }
+    guard let first = (likely + named.filter(sample.holdsTimes) + others + named).first else { return false }
     time = first
     // Dates that repeat are only the day of a more exact time.
     let dates = sample.times(first)
@@ -159,24 +161,18 @@ extension RecordingColumns {
     return true
   }
 
-  private mutating func findFilters(_ header: TableLine, _ sample: RowSample, pair: RecordedPair) {
-    func add(_ role: ColumnRole, _ place: Int, wanted: [String]) {
-      filters.append(RowFilter(role, place: place, wanted: wanted, sample: sample))
-    }
-    if let place = header.columns(for: .symbol).first(where: { $0 != time }) { add(.symbol, place, wanted: pair.keys) }
-    guard isOfTrades else {
-      if let place = header.columns(for: .interval).first { add(.interval, place, wanted: []) }
-      return
-    }
-    guard !header.columns(for: .bid).contains(prices[0]) else { return }
+  private func findFilters(_ header: TableLine, _ sample: RowSample, pair: RecordedPair) -> [RowFilter] {
     func kind(with words: [String]) -> Int? {
-      header.columns(for: .kind).first { sample.keys($0).contains(where: words.contains) }
+      guard isOfTrades, !header.columns(for: .bid).contains(prices[0]) else { return nil }
+      return header.columns(for: .kind).first { sample.keys($0).contains(where: words.contains) }
     }
-    if let place = kind(with: UsualNames.tradeWords) {
-      add(.kind, place, wanted: UsualNames.tradeWords + UsualNames.sideWords)
-    } else if let place = kind(with: UsualNames.bookWords), header.columns(for: .id).isEmpty {
-      // Some exchanges call the sides of a trade bid and ask too, but then each row has a trade id.
-      add(.kind, place, wanted: UsualNames.tradeWords + UsualNames.sideWords)
-    }
+    // Some exchanges call the sides of a trade bid and ask too, but then each row has a trade id.
+    let bookWords = header.columns(for: .id).isEmpty ? UsualNames.bookWords : []
+    let filters: [(role: ColumnRole, place: Int?, wanted: [String])] = [
+      (.symbol, header.columns(for: .symbol).first { $0 != time }, pair.keys),
+      (.interval, isOfTrades ? nil : header.columns(for: .interval).first, []),
+      (.kind, kind(with: UsualNames.tradeWords) ?? kind(with: bookWords), UsualNames.tradeWords + UsualNames.sideWords),
+    ]
+    return filters.compactMap { role, place, wanted in place.map { RowFilter(role, at: $0, wanted, sample) } }
   }
 }

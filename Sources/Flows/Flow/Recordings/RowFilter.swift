@@ -44,7 +44,7 @@ struct RowFilter {
   private var others: (values: [[UInt8]], count: Int, line: Int) = ([], 0, 0)
 
   /// - Parameter wanted: as `UsualNames.key` spells them.
-  init(_ role: ColumnRole, place: Int, wanted: [String], sample: RowSample) {
+  init(_ role: ColumnRole, at place: Int, _ wanted: [String], _ sample: RowSample) {
     (self.role, self.place, self.wanted) = (role, place, wanted.map { Array($0.utf8) })
     isStrict = role == .kind || sample.keys(place).contains(where: wanted.contains)
   }

@@ -6,7 +6,7 @@ struct ColumnAdvice {
   let sample: RowSample
 
   /// The values of a column that are above 0.
-  private func values(_ position: Int) -> [UInt128] { sample.numbers([position]).map { $0[0] }.filter { $0 > 0 } }
+  private func values(_ position: Int) -> [UInt128] { sample.numbers(position).filter { $0 > 0 } }
 
   private func mean(_ position: Int) -> UInt128 {
     let values = values(position)

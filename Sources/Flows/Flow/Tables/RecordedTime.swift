@@ -27,7 +27,6 @@ package struct RecordedTime {
   private static let secondsMax: Int64 = 7_258_118_400
   private static let second: Int64 = 1_000_000_000
   static let day = 86_400 * second
-  static let monthNames = "jan feb mar apr may jun jul aug sep oct nov dec".split(separator: " ")
   private static let weekdayNames = "mon tue wed thu fri sat sun".split(separator: " ")
 
   /// Since 1970. A date of unknown order is read with the month first.
@@ -62,16 +61,8 @@ package struct RecordedTime {
     }
   }
 
-  private init() {}
-
   static func isTime(_ text: ArraySlice<UInt8>) -> Bool {
     text.withUnsafeBufferPointer { RecordedTime($0, format: Format()) != nil }
-  }
-
-  /// Whether a text is a time of day without a date.
-  static func isClock(_ text: UnsafeBufferPointer<UInt8>, digits: Int) -> Bool {
-    var time = RecordedTime()
-    return time.readClock(text[...], digits: digits)
   }
 
   /// The same time of day on the date with day and month exchanged.
@@ -95,9 +86,7 @@ package struct RecordedTime {
     guard !number.isNegative, let billionths = number.rounded(decimals: 9) else { return false }
     if number.exponent > 0 { shortDigits = number.digits }
     let whole = Int64(clamping: billionths / UInt128(Self.second))
-    if (19_700_101...21_991_231).contains(whole), setDate(whole / 10_000, whole / 100 % 100, whole % 100) {
-      return true
-    }
+    if setDate(whole / 10_000, whole / 100 % 100, whole % 100) { return true }
     if countsDays, (25_569..<100_000).contains(whole) {
       nanoseconds = (Int64(billionths) * 86_400 - 25_569 * Self.day + Self.second / 2) / Self.second * Self.second
       return true
@@ -136,9 +125,8 @@ package struct RecordedTime {
       if let number = rest.takeNumber() {
         parts[index] = number.value
       } else {
-        let word = rest.takeWord().prefix(3)
-        guard index < 2, named == nil, let month = Self.monthNames.firstIndex(of: word) else { return false }
-        (parts[index], named) = (Int64(month + 1), index)
+        guard index < 2, named == nil, let month = rest.takeMonth() else { return false }
+        (parts[index], named) = (month, index)
       }
     }
     let isShort = parts[2] < 100 && named == nil
@@ -153,37 +141,42 @@ package struct RecordedTime {
     return isDayFirst ? setDate(year, parts[1], parts[0]) : setDate(year, parts[0], parts[1])
   }
 
-  /// `14:00:05.25+01:00`, `140005`, `2:00 PM` or `02-PM`, and nothing after it.
   /// - Parameter digits: as `Format.clockDigits`.
   mutating func readClock(_ text: TimeText, digits: Int = 0) -> Bool {
-    var rest = text
-    guard var clock = rest.takeClock(digits: digits), clock.hour < 24, clock.minute < 60, clock.second < 61 else {
-      return false
-    }
-    rest.skip(" ")
-    if rest.dropFirst().first ?? 0 > UInt8(ascii: "9") { rest.skip("-") }
-    var word = rest.takeWord()
-    if word == "am" || word == "pm" {
-      guard clock.hour <= 12 else { return false }
-      clock.hour = clock.hour % 12 + (word == "pm" ? 12 : 0)
-      rest.skip(" ")
-      word = rest.takeWord()
-    }
-    guard word.isEmpty || word == "z" || word == "utc" || word == "gmt" else { return false }
-    var zone: Int64 = 0
-    if !rest.isEmpty {
-      // A zone could move the time to a day that `swappingDayAndMonth` does not expect.
-      guard order != .unknown, let minutes = rest.takeZone(), abs(minutes) <= 24 * 60 else { return false }
-      zone = minutes
-    }
-    nanoseconds += ((clock.hour * 60 + clock.minute - zone) * 60 + clock.second) * Self.second + clock.nanosecond
-    return true
+    // A zone could move the time to a day that `swappingDayAndMonth` does not expect.
+    text.timeOfDay(digits: digits, mayHaveZone: order != .unknown).map { nanoseconds += $0 } != nil
   }
 }
 
 typealias TimeText = Slice<UnsafeBufferPointer<UInt8>>
 
 extension TimeText {
+  typealias Clock = (hour: Int64, minute: Int64, second: Int64, nanosecond: Int64)
+  private static let monthNames = "jan feb mar apr may jun jul aug sep oct nov dec".split(separator: " ")
+
+  /// Since midnight in UTC, for a zone in minutes; nil if a part is too large.
+  static func nanoseconds(_ clock: Clock, isAfternoon: Bool?, zone: Int64) -> Int64? {
+    guard clock.hour < 24, clock.minute < 60, clock.second < 61, abs(zone) <= 24 * 60 else { return nil }
+    let hour = isAfternoon.map { clock.hour % 12 + ($0 ? 12 : 0) } ?? clock.hour
+    return ((hour * 60 + clock.minute - zone) * 60 + clock.second) * 1_000_000_000 + clock.nanosecond
+  }
+
+  /// `14:00:05.25+01:00`, `140005`, `2:00 PM` or `02-PM`, and nothing after it.
+  func timeOfDay(digits: Int, mayHaveZone: Bool = true) -> Int64? {
+    var rest = self
+    guard let clock = rest.takeClock(digits: digits) else { return nil }
+    rest.skip(" ")
+    if rest.dropFirst().first ?? 0 > UInt8(ascii: "9") { rest.skip("-") }
+    var (word, isAfternoon) = (rest.takeWord(), nil as Bool?)
+    if word == "am" || word == "pm", clock.hour <= 12 {
+      rest.skip(" ")
+      (isAfternoon, word) = (word == "pm", rest.takeWord())
+    }
+    guard word.isEmpty || word == "z" || word == "utc" || word == "gmt" else { return nil }
+    guard let zone = rest.isEmpty ? 0 : mayHaveZone ? rest.takeZone() : nil else { return nil }
+    return Self.nanoseconds(clock, isAfternoon: isAfternoon, zone: zone)
+  }
+
   /// - Returns: whether any of these bytes was next.
   @discardableResult mutating func skip(_ bytes: String) -> Bool {
     let before = count
@@ -191,9 +184,9 @@ extension TimeText {
     return count < before
   }
 
-  mutating func takeClock(digits: Int) -> (hour: Int64, minute: Int64, second: Int64, nanosecond: Int64)? {
+  private mutating func takeClock(digits: Int) -> Clock? {
     guard let (value, count) = takeNumber() else { return nil }
-    var clock = (hour: value, minute: Int64(0), second: Int64(0), nanosecond: Int64(0))
+    var clock: Clock = (value, 0, 0, 0)
     switch isEmpty && digits > 0 ? (count <= digits ? digits : 0) : count {
     case 1, 2:
       // Some countries write 14.00.05.
@@ -210,10 +203,11 @@ extension TimeText {
     default: return nil
     }
     guard skip(".,") else { return clock }
-    guard let fraction = takeNumber() else { return nil }
-    clock.nanosecond = (fraction.count..<9).reduce(fraction.value) { value, _ in value * 10 }
-    return clock
+    return takeFraction().map { (clock.hour, clock.minute, clock.second, $0) }
   }
+
+  /// The digits after the point of a second, in nanoseconds.
+  mutating func takeFraction() -> Int64? { takeNumber().map { ($1..<9).reduce($0) { value, _ in value * 10 } } }
 
   /// An offset from UTC that ends the text, in minutes. The zone's name may follow: `+0100 (CET)`.
   mutating func takeZone() -> Int64? {
@@ -228,6 +222,8 @@ extension TimeText {
     removeFirst(digits.count)
     return FlowNumbers.digits(base, digits.indices).map { ($0, digits.count) }
   }
+
+  mutating func takeMonth() -> Int64? { Self.monthNames.firstIndex(of: takeWord().prefix(3)).map { Int64($0 + 1) } }
 
   /// Letters, in lower case.
   mutating func takeWord() -> String {

@@ -41,29 +41,27 @@ struct RowSample {
 
   func keys(_ index: Int) -> [String] { texts(index).map { UsualNames.key($0) } }
 
-  /// For each row, the magnitude of a column's number, in the units of a recording.
-  private func numbers(_ index: Int) -> [UInt128?] {
-    cells.map { row in
-      guard let field = field(row, index) else { return nil }
-      let (digits, zeros) = rows.bareNumber(field)
-      let habit: FlowNumber.DecimalMark = rows.separator == FlowRows.semicolon ? .comma : .point
-      let number = try? FlowNumber(text(digits), habit: text(digits).contains(habit.rawValue) ? habit : .point)
-      return number?.rounded(decimals: Recording.decimals + zeros).map { min($0, .max / 1_024) }
-    }
+  /// The magnitude of a field's number, in the units of a recording.
+  private func number(_ field: FlowRows.Field) -> UInt128? {
+    let (digits, zeros) = rows.bareNumber(field)
+    let hasDecimalComma = rows.separator == FlowRows.semicolon && text(digits).contains(FlowRows.comma)
+    let number = try? FlowNumber(text(digits), habit: hasDecimalComma ? .comma : .point)
+    return number?.rounded(decimals: Recording.decimals + zeros).map { min($0, .max / 1_024) }
   }
+
+  func numbers(_ index: Int) -> [UInt128] { cells.compactMap { field($0, index).flatMap(number) } }
 
   /// The rows in which all of these columns have a number.
   func numbers(_ places: [Int]) -> [[UInt128]] {
-    let columns = places.map(numbers)
-    return cells.indices.map { row in columns.compactMap { $0[row] } }.filter { $0.count == places.count }
+    cells.map { row in places.compactMap { field(row, $0).flatMap(number) } }.filter { $0.count == places.count }
   }
 
-  func holdsNumbers(_ index: Int) -> Bool { 2 * numbers(index).count { $0 != nil } >= texts(index).count }
+  func holdsNumbers(_ index: Int) -> Bool { 2 * numbers(index).count >= texts(index).count }
 
   func holdsSides(_ index: Int) -> Bool { keys(index).contains { OrderWord(key: $0)?.side != nil } }
 
   /// Whether a column has a number other than 0. Vendors fill columns that do not apply with zeros, or with nothing.
-  func isUsed(_ index: Int) -> Bool { numbers(index).contains { $0 ?? 0 > 0 } }
+  func isUsed(_ index: Int) -> Bool { numbers(index).contains { $0 > 0 } }
 
   /// Whether a column is about the product of two others, in most rows.
   func isProduct(_ index: Int, of first: Int, _ second: Int) -> Bool {
@@ -76,7 +74,7 @@ struct RowSample {
 
   /// Prices move little from one trade to the next, unlike volumes.
   func isSteady(_ index: Int) -> Bool {
-    let values = numbers([index]).map { $0[0] }
+    let values = numbers(index)
     let jumps = zip(values, values.dropFirst()).count { 2 * max($0, $1) > 3 * min($0, $1) }
     return jumps < 3 || 4 * jumps < values.count
   }
@@ -98,45 +96,32 @@ struct RowSample {
 
   /// The spelling that the times of a column share.
   func timeFormat(_ index: Int, clock: Int? = nil, countsDays: Bool = false) -> RecordedTime.Format {
-    let clockDigits = clock.map(self.clockDigits) ?? 0
-    guard statedFormat == nil else { return RecordedTime.Format(stated: statedFormat, clockDigits: clockDigits) }
-    var format = RecordedTime.Format(countsDays: countsDays, isCompact: true, clockDigits: clockDigits)
+    var format = RecordedTime.Format(stated: statedFormat, countsDays: countsDays, isCompact: true)
+    format.clockDigits = clock.map(clockDigits) ?? 0
+    guard statedFormat == nil else { return format }
     let texts = texts(index)
-    format.isCompact =
-      !texts.isEmpty && texts.allSatisfy { $0.count > 8 && $0.allSatisfy(\.isDigit) }
-      && texts.allSatisfy { RecordedTime($0, format: format) != nil }
+    func read(_ format: RecordedTime.Format) -> [RecordedTime] { texts.compactMap { RecordedTime($0, format: format) } }
+    let areLongNumbers = !texts.isEmpty && texts.allSatisfy { $0.count > 8 && $0.allSatisfy(\.isDigit) }
+    format.isCompact = areLongNumbers && texts.allSatisfy { RecordedTime($0, format: format) != nil }
     var (yearFirst, yearLast) = (format, format)
     (yearFirst.shortYear, yearLast.shortYear) = (.first, .last)
-    yearLast.order = texts.compactMap { RecordedTime($0, format: yearLast)?.order }.first { $0 != .unknown } ?? .unknown
-    let (first, last) = (TimeSeries(texts, yearFirst), TimeSeries(texts, yearLast))
-    format = first.isLikelier(than: last) ? yearFirst : yearLast
-    if format.shortYear == .last, !last.isLikelier(than: first) { format.shortYear = nil }
-    return format
+    yearLast.order = read(yearLast).compactMap(\.order).first { $0 != .unknown } ?? .unknown
+    let (first, last) = (read(yearFirst).map(\.nanoseconds), read(yearLast).map(\.nanoseconds))
+    if !Self.isLikelier(last, than: first) { yearLast.shortYear = nil }
+    return Self.isLikelier(first, than: last) ? yearFirst : yearLast
   }
 
-  /// The times of a column in one reading. In a wrong reading they are invalid, out of order, or scattered.
-  private struct TimeSeries {
-    private let count: Int
-    /// The steps against the rows' main direction.
-    private let reversals: Int
-    private let span: Int64
-
-    init(_ texts: [Text], _ format: RecordedTime.Format) {
-      let times = texts.compactMap { RecordedTime($0, format: format)?.nanoseconds }
-      let steps = zip(times, times.dropFirst())
-      (count, reversals) = (times.count, min(steps.count(where: <), steps.count(where: >)))
-      span = (times.max() ?? 0) - (times.min() ?? 0)
-    }
-
-    func isLikelier(than other: TimeSeries) -> Bool {
-      guard count >= other.count else { return false }
-      return 2 * reversals < other.reversals || reversals <= other.reversals && span < other.span / 10
-    }
+  /// Compares two readings of a column's times. In a wrong reading they are invalid, out of order, or scattered.
+  private static func isLikelier(_ times: [Int64], than other: [Int64]) -> Bool {
+    // The steps against the rows' main direction.
+    let reversals = [times, other].map { zip($0, $0.dropFirst()) }.map { min($0.count(where: <), $0.count(where: >)) }
+    let isCloser = reversals[0] <= reversals[1] && times.spread < other.spread / 10
+    return times.count >= other.count && (2 * reversals[0] < reversals[1] || isCloser)
   }
 
   /// The readable times of a column, in nanoseconds and in the order of the rows.
-  func times(_ index: Int, clock: Int? = nil, countsDays: Bool = false) -> [Int64] {
-    let format = timeFormat(index, clock: clock, countsDays: countsDays)
+  func times(_ index: Int, clock: Int? = nil, as format: RecordedTime.Format? = nil) -> [Int64] {
+    let format = format ?? timeFormat(index)
     return cells.compactMap { row in
       let clock = clock.flatMap { field(row, $0) }.map(text)
       return field(row, index).flatMap { RecordedTime(text($0), clock: clock, format: format)?.nanoseconds }
@@ -147,19 +132,19 @@ struct RowSample {
 
   /// Whether a column holds times that cannot be mistaken for other numbers.
   func holdsLikelyTimes(_ index: Int) -> Bool {
-    isMost(times(index).count { $0 >= Self.likelyNanosecondsMin }, of: index)
-      || holdsTimes(index) && !holdsNumbers(index)
+    let least = holdsNumbers(index) ? Self.likelyNanosecondsMin : 0
+    return isMost(times(index).count { $0 >= least }, of: index)
   }
 
   /// Whether a column holds dates without a time of day.
   func holdsDates(_ index: Int) -> Bool {
-    let times = times(index, countsDays: true)
+    let times = times(index, as: timeFormat(index, countsDays: true))
     return isMost(times.count, of: index) && times.allSatisfy { $0 % RecordedTime.day == 0 }
   }
 
   func holdsClocks(_ index: Int) -> Bool {
     let digits = clockDigits(index)
-    let count = texts(index).count { RecordedTime.isClock($0, digits: digits) }
+    let count = texts(index).count { $0[...].timeOfDay(digits: digits) != nil }
     // Many other numbers look like a time of day without colons.
     return isMost(count, of: index) && (digits == 0 || count == texts(index).count)
   }
@@ -171,4 +156,8 @@ struct RowSample {
   }
 
   func isMost(_ count: Int, of index: Int) -> Bool { count > 0 && 2 * count >= texts(index).count }
+}
+
+extension Sequence<Int64> {
+  var spread: Int64 { (self.max() ?? 0) - (self.min() ?? 0) }
 }

@@ -55,29 +55,25 @@ extension RecordedTime {
     var year: Int64 = 1_970
     var month: Int64 = 1
     var day: Int64 = 1
-    var hour: Int64 = 0
-    var minute: Int64 = 0
-    var second: Int64 = 0
-    var nanosecond: Int64 = 0
+    var clock: TimeText.Clock = (0, 0, 0, 0)
     var zone: Int64 = 0
     var hasHour = false
     var isAfternoon: Bool?
 
     /// - Returns: nil if the text has no such field.
     mutating func take(_ letter: UInt8, from rest: inout TimeText) -> Void? {
-      let digitsMax = letter == UInt8(ascii: "Y") ? 4 : letter == UInt8(ascii: "f") ? 9 : 2
-      let number = "YymdHIMSf".utf8.contains(letter) ? rest.takeNumber(digitsMax: digitsMax) : nil
+      let digitsMax = letter == UInt8(ascii: "Y") ? 4 : 2
+      let number = "YymdHIMS".utf8.contains(letter) ? rest.takeNumber(digitsMax: digitsMax) : nil
       switch Unicode.Scalar(letter) {
       case "Y": return number.map { year = $0.value }
       case "y": return number.map { year = RecordedTime.fullYear($0.value) }
       case "m": return number.map { month = $0.value }
       case "d": return number.map { day = $0.value }
-      case "H", "I": return number.map { (hour, hasHour) = ($0.value, true) }
-      case "M": return number.map { minute = $0.value }
-      case "S": return number.map { second = $0.value }
-      case "f": return number.map { nanosecond = ($0.count..<9).reduce($0.value) { value, _ in value * 10 } }
-      case "b", "B":
-        return RecordedTime.monthNames.firstIndex(of: rest.takeWord().prefix(3)).map { month = Int64($0 + 1) }
+      case "H", "I": return number.map { (clock.hour, hasHour) = ($0.value, true) }
+      case "M": return number.map { clock.minute = $0.value }
+      case "S": return number.map { clock.second = $0.value }
+      case "f": return rest.takeFraction().map { clock.nanosecond = $0 }
+      case "b", "B": return rest.takeMonth().map { month = $0 }
       case "p": return ["am", "pm"].firstIndex(of: rest.takeWord()).map { isAfternoon = $0 == 1 }
       case "z": return rest.skip("Z") ? () : rest.takeZone().map { zone = $0 }
       default: return rest.takeWord().isEmpty ? nil : ()
@@ -100,11 +96,10 @@ extension RecordedTime {
         guard letter.map({ parts.take($0, from: &rest) != nil }) ?? (rest.popFirst() == byte) else { return false }
       }
       if parts.hasHour, rest.skip("."), parts.take(UInt8(ascii: "f"), from: &rest) == nil { return false }
-      let hour = parts.isAfternoon.map { parts.hour % 12 + ($0 ? 12 : 0) } ?? parts.hour
-      guard parts.hour < 24, parts.minute < 60, parts.second < 61, abs(parts.zone) <= 24 * 60,
-        setDate(parts.year, parts.month, parts.day)
+      guard setDate(parts.year, parts.month, parts.day),
+        let time = TimeText.nanoseconds(parts.clock, isAfternoon: parts.isAfternoon, zone: parts.zone)
       else { return false }
-      nanoseconds += ((hour * 60 + parts.minute - parts.zone) * 60 + parts.second) * 1_000_000_000 + parts.nanosecond
+      nanoseconds += time
       rest.skip("Tt, D_-")
       return rest.isEmpty ? !text.isEmpty : !parts.hasHour && readClock(rest)
     }
