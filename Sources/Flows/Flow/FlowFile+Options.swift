@@ -8,14 +8,16 @@ extension FlowFile {
 
   /// The options that read a refused file. Each refusal proposes one addition, so the file is read again with that.
   /// - Parameter read: reads the file with these options.
-  /// - Returns: nil if no option helps.
+  /// - Returns: nil if no option helps. `guesses` are the later refusals whose proposal has an alternative.
   package static func options(
     after error: FlowFileError, reading: FileReading, units: FlowUnits,
     read: (FileReading, FlowUnits) throws(FlowFileError) -> Void
-  ) -> String? {
+  ) -> (text: String, guesses: [FlowFileError])? {
     var (refusal, next, sizes) = (error, reading, units)
     var tried: [FlowFileError.Remedy] = []
+    var guesses: [FlowFileError] = []
     while let remedy = refusal.remedy, !tried.contains(remedy), tried.count < attemptsMax {
+      if refusal.alternative != nil, !tried.isEmpty { guesses.append(refusal) }
       tried.append(remedy)
       switch remedy {
       case .columns(let text): next.add(text)
@@ -35,12 +37,14 @@ extension FlowFile {
         refusal = error
       }
     }
+    // Names that do not fit all rows are no advice.
+    if error.problem == .noHeader, refusal.remedy == nil { return nil }
     let options = [
       next.columns == reading.columns ? nil : next.columns.map { FileReading.option("--columns", $0) },
       sizes.tick == units.tick ? nil : sizes.tick.map { "--tick " + $0.decimal(Int64(1)) },
       sizes.lot == units.lot ? nil : sizes.lot.map { "--lot " + $0.decimal(Int64(1)) },
     ]
     .compactMap(\.self)
-    return options.isEmpty ? nil : options.joined(separator: " ")
+    return options.isEmpty ? nil : (options.joined(separator: " "), guesses)
   }
 }

@@ -44,6 +44,8 @@ public struct FlowFileError: Error, Hashable, Sendable, CustomStringConvertible 
   public var value: String
   public var problem: Problem
   package var remedy: Remedy?
+  /// What else the file may mean, where the remedy is a guess that changes the trades.
+  var alternative: String?
 
   static let valueBytesMax = 40
 
@@ -54,16 +56,17 @@ public struct FlowFileError: Error, Hashable, Sendable, CustomStringConvertible 
     self.problem = problem
   }
 
-  func suggesting(_ columns: String?) -> FlowFileError {
+  func suggesting(_ columns: String?, or alternative: String? = nil) -> FlowFileError {
     var error = self
     error.remedy = columns.map { .columns($0) }
+    error.alternative = alternative
     return error
   }
 
   /// Describes the error and the expected input. The caller prefixes the file and line.
   public var reason: String {
     let place = column.map { "column '\($0)': " } ?? ""
-    return place + explanation
+    return place + explanation + (alternative.map { "; " + $0 } ?? "")
   }
 
   private var explanation: String {

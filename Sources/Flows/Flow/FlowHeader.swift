@@ -3,6 +3,9 @@ import Primitives
 /// The meaning of each column in an order flow file.
 struct FlowHeader {
   private static let listedMax = 8
+  static let skipChoices =
+    "skip= plays all orders without it; if it matters, give --columns its meaning, such as symbol=, is_market=, "
+    + "target_id=, stop= or display="
 
   let line: TableLine
   let stated: StatedOrders
@@ -121,6 +124,30 @@ struct FlowHeader {
       hasSides: place == .side || isOperation && !has(.side))
   }
 
+  /// The column with the time of day, if the column of times has only the date.
+  var clockPosition: Int? {
+    guard let date = position(of: .time), UsualNames.key(line.names[date].utf8).hasSuffix("date") else { return nil }
+    return UsualNames.columns(named: [UsualNames.orderClocks], among: line.keys)[0]
+      .first { $0 < roles.count && roles[$0] == nil }
+  }
+
+  /// Whether a column has one value in the whole file, which is no order's attribute such as `IOC` or `AON`. Only a
+  /// row without a quantity may lack it.
+  func isUniform(_ position: Int) -> Bool {
+    var rows = line.below
+    var first: FlowRows.Field?
+    let quantity = self.position(of: .quantity) ?? 0
+    while let fields = try? rows.next() {
+      let field = position < fields.count && !rows.lacksValue(fields[position]) ? rows.trimmed(fields[position]) : 0..<0
+      if field.isEmpty, quantity >= fields.count || rows.lacksValue(fields[quantity]) { continue }
+      guard rows.bytes[first ?? field].elementsEqual(rows.bytes[field]) else { return false }
+      first = field
+    }
+    let key = UsualNames.key(rows.bytes[first ?? 0..<0])
+    let attributes = UsualNames.orderColumns.filter { $0.role == .unsupported }.flatMap(\.names)
+    return (key.count == 1 || OrderWord(key: key) == nil) && UsualNames.columns(named: attributes, among: [key]) == [[]]
+  }
+
   private var knownCount: Int { roles.count { $0 != nil && $0 != .skip } }
 
   private var unknownPositions: [Int] {
@@ -171,19 +198,21 @@ struct FlowHeader {
   private func check() throws(FlowFileError) {
     try checkStatedNames()
     if let repeated { throw repeated }
-    let unknown = unknownPositions.filter { !isRemark($0) }.prefix(64)
+    let unknown = unknownPositions.filter { !isRemark($0) && $0 != clockPosition }.prefix(64)
     guard !unknown.isEmpty else { return }
     let advice = ColumnAdvice(sample: RowSample(line.below))
     var taken = roles.map { $0?.place }
     let doubts = unknown.filter { position in
-      let isUsed = !advice.sample.texts(position).isEmpty
-      taken[position] = advice.wordRole(position, besides: taken) ?? (isUsed && !hasLetters ? .skip : nil)
+      let isUsed = !hasLetters && !isUniform(position)
+      taken[position] = advice.wordRole(position, besides: taken) ?? (isUsed ? .skip : nil)
       return taken[position] != nil
     }
     guard let first = doubts.first else { return }
     let pairs = doubts.map { "\((taken[$0] ?? .skip).rawValue)=\(line.reference(to: $0))" }
+    let skipped = doubts.filter { taken[$0] == .skip }.prefix(Self.listedMax).map { "'\(name(at: $0))'" }
+    let choices = "check \(skipped.joined(separator: ", ")): " + Self.skipChoices
     throw error(at: first, .other("Rialto does not know this column, and it could change the result"))
-      .suggesting(pairs.joined(separator: ","))
+      .suggesting(pairs.joined(separator: ","), or: skipped.isEmpty ? nil : choices)
   }
 
   /// The error for a column that is read, and that the header has twice; nil if there is none.
@@ -198,7 +227,8 @@ struct FlowHeader {
     var notes: [String] = []
     if linesAbove > 0 { notes.append("skipped \(linesAbove.counted("line")) above the header") }
     if !has(.op), !has(.type) { notes.append("no column names an operation, so each row places an order") }
-    let known = ledgerPositions.filter { isKnown($0.column) }.map(\.position)
+    var known = ledgerPositions.filter { isKnown($0.column) }.map(\.position)
+    if let clockPosition { known.append(clockPosition) }
     let unknown = roles.indices.filter { [nil, .trader, .unsupported].contains(roles[$0]) && !known.contains($0) }
     if !unknown.isEmpty {
       let listed = unknown.prefix(Self.listedMax)

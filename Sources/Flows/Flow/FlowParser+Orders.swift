@@ -32,10 +32,12 @@ extension FlowParser {
         (isNamed, isChosen) = (true, isChosen || isOwn)
       } else if let first, rows.word(first) != rows.word(field) || rows.text(field).contains("\u{fffd}") {
         // Different invalid bytes are read as the same character.
-        other =
-          other
-          ?? rows.error(header.name(at: position), field, .secondInstrument(first: rows.text(first))).suggesting(
-            "only=" + rows.text(first))
+        let (name, column) = (rows.text(first), header.line.reference(to: position))
+        let choices =
+          "only=\(name) drops the other rows; if the column names no instrument, give --columns skip=\(column), "
+          + "or is_market=\(column) if it marks market orders"
+        let error = rows.error(header.name(at: position), field, .secondInstrument(first: name))
+        other = other ?? error.suggesting("only=" + name, or: choices)
       } else {
         instruments[index].first = field
       }
@@ -45,15 +47,25 @@ extension FlowParser {
     return isChosen || !isNamed
   }
 
-  @inline(never) mutating func checkUnsupported(_ fields: Fields) throws(FlowFileError) {
+  @inline(never) mutating func checkUnsupported(_ kind: FlowOperation.Kind, _ fields: Fields) throws(FlowFileError) {
     for position in slots.unsupported {
       let field = fields[Slots.slot(at: position)]
       guard !rows.isVoid(field), rows.flag(field) != false else { continue }
+      let key = header.line.keys[position]
+      if kind == .cancel, rows.flag(field) == true, key.hasSuffix("cancel") || key.hasSuffix("led") { continue }
+      if key == "flags", isUniform(position) { continue }
       throw rows.error(
         header.name(at: position), field, .conflict("could change the result, and Rialto has no such column")
       )
-      .suggesting("skip=" + header.line.reference(to: position))
+      .suggesting("skip=" + header.line.reference(to: position), or: FlowHeader.skipChoices)
     }
+  }
+
+  private mutating func isUniform(_ position: Int) -> Bool {
+    if let known = uniformColumns[position] { return known }
+    let found = header.isUniform(position)
+    uniformColumns[position] = found
+    return found
   }
 
   /// In many feeds, X cancels the order that the row names.
@@ -61,17 +73,23 @@ extension FlowParser {
     for column in FlowColumn.allCases[1...4] {
       if !said.isStated, !rows.isVoid(fields[column.index]) {
         let word = operationText(fields)
-        throw conflict(column, fields, "would be ignored: \(word) cancels all orders of the account")
-          .suggesting(kind == .cancelAfter ? nil : said.isLetter ? "cancel=\(word)" : "cancel_all=\(word)")
+        let error = conflict(column, fields, "would be ignored: \(word) cancels all orders of the account")
+        guard kind == .cancelAll else { throw error }
+        throw error.suggesting(
+          (said.isLetter ? "cancel=" : "cancel_all=") + word,
+          or: "if it should, give --columns cancel_all=\(word); if it cancels one order, cancel=\(word)")
       }
       fields[column.index] = 0..<0
     }
   }
 
+  static let letterMChoices = "if M modifies an order, give --columns amend=M; if it is a market order, market=M"
+
   /// In many files, M modifies the order that the row names.
   @inline(never) mutating func checkLetterM(_ fields: Fields) throws(FlowFileError) {
     guard try placed(id(fields)) != nil else { return }
-    throw conflict(.id, fields, "is the id of an order above, so M may mean modify").suggesting("amend=M")
+    throw conflict(.id, fields, "is the id of an order above, so M may mean modify")
+      .suggesting("amend=M", or: Self.letterMChoices)
   }
 
   /// Compares a row with the order that has its id.
@@ -100,11 +118,12 @@ extension FlowParser {
   private mutating func checkTrader(_ row: FlowOperation, _ fields: Fields) throws(FlowFileError) {
     let isShared = row.kind.isOrder ? try placed(row.id) != nil : false
     guard isShared || row.kind == .cancelAll || row.kind == .cancelAfter || row.selfTradePrevention != .none,
-      let position = header.position(of: .trader), !rows.lacksValue(field(of: .trader, fields))
+      let position = header.position(of: .trader), !rows.lacksValue(field(of: .trader, fields)), !isUniform(position)
     else { return }
+    let column = header.line.reference(to: position)
     let text = "may be an account, which matters for " + (isShared ? "an id that an order above has too" : "this row")
     throw rows.error(header.name(at: position), field(of: .trader, fields), .conflict(text))
-      .suggesting("account=" + header.line.reference(to: position))
+      .suggesting("account=" + column, or: "if it is no account, give --columns skip=" + column)
   }
 
   /// In many feeds, a cancel with a quantity removes only that much. A row `C` with a price describes its order, of
@@ -116,8 +135,8 @@ extension FlowParser {
     let cancelled = try amount(fields, .quantity)
     guard cancelled > 0, cancelled < lots ?? 0 else { return }
     let (word, text) = (operationText(fields), "is less than the quantity of the order in line \(order.line)")
-    throw conflict(.quantity, fields, text + "; to cancel the whole order, give --columns cancel=\(word)")
-      .suggesting("reduce=" + word)
+    throw conflict(.quantity, fields, text).suggesting(
+      "reduce=" + word, or: "to cancel only this much, give --columns reduce=\(word); for all, cancel_whole=\(word)")
   }
 
   private mutating func checkAmend(_ amend: FlowOperation, _ fields: Fields) throws(FlowFileError) {
@@ -135,7 +154,7 @@ extension FlowParser {
     guard order.account == amend.account else { return }
     if isZeroed, amend.priceTicks == 0 || amend.priceTicks == order.priceTicks {
       throw conflict(.quantity, fields, "may cancel the order or keep its quantity; for a cancel, write cancel")
-        .suggesting("amend=" + operationText(fields))
+        .suggesting("amend=" + operationText(fields), or: "amend=\(operationText(fields)) keeps the quantity")
     }
     let (timeInForce, prevention) = (try self.timeInForce(fields, amend.kind), try selfTradePrevention(fields))
     let (display, lifetime) = (try amountOrZero(fields, .display), try integerOrZero(fields, .expire))

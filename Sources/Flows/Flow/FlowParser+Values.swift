@@ -158,7 +158,7 @@ extension FlowParser {
       error = error.suggesting(Self.likelyMeaning(of: letter.lowercased()).map { "\($0)=\(letter)" })
     }
     let place = error.problem == .missingField ? nil : error.column.flatMap { OrderRole(rawValue: $0) }
-    if let place, !place.mayRepeat, let position = header.position(of: place) {
+    if let place, !place.mayRepeat, place != .time, let position = header.position(of: place) {
       error.column = header.name(at: position)
     }
     return error

@@ -36,7 +36,8 @@ extension FlowParser {
       guard let word else { throw unknownWord(.type, fields) }
       guard let both = said.joined(with: word) else {
         let error = doubt(.type, fields, "contradicts the row's operation")
-        throw action.isLetter && action.kind == .market && !hasLetters ? error.suggesting("amend=M") : error
+        let mayModify = action.isLetter && action.kind == .market && !hasLetters
+        throw mayModify ? error.suggesting("amend=M", or: Self.letterMChoices) : error
       }
       said = both
       said.marks.remove(.missing)
@@ -180,10 +181,12 @@ extension FlowParser {
   /// The word for the row's operation.
   func operationText(_ fields: Fields) -> String { text(of: fields[FlowColumn.op.index].isEmpty ? .type : .op, fields) }
 
+  private static let skipWarning = "correct the row, unless no row needs this column: skip= ignores it in all rows"
+
   /// An error about a value that the user may choose to ignore.
   func doubt(_ place: OrderRole, _ fields: Fields, _ explanation: String) -> FlowFileError {
     rows.error(place.rawValue, field(of: place, fields), .conflict(explanation))
-      .suggesting(header.position(of: place).map { "skip=" + header.line.reference(to: $0) })
+      .suggesting(header.position(of: place).map { "skip=" + header.line.reference(to: $0) }, or: Self.skipWarning)
   }
 
   private func unknownWord(_ place: OrderRole, _ fields: Fields) -> FlowFileError {

@@ -54,7 +54,9 @@ struct FlowParser {
   var accounts = FlowNames()
   /// The id under which an order was placed, by the id that an amend has given it.
   var formerIDs: [UInt64: UInt64] = [:]
-  private var times: RowTimes?
+  /// What `FlowHeader.isUniform` has found, by position.
+  var uniformColumns: [Int: Bool] = [:]
+  private var times, clocks: RowTimes?
   /// Whether an order above the row could rest in the book.
   private(set) var hasRestingKinds = false
   var skippedRowCount = 0
@@ -114,6 +116,7 @@ struct FlowParser {
     times = header.position(of: .time).map {
       RowTimes(position: $0, name: header.name(at: $0), format: reading.timeFormat)
     }
+    clocks = header.clockPosition.map { RowTimes(position: $0, name: header.name(at: $0), format: nil) }
     if header.roles.contains(.textID) { ids.form = .text }
     guard times != nil || reading.timeFormat == nil else {
       let reason = "--time-format is given, and no column has times; name one with --columns time=COLUMN"
@@ -189,7 +192,7 @@ struct FlowParser {
     // A user who names the times wants the rows in their order.
     let isSorted = header.isStated(.time) || times?.format != nil
     if isSorted { try reserve(bytesEach: RowTimes.bytesEach) }
-    var sorted = try isSorted ? times?.placesFromLast(in: rows) ?? [] : []
+    var sorted = try isSorted ? times?.placesFromLast(in: rows, clocks: clocks) ?? [] : []
     let checksTimes = times != nil && !isSorted
     let hasLedgerColumns = !header.ledgerPositions.isEmpty
     let isAlwaysLinked = !hasOnlyLetters || hasTraders || hasNewValues || header.isStated(.account)
@@ -206,8 +209,8 @@ struct FlowParser {
       }
       if row.count < places.count { try checkShortRow(row, kind, fields) }
       if !instruments.isEmpty, try !checkInstrument(kind, fields) { continue }
-      if checksTimes, times?.runsBackwards(fields[slots.time], in: rows) == true { throw backwardsError(fields) }
-      if !slots.unsupported.isEmpty { try checkUnsupported(fields) }
+      if checksTimes { try checkTime(kind, fields) }
+      if !slots.unsupported.isEmpty { try checkUnsupported(kind, fields) }
       if hasLedgerColumns { checkLedgerColumns(kind, fields) }
       if kind == .cancelAll || kind == .cancelAfter { try checkCancelAll(kind, fields) }
       if kind == .market, said.isLetter,
@@ -247,10 +250,24 @@ struct FlowParser {
     try numbers.finish()
   }
 
-  private func backwardsError(_ fields: Fields) -> FlowFileError {
-    let column = header.position(of: .time).map(header.line.reference) ?? ""
-    let text = "lies before the time above it, and rows are applied from the top; to sort them by time, give "
-    return doubt(.time, fields, text + "--columns time=" + column)
+  @inline(__always) private mutating func checkTime(
+    _ kind: FlowOperation.Kind, _ fields: Fields
+  ) throws(FlowFileError) {
+    let (time, above) = (fields[slots.time], times?.last ?? 0..<0)
+    if times?.runsBackwards(time, isOrder: kind.isOrder, in: rows) == true { throw backwardsError(times, fields) }
+    guard let position = clocks?.position else { return }
+    if !time.isEmpty, !rows.bytes[above].elementsEqual(rows.bytes[time]) { clocks?.last = 0..<0 }
+    if clocks?.runsBackwards(fields[Slots.slot(at: position)], isOrder: kind.isOrder, in: rows) == true {
+      throw backwardsError(clocks, fields)
+    }
+  }
+
+  private func backwardsError(_ column: RowTimes?, _ fields: Fields) -> FlowFileError {
+    let position = column?.position ?? 0
+    let (own, main) = (header.line.reference(to: position), header.line.reference(to: times?.position ?? 0))
+    let text = "lies before the time above it, and rows are applied from the top"
+    return rows.error(header.name(at: position), fields[Slots.slot(at: position)], .conflict(text)).suggesting(
+      "skip=" + own, or: "skip=\(own) keeps the file's order; to sort the rows by time, give --columns time=\(main)")
   }
 
   // MARK: Rows

@@ -14,7 +14,8 @@ struct StatedOrders {
       } else if !isColumn, var meaning = OrderWord(key: entry.key),
         meaning != OrderWord() || ["add", "new"].contains(entry.key)
       {
-        meaning.marks.insert(.stated)
+        // To call a word a cancel does not say what a quantity in its row means.
+        if meaning.kind != .cancel || entry.key == "cancelwhole" { meaning.marks.insert(.stated) }
         words.append((FlowRows.word(entry.theirs.utf8), meaning))
       } else {
         columns.append(entry)

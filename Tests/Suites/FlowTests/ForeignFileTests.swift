@@ -18,7 +18,7 @@ func readAsAdvised(
   let shown = FlowFile.options(after: refusal, reading: reading, units: FlowUnits()) {
     (reading, units) throws(FlowFileError) in _ = try read(reading, units)
   }
-  guard let shown else { throw refusal }
+  guard let shown = shown?.text else { throw refusal }
   let words = shown.split(separator: " ").map(String.init)
   func value(_ option: String) -> String? { words.firstIndex(of: option).map { words[$0 + 1] } }
   func size(_ option: String) -> Increment? {
@@ -104,7 +104,7 @@ struct ForeignFileTests {
       "what,id,side,cost,qty / limit,1,S,205,60 / limit,2,S,206,9 / market,3,B,,4", gives: Self.orders,
       with: "--columns type=what,price=cost")
     try expect(
-      "what,id,side,price,qty,desk / add,1,S,205,60,a1 / cancel,1,S,205,60,a1", gives: "L,1,S,205,60\nC,1,,,\n",
+      "what,id,side,price,qty,desk / add,1,S,205,60,a1 / cancel,1,S,205,60,a2", gives: "L,1,S,205,60\nC,1,,,\n",
       with: "--columns op=what,skip=desk")
     try expect(
       "side,price,qty / S,2.5,6 / S,2.125,0.5", gives: "L,1,S,2500,60\nL,2,S,2125,5\n", with: "--tick 0.001 --lot 0.1")
@@ -151,6 +151,65 @@ struct ForeignFileTests {
       "update_type,id,side,price,qty,updated_price,order_time_in_force / add,1,S,9,6,,GTC / modify,1,S,9,6,8, / "
         + "add,2,B,9,1,,IOC",
       gives: "op,id,side,price,qty,tif\nL,1,S,9,6,GTC\nA,1,,8,6,\nL,2,B,9,1,IOC\n")
+  }
+
+  @Test func aWordForACancelKeepsTheCheckOfItsQuantity() throws {
+    let text = "op,id,side,price,qty\nL,1,S,9,6\nX,1,S,9,2\n"
+    for columns in [nil, "cancel=X"] {
+      #expect(try readAsAdvised(text, columns: columns).operations.map(\.kind) == [.limit, .partialCancel])
+    }
+    #expect(try readAsAdvised(text, columns: "cancel_whole=X").operations.map(\.kind) == [.limit, .cancel])
+  }
+
+  @Test(arguments: [
+    ("op,id,side,price,qty / L,1,S,9,6 / X,2,,,", "cancel_all=X"),
+    ("op,id,side,price,qty / L,1,S,9,6 / M,1,B,9,6", "market=M"),
+    ("side,price,qty,market / S,9,6,false / B,9,6,true", "is_market=market"),
+    ("side,price,qty,book / S,9,6,bids / B,9,6,asks", "skip=book"),
+    ("side,price,qty,desk,code / S,9,6,1,1 / B,9,6,2,2", "'desk', 'code'"),
+  ])
+  func aGuessNamesItsAlternative(text: String, words: String) {
+    #expect(failure(text.replacing(" / ", with: "\n") + "\n")?.reason.contains(words) == true)
+  }
+
+  @Test func theGuessesBehindAProposalAreShown() throws {
+    let text = "op,id,side,price,qty\nL,1,S,9,6\nX,1,S,9,2\n"
+    let error = try #require(failure(text))
+    let shown = FlowFile.options(after: error, reading: FileReading(), units: FlowUnits()) {
+      (reading, _) throws(FlowFileError) in _ = try FlowFile.read(Array(text.utf8), reading: reading)
+    }
+    #expect(shown?.guesses.first?.reason.contains("cancel_whole=X") == true)
+  }
+
+  @Test(arguments: [
+    ("time", "23:59:59", "00:00:01"), ("time", "86399.5", "0.5"), ("time", "17", "0"), ("flags", "128", "128"),
+    ("cancelled", "", "true"),
+  ])
+  func aValueThatCannotChangeTheResultNeedsNoOption(column: String, first: String, second: String) throws {
+    try expect("op,id,side,price,qty,\(column) / L,1,S,9,6,\(first) / C,1,,,,\(second)", gives: "L,1,S,9,6\nC,1,,,\n")
+  }
+
+  @Test func aColumnWithOneValueNeedsNoOption() throws {
+    try expect("op,id,side,price,qty,user / L,1,S,9,6,al / X,,,,,al", gives: "L,1,S,9,6\nX,,,,\n")
+    try expect("side,price,qty,venue / S,9,6,XNAS / S,8,6,XNAS", gives: "L,1,S,9,6\nL,2,S,8,6\n")
+    #expect(failure("op,id,side,price,qty,user\nL,1,S,9,6,al\nX,,,,,al\nL,2,S,9,6,bo\n")?.column == "user")
+    #expect(failure("side,price,qty,terms\nS,9,6,AON\nB,9,5,AON\n")?.column == "terms")
+  }
+
+  @Test func timesRunForwardsInAnyColumn() throws {
+    for column in ["created_at", "order_time"] {
+      #expect(failure("op,id,side,price,qty,\(column)\nL,1,S,9,6,5\nL,2,S,9,6,4\n")?.column == column)
+    }
+    let days = "date,time,id,side,price,qty\n2025-01-02,15:00,1,S,9,6\n2025-01-03,10:00,2,S,9,6\n"
+    let late = days + "2025-01-03,09:00,3,S,9,6\n"
+    #expect(try readAsAdvised(days).options == nil)
+    #expect(failure(late)?.column == "time")
+    #expect(try readAsAdvised(late, columns: "time=date").operations.map(\.id) == [1, 3, 2])
+  }
+
+  @Test func namesThatDoNotFitAllRowsAreNotProposed() {
+    let error = #expect(throws: FlowFileError.self) { try readAsAdvised("BUY GFD 1000 10 order1\nCANCEL order1\n") }
+    #expect(error?.problem == .noHeader)
   }
 
   @Test func aSpreadsheetsErrorIsNoComment() {

@@ -69,7 +69,9 @@ package struct FlowFileOptions: ParsableArguments {
         let options = FlowFile.options(after: error, reading: reading, units: units) {
           (reading, units) throws(FlowFileError) in _ = try parse(reading, units)
         }
-        throw CommandError("\(name):\(error)", advice: options.map(Self.advice(options:)) ?? Self.advice(error.problem))
+        for guess in options?.guesses ?? [] { Output.note("the options below also guess here: \(name):\(guess)") }
+        let advice = options.map { Self.advice(options: $0.text) } ?? Self.advice(error.problem)
+        throw CommandError("\(name):\(error)", advice: advice)
       }
     }
   }

@@ -63,7 +63,7 @@ enum UsualNames {
       .targetID,
       ["targetid targetorderid cancelid cancelorderid origid origorderid originalorderid origclordid oldorderid"]
     ),
-    (.time, ["timestamp* ts tsns tsevent datetime eventtime transacttime", "date", "time timens timeus timems"]),
+    (.time, ["timestamp* ts tsns tsevent datetime eventtime transacttime", "date tradedate orderdate", orderClocks]),
     (
       .symbol,
       [
@@ -82,6 +82,10 @@ enum UsualNames {
       ]
     ),
   ]
+  /// Columns of times that may have their date in another column.
+  static let orderClocks =
+    "time timens timeus timems ordertime entrytime arrivaltime submittime createtime createdtime created createdat "
+    + "submittedat placedat receivedat"
   /// Columns that say nothing about what an order does.
   static let remarkColumns =
     "*time* *date* seq* index unnamed* row line note* comment* remark* description "
@@ -101,6 +105,7 @@ enum UsualNames {
     ("fok fillorkill", OrderWord(timeInForce: .fillOrKill)),
     ("gtd goodtilldate", OrderWord(timeInForce: .goodTillDate)),
     ("cancel cancelled canceled cxl delete deleted remove", OrderWord(kind: .cancel)),
+    ("cancel_whole", OrderWord(kind: .cancel)),
     ("amend modify update change", OrderWord(kind: .amend)),
     ("replace cancelreplace", OrderWord(kind: .replace)),
     ("reduce partialcancel", OrderWord(kind: .partialCancel)),
