@@ -117,6 +117,7 @@ struct FlowParser {
       RowTimes(position: $0, name: header.name(at: $0), format: reading.timeFormat)
     }
     clocks = header.clockPosition.map { RowTimes(position: $0, name: header.name(at: $0), format: nil) }
+    times?.action = header.position(of: .op) ?? header.position(of: .type)
     if header.roles.contains(.textID) { ids.form = .text }
     guard times != nil || reading.timeFormat == nil else {
       let reason = "--time-format is given, and no column has times; name one with --columns time=COLUMN"

@@ -7,6 +7,8 @@ struct RowTimes {
   let position: Int
   let name: String
   let format: TimeFormat?
+  /// The position of the column that says what a row does.
+  var action: Int?
   var last: FlowRows.Field = 0..<0
 
   /// Whether this time lies before the one above it. Unreadable times lie before none. Only an order has the time 0.
@@ -53,6 +55,11 @@ struct RowTimes {
   /// - Returns: nil if the row has no time.
   private func time(in fields: [FlowRows.Field], of rows: FlowRows) throws(FlowFileError) -> UInt128? {
     guard position < fields.count, !rows.lacksValue(fields[position]) else { return nil }
+    if let action, action < fields.count, rows.isVoid(fields[position]) {
+      let word = rows.word(fields[action])
+      let kind = FlowOperation.Kind(word: word) ?? OrderWord(key: UsualNames.key(word.utf8))?.kind
+      if kind == .cancel || kind == .cancelAll { return nil }
+    }
     if let time = value(of: fields[position], in: rows) { return time }
     let advice = TimeFormat.advice(for: rows.text(rows.trimmed(fields[position])))
     throw rows.error(name, fields[position], .conflict("is not a time that Rialto can read in one way; " + advice))

@@ -207,6 +207,11 @@ struct ForeignFileTests {
     #expect(try readAsAdvised(late, columns: "time=date").operations.map(\.id) == [1, 3, 2])
   }
 
+  @Test func aCancelWithTheTimeZeroIsNotSortedAboveItsOrder() throws {
+    let text = "op,id,side,price,qty,time\nL,1,S,9,6,5\nC,1,,,,0\n"
+    #expect(try readAsAdvised(text, columns: "time=time").operations.map(\.kind) == [.limit, .cancel])
+  }
+
   @Test func namesThatDoNotFitAllRowsAreNotProposed() {
     let error = #expect(throws: FlowFileError.self) { try readAsAdvised("BUY GFD 1000 10 order1\nCANCEL order1\n") }
     #expect(error?.problem == .noHeader)
