@@ -152,8 +152,7 @@ let package = Package(
     .target(
       name: "Exporting",
       dependencies: client + storage + ["EventLog", "Formats", "Membership"],
-      path: "Sources/Node/Exporting",
-      swiftSettings: commandSettings),
+      path: "Sources/Node/Exporting"),
     .target(
       name: "Provisioning",
       dependencies: client + storage + ["EventLog", "Formats", "Membership", "Transport", logging],

@@ -50,16 +50,19 @@ package struct ExportLineage: Sendable {
     var cursor = cursor(row.number, at: row.time)
     guard hasChecksums(at: row.time), !cursor.tag.isEmpty else { return cursor }
     // Programs store cursors, so this function MUST NOT change. The mixing step is that of SplitMix64.
-    var sum = UInt64(cursor.tag, radix: 16) ?? 0
+    let cluster = UInt64(cursor.tag, radix: 16) ?? 0
+    var sum = cluster
     for word in [Int64(table.rawValue), Int64(clamping: row.number), row.stamp, row.entry, row.dot] {
       sum = (sum ^ UInt64(bitPattern: word)) &+ 0x9E37_79B9_7F4A_7C15
       sum = (sum ^ (sum >> 30)) &* 0xBF58_476D_1CE4_E5B9
       sum = (sum ^ (sum >> 27)) &* 0x94D0_49BB_1331_11EB
       sum ^= sum >> 31
     }
-    // The top bit keeps the leading zeros of the last digits.
-    let digits = String(sum | 1 << 63, radix: 16).suffix(ExportCursor.tagDigits - Self.clusterDigits)
-    cursor.tag = String(cursor.tag.prefix(Self.clusterDigits) + digits)
+    let checksumMask: UInt64 = (1 << UInt64(4 * (ExportCursor.tagDigits - Self.clusterDigits))) - 1
+    // One more digit in front keeps the tag's leading zeros.
+    let front: UInt64 = 1 << UInt64(4 * ExportCursor.tagDigits)
+    let digits: UInt64 = front | (cluster & ~checksumMask) | (sum & checksumMask)
+    cursor.tag = String(String(digits, radix: 16).dropFirst())
     return cursor
   }
 

@@ -17,6 +17,8 @@ package struct ExportReader: Sendable {
   /// Rows that one answer reads, and index entries that it steps over in search of a cursor.
   var rowsMax = 512
   var stepsMax: UInt64 = 500_000
+  /// About this many orders fill a page of JSON. The next answer would have to read any further ones again.
+  private static let jsonOrdersMax = 400
 
   /// Spares each page the search for `historyBeginning`, which reads all orders of an earlier version's file.
   package var knownBeginning: (fills: UInt64, stamp: Stamp)?
@@ -41,6 +43,7 @@ package struct ExportReader: Sendable {
   /// - Throws: `StoreError`.
   package func answer(_ query: ExportQuery, from store: StoreReader) throws -> ExportAnswer {
     var reader = self
+    if query.table == .orders, query.format == .jsonl { reader.rowsMax = min(rowsMax, Self.jsonOrdersMax) }
     try reader.lineage.readUpgrades(from: store)
     if query.after.number > 0, reader.lineage.isStranger(query.after) { return .diverged(nil) }
     do {
@@ -169,6 +172,7 @@ package struct ExportReader: Sendable {
   ) throws -> ExportPage {
     var page = start
     var text = RowWriter(query)
+    if rows.count == rowsMax { text.reserve(byteCount: ClientLimits.inspectionBytesMax) }
     var taken = 0
     for row in rows {
       let mark = ExportMark(page.last.number + 1, key(row))

@@ -57,8 +57,8 @@ extension RowWriter {
     ] {
       let fee = rate.commission(for: side, priceTicks: fill.priceTicks, quantityLots: fill.quantityLots, in: instrument)
       let rebate = rate.rebate(for: side, priceTicks: fill.priceTicks, quantityLots: fill.quantityLots, in: instrument)
-      put(order.description)
-      put(bare: owner.account.description)
+      put(id: order)
+      put(number: owner.account.value)
       // A reader books each fee from its account to account 0. So the sign keeps its balances right, whereas it would
       // miss a further column.
       if let rebate, rebate.amount > .zero {
@@ -81,13 +81,13 @@ extension RowWriter {
     let order = state.order
     func price(_ ticks: Int64) -> String? { ticks == 0 ? nil : instrument?.tick.decimal(ticks) }
     begin(cursor, state.changedStamp)
-    put(state.dot.description)
-    put(order.firstDot.isNone ? nil : order.firstDot.description)
+    put(id: state.dot)
+    put(id: order.firstDot.isNone ? nil : order.firstDot)
     put(text: order.clientOrderID.isNone ? nil : order.clientOrderID.description)
-    put(bare: order.account.description)
+    put(number: order.account.value)
     put(text: instrument?.symbol.description)
     put(order.side.word)
-    put("\(order.type)")
+    put(order.type.exportedName)
     put(order.timeInForce.word)
     put(price(order.priceTicks))
     put(price(order.stopPriceTicks))
@@ -100,7 +100,7 @@ extension RowWriter {
     put(time: state.stamp)
     put(time: state.triggeredStamp)
     put(instrument?.lot.decimal(state.filledLots))
-    put("\(state.status)")
+    put(state.status.exportedName)
     put(state.rejectCause.map { "\($0)" } ?? state.cancelCause.map { "\($0)" })
     if addsProtection { putProtection(of: state, list) }
     endRow()
@@ -112,7 +112,7 @@ extension RowWriter {
     put(bare: protection.isTrailing ? protection.trailingBasisPoints.description : nil)
     put(time: state.trackingStamp)
     put(bare: state.isHeld.description)
-    put(state.list.isNone ? nil : state.list.description)
+    put(id: state.list.isNone ? nil : state.list)
     put(protection.listKind?.description)
     put(protection.role?.word)
     put(text: list.flatMap { $0.clientID.isNone ? nil : $0.clientID.description })
@@ -121,11 +121,11 @@ extension RowWriter {
   mutating func add(_ record: TransferRecord, _ cursor: ExportCursor) {
     let transfer = record.transfer
     begin(cursor, record.stamp)
-    put(record.entry.description)
+    put(id: record.entry)
     put(text: transfer.id.description)
     put(transfer.from == nil ? "deposit" : transfer.to == nil ? "withdrawal" : "payment")
-    put(bare: transfer.from?.description)
-    put(bare: transfer.to?.description)
+    put(number: transfer.from?.value)
+    put(number: transfer.to?.value)
     put(text: transfer.asset.description)
     put(transfer.amount.description)
     put(record.rejectCause == nil ? "done" : "rejected")
@@ -135,14 +135,14 @@ extension RowWriter {
 
   mutating func add(_ row: AdminEntry, _ cursor: ExportCursor) {
     begin(cursor, row.stamp)
-    put(row.entry.description)
+    put(id: row.entry)
     for name in [row.author, row.via] {
       put(text: name?.label)
       put(name?.fingerprint)
     }
     put(text: row.action)
-    put(bare: row.account?.description)
-    put(bare: row.toAccount?.description)
+    put(number: row.account?.value)
+    put(number: row.toAccount?.value)
     put(text: row.symbol?.description)
     put(text: row.asset?.description)
     put(row.amount?.description)
@@ -154,7 +154,7 @@ extension RowWriter {
   }
 
   private mutating func begin(_ cursor: ExportCursor, _ stamp: Stamp) {
-    put(bare: cursor.number.description)
+    put(number: cursor.number)
     put(cursor.description)
     put(time: stamp)
   }
@@ -172,5 +172,32 @@ extension RowWriter {
     let (tick, lot) = (instrument.tick, instrument.lot)
     return Increment.decimal(
       steps, times: UInt128(tick.mantissa) * UInt128(lot.mantissa), decimals: Int(tick.scale) + Int(lot.scale))
+  }
+}
+
+// Interpolating these enums would find the same names by reflection, which is slow.
+
+extension OrderType {
+  var exportedName: String {
+    switch self {
+    case .limit: "limit"
+    case .market: "market"
+    case .stop: "stop"
+    case .stopLimit: "stopLimit"
+    }
+  }
+}
+
+extension OrderStatus {
+  var exportedName: String {
+    switch self {
+    case .pending: "pending"
+    case .open: "open"
+    case .partiallyFilled: "partiallyFilled"
+    case .filled: "filled"
+    case .cancelled: "cancelled"
+    case .expired: "expired"
+    case .rejected: "rejected"
+    }
   }
 }

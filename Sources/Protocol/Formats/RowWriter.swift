@@ -1,3 +1,5 @@
+import Primitives
+
 /// Writes the rows of exports and statements, as CSV or as JSON objects. Add a value for each column, then end the row.
 package struct RowWriter {
   package enum Layout: Sendable {
@@ -28,11 +30,19 @@ package struct RowWriter {
   /// Whether a text consists of whole lines without control characters, so that it may go to a terminal as it is.
   package static func isLines(_ text: String) -> Bool {
     let newline = UInt8(ascii: "\n")
-    return text.utf8.last ?? newline == newline && text.utf8.allSatisfy { $0 >= 0x20 || $0 == newline }
+    var text = text
+    return text.withUTF8 { bytes in
+      // A loop without an early exit can check many bytes at once.
+      var controls: UInt8 = 0
+      for byte in bytes { controls |= byte < 0x20 && byte != newline ? 1 : 0 }
+      return controls == 0 && (bytes.last ?? newline) == newline
+    }
   }
 
   /// The length of the text that `takeText` would return.
   package var byteCount: Int { bytes.count }
+
+  package mutating func reserve(byteCount: Int) { bytes.reserveCapacity(byteCount) }
 
   /// Returns the rows that were written since the last call.
   package mutating func takeText() -> String {
@@ -42,24 +52,68 @@ package struct RowWriter {
 
   /// A value that needs no quotes. Nil is `null`, or an empty field.
   package mutating func put(bare value: String?) {
-    if layout == .jsonElements, column == 0, hasRows { bytes.append(UInt8(ascii: ",")) }
-    bytes += prefixes[column]
-    column += 1
-    bytes += (value ?? (layout == .csv ? "" : "null")).utf8
+    let text = value ?? (layout == .csv ? "" : "null")
+    putField(isString: false, bytesMax: text.utf8.count) { $0.write(string: text) }
+  }
+
+  package mutating func put(number: UInt64?) {
+    guard let number else { return put(bare: nil) }
+    putField(isString: false, bytesMax: TextCursor.digitsMax) { $0.write(digitsOf: number) }
   }
 
   /// A string that needs no escapes.
   package mutating func put(_ word: String?) {
-    guard let word, layout != .csv else { return put(bare: word) }
-    put(bare: "\"")
-    bytes += word.utf8
-    bytes.append(UInt8(ascii: "\""))
+    guard let word else { return put(bare: nil) }
+    putField(isString: true, bytesMax: word.utf8.count) { $0.write(string: word) }
+  }
+
+  /// The id of an entry or an order, as its description spells it.
+  package mutating func put(id: Dot?) {
+    guard let id else { return put(bare: nil) }
+    putField(isString: true, bytesMax: 2 * TextCursor.digitsMax + 1) { cursor in
+      cursor.write(digitsOf: UInt64(id.origin.value))
+      cursor.write(byte: UInt8(ascii: "-"))
+      cursor.write(digitsOf: id.sequence)
+    }
   }
 
   /// A string that a client has chosen.
   package mutating func put(text: String?) {
-    guard let text else { return put(bare: nil) }
+    guard let text, !Self.isPlain(text) else { return put(text) }
     put(bare: layout == .csv ? text.csvField : JSON(string: text).text.printable)
+  }
+
+  /// Whether the text is a name or a number that no layout would escape.
+  private static func isPlain(_ text: String) -> Bool {
+    var text = text
+    return text.withUTF8 { bytes in
+      for byte in bytes {
+        switch byte {
+        case UInt8(ascii: "0")...UInt8(ascii: "9"), UInt8(ascii: "A")...UInt8(ascii: "Z"): continue
+        case UInt8(ascii: "a")...UInt8(ascii: "z"), UInt8(ascii: "-"), UInt8(ascii: "."), UInt8(ascii: "_"): continue
+        default: return false
+        }
+      }
+      return bytes.first != UInt8(ascii: "-")
+    }
+  }
+
+  /// Writes the next column's prefix, and a value of at most `bytesMax` bytes.
+  @inline(__always) private mutating func putField(
+    isString: Bool, bytesMax: Int, _ value: (inout TextCursor) -> Void
+  ) {
+    let prefix = prefixes[column]
+    let hasComma = layout == .jsonElements && column == 0 && hasRows
+    let hasQuotes = isString && layout != .csv
+    column += 1
+    // The comma and the quotes take three bytes.
+    bytes.append(atMost: prefix.count + bytesMax + 3) { cursor in
+      if hasComma { cursor.write(byte: UInt8(ascii: ",")) }
+      prefix.withUnsafeBufferPointer { cursor.write(bytes: $0) }
+      if hasQuotes { cursor.write(byte: UInt8(ascii: "\"")) }
+      value(&cursor)
+      if hasQuotes { cursor.write(byte: UInt8(ascii: "\"")) }
+    }
   }
 
   /// Leaves the next column out of this object.
@@ -77,8 +131,23 @@ package struct RowWriter {
 
   /// The description of a `UTCTime`. Most rows share their second with another one, so this is faster.
   package mutating func time(milliseconds: UInt64) -> String {
-    let second = seconds[milliseconds / 1_000] ?? UTCTime.text(seconds: milliseconds / 1_000, "%Y-%m-%dT%H:%M:%S")
-    seconds[milliseconds / 1_000] = second
-    return "\(second).\(String(1_000 + milliseconds % 1_000).dropFirst())Z"
+    let second = secondText(milliseconds / 1_000)
+    return String(unsafeUninitializedCapacity: second.utf8.count + ".000Z".utf8.count) { room in
+      var cursor = TextCursor(room)
+      cursor.write(string: second)
+      cursor.write(byte: UInt8(ascii: "."))
+      cursor.write(digitsOf: milliseconds / 100 % 10)
+      cursor.write(digitsOf: milliseconds / 10 % 10)
+      cursor.write(digitsOf: milliseconds % 10)
+      cursor.write(byte: UInt8(ascii: "Z"))
+      return cursor.count
+    }
+  }
+
+  private mutating func secondText(_ second: UInt64) -> String {
+    if let known = seconds[second] { return known }
+    let formatted = UTCTime.text(seconds: second, "%Y-%m-%dT%H:%M:%S")
+    seconds[second] = formatted
+    return formatted
   }
 }

@@ -1,9 +1,9 @@
+import Exporting
 import RialtoClient
 import TestSupport
 import Testing
 
 @testable import CommandSupport
-@testable import OperatorCommands
 
 /// Account ids so large that a JSON parser would round them.
 @Suite(.takesTurns, .endsIfItHangs) struct LargeAccountTests {
@@ -37,6 +37,6 @@ import Testing
 
   @Test func anExportTakesNoStringForAnAccount() {
     let line = #"{"id":",\"account\":1,","action":"account","symbol":",account","account":null,"x":"a,,"}"# + "\n"
-    for text in [line, ""] { #expect(ExportSink.addingAccountText(to: text) == text) }
+    for text in [line, ""] { #expect(ExportText.addingAccountText(to: text) == text) }
   }
 }

@@ -42,27 +42,11 @@ final class ExportSink {
     if !page.omission.isEmpty, exchange(&omission, with: page.omission) != page.omission {
       note("warning: \(page.omission)")
     }
-    try write(addsAccountText ? Self.addingAccountText(to: page.text) : page.text)
+    try write(addsAccountText ? ExportText.addingAccountText(to: page.text) : page.text)
     (query.after, query.mark) = (page.last, page.mark)
     if showsProgress, page.last.number > first {
       Output.progress("exported \((page.last.number - first).grouped) \(query.table.rows), up to \(page.last)")
     }
-  }
-
-  /// Repeats each account in lines of JSON as a string. The command does this, so nodes of all versions give the same.
-  static func addingAccountText(to lines: String) -> String {
-    // Strings escape their quotes, so only a key can end with a bare quote and a colon. No account ends a row.
-    let (comma, colon, ending) = (UInt8(ascii: ","), UInt8(ascii: ":"), Array(#"account""#.utf8)[...])
-    var text: [UInt8] = []
-    for part in Array(lines.utf8).split(separator: comma, omittingEmptySubsequences: false) {
-      text += part
-      text.append(comma)
-      guard let end = part.firstIndex(of: colon), part[..<end].suffix(ending.count) == ending else { continue }
-      let key = String(decoding: part[..<(end - 1)], as: UTF8.self)
-      let value = String(decoding: part[(end + 1)...], as: UTF8.self)
-      if value != "null" { text += #"\#(key)_text":"\#(value)","#.utf8 }
-    }
-    return String(decoding: text.dropLast(), as: UTF8.self)
   }
 
   func resumeSearch(at mark: ExportMark) { query.mark = mark }
@@ -82,17 +66,14 @@ final class ExportSink {
   }
 
   private func write(_ text: String) throws {
-    var rest = Array(text.utf8)[...]
-    while !rest.isEmpty {
-      let end = rest.prefix(Self.pieceBytesMax).lastIndex(of: UInt8(ascii: "\n")).map { $0 + 1 } ?? rest.endIndex
-      let code = Files.write(Array(rest[..<end]), to: STDOUT_FILENO)
+    try ExportText.forEachPiece(of: text, bytesMax: Self.pieceBytesMax) { piece in
+      let code = Files.write(piece, to: STDOUT_FILENO)
       if code == EPIPE { throw ExitCode.good }
       guard code == 0 else {
         throw CommandError(
           "cannot write stdout: \(ErrorText.system(code))",
           advice: "The last line may be truncated. Resume with --after and the cursor of the last complete line.")
       }
-      rest = rest[end...]
     }
   }
 
