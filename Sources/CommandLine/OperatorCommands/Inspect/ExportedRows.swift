@@ -29,7 +29,7 @@ struct ExportSource {
 struct ExportedRows {
   struct Row {
     let number: UInt64
-    let line: Substring
+    let line: String
 
     /// The values by column, without those that are null.
     var values: [String: String] {
@@ -50,7 +50,7 @@ struct ExportedRows {
 
   let source: ExportSource
   private var query: ExportQuery
-  private var rows: ArraySlice<Row> = []
+  private var rows = ExportLines("", after: 0)
   private var goal: Stamp?
   private var isAtEnd = false
   private var completeThrough = Stamp.zero
@@ -74,15 +74,18 @@ struct ExportedRows {
     } catch {
       throw Failure(label: source.label, cause: error)
     }
-    return rows.popFirst()
+    guard let row = rows.next() else { return nil }
+    return Row(number: row.number, line: row.line)
   }
+
+  /// Skips the next rows that both sides have already fetched, for as long as they are identical.
+  mutating func skipRows(sharedWith other: inout ExportedRows) { rows.skipRows(sharedWith: &other.rows) }
 
   /// - Returns: false if the node has nothing ready.
   private mutating func read() async throws -> Bool {
     switch try await source.ask(query) {
     case .page(let page):
-      let lines = page.text.utf8.split(separator: UInt8(ascii: "\n"))
-      rows = zip((query.after.number + 1)..., lines).map { Row(number: $0, line: Substring($1)) }[...]
+      rows = ExportLines(page.text, after: query.after.number)
       (query.after, query.mark, completeThrough) = (page.last, page.mark, page.completeThrough)
       // An export from a directory has no final timestamp.
       let goal = goal ?? page.finalStamp

@@ -63,6 +63,7 @@ struct HistoryComparison {
         }
         skipped += 1
       }
+      lefts.skipRows(sharedWith: &rights)
       if first.number <= second.number { left = try await lefts.next() }
       if second.number <= first.number { right = try await rights.next() }
     }
