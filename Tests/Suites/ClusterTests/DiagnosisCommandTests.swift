@@ -24,6 +24,30 @@ import Testing
     }
   }
 
+  /// An amend has the decimals of its order's instrument, although `--from` skips that order.
+  @Test func theLogFromAnEntryIsTheEndOfTheWholeLog() async throws {
+    try await withCluster(1) { cluster in
+      try await cluster.startAll()
+      let instrument = try await cluster.defineInstrument()
+      let client = try await cluster.connect("n1")
+      try await client.settled(.limit(instrument, .sell, 100, 5, id: ClientOrderID(71)))
+      let other = try await client.settled(.limit(instrument, .sell, 101, 5))
+      var amends: [String] = []
+      for target in [OrderReference.client(ClientOrderID(71)), .dot(other.dot)] {
+        let amend = Amend(account: AccountID(1), target: target, priceTicks: 102, quantityLots: nil)
+        amends.append(try await client.settled(.amend(amend)).dot.description)
+      }
+      let log = ["log", try cluster.address("n1").description, "--to", amends[1]]
+      let whole = try await rialto(log)
+      for amend in amends {
+        let rest = try await rialto(log + ["--from", amend])
+        #expect(rest.code == 0 && whole.output.hasSuffix(rest.output), "\(rest)")
+        #expect(rest.output.contains("  \(amend)  ") && !rest.output.contains("sell"), "\(rest)")
+        #expect(rest.output.contains(" at 102") && !rest.output.contains("ticks"), "\(rest)")
+      }
+    }
+  }
+
   /// Of four members two are stopped: the others cannot go on without them, so they stay members.
   @Test func theWholeClusterIsCompared() async throws {
     try await withCluster(4) { cluster in

@@ -21,7 +21,7 @@ package struct LogCommand: AsyncParsableCommand, ReviewsOptions {
         rialto log 127.0.0.1:7001 --batches
         rialto log n1 --json | head
 
-      Exit codes: 0 printed; 1 printed, but part of the log is damaged; 2 error.
+      Exit codes: 0 printed; 1 printed, but the log is damaged where it was read; 2 error.
       """)
 
   @Argument(
@@ -59,12 +59,12 @@ package struct LogCommand: AsyncParsableCommand, ReviewsOptions {
 
   package func run() async throws {
     guard let place else { return try await printNode(among: ClusterDirectory.localAddresses()) }
-    if DataDirectory.isDirectory(place) { return try printFile(place) }
+    if DataDirectory.isDirectory(place) { return try await printFile(place) }
     let nodes = place.contains("/") ? nil : AddressList(argument: place)
     if let nodes, !nodes.hasNames { return try await printNode(among: nodes.addresses()) }
     // A word without a port may be a mistyped directory, so it never counts as a host.
     switch nodes == nil ? nil : try await NodeNames.resolve([place]).first {
-    case .stopped(_, let directory)?: try printFile(directory)
+    case .stopped(_, let directory)?: try await printFile(directory)
     case .address(let address)? where address.host.lowercased() != place.lowercased():
       try await printNode(among: nodes.addressesOrLocal())
     case .address?, nil:
@@ -74,7 +74,7 @@ package struct LogCommand: AsyncParsableCommand, ReviewsOptions {
     }
   }
 
-  private func printFile(_ place: String) throws {
+  private func printFile(_ place: String) async throws {
     let file = try DataDirectory.open(place, genesis: genesis)
     var chosen: OriginIndex?
     if let origin {
@@ -90,22 +90,43 @@ package struct LogCommand: AsyncParsableCommand, ReviewsOptions {
     if let to { printer.to = try HistoryPosition(to)?.key(in: file) }
     try checkRange(printer)
     for instrument in try file.store.instruments() { printer.text.learn(instrument.dot, instrument.entry) }
-    var isStopped = false
-    let damages = try file.readLog(from: file.bases) { batch in
-      if try !printer.add(batch, wholeBatches: batches) { isStopped = true }
-      return !isStopped
+    var bases = file.bases
+    if let first = printer.from {
+      let earlier = EarlierLog(before: first, chosen: chosen, in: file)
+      bases = try await skip(earlier, in: file)
+      printer.earlier = earlier
     }
-    if !isStopped { try printer.finish() }
+    var cursor = try file.logCursor(from: bases)
+    var wantsMore = true
+    while wantsMore, let batch = try cursor.next() { wantsMore = try await printer.add(batch, wholeBatches: batches) }
+    if wantsMore { try await printer.finish() }
     try printer.out.flush()
+    let damages = file.damages(foundBy: cursor)
     guard !damages.isEmpty else { return }
     for damage in damages { Output.errorLine("\(damage); see `rialto verify \(place)`") }
     throw ExitCode.notGood
   }
 
+  /// - Returns: for each origin, the end of the skipped batches.
+  private func skip(_ earlier: EarlierLog, in file: NodeFile) async throws -> [LogBase] {
+    var bases = file.bases
+    for origin in file.store.origins() where origin.int < file.origins.count {
+      while bases.count <= origin.int { bases.append(.start) }
+      let (base, head) = (bases[origin.int].head.sequence, file.store.heads[origin]?.sequence ?? 0)
+      guard let last = try await earlier.skip(origin, after: base, through: head),
+        let row = try file.store.logRows(of: origin, after: last.firstSequence - 1, max: 1).first
+      else { continue }
+      bases[origin.int] = LogBase(head: Head(sequence: last.lastSequence, hash: row.head.hash), stamp: last.lastStamp)
+    }
+    return bases
+  }
+
   private func printNode(among addresses: [Address]) async throws {
     let client = try await NodeConnector.connect(toAny: addresses, account: AccountID(1))
     try await client.warnIfStale()
-    let status = try await client.statusWithAllLogs()
+    // A full status would make the node hash its trades.
+    var status = try await client.briefStatus()
+    if status.vectorHash != nil { status = try await client.statusWithAllLogs() }
     let names = try await names(NodeSource(client: client, address: client.address), status)
     var chosen: OriginIndex?
     if let origin {
@@ -129,7 +150,16 @@ package struct LogCommand: AsyncParsableCommand, ReviewsOptions {
         through: status.vector[place], lastWanted: printer.to,
         deadline: chosen == nil || chosen?.int == place ? deadline : nil)
     }
-    let shortened = logs.indices.filter { logs[$0].next > 1 && logs[$0].deadline != nil }
+    var shortened = logs.indices.filter { logs[$0].next > 1 && logs[$0].deadline != nil }
+    if let first = printer.from {
+      let earlier = EarlierLog(before: first, chosen: chosen, at: client)
+      for (index, log) in logs.enumerated() {
+        guard let last = try await earlier.skip(log.origin, after: log.next - 1, through: log.through) else { continue }
+        logs[index].next = last.lastSequence + 1
+        shortened.removeAll { $0 == index }
+      }
+      printer.earlier = earlier
+    }
     for index in logs.indices { try await logs[index].fill(client) }
     if shortened.contains(where: { logs[$0].batches.first.map { printer.from ?? .zero < $0.firstKey } ?? true }) {
       Output.note("the log of \(status.name) begins later than its cluster's: the oldest entries are not kept there")
@@ -138,12 +168,12 @@ package struct LogCommand: AsyncParsableCommand, ReviewsOptions {
     logs = logs.filter { !$0.batches.isEmpty }.sorted { $0.batches[0].firstKey > $1.batches[0].firstKey }
     var wantsMore = true
     while wantsMore, var log = logs.popLast() {
-      wantsMore = try printer.add(log.batches.removeFirst(), wholeBatches: batches)
+      wantsMore = try await printer.add(log.batches.removeFirst(), wholeBatches: batches)
       if wantsMore { try await log.fill(client) }
       guard let key = log.batches.first?.firstKey else { continue }
       logs.insert(log, at: logs.leadingCount { $0.batches[0].firstKey > key })
     }
-    if wantsMore { try printer.finish() }
+    if wantsMore { try await printer.finish() }
     try printer.out.flush()
     await client.close()
   }

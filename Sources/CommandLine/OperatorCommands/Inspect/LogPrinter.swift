@@ -19,12 +19,14 @@ struct LogPrinter {
   let out = LineStream()
   var merge = EntryMerge()
   var recent = RecentOrders()
+  /// Nil without `from`.
+  var earlier: EarlierLog?
 
   /// - Returns: false when nothing more is wanted.
-  mutating func add(_ batch: Batch, wholeBatches: Bool) throws -> Bool {
+  mutating func add(_ batch: Batch, wholeBatches: Bool) async throws -> Bool {
     guard origin == nil || batch.origin == origin else { return true }
     guard wholeBatches else {
-      guard try drain(below: batch.firstKey) else { return false }
+      guard try await drain(below: batch.firstKey) else { return false }
       merge.add(batch)
       return true
     }
@@ -35,23 +37,31 @@ struct LogPrinter {
     return left > 0
   }
 
-  mutating func finish() throws { _ = try drain(below: nil) }
+  mutating func finish() async throws { _ = try await drain(below: nil) }
 
-  private mutating func drain(below limit: OrderKey?) throws -> Bool {
+  private mutating func drain(below limit: OrderKey?) async throws -> Bool {
     while let item = merge.next(below: limit) {
       text.learn(item.dot, item.entry)
-      if case .command(.order(let order)) = item.entry.payload { recent.add(order, at: item.dot) }
+      if case .command(.order(let order)) = item.entry.payload {
+        let isEarlier = earlier?.add(order, at: item.dot, key: item.key) ?? false
+        if !isEarlier { recent.add(order, at: item.dot) }
+      }
       if let to, item.key > to { return false }
       if let from, item.key < from { continue }
-      try write(item)
+      let named = try await instrumentOfOrders(in: item.entry.payload)
+      if let earlier, let dot = named ?? Self.statedInstrument(item.entry.payload),
+        let definition = try await earlier.newDefinition(of: dot)
+      {
+        text.learn(dot, definition)
+      }
+      try write(item, named: named)
       left -= 1
       if left == 0 { return false }
     }
     return true
   }
 
-  private func write(_ item: EntryMerge.Item) throws {
-    let named = named(item.entry.payload)
+  private func write(_ item: EntryMerge.Item, named: Dot?) throws {
     let words = text.describe(item.entry.payload, instrument: named)
     guard isJSON else {
       let sender = item.entry.author.map { "  by \($0)" } ?? ""
@@ -88,16 +98,38 @@ struct LogPrinter {
     try out.write(line.text)
   }
 
-  private func named(_ payload: Payload) -> Dot? {
+  /// The instrument of the orders that a fill or an amend names.
+  private func instrumentOfOrders(in payload: Payload) async throws -> Dot? {
+    let names: [RecentOrders.Name]
     switch payload {
-    case .fill(let fill):
-      return recent[.dot(fill.taker)] ?? recent[.dot(fill.maker)] ?? instrument(fill.maker) ?? instrument(fill.taker)
+    case .fill(let fill): names = [.dot(fill.taker), .dot(fill.maker)]
     case .command(.amend(let amend)):
       switch amend.target {
-      case .dot(let dot): return recent[.dot(dot)] ?? instrument(dot)
-      case .client(let id): return recent[.client(amend.account, id)]
+      case .dot(let dot): names = [.dot(dot)]
+      case .client(let id): names = [.client(amend.account, id)]
       }
     default: return nil
+    }
+    for name in names {
+      if let found = recent[name] { return found }
+    }
+    for case .dot(let dot) in names {
+      if let found = instrument(dot) { return found }
+    }
+    // A forgotten order may have taken over an earlier order's client order id.
+    guard let earlier, !recent.hasForgotten else { return nil }
+    for name in names {
+      if let found = try await earlier.instrument(of: name) { return found }
+    }
+    return nil
+  }
+
+  private static func statedInstrument(_ payload: Payload) -> Dot? {
+    switch payload {
+    case .command(.order(let order)): order.instrument
+    case .command(.cancelAll(let all)): all.instrument
+    case .command(.change(let change)): change.instrument
+    default: nil
     }
   }
 
@@ -208,12 +240,16 @@ struct RecentOrders {
     case client(AccountID, ClientOrderID)
   }
 
-  private static let generationNamesMax = 200_000
+  static let generationNamesMax = 200_000
+  private(set) var hasForgotten = false
   private var newer: [Name: Dot] = [:]
   private var older: [Name: Dot] = [:]
 
   mutating func add(_ order: Order, at dot: Dot) {
-    if newer.count >= Self.generationNamesMax { (older, newer) = (newer, [:]) }
+    if newer.count >= Self.generationNamesMax {
+      hasForgotten = !older.isEmpty
+      (older, newer) = (newer, [:])
+    }
     newer[.dot(dot)] = order.instrument
     if !order.clientOrderID.isNone { newer[.client(order.account, order.clientOrderID)] = order.instrument }
   }

@@ -126,9 +126,19 @@ package final class NodeFile {
   ///   - body: returns false to end it.
   /// - Returns: what was damaged; the rest of those logs was left out. So were the logs of `earlyOrigins`.
   package func readLog(from bases: [LogBase], _ body: (Batch) throws -> Bool) throws -> [LogDamage] {
+    var cursor = try logCursor(from: bases)
+    while let batch = try cursor.next(), try body(batch) {}
+    return damages(foundBy: cursor)
+  }
+
+  /// For a caller that reads the batches of `readLog` one at a time.
+  package func logCursor(from bases: [LogBase]) throws -> LogCursor {
     let starts = chainStarts()
-    let report = try store.readLog(chainStart: { $0.int < starts.count ? starts[$0.int] : .zero }, base: bases, body)
-    return report.damages.filter { $0.origin.int < starts.count || !$0.isAtChainStart }
+    return try LogCursor(store, chainStart: { $0.int < starts.count ? starts[$0.int] : .zero }, base: bases)
+  }
+
+  package func damages(foundBy cursor: LogCursor) -> [LogDamage] {
+    cursor.report.damages.filter { $0.origin.int < origins.count || !$0.isAtChainStart }
   }
 
   /// Starts a replay.

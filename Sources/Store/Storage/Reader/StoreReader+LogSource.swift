@@ -1,24 +1,46 @@
 import EventLog
 import Primitives
 
+/// A position in a stored log. It reads as `LogRecovery` does, and throws the store's errors.
+package struct LogCursor {
+  private var recovery: LogRecovery<StoreReader>
+
+  package var report: RecoveryReport { recovery.report }
+
+  package init(
+    _ store: StoreReader, own: OriginIndex? = nil, chainStart: (OriginIndex) -> Hash256, base: [LogBase]
+  ) throws(StoreError) {
+    do throws(LogRecoveryError<StoreError>) {
+      recovery = try LogRecovery<StoreReader>(store, own: own, chainStart: chainStart, base: base, store.sha)
+    } catch {
+      throw Self.storeError(error)
+    }
+  }
+
+  /// The next intact batch; nil when none is left.
+  package mutating func next() throws(StoreError) -> Batch? {
+    do throws(LogRecoveryError<StoreError>) { return try recovery.next() } catch { throw Self.storeError(error) }
+  }
+
+  private static func storeError(_ error: LogRecoveryError<StoreError>) -> StoreError {
+    switch error {
+    case .damagedOwnLog(let damage): .damagedOwnLog(damage)
+    case .unknownEntry(let origin, let sequence, let detail):
+      .unknownEntry(origin: origin, sequence: sequence, detail: detail)
+    case .source(let error): error
+    }
+  }
+}
+
 extension StoreReader {
   /// Reads the log as `recover` does, but changes nothing.
   /// - Parameter body: returns false to stop.
   package func readLog(
     own: OriginIndex? = nil, chainStart: (OriginIndex) -> Hash256, base: [LogBase], _ body: (Batch) throws -> Bool
   ) throws -> RecoveryReport {
-    do {
-      var recovery = try LogRecovery(self, own: own, chainStart: chainStart, base: base, sha)
-      while let batch = try recovery.next(), try body(batch) {}
-      return recovery.report
-    } catch let error as LogRecoveryError<StoreError> {
-      switch error {
-      case .damagedOwnLog(let damage): throw StoreError.damagedOwnLog(damage)
-      case .unknownEntry(let origin, let sequence, let detail):
-        throw StoreError.unknownEntry(origin: origin, sequence: sequence, detail: detail)
-      case .source(let error): throw error
-      }
-    }
+    var cursor = try LogCursor(self, own: own, chainStart: chainStart, base: base)
+    while let batch = try cursor.next(), try body(batch) {}
+    return cursor.report
   }
 
   /// Continues a scrub of the stored log.
