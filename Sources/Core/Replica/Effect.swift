@@ -85,7 +85,7 @@ public enum DamageKind: Equatable, Sendable {
 
 /// The commands that one client has submitted, in order.
 public struct Submission: Sendable {
-  /// Who has sent commands that must be logged in their order. An admin's may be of any accounts.
+  /// The sender of commands that must be logged in their order. An admin's commands may name any accounts.
   package enum Block: Sendable { case ofCustomer, ofAdmin }
 
   public var session: SessionID

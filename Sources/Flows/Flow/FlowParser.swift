@@ -61,7 +61,7 @@ struct FlowParser {
   private(set) var hasRestingKinds = false
   var skippedRowCount = 0
 
-  /// Of the current row: what its words say, the id that it gives its order, and whether it has an unused value.
+  /// The current row's operation words, the id that it gives its order, and whether it has an unused value.
   var said = OrderWord()
   var newID: Field = 0..<0
   private(set) var hasSurplus = false

@@ -25,7 +25,7 @@ package struct ScenarioResult: Equatable, Sendable {
 
   /// One fault, or the whole run.
   package struct Row: Equatable, Sendable {
-    /// Of the fault's step.
+    /// The line of the fault's step; nil for the whole run.
     package var line: Int?
     package var text: String
     package var at: UInt64

@@ -41,7 +41,7 @@ typealias AnswerHandler = @Sendable (Result<Answer, APIError>) -> Void
 struct PlacedOrder: Hashable, Sendable {
   /// The `orderId`; of a list, that of its first order.
   let id: UInt64
-  /// Of a list: all its orders have ended.
+  /// Whether the order has ended. A list has ended once all its orders have.
   let isClosed: Bool
   /// An earlier request has placed it.
   let isRepeat: Bool
