@@ -103,7 +103,7 @@ import Wire
   /// As when each node is given the same list.
   @Test func aNodeMayBeAmongItsOwnPeers() async throws {
     try await withCluster(2) { cluster in
-      let all = try ReservedPort.free(2)
+      let all = try ReservedPort.forServers(2)
       let first = try cluster.launch("n1", peers: all, more: ["--listen", all[0].description])
       _ = try await first.address()
       let second = try cluster.launch("n2", peers: all, more: ["--listen", all[1].description])

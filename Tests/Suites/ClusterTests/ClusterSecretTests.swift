@@ -16,7 +16,7 @@ import Wire
   private let addresses: [Address]
 
   init() throws {
-    (place, addresses) = (try TemporaryDirectory(), try ReservedPort.free(4))
+    (place, addresses) = (try TemporaryDirectory(), try ReservedPort.forServers(4))
     try write(Self.first, to: "secret")
   }
 

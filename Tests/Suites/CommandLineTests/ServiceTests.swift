@@ -98,7 +98,7 @@ import Testing
   }
 
   @Test func aWaitingNodeHoldsItsHTTPAddressUntilTheGatewayNeedsIt() async throws {
-    let address = try ReservedPort.free(1)[0]
+    let address = try ReservedPort.forServers(1)[0]
     let probes = try await Probes(try ProbeOptions.parse([]), http: (address, nil))
     await probes.waiting("two peers are missing")
     #expect(try await get("/rialto/v1/live", at: address.description).status == 200)

@@ -1,4 +1,5 @@
 import Foundation
+import Synchronization
 import Testing
 import Wire
 
@@ -26,8 +27,20 @@ public final class ReservedPort: Sendable {
 
   deinit { close(descriptor) }
 
-  /// Different addresses on which nobody listens now.
-  public static func free(_ count: Int) throws -> [Address] {
-    try (0..<count).map { _ in try ReservedPort() }.map(\.address)
+  /// Different addresses for servers that must know them before they start.
+  ///
+  /// They stay bound until the tests end, so the system gives them to no other socket. A server that names one can
+  /// still listen on it, because both sockets have `SO_REUSEADDR`.
+  public static func forServers(_ count: Int) throws -> [Address] {
+    try (0..<count).map { _ in
+      let port = try ReservedPort()
+      var isOn: Int32 = 1
+      let size = socklen_t(MemoryLayout<Int32>.size)
+      try #require(setsockopt(port.descriptor, SOL_SOCKET, SO_REUSEADDR, &isOn, size) == 0)
+      kept.withLock { $0.append(port) }
+      return port.address
+    }
   }
+
+  private static let kept = Mutex<[ReservedPort]>([])
 }
