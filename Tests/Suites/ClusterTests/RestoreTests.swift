@@ -121,11 +121,10 @@ import Testing
 
   @Test func aSurvivorSaysThatTheOthersWereSetBackAndKeepsItsHistory() async throws {
     let (old, others) = (try await startCluster(), ["n2", "n3"])
-    for (name, node) in zip(others, old.dropFirst()) {
-      node.process.signal(SIGSTOP)
-      try FileManager.default.copyItem(atPath: path(name), toPath: path(name + "-copy"))
-      node.process.signal(SIGCONT)
-    }
+    // Both at once. If one copy had more of the other's log than that one, they could not continue without n1.
+    for node in old.dropFirst() { try await node.process.pause() }
+    for name in others { try FileManager.default.copyItem(atPath: path(name), toPath: path(name + "-copy")) }
+    for node in old.dropFirst() { node.process.signal(SIGCONT) }
     for id in ["later", "latest"] {
       try await succeed("funds deposit 500 USD --account 7 --id \(id)", to: old[0].address)
     }
@@ -142,6 +141,12 @@ import Testing
     try await eventually("the copies trade") {
       try await run("funds deposit 1 USD --account 7 --id other", to: second.address).code == 0
     }
+    // A copy shows the set-back only once it has finalised something. Until then it looks like a member that lags, and
+    // the survivor accepts entries from it.
+    try await eventually("that is final at both copies") {
+      try await run("funds history --id other --account 7", to: third.address).code == 0
+    }
+    for copy in [second, third] { try await waitUntilReady(copy.address) }
 
     let survivor = try await start("n1", genesis + ["--peer", second.address, "--peer", third.address])
     let advice = "set back to older copies: stop all nodes, and restore from this node's directory: `rialto restore "
@@ -154,7 +159,8 @@ import Testing
     try await succeed("restore @n1 --data @new")
     let new = try await start("new")
     try await waitUntilReady(new.address)
-    #expect(try await state(new.address) == before)
+    let (after, log) = (try await state(new.address), try await run("log @new").output)
+    #expect(after == before, "the survivor said:\n\(survivor.process.errors)\nthe restored log:\n\(log)")
   }
 
   @Test func withdrawalsAfterABackupWaitUntilTheyAreReconciled() async throws {

@@ -48,6 +48,17 @@ public final class RialtoProcess: @unchecked Sendable {
 
   public func signal(_ number: Int32) { if isRunning { kill(pid, number) } }
 
+  /// Sends SIGSTOP, and waits until every thread has stopped.
+  public func pause() async throws {
+    signal(SIGSTOP)
+    let threads = "/proc/\(pid)/task/"
+    try await eventually("the process has stopped") {
+      try FileManager.default.contentsOfDirectory(atPath: threads).allSatisfy {
+        (try? String(contentsOfFile: threads + $0 + "/stat", encoding: .utf8))?.contains(") T ") != false
+      }
+    }
+  }
+
   /// Waits until the process ends.
   public func outcome() async throws -> CommandOutcome {
     let command = process.arguments?.joined(separator: " ") ?? ""
