@@ -104,7 +104,7 @@ final class HistoryTables {
         // Short pages, so that each part takes several.
         if page.rows.count > 150, let table = request.part.table {
           page.rows.removeLast(page.rows.count - 150)
-          page.next = table.cursor(of: page.rows[149], in: request.part)
+          page.next = table.cursor(in: request.part)(page.rows[149])
         }
         try between(request, &page)
         step = try store.history.fetchHistory((request, page), since: since)

@@ -4,7 +4,7 @@ import NIOCore
 import RialtoClient
 import Storage
 
-/// Fetches the order history that is missing from this node's history tables from the other members, one page at a
+/// Fetches the order history that is missing from this node's history tables from the other members, some pages at a
 /// time.
 ///
 /// A round tries the members one after the other, and stays with a member as long as it supplies rows. The progress is
@@ -149,11 +149,14 @@ final class HistoryFetcher {
   private func ask(_ query: OlderHistoryQuery) {
     state = .asking
     queries.ask([attempts[0].peer], as: AccountID(0), milliseconds: Self.answerMilliseconds) { client -> Reply? in
-      let bytes = try await client.record(.olderHistory(query.bytes))
       switch query {
-      case .rows(let request): return .page(request, try HistoryPage(bytes: bytes))
+      case .rows(let request):
+        let page = try await HistoryPage.gather(request, rowsMax: BacklogWriter.runItems) {
+          try HistoryPage(bytes: await client.record(.olderHistory(OlderHistoryQuery.rows($0).bytes)))
+        }
+        return .page(request, page)
       case .tradesHash(let before, _):
-        let hash = try TradesHashState(bytes: bytes)
+        let hash = try TradesHashState(bytes: await client.record(.olderHistory(query.bytes)))
         return hash.number > before?.number ?? 0 ? .tradesHash(hash) : nil
       case .transfers: return nil
       }

@@ -60,6 +60,7 @@ package struct HistoryPage: Hashable, Sendable {
   static let bytesTarget = 200_000
   static let textBytesMax = 1_024
   private static let columnsMax = 64
+  private static let gatheredPagesMax = 32
 
   enum Value: Hashable, Sendable {
     case null
@@ -75,6 +76,29 @@ package struct HistoryPage: Hashable, Sendable {
   var next: HistoryCursor?
   /// The key, then `DerivedTable.columns`; for an order also its `AttachedRows`.
   var rows: [[Value]] = []
+}
+
+extension HistoryPage {
+  /// Gets consecutive pages of a member, and joins them into one answer to `request`.
+  ///
+  /// A transaction rewrites every page of the file that it touches, and the orders of one answer lie all over their
+  /// table. So few long transactions write far less than many short ones.
+  /// - Parameter rowsMax: it asks for no further page once it has this many rows.
+  /// - Throws: only if the first page fails.
+  package static func gather(
+    _ request: HistoryRequest, rowsMax: Int, _ ask: (HistoryRequest) async throws -> HistoryPage
+  ) async throws -> HistoryPage {
+    var (whole, request) = (try await ask(request), request)
+    for _ in 1..<gatheredPagesMax where request.part != .seededOrders {
+      guard whole.rows.count < rowsMax, let next = whole.next else { break }
+      request.after = next
+      // If the member has pruned meanwhile, the fetch must note that between two answers.
+      guard let page = try? await ask(request), page.begins == whole.begins else { break }
+      whole.rows += page.rows
+      whole.next = page.next
+    }
+    return whole
+  }
 }
 
 // MARK: - Bytes. `docs/internals/wire.md` has the layouts.

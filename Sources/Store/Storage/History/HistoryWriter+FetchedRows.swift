@@ -43,12 +43,13 @@ extension HistoryWriter {
   private func insert(_ page: HistoryPage, for request: HistoryRequest) throws -> Bool {
     guard let table = request.part.table else { return true }
     var (page, last) = (page, request.after)
+    let cursor = table.cursor(in: request.part)
     let attached = table.name == "orders" ? try detach(from: &page.rows) : [:]
     for row in page.rows {
       try checkTypes(row, table)
-      let cursor = table.cursor(of: row, in: request.part)
-      guard cursor > last else { throw PageFault.wrong("the rows of \(table.name) are out of order") }
-      last = cursor
+      let next = cursor(row)
+      guard next > last else { throw PageFault.wrong("the rows of \(table.name) are out of order") }
+      last = next
     }
     guard page.next.map({ $0 >= last && $0 > request.after }) ?? (request.part != .seededOrders),
       page.begins.stamp >= min(request.since, request.through.stamp)
@@ -59,8 +60,7 @@ extension HistoryWriter {
     case .fills: try insert(fills: page, request, table)
     case .fillFees:
       guard last.key <= request.through.fills else { throw PageFault.wrong("a fee is of a later fill") }
-      let insert = try database.statement(table.sql.insertOrReplace)
-      for row in page.rows { try insert.run(row: row) }
+      try insert(page.rows, into: table, onConflict: "REPLACE")
     case .orders, .quoteOrders, .rejections, .instrumentChanges, .cancelAfters:
       try insert(entries: page.rows, table, attached, through: request.through.stamp)
     case .checks: break
@@ -106,24 +106,46 @@ extension HistoryWriter {
     through: Stamp
   ) throws {
     let (isOrder, changed) = (table.name == "orders", table.changed ?? "stamp")
-    let delete = try database.statement(
-      "DELETE FROM \(table.name) WHERE dot = ? AND \(changed) <= ?\(isOrder ? " AND status > 2" : "")")
-    let (insert, stampIndex) = (try database.statement(table.sql.insert), table.place(of: changed))
-    var orders: [OrderState] = []
-    for row in rows {
+    let stampIndex = table.place(of: changed)
+    var dots: [(dot: Dot, place: Int)] = []
+    for (place, row) in rows.enumerated() {
       guard let dot = row[0].integer.flatMap(PackedDot.decode), let stamp = row[stampIndex].integer,
         stamp <= through.stored, dot.sequence <= reader.heads[dot.origin]?.sequence ?? 0
       else { throw PageFault.wrong("a row of \(table.name) is of an entry that had not come yet") }
-      try delete.run(integers: [dot.stored, through.stored])
-      try insert.run(row: row)
-      guard isOrder else { continue }
-      try self.insert(attached[row[0]], ofOrder: dot, isSeeded: false)
-      guard let state = try reader.order(dot), state.status.isTerminal, state.openLots == 0,
+      dots.append((dot, place))
+    }
+    // Orders arrive in the order in which they closed. In the order of the table, consecutive rows share their page.
+    dots.sort { $0.dot.stored < $1.dot.stored }
+    let list = "[" + dots.map { String($0.dot.stored) }.joined(separator: ",") + "]"
+    let isListed = "dot IN (SELECT value FROM json_each(?2))"
+    try database.run(
+      "DELETE FROM \(table.name) WHERE \(isListed) AND +\(changed) <= ?1\(isOrder ? " AND +status > 2" : "")",
+      [through, list])
+    try insert(dots.map { rows[$0.place] }, into: table)
+    guard isOrder else { return }
+    for (dot, place) in dots where !attached.isEmpty {
+      try insert(attached[rows[place][0]], ofOrder: dot, isSeeded: false)
+    }
+    let orders = try reader.orders("WHERE \(isListed) LIMIT ?1", max: .max, [list])
+    for state in orders {
+      guard state.status.isTerminal, state.openLots == 0,
         state.order.quantityLots == state.filledLots &+ state.unfilledLots
-      else { throw PageFault.wrong("the lots of order \(dot) do not add up") }
-      orders.append(state)
+      else { throw PageFault.wrong("the lots of order \(state.dot) do not add up") }
     }
     try index.add(orders: orders)
+  }
+
+  /// - Precondition: each row has all columns of the table.
+  private func insert(_ rows: [[HistoryPage.Value]], into table: DerivedTable, onConflict: String = "FAIL") throws {
+    try table.bulkInsert(onConflict: onConflict).run(rows.count, in: database) { place, row in
+      for value in rows[place] {
+        switch value {
+        case .null: row.put(value: value)
+        case .integer(let integer): row.put(integer)
+        case .text(let text): text.withUnsafeBytes { row.put(text: $0) }
+        }
+      }
+    }
   }
 
   private func insert(fills page: HistoryPage, _ request: HistoryRequest, _ table: DerivedTable) throws {
@@ -135,8 +157,7 @@ extension HistoryWriter {
     else { throw PageFault.wrong("a fill after number \(before) is missing") }
     guard last > before else { return }
     try deleteFills(before + 1...last)
-    let insert = try database.statement(table.sql.insert)
-    for row in page.rows { try insert.run(row: row) }
+    try insert(page.rows, into: table)
     let sound = try database.integer(
       """
       SELECT count(*) FROM fills f CROSS JOIN orders m ON m.dot = f.maker CROSS JOIN orders t ON t.dot = f.taker
@@ -162,7 +183,7 @@ extension HistoryWriter {
       }
       // An amend that the member has not seen may have reset its count.
       if row[prevented] != .integer(0), mine.changedStamp > page.position { throw PageFault.tooEarly }
-      try update.run(row: row + [.integer(reader.audit.position.stamp.stored)])
+      try update.run(row + [HistoryPage.Value.integer(reader.audit.position.stamp.stored)])
       guard database.changes == 1, let state = try reader.order(dot), state.stamp != .zero else {
         throw PageFault.wrong("order \(dot) is not the one of the snapshot")
       }
@@ -234,14 +255,5 @@ extension HistoryWriter {
     let orders = try database.integer("SELECT count(*) FROM orders") ?? 0
     return orders == reader.audit.counts.orders
       ? .sound : .wrong("it leads to \(orders) orders, not \(reader.audit.counts.orders)")
-  }
-}
-
-extension SQLiteStatement {
-  /// Spares the conversion of each value to `any SQLiteValue`.
-  fileprivate func run(row: [HistoryPage.Value]) throws(StoreError) {
-    for (index, value) in row.enumerated() { _ = value.bind(to: handle, at: CInt(index + 1)) }
-    _ = try step()
-    reset()
   }
 }

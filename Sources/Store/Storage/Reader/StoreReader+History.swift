@@ -71,7 +71,7 @@ extension StoreReader {
         bytes += Self.byteCount(row)
       }
       if count == Self.servedRowsMax || bytes >= HistoryPage.bytesTarget {
-        return page.next = table.cursor(of: row, in: part)
+        return page.next = table.cursor(in: part)(row)
       }
     }
   }
@@ -121,14 +121,11 @@ extension DerivedTable {
     (0...columns.count).map { HistoryPage.Value(row, CInt($0)) }
   }
 
-  /// - Precondition: the row has every column.
-  func cursor(of row: [HistoryPage.Value], in part: HistoryPart) -> HistoryCursor {
-    var cursor = HistoryCursor(key: row[0].integer ?? 0)
-    if part == .orders {
-      cursor.stamp = row[place(of: "changed_stamp")].integer ?? 0
-      cursor.entry = row[place(of: "changed_by")].integer ?? 0
-    }
-    return cursor
+  /// A function that gives the cursor of a row, which must have every column.
+  func cursor(in part: HistoryPart) -> ([HistoryPage.Value]) -> HistoryCursor {
+    guard part == .orders else { return { HistoryCursor(key: $0[0].integer ?? 0) } }
+    let (stamp, entry) = (place(of: "changed_stamp"), place(of: "changed_by"))
+    return { HistoryCursor(stamp: $0[stamp].integer ?? 0, entry: $0[entry].integer ?? 0, key: $0[0].integer ?? 0) }
   }
 }
 
