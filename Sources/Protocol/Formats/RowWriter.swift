@@ -32,10 +32,15 @@ package struct RowWriter {
     let newline = UInt8(ascii: "\n")
     var text = text
     return text.withUTF8 { bytes in
-      // A loop without an early exit can check many bytes at once.
-      var controls: UInt8 = 0
-      for byte in bytes { controls |= byte < 0x20 && byte != newline ? 1 : 0 }
-      return controls == 0 && (bytes.last ?? newline) == newline
+      typealias Block = SIMD16<UInt8>
+      let (raw, end) = (UnsafeRawBufferPointer(bytes), bytes.count - bytes.count % Block.scalarCount)
+      var controls = SIMDMask<Block.MaskStorage>()
+      for start in stride(from: 0, to: end, by: Block.scalarCount) {
+        let block = raw.loadUnaligned(fromByteOffset: start, as: Block.self)
+        controls .|= (block .< 0x20) .& (block .!= newline)
+      }
+      return !any(controls) && raw[end...].allSatisfy { $0 >= 0x20 || $0 == newline }
+        && bytes.last ?? newline == newline
     }
   }
 

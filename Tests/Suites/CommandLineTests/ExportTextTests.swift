@@ -42,6 +42,12 @@ import Testing
   @Test func onlyWholeLinesWithoutControlsAreLines() {
     for text in ["", "\n", "a\né\n"] { #expect(RowWriter.isLines(text)) }
     for text in ["a", "a\nb", "a\u{1b}\n", "\ta\n"] { #expect(!RowWriter.isLines(text)) }
+    for before in 0..<40 {
+      let (start, end) = (
+        String(repeating: "é", count: before / 2) + (before % 2 == 0 ? "" : "a"), "a long enough line\n"
+      )
+      #expect(RowWriter.isLines(start + "\n" + end) && !RowWriter.isLines(start + "\u{1f}" + end), "\(before)")
+    }
   }
 
   @Test func piecesEndWithALine() throws {

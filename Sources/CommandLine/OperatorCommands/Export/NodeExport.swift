@@ -117,9 +117,9 @@ final class NodeExport {
         "\(name) belongs to another cluster than \(first.address) did; the export stopped at \(sink.query.after)",
         advice: "Give --to the nodes of one cluster only. After a restore, run the export again with --after.")
     }
-    let arrival = ContinuousClock.now
+    let (arrival, pager) = (ContinuousClock.now, ExportPager(client))
     while true {
-      let page = try await nextPage(client, name)
+      let page = try await nextPage(pager, name)
       try sink.writePage(page)
       let (keepsUp, isDrained) = (page.stall.isEmpty, page.completeThrough >= page.finalStamp)
       if !page.text.isEmpty || page.completeThrough > completeThrough || keepsUp && isDrained {
@@ -147,10 +147,10 @@ final class NodeExport {
     }
   }
 
-  private func nextPage(_ client: RialtoClient, _ name: String) async throws -> ExportPage {
+  private func nextPage(_ pager: ExportPager, _ name: String) async throws -> ExportPage {
     while true {
       let answer: ExportAnswer
-      do { answer = try ExportAnswer(bytes: try await client.record(.export(sink.query.bytes))) } catch {
+      do { answer = try await pager.answer(sink.query) } catch {
         throw Self.failure(error, at: name)
       }
       if case .page(let page) = answer { return page }

@@ -13,7 +13,7 @@ struct ExportSource {
   init(_ source: any ReplicaSource) throws {
     label = source.label
     if let client = (source as? NodeSource)?.client {
-      ask = { try ExportAnswer(bytes: try await client.record(.export($0.bytes))) }
+      ask = ExportPager(client).answer
       return
     }
     guard let directory = (source as? DirectorySource)?.directory else { throw SearchError("it has no tables") }

@@ -85,9 +85,10 @@ extension StoreReader {
   }
 
   package func endedOrders(after key: RowKey, count: Int) throws(StoreError) -> [OrderState] {
-    try orders(
-      "WHERE dot IN (\(try dots(of: .endedOrders))) ORDER BY changed_stamp, changed_by, dot LIMIT ?1", max: count,
-      Self.values(after: key))
+    // SQLite would copy each whole row into a temporary tree to sort it.
+    let rows = try orders("WHERE dot IN (\(try dots(of: .endedOrders)))", max: count, Self.values(after: key))
+    let keys = rows.map { ($0.changedStamp.stored, $0.changedBy.stored, $0.dot.stored) }
+    return keys.indices.sorted { keys[$0] < keys[$1] }.prefix(count).map { rows[$0] }
   }
 
   package func transfers(after key: RowKey, count: Int) throws(StoreError) -> [TransferRecord] {
