@@ -66,23 +66,14 @@ import Testing
     return (wrong, refused)
   }
 
-  /// Changes an id in every index, and not in the table.
-  private func hide(_ id: TransferID, inIndexesOf path: String) throws {
-    let url = URL(fileURLWithPath: path)
-    var bytes = try Data(contentsOf: url)
-    let indexLeaf: UInt8 = 10
-    for page in stride(from: 0, to: bytes.count, by: Store.pageBytes) where bytes[page] == indexLeaf {
-      while let range = bytes.range(of: Data("\(id)".utf8), in: page..<page + Store.pageBytes) {
-        bytes[range.upperBound - 1] = UInt8(ascii: "/")
-      }
-    }
-    try bytes.write(to: url)
-  }
+  /// Removes the postings of all transfers, as a lost page would: no trigger notes it.
+  private static let losingPostings = "DROP TRIGGER index_chunks_delete; DELETE FROM index_chunks WHERE list = 3"
 
-  private func execute(_ sql: String, in path: String) throws {
+  private func execute(_ sql: String, in path: String, isStopped: Bool = true) throws {
     let file = try SQLiteConnection(path)
     defer { file.close() }
-    try file.execute("DROP TRIGGER IF EXISTS transfers_updated; \(sql); PRAGMA wal_checkpoint(TRUNCATE)")
+    try file.execute("DROP TRIGGER IF EXISTS transfers_updated; \(sql)")
+    if isStopped { try file.checkpointWAL() }
   }
 
   @Test(arguments: (1...2).inDebugOnly(1)) func noNodeGivesAWrongAnswer(seed: Int) async throws {
@@ -109,7 +100,6 @@ import Testing
       for (change, victim) in zip(Self.changes, victims) {
         try execute("\(change) WHERE id = '\(victim.id)'", in: path)
       }
-      try hide(victims[Self.changes.count].id, inIndexesOf: path)
       try await cluster.start("n3", peers: ["n1", "n2"])
       try await waitUntilForgotten(at: "n3")
 
@@ -131,7 +121,7 @@ import Testing
       let unchecked = try await RialtoClient.connect(
         to: cluster.address("n3"), account: Self.account, name: ClientSession.peerName)
       let wrong = try await check(facts, at: unchecked).wrong
-      #expect(victims.prefix(Self.changes.count + 1).allSatisfy { wrong.contains("\($0.id)") }, "seed \(seed)")
+      #expect(victims.prefix(Self.changes.count).allSatisfy { wrong.contains("\($0.id)") }, "seed \(seed)")
     }
   }
 
@@ -145,7 +135,8 @@ import Testing
       let facts = try await facts(at: cluster.connect("n1"))
       try await cluster.stop("n1")
       let path = cluster.directory("n1") + "/" + Store.fileName
-      try execute("\(Self.changes[0]) WHERE id = '\(transfers[victim].id)'", in: path)
+      // The index is rebuilt from the damaged row, so it leads the searches to that row.
+      try execute("\(Self.changes[0]) WHERE id = '\(transfers[victim].id)'; DELETE FROM index_state", in: path)
       try await cluster.start("n1")
       let client = try await cluster.connect("n1")
       try await eventually("only the two searches for that withdrawal are refused") {
@@ -158,20 +149,40 @@ import Testing
     }
   }
 
-  @Test func verifyFindsAndRepairsAnIndexThatDisagreesWithItsTable() async throws {
+  @Test func lostPostingsDenyNoTransferAtASingleNode() async throws {
+    try await withCluster(1) { cluster in
+      try await cluster.start("n1")
+      let first = try await cluster.connect("n1")
+      _ = try await first.submit(transfers.map(EngineCommand.transfer))
+      try await first.done(.rememberTransfers(seconds: 1))
+      try await eventually("all are forgotten") { try await first.transferRetention().forgotten == transfers.count }
+      let facts = try await facts(at: first)
+      try #require(facts.prefix(transfers.count).map(\.truth.first?.transfer) == transfers)
+      try execute(Self.losingPostings, in: cluster.directory("n1") + "/" + Store.fileName, isStopped: false)
+      let (wrong, refused) = try await check(facts, at: first)
+      #expect(wrong.isEmpty && refused == 0)
+    }
+  }
+
+  @Test(arguments: [
+    (losingPostings, "the list of transfers"),
+    (
+      "PRAGMA writable_schema = ON; UPDATE sqlite_master SET sql = replace(sql, '(stamp)', '(reason)') "
+        + "WHERE name = 'transfers_by_stamp'", "transfers_by_stamp"
+    ),
+  ])
+  func verifyFindsAndRepairsAnIndexThatDisagreesWithItsTable(damage: String, name: String) async throws {
     try await withCluster(1) { cluster in
       try await cluster.start("n1")
       _ = try await cluster.connect("n1").outcome(of: transfers[0])
       try await cluster.stop("n1")
-      let (directory, path) = (cluster.directory("n1"), cluster.directory("n1") + "/" + Store.fileName)
-      let file = try SQLiteConnection(path)
-      try file.execute("PRAGMA wal_checkpoint(TRUNCATE)")
-      file.close()
-      try hide(transfers[0].id, inIndexesOf: path)
+      let directory = cluster.directory("n1")
+      try execute(damage, in: directory + "/" + Store.fileName)
       let found = try await rialto("verify", directory)
-      #expect(found.code == 1 && found.output.contains("transfers_by_id"), "\(found)")
+      #expect(found.code == 1 && found.output.contains(name), "\(found)")
       let repaired = try await rialto("verify", directory, "--repair")
       #expect(repaired.code == 0, "\(repaired)")
+      #expect(try await rialto("verify", directory).code == 0)
     }
   }
 }

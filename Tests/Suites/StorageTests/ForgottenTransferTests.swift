@@ -76,9 +76,8 @@ import Testing
       #expect(try reader.transfer(TransferID(11), owner: nil, through: 200)?.number == 11)
       #expect(try reader.transfer(TransferID(12), owner: nil, through: 200) == nil)
       #expect(try reader.transfer(TransferID(12), owner: AccountID(7), through: 200)?.number == 12)
-      let start = try #require(all.first { $0.number == 21 })
-      #expect(try reader.transfers(of: AccountID(7), downFrom: start, count: 3).map(\.number) == [21, 20, 19])
-      #expect(try reader.transfers(of: AccountID(8), downFrom: start, count: 2).map(\.number) == [18, 16])
+      #expect(try reader.transfers(of: AccountID(7), downFrom: 21, count: 3).map(\.number) == [21, 20, 19])
+      #expect(try reader.transfers(of: AccountID(8), downFrom: 21, count: 2).map(\.number) == [18, 16])
     }
   }
 

@@ -109,6 +109,9 @@ import Testing
     let kept = log.batch(0)
     try store.log.commit(batches: [kept])
     let heads = store.reader.heads
+    // A new file has some free pages.
+    let free = try #require(try store.file.database.integer("PRAGMA freelist_count"))
+    try store.file.database.execute("CREATE TABLE filler AS SELECT zeroblob(\(Int(free) * Store.pageBytes))")
     try store.file.database.execute("PRAGMA max_page_count = \(store.file.database.setting("page_count"))")
     let large = log.batch(0, entries: 4000)
     #expect(storeError { try store.log.commit(batches: [large]) } == .full(path: directory.database))

@@ -41,9 +41,9 @@ struct ForgottenTransferSearch: Sendable {
       }
       return Finding(page: TransferPage(records: [row.record], next: nil))
     case .page(let account, let count):
-      guard let start = try store.transfers(downFrom: last, count: 1).first else { return Finding(gap: last...last) }
+      guard try !store.transfers(downFrom: last, count: 1).isEmpty else { return Finding(gap: last...last) }
       // One more than the page holds: the next page begins with it.
-      let rows = try store.transfers(of: account, downFrom: start, count: count + 1).filter { $0.number > floor }
+      let rows = try store.transfers(of: account, downFrom: last, count: count + 1).filter { $0.number > floor }
       let next = rows.dropFirst(count).first?.number ?? gap?.upperBound
       return Finding(
         page: TransferPage(records: rows.prefix(count).map(\.record), next: next), gap: rows.count < count ? gap : nil)

@@ -13,8 +13,9 @@ struct MovementReader {
     var reached: MovementPosition?
   }
 
+  /// The longest ones first.
   private static let lists: [(list: TransferList, rank: MovementPosition.Rank)] = [
-    (.deposits, .deposit), (.paymentsIn, .paymentIn), (.paymentsOut, .paymentOut), (.withdrawals, .withdrawal),
+    (.paymentsIn, .paymentIn), (.paymentsOut, .paymentOut), (.deposits, .deposit), (.withdrawals, .withdrawal),
   ]
 
   let store: StoreReader
@@ -38,7 +39,11 @@ struct MovementReader {
       begins = max(begins ?? .zero, beginning.stamp)
     }
     if let begins { return .historyBegins(begins, lasting: begins) }
-    let parts = try Self.lists.map { try transfers($0.list, $0.rank) } + [fills(after: start)]
+    var parts = [try fills(after: start)]
+    for (list, rank) in Self.lists {
+      // The page ends where the first list does, so the others need not be searched further.
+      parts.append(try transfers(list, rank, through: parts.compactMap(\.reached?.stamp).min() ?? range.before))
+    }
     return .movements(Self.merge(parts))
   }
 
@@ -57,16 +62,16 @@ struct MovementReader {
   // MARK: Transfers
 
   private func firstCredit() throws -> Stamp? {
-    try [TransferList.deposits, .paymentsIn].compactMap {
-      try store.transfers($0, of: range.account, after: (.zero, 0), count: 1).first?.stamp
-    }.min()
+    try store.transfers([.deposits, .paymentsIn], of: range.account, after: (.zero, 0), count: 1).first?.stamp
   }
 
-  private func transfers(_ list: TransferList, _ rank: MovementPosition.Rank) throws -> Part {
+  private func transfers(_ list: TransferList, _ rank: MovementPosition.Rank, through last: Stamp) throws -> Part {
     let after = range.after
     let dot = rank == after.rank ? after.row : rank.rawValue < after.rank.rawValue ? UInt64.max : 0
     var part = Part()
-    for record in try store.transfers(list, of: range.account, after: (after.stamp, dot), count: rowsMax) {
+    for record in try store.transfers(
+      [list], of: range.account, after: (after.stamp, dot), through: last, count: rowsMax)
+    {
       guard record.stamp < range.before, OrderKey(stamp: record.stamp, origin: record.entry.origin) <= range.point.key
       else { break }
       let place = MovementPosition(record.stamp, rank, row: UInt64(clamping: RowKey(record).dot))

@@ -25,13 +25,16 @@ package struct Verification {
   private let options: Options
   private let progress: (VerificationProgress) -> Void
   private var report: VerificationReport
+  /// It checks the SQL indexes while the log is checked, and writes the derived rows while the log is replayed.
+  private let lane: SideLane
 
   /// - Throws: `Inconclusive` if the check could not run, for example because pages of the file are damaged.
   package static func run(
     _ file: NodeFile, _ options: Options = Options(), _ progress: @escaping (VerificationProgress) -> Void = { _ in }
   ) throws(Inconclusive) -> VerificationReport {
     var verification = Verification(
-      file: file, options: options, progress: progress, report: VerificationReport(damagesMax: options.damagesMax))
+      file: file, options: options, progress: progress, report: VerificationReport(damagesMax: options.damagesMax),
+      lane: SideLane(hasThread: options.threads > 1))
     do {
       try verification.run()
       return verification.report
@@ -41,16 +44,20 @@ package struct Verification {
   }
 
   private mutating func run() throws {
+    defer { try? lane.finish() }
+    var areIndexesSound = false
+    try lane.start { [directory = file.store.directory] in areIndexesSound = Store.hasSoundIndexes(in: directory) }
     checkJournal()
     checkDecision()
     var log = try LogCheck(file, threads: options.threads)
     try log.run(into: &report, progress)
     try checkRecords()
     try replay(soundThrough: log.soundThrough)
-    try checkIndexes()
+    try lane.finish()
+    if !areIndexesSound { try checkIndexes() }
   }
 
-  /// Compares each index with its table. A node answers lookups from the indexes, which no other check reads.
+  /// Names an index that differs from its table. A node answers lookups from the indexes, which no other check reads.
   private mutating func checkIndexes() throws {
     do {
       try file.store.checkIndexes()
@@ -130,7 +137,7 @@ package struct Verification {
           text: "the log is compacted, and no snapshot covers the dropped entries: the node cannot restart from it"))
       return
     }
-    var observer = VerificationObserver(file: file, derived: derived, position: position, report: report)
+    var observer = VerificationObserver(file: file, derived: derived, lane: lane, position: position, report: report)
     observer.progress = progress
     observer.total = file.store.heads.values.reduce(0) { $0 + $1.sequence }
     var state: SnapshotContents?
@@ -151,6 +158,7 @@ package struct Verification {
       from: consume state)
     _ = try replay.read(file, &observer)
     try observer.flush()
+    try lane.finish()
     observer.compareTable(through: final, replay.checkpoints)
     report = observer.report
     report.counts.replayed = replay.entries - (start?.info.entries ?? 0)
@@ -159,8 +167,9 @@ package struct Verification {
     checkSnapshots(reached: observer.reached, through: final, start: start?.info)
     // An intact log derives all of the history tables, so a row with a timestamp past their position is an error too.
     let through = soundThrough == nil ? Stamp(UInt64(Int64.max)) : min(final, position.stamp)
-    try compareTables(derived, isWhole: soundThrough == nil, through: through, position)
-    try checkForgottenTransfers(&replay)
+    let forgotten = try damageOfForgottenTransfers(&replay)
+    try compareTables(derived, isWhole: soundThrough == nil, through: through, hasWrongTransfers: forgotten != nil)
+    if let forgotten { report.add(forgotten) }
   }
 
   /// The oldest intact snapshot that covers the compacted part of the log; nil if nothing is compacted. Reports
@@ -222,28 +231,29 @@ package struct Verification {
   }
 
   /// The replay cannot derive the rows from before its snapshot. A history that lacks rows is not checked.
-  private mutating func checkForgottenTransfers(_ replay: inout HistoryReplay) throws {
+  private func damageOfForgottenTransfers(_ replay: inout HistoryReplay) throws -> Damage? {
     let (store, forgotten) = (file.store, replay.withBook { $0.rememberedTransfers.lowerBound })
-    guard forgotten > 0, try store.transferGaps().isEmpty, try store.newestTransferNumber() >= forgotten else { return }
+    guard forgotten > 0, try store.transferGaps().isEmpty, try store.newestTransferNumber() >= forgotten else {
+      return nil
+    }
     let isSame = replay.withBook { book in
       try? book.matchesForgottenTransfers { try store.transfers(from: UInt64($0 + 1), count: $1).map(\.record) }
     }
-    guard isSame != true else { return }
-    report.add(
-      Damage(
-        kind: .forgottenTransfers, table: "transfers",
-        text:
-          "the history's first \(forgotten.counted("transfer")) do not give the book's hash; balances are not affected")
-    )
+    guard isSame != true else { return nil }
+    return Damage(
+      kind: .forgottenTransfers, table: "transfers",
+      text:
+        "the history's first \(forgotten.counted("transfer")) do not give the book's hash; balances are not affected")
   }
 
   // MARK: Tables
 
   private mutating func compareTables(
-    _ derived: ScratchHistory, isWhole: Bool, through: Stamp, _ position: OrderKey
+    _ derived: ScratchHistory, isWhole: Bool, through: Stamp, hasWrongTransfers: Bool
   ) throws {
     progress(VerificationProgress(phase: .tables, done: 0, total: 1))
-    let (differences, count, rows) = try file.store.compareTables(through: through, max: options.damagesMax)
+    let (differences, count, rows) = try file.store.compareTables(
+      through: through, max: options.damagesMax, hasWrongTransfers: hasWrongTransfers)
     report.counts.rows = rows
     if let lack = try file.store.lackOfTransfers() { report.notes.append(lack) }
     for difference in differences { report.add(Damage(difference)) }

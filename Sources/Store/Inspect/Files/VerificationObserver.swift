@@ -10,6 +10,7 @@ struct VerificationObserver: HistoryObserver {
 
   private let file: NodeFile
   private let derived: ScratchHistory
+  private let lane: SideLane
   /// Up to where the derived tables of the file go.
   private let position: OrderKey
   var report: VerificationReport
@@ -37,9 +38,10 @@ struct VerificationObserver: HistoryObserver {
   private var fillDifferences: [String] = []
   private var attestationDifferences = 0
 
-  init(file: NodeFile, derived: ScratchHistory, position: OrderKey, report: VerificationReport) {
+  init(file: NodeFile, derived: ScratchHistory, lane: SideLane, position: OrderKey, report: VerificationReport) {
     self.file = file
     self.derived = derived
+    self.lane = lane
     self.position = position
     self.report = report
     rows = (try? file.store.checkpoints()) ?? []
@@ -68,10 +70,11 @@ struct VerificationObserver: HistoryObserver {
     if run.items.count == Self.runItemsMax { try flush() }
   }
 
+  /// The rows are written once the lane has finished.
   mutating func flush() throws {
     if run.isEmpty { return }
-    try derived.write(run)
-    run.removeAll()
+    try lane.start { [derived, run] in try derived.write(run) }
+    run = AppliedRun()
   }
 
   // MARK: Checkpoints

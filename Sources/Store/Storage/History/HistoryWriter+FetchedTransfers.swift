@@ -2,11 +2,13 @@ import OrderBook
 import Primitives
 
 extension HistoryWriter {
-  /// Searches the table for missing rows, whatever has removed them.
+  /// Searches the table for missing rows, whatever has removed them. It indexes all transfers again if their postings
+  /// do not add up.
   /// - Returns: the gaps, newest first.
   /// - Complexity: O(transfers).
   package func findTransferGaps() throws(StoreError) -> [ClosedRange<UInt64>] {
     if try reader.missingTransfers() != reader.transferGaps() { try writeOnRestoredRows { try noteTransferGaps() } }
+    if try reader.miscountsTransferPostings() { try writeOnRestoredRows { try index.restartTransfers() } }
     return try reader.transferGaps()
   }
 

@@ -341,7 +341,7 @@ extension Amount: SQLiteValue {
 }
 
 extension BulkStatement.Row {
-  fileprivate mutating func put(_ amount: Amount) { amount.withText { put(text: $0) } }
+  mutating func put(_ amount: Amount) { amount.withText { put(text: $0) } }
 }
 
 extension Asset: SQLiteValue {

@@ -43,7 +43,7 @@ extension HistoryWriter {
     for table in DerivedTable.all where table.scope == .state || table.name == "instruments" {
       try database.run("DELETE FROM \(table.name)")
     }
-    try database.run("DELETE FROM transfers WHERE stamp > ?", [min(seed.state.position.stamp, agreed)])
+    try deleteTransfers(where: "stamp > ?", min(seed.state.position.stamp, agreed))
     try dropReadModel()
     try insert(seed)
     if newest.last == start.mark { start.mark = spans.removeLast().first }

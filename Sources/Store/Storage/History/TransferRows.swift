@@ -7,10 +7,7 @@ extension StoreSchema {
   /// As `Transfer.idOwner`.
   static let idOwnerSQL = "CASE WHEN to_account NOT NULL THEN from_account END"
 
-  static let transferIndexesSQL = """
-    CREATE INDEX IF NOT EXISTS transfers_by_number ON transfers (number);
-    CREATE INDEX IF NOT EXISTS transfers_by_id ON transfers (id, \(idOwnerSQL));
-    """
+  static let transferNumbersSQL = "CREATE INDEX IF NOT EXISTS transfers_by_number ON transfers (number);"
 
   static let transferGapsTable = "transfer_gaps"
   static let transferGapsSQL = """
@@ -48,7 +45,7 @@ extension HistoryWriter {
 
   /// Replaces all rows from the snapshot's first transfer on. Earlier rows stay.
   func replaceTransfers(with saved: SavedTransfers) throws(StoreError) {
-    try database.run("DELETE FROM transfers WHERE number > ? OR number IS NULL", [saved.start])
+    try deleteTransfers(where: "number > ? OR number IS NULL", saved.start)
     var rows: [NumberedTransfer] = []
     try saved.forEach { (number, record) throws(StoreError) in
       rows.append(NumberedTransfer(number: UInt64(number) + 1, record: record))
@@ -56,6 +53,11 @@ extension HistoryWriter {
     }
     try insert(rows)
     try noteTransferGaps()
+  }
+
+  func deleteTransfers(where condition: String, _ value: any SQLiteValue) throws(StoreError) {
+    try database.run("DELETE FROM transfers WHERE \(condition)", [value])
+    if database.changes > 0 { try index.restartTransfers() }
   }
 
   /// - Complexity: O(transfers).
@@ -73,14 +75,15 @@ extension HistoryWriter {
       let (record, transfer) = (rows[place].record, rows[place].record.transfer)
       row.put(record.entry.stored)
       row.put(record.stamp.stored)
-      row.put(value: transfer.id)
+      row.put(id: transfer.id)
       row.put(value: transfer.from)
       row.put(value: transfer.to)
-      row.put(value: transfer.asset)
-      row.put(value: transfer.amount)
+      row.put(string: transfer.asset.description)
+      row.put(transfer.amount)
       row.put(record.rejectCause?.rawValue.stored ?? 0)
       row.put(rows[place].number.stored)
     }
+    try index.add(transfers: rows)
   }
 }
 

@@ -4,23 +4,31 @@ import Primitives
 /// invalid unless this row is intact.
 struct IndexState {
   var keys = PostingKeys()
-  /// The rows up to these primary keys have their postings. A build moves both to `Int64.max`.
+  /// The rows up to these keys have their postings. A build moves all three to `Int64.max`.
   var lastOrder: Int64
   var lastFill: Int64
+  /// It is stored last. A state without it was written by 0.6.0 or earlier, which index no transfers.
+  var lastTransfer: Int64
 
-  var isComplete: Bool { lastOrder == .max && lastFill == .max }
+  var isComplete: Bool { PostingList.allCases.allSatisfy(isComplete) }
+
+  func isComplete(_ list: PostingList) -> Bool {
+    list == .transfers ? lastTransfer == .max : lastOrder == .max && lastFill == .max
+  }
 
   static func read(from database: SQLiteConnection) throws(StoreError) -> IndexState? {
     guard try StoreSchema.hasIndexTables(database) else { return nil }
     return try database.first("SELECT state FROM index_state") { row in
-      guard let bytes = IndexChecksum.removed(from: row.raw(0)), bytes.count == 16 + 16 * PostingKeys.factorCount else {
+      let end = 16 + 16 * PostingKeys.factorCount
+      guard let bytes = IndexChecksum.removed(from: row.raw(0)), bytes.count == end || bytes.count == end + 8 else {
         return nil
       }
-      let factors = stride(from: 16, to: bytes.count, by: 16).map {
+      let factors = stride(from: 16, to: end, by: 16).map {
         UInt128(bytes.word(at: $0)) | UInt128(bytes.word(at: $0 + 8)) << 64
       }
       return IndexState(
-        keys: PostingKeys(factors: factors), lastOrder: bytes.word(at: 0).stored, lastFill: bytes.word(at: 8).stored)
+        keys: PostingKeys(factors: factors), lastOrder: bytes.word(at: 0).stored, lastFill: bytes.word(at: 8).stored,
+        lastTransfer: bytes.count > end ? bytes.word(at: end).stored : 0)
     }
   }
 
@@ -28,6 +36,7 @@ struct IndexState {
     var writer = ByteWriter()
     for last in [lastOrder, lastFill] { writer.writeFixed(last) }
     for factor in keys.factors { writer.writeFixed(factor) }
+    writer.writeFixed(lastTransfer)
     try database.run("INSERT OR REPLACE INTO index_state VALUES (1, ?)", [IndexChecksum.appended(to: writer.bytes)])
   }
 }
@@ -47,7 +56,7 @@ extension StoreSchema {
     CREATE TABLE IF NOT EXISTS index_state (id INTEGER PRIMARY KEY CHECK (id = 1), state BLOB NOT NULL);
     CREATE TABLE IF NOT EXISTS index_chunks (
       id INTEGER PRIMARY KEY,
-      list INTEGER NOT NULL,      -- 0 orders, 1 fills, 2 client order ids
+      list INTEGER NOT NULL,      -- 0 orders, 1 fills, 2 client order ids, 3 transfers
       due INTEGER,                -- pruned after this stamp; nothing for a block of the open chunk
       postings INTEGER NOT NULL,  -- in the chunk so far
       directory BLOB NOT NULL

@@ -7,7 +7,8 @@ import Primitives
 /// An SQL index would insert every order into the middle of a B-tree, which costs more as the file grows. Here a search
 /// pays instead: it reads a part of every chunk.
 ///
-/// Code that inserts rows MUST add their postings, or restart the build. Code that deletes or replaces rows need not.
+/// Code that inserts rows MUST add their postings, or restart the build. Code that deletes or replaces orders and fills
+/// need not, but code that deletes transfers MUST call `restartTransfers`.
 final class IndexWriter {
   private let reader: StoreReader
   private var database: SQLiteConnection { reader.database }
@@ -41,6 +42,18 @@ final class IndexWriter {
 
   func add(idsOf renamed: [OrderState]) throws(StoreError) {
     try post { new in for order in renamed { new.add(idOf: order) } }
+  }
+
+  func add(transfers: [NumberedTransfer]) throws(StoreError) {
+    try post { new in for row in transfers { new.add(TransferPostings(row)) } }
+  }
+
+  private func addTransfers(after number: Int64, through last: Int64) throws(StoreError) {
+    try post { new in
+      _ = try database.rows("\(TransferPostings.selectSQL) WHERE number > ? AND number <= ?", [number, last]) {
+        new.add(TransferPostings($0))
+      }
+    }
   }
 
   func addFills(after number: Int64, through last: Int64) throws(StoreError) {
@@ -93,6 +106,7 @@ final class IndexWriter {
       try chunks(.orders).append(new.orders)
       try chunks(.fills).append(new.fills)
       try chunks(.clientIDs).append(new.clientIDs)
+      try chunks(.transfers).append(new.transfers)
     }
   }
 
@@ -101,7 +115,8 @@ final class IndexWriter {
   func prune(before stamp: Stamp, postingsMax: Int) throws(StoreError) -> Bool {
     var hasMore = false
     try changeIndex { _ in
-      hasMore = try PostingList.allCases.contains {
+      // Transfers are never pruned.
+      hasMore = try [PostingList.orders, .fills, .clientIDs].contains {
         try chunks($0).prune(before: stamp, now: reader.audit.position.stamp, postingsMax: postingsMax)
       }
     }
@@ -130,8 +145,11 @@ final class IndexWriter {
   /// The file has just reached version 12 or later. Without rows it changes to the index by chunks at once.
   /// - Precondition: in a transaction, as for the following.
   func adopt() throws(StoreError) {
-    if try !hasRowsToIndex() { while try StoreSchema.dropOlderIndex(database) {} }
+    if try !hasRowsToIndex() { try StoreSchema.drop(StoreSchema.olderOrderIndexes, in: database) }
     try restart()
+    // Only now, so that the index's own tables get the same pages as in the files of 0.6.0.
+    if try !database.hasRows(in: "transfers") { try StoreSchema.drop(StoreSchema.olderTransferIndexes, in: database) }
+    try noteState()
   }
 
   /// Empties the index, for rows that have come without their postings.
@@ -139,9 +157,22 @@ final class IndexWriter {
     guard try reader.mark() >= .shares else { return }
     try database.execute(StoreSchema.emptyIndexSQL)
     let last: Int64 = try hasRowsToIndex() ? 0 : .max
-    try IndexState(lastOrder: last, lastFill: last).write(to: database)
+    try IndexState(lastOrder: last, lastFill: last, lastTransfer: startOfTransfers()).write(to: database)
     try noteState()
   }
+
+  /// Empties only the list of transfers.
+  func restartTransfers() throws(StoreError) {
+    try changeIndex { before in
+      try chunks(.transfers).removeAll()
+      var state = before
+      state.lastTransfer = try startOfTransfers()
+      try state.write(to: database)
+    }
+    try noteState()
+  }
+
+  private func startOfTransfers() throws(StoreError) -> Int64 { try database.hasRows(in: "transfers") ? 0 : .max }
 
   private func hasRowsToIndex() throws(StoreError) -> Bool {
     try database.integer("SELECT EXISTS (SELECT 1 FROM orders) OR EXISTS (SELECT 1 FROM fills)") == 1
@@ -151,21 +182,25 @@ final class IndexWriter {
     guard let before = try IndexState.read(from: database) else { return try restart() }
     var state = before
     if state.lastOrder < .max {
-      state.lastOrder = try endOfStep(in: "orders", after: before.lastOrder)
+      state.lastOrder = try endOfStep(in: "orders", by: "dot", after: before.lastOrder)
       try state.write(to: database)
       try addOrders(after: before.lastOrder, through: state.lastOrder)
     } else if state.lastFill < .max {
-      state.lastFill = try endOfStep(in: "fills", after: before.lastFill)
+      state.lastFill = try endOfStep(in: "fills", by: "number", after: before.lastFill)
       try state.write(to: database)
       try addFills(after: before.lastFill, through: state.lastFill)
+    } else if state.lastTransfer < .max {
+      state.lastTransfer = try endOfStep(in: "transfers", by: "number", after: before.lastTransfer)
+      try state.write(to: database)
+      try addTransfers(after: before.lastTransfer, through: state.lastTransfer)
     } else {
       isIndexing = try StoreSchema.dropOlderIndex(database)
     }
   }
 
-  private func endOfStep(in table: String, after key: Int64) throws(StoreError) -> Int64 {
+  private func endOfStep(in table: String, by key: String, after last: Int64) throws(StoreError) -> Int64 {
     try database.integer(
-      "SELECT rowid FROM \(table) WHERE rowid > ? ORDER BY rowid LIMIT 1 OFFSET ?", [key, sizes.stepRows - 1])
+      "SELECT \(key) FROM \(table) WHERE \(key) > ? ORDER BY \(key) LIMIT 1 OFFSET ?", [last, sizes.stepRows - 1])
       ?? .max
   }
 }

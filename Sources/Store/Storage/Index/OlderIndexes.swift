@@ -1,4 +1,5 @@
-/// The SQL indexes of files before version 12. Such a file keeps them until its index by chunks is complete.
+/// The SQL indexes that the index by chunks replaces: those of orders and fills in files before version 12, and those
+/// of transfers in the files of 0.6.0 and earlier. A file keeps them until its index by chunks is complete.
 ///
 /// A new file gets them too, and drops them at once. That puts its tables on the same pages as in the files of earlier
 /// releases, which `DamagedFile` relies on.
@@ -37,13 +38,28 @@ extension StoreSchema {
       """
     }.joined()
 
-  /// With `main`, because a salvage has attached a file with the same names.
-  private static let removals = [
+  static let olderTransferListsSQL = TransferList.allCases.map { list in
+    """
+    CREATE INDEX \(list.olderIndex) ON transfers (\(list.owner), stamp)
+      WHERE \(list.condition) AND \(list.owner) NOT NULL;
+    """
+  }.joined()
+
+  static let olderTransferIDsSQL = "CREATE INDEX transfers_by_id ON transfers (id, \(idOwnerSQL));"
+
+  /// Its statement names `main`, because a salvage has attached a file with the same names.
+  typealias Removal = (name: String, sql: String)
+
+  static let olderOrderIndexes: [Removal] = [
     (name: "orders_by_client", sql: "DROP INDEX main.orders_by_client"),
     (name: "orders_by_account", sql: "DROP INDEX main.orders_by_account"),
     (name: "orders_open", sql: "DROP INDEX main.orders_open; \(openOrdersSQL)"),
     (name: "account_fills", sql: droppingAccountFillsSQL),
   ]
+
+  static let olderTransferIndexes: [Removal] = (TransferList.allCases.map(\.olderIndex) + ["transfers_by_id"]).map {
+    ($0, "DROP INDEX main.\($0)")
+  }
 
   static let accountFillsTables = ["account_fills", "account_fills_state"]
 
@@ -58,9 +74,15 @@ extension StoreSchema {
     try file.write { try file.database.execute(droppingAccountFillsSQL) }
   }
 
-  fileprivate static func nextRemoval(_ database: SQLiteConnection) throws(StoreError) -> String? {
+  fileprivate static func nextRemoval(
+    of removals: [Removal] = olderOrderIndexes + olderTransferIndexes, _ database: SQLiteConnection
+  ) throws(StoreError) -> String? {
     let names = try database.rows("SELECT name FROM sqlite_master") { $0.string(0) }
     return removals.first { names.contains($0.name) }?.sql
+  }
+
+  static func drop(_ removals: [Removal], in database: SQLiteConnection) throws(StoreError) {
+    while let sql = try nextRemoval(of: removals, database) { try database.execute(sql) }
   }
 
   /// Drops one of them.
@@ -75,4 +97,16 @@ extension StoreSchema {
 
 extension SQLiteConnection {
   func hasOlderIndexes() throws(StoreError) -> Bool { try StoreSchema.nextRemoval(self) != nil }
+}
+
+extension TransferList {
+  fileprivate var olderIndex: String {
+    switch self {
+    case .deposits: "transfers_deposits"
+    case .withdrawals: "transfers_withdrawals"
+    case .paymentsIn: "transfers_payments_in"
+    case .paymentsOut: "transfers_payments_out"
+    case .rejected: "transfers_rejected"
+    }
+  }
 }

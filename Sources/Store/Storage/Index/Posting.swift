@@ -7,30 +7,33 @@ enum PostingList: Int64, CaseIterable, SQLiteInteger {
   case orders, fills
   /// Orders by account and client order id.
   case clientIDs
+  /// By account and `TransferList`, and by transfer id. It has exactly the `TransferPostings` of the table's rows.
+  case transfers
 
   var stored: Int64 { rawValue }
 }
 
 /// An entry of the index by account: a hint that a row may match a key.
 ///
-/// Readers check the row itself. So a posting may duplicate another posting, or remain after its row is deleted.
-struct Posting: Equatable {
+/// Readers check the row itself. So the posting of an order or a fill may duplicate another posting, or remain after
+/// its row is deleted.
+struct Posting: Hashable {
   static let hashBits = 36
   static let groupBits = 8
 
   /// A hash, and below it a group: an order's origin, or its `namesakeRank` in the list of client order ids. Timestamps
   /// and numbers ascend together within an origin, so a block of one group has narrow bounds for both.
   var key: UInt64
-  /// When the order was placed, or the fill was made.
+  /// When the order was placed, or the fill or transfer was made.
   var stamp: UInt64
-  /// The fill's number, or the order's number as its client knows it.
+  /// The number of the fill or transfer, or the order's number as its client knows it.
   var number: UInt64
   /// The bits in which the number of the order's own entry id differs from `number`. Zero unless it was resubmitted.
   var renaming: UInt64 = 0
 
-  /// The primary key of its row.
+  /// The primary key of its row; for a transfer, its number.
   func row(in list: PostingList) -> Int64 {
-    if list == .fills { return number.stored }
+    if list == .fills || list == .transfers { return number.stored }
     let own = number ^ renaming
     return Int64(own & 0xffff) &* PackedDot.originFactor &+ Int64(own >> 16)
   }
@@ -58,6 +61,13 @@ struct PostingKeys {
     key(account, sum: factors[2] &* UInt128(Posting.number(of: instrument)))
   }
 
+  func key(_ account: AccountID, _ list: TransferList) -> UInt64 {
+    key(account, sum: factors[2] &* UInt128(list.rawValue))
+  }
+
+  /// Ids without an owner share the keys of account 0.
+  func key(owner: AccountID?, _ id: TransferID) -> UInt64 { key(owner ?? AccountID(0), id) }
+
   func key(_ account: AccountID, _ id: ClientOrderID) -> UInt64 {
     if let integer = id.integer { return key(account, sum: factors[3] &* UInt128(integer)) }
     return id.withText { text in
@@ -81,6 +91,7 @@ struct NewPostings {
   private(set) var orders: [Posting] = []
   private(set) var fills: [Posting] = []
   private(set) var clientIDs: [Posting] = []
+  private(set) var transfers: [Posting] = []
 
   /// It leaves out the rows that the build of the index has yet to reach.
   init(_ state: IndexState) { self.state = state }
@@ -117,6 +128,11 @@ struct NewPostings {
     if let maker { fills.append(Posting(key: state.keys.key(maker, instrument), stamp: stamp.value, number: number)) }
     guard let taker, taker != maker else { return }
     fills.append(Posting(key: state.keys.key(taker, instrument), stamp: stamp.value, number: number))
+  }
+
+  mutating func add(_ transfer: TransferPostings) {
+    guard transfer.number.stored <= state.lastTransfer else { return }
+    transfer.forEach(state.keys) { transfers.append($0) }
   }
 }
 

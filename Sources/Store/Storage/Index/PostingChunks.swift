@@ -25,6 +25,8 @@ struct PostingChunks {
   /// Only writing needs them.
   var sizes = IndexSizes(chunk: .max)
   let database: SQLiteConnection
+  /// How many postings the list must have, if that is known.
+  var expectedCount: Int?
 
   /// A row of `index_chunks`: a closed chunk, or one block of the open chunk.
   private struct Row {
@@ -37,7 +39,13 @@ struct PostingChunks {
 
   /// The blocks of all chunks that pass a test.
   func blocks(where isWanted: (PostingBlock) -> Bool) throws(StoreError) -> [PostingBlock] {
-    try rows("", keeping: isWanted).flatMap(\.blocks)
+    var count = 0
+    let found = try rows("") { block in
+      count += block.count
+      return isWanted(block)
+    }
+    guard count == expectedCount ?? count else { throw .damagedIndex }
+    return found.flatMap(\.blocks)
   }
 
   func read(
@@ -103,12 +111,18 @@ struct PostingChunks {
     let blocks = rows.flatMap(\.blocks)
     var postings: [Posting] = []
     postings.reserveCapacity(blocks.reduce(spare) { $0 + $1.count })
-    for block in blocks {
-      try read(block, into: &postings)
-      try database.run("DELETE FROM index_blocks WHERE id = ?", [block.id])
-    }
-    for row in rows { try database.run("DELETE FROM index_chunks WHERE id = ?", [row.id]) }
+    for block in blocks { try read(block, into: &postings) }
+    try delete(rows)
     return postings
+  }
+
+  func removeAll() throws(StoreError) { try delete(rows("")) }
+
+  private func delete(_ rows: [Row]) throws(StoreError) {
+    for row in rows {
+      for block in row.blocks { try database.run("DELETE FROM index_blocks WHERE id = ?", [block.id]) }
+      try database.run("DELETE FROM index_chunks WHERE id = ?", [row.id])
+    }
   }
 
   private func insertBlock(_ postings: ArraySlice<Posting>) throws(StoreError) -> PostingBlock {
@@ -149,6 +163,8 @@ struct PostingChunks {
   }
 
   func hasRow(_ key: Int64) throws(StoreError) -> Bool {
+    // The postings of transfers never outlive their rows.
+    if list == .transfers { return true }
     let sql = list == .fills ? "SELECT 1 FROM fills WHERE number = ?" : "SELECT 1 FROM orders WHERE dot = ?"
     return try database.integer(sql, [key]) != nil
   }

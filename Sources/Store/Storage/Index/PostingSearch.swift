@@ -36,7 +36,8 @@ struct PostingSearch {
     let order = blocks.indices.map { (rank: rank(isFromEnd ? blocks[$0].high : blocks[$0].low), place: $0) }
       .sorted { $0.rank < $1.rank }
     var (rows, taken) = ([Row](), Set<Int64>())
-    var (wanted, checked) = (min(count, Int(Int32.max)), 0)
+    // A cursor's own row is often among the hits, and must not cause a second pass.
+    var (wanted, checked) = (min(count, Int(Int32.max)) + 1, 0)
     while rows.count < count {
       let hits = try best(wanted, of: order.lazy.map { ($0.rank, blocks[$0.place]) }, in: chunks)
       for hit in hits.dropFirst(checked) where rows.count < count {

@@ -28,8 +28,7 @@ extension StoreSchema {
     let countsPrevented = try countsPrevented(database)
     let keepsReadModel = try hasTable("present_pieces", database)
     let keepsMoney = try hasTable("balances", database)
-    let hasIndexes = try ![hasExportIndexes(database), hasTransferLists(database), hasTransferNumbers(database)]
-      .contains(false)
+    let hasIndexes = try ![hasExportIndexes(database), hasTransferNumbers(database)].contains(false)
     let marksHistory = try hasTable(spansTable, database)
     let missing = try missingLaterTables(database)
     if notesChanges && countsPrevented && keepsReadModel && keepsMoney && hasIndexes && marksHistory && missing.isEmpty
@@ -48,11 +47,12 @@ extension StoreSchema {
         try database.execute(moneySQL)
       }
       try database.execute(exportSQL)
-      try database.execute(transferListsSQL)
+      if isNew { try database.execute(olderTransferListsSQL) }
       try database.execute(historySQL)
       try database.execute(spansSQL)
       for table in missing { try database.execute(table.sql) }
       try addTransferNumbers(database)
+      if isNew { try database.execute(olderTransferIDsSQL) }
       if notesChanges && !countsPrevented { try database.execute(wideningChangedRowsSQL) }
       try database.execute(RowChanges.sql)
     }

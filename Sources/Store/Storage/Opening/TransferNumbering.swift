@@ -14,7 +14,7 @@ extension StoreSchema {
         try database.execute("DROP TRIGGER IF EXISTS transfers_\(event)")
       }
     }
-    try sortingTransfers(database) { try database.execute(transferIndexesSQL) }
+    try sortingTransfers(database) { try database.execute(transferNumbersSQL) }
   }
 
   /// Runs `body` with its temporary files beside the node's file, if there is anything to sort.

@@ -7,7 +7,7 @@ extension StoreReader {
     of account: AccountID, in instrument: Dot, _ stamps: ClosedRange<Stamp>, from number: UInt64, byNumber: Bool,
     count: Int, fromEnd: Bool
   ) throws(StoreError) -> [OrderState]? {
-    try withIndex { state in
+    try withIndex(.orders) { state in
       var search = PostingSearch(key: state.keys.key(account, instrument))
       (search.stamps, search.numbers) = (stamps.lowerBound.value...stamps.upperBound.value, number ... .max)
       (search.isByNumber, search.isFromEnd) = (byNumber, fromEnd)
@@ -19,7 +19,7 @@ extension StoreReader {
 
   /// - Returns: the order that the id stands for, or no order.
   func indexedOrders(of account: AccountID, named id: ClientOrderID) throws(StoreError) -> [OrderState]? {
-    try withIndex { state in
+    try withIndex(.clientIDs) { state in
       let key = state.keys.key(account, id)
       var search = PostingSearch(key: key)
       search.isFromEnd = true
@@ -38,7 +38,7 @@ extension StoreReader {
   func indexedFills(
     of account: AccountID, in instruments: [Dot], _ numbers: ClosedRange<UInt64>, count: Int, fromEnd: Bool
   ) throws(StoreError) -> [OwnedFill]? {
-    try withIndex { state in
+    try withIndex(.fills) { state in
       let wanted = Set(instruments)
       var search = PostingSearch(among: instruments.map { state.keys.key(account, $0) })
       (search.numbers, search.isByNumber, search.isFromEnd) = (numbers, true, fromEnd)
@@ -49,21 +49,63 @@ extension StoreReader {
     }
   }
 
-  /// Whether a block of a complete index is lost, or fails its checksum.
+  /// Nil also unless the index has as many postings as the table's rows must have. So a miss never rests on the
+  /// postings alone.
+  /// - Parameter read: returns the transfer with this number; nil if it does not match the query.
+  func indexedTransfers<Row>(
+    _ search: (PostingKeys) -> PostingSearch, count: Int, _ read: (Int64) throws -> Row?
+  ) throws(StoreError) -> [Row]? {
+    try withIndex(.transfers) { state in
+      try search(state.keys).rows(in: countedTransferChunks(), count: count) { number, _ in try read(number) }
+    }
+  }
+
+  // MARK: Checks
+
+  /// Whether a block of a complete list is lost, or fails its checksum.
   /// - Complexity: O(postings).
   func isIndexDamaged() throws(StoreError) -> Bool {
-    guard try IndexState.read(from: database)?.isComplete == true else { return false }
-    let isRead = try withIndex { _ in
-      var none: [Posting] = []
-      for chunks in PostingList.allCases.map(chunks) {
-        for block in try chunks.blocks(where: { _ in true }) {
-          try chunks.read(block, keys: .max ... .max, into: &none)
+    var none: [Posting] = []
+    for list in PostingList.allCases {
+      let isDamaged = try fails(list) { _ in
+        for block in try chunks(list).blocks(where: { _ in true }) {
+          try chunks(list).read(block, keys: .max ... .max, into: &none)
         }
       }
-      return true
+      if isDamaged { return true }
     }
-    return isRead == nil
+    return false
   }
+
+  /// Whether the list of transfers is complete, and yet has too few or too many postings.
+  func miscountsTransferPostings() throws(StoreError) -> Bool {
+    try fails(.transfers) { _ in _ = try countedTransferChunks().blocks { _ in false } }
+  }
+
+  /// Whether the list of transfers is complete, and yet has other postings than those of the table's rows.
+  /// - Complexity: O(transfers). It compares sums of hashes, so it needs no memory.
+  func hasWrongTransferPostings() throws(StoreError) -> Bool {
+    try fails(.transfers) { state in
+      var (difference, postings) = (0, [Posting]())
+      _ = try database.rows(TransferPostings.selectSQL) { row in
+        TransferPostings(row).forEach(state.keys) { difference &+= $0.hashValue }
+      }
+      for block in try chunks(.transfers).blocks(where: { _ in true }) {
+        postings.removeAll(keepingCapacity: true)
+        try chunks(.transfers).read(block, into: &postings)
+        for posting in postings { difference &-= posting.hashValue }
+      }
+      guard difference == 0 else { throw StoreError.damagedIndex }
+    }
+  }
+
+  /// Whether the list is complete, and the check finds it damaged.
+  private func fails(_ list: PostingList, _ check: (IndexState) throws -> Void) throws(StoreError) -> Bool {
+    guard try IndexState.read(from: database)?.isComplete(list) == true else { return false }
+    return try withIndex(list, check) == nil
+  }
+
+  // MARK: Searching
 
   private func orders(
     _ search: PostingSearch, in list: PostingList, _ state: IndexState, count: Int, where isMeant: (Order) -> Bool
@@ -79,8 +121,16 @@ extension StoreReader {
 
   private func chunks(_ list: PostingList) -> PostingChunks { PostingChunks(list: list, database: database) }
 
-  private func withIndex<Value>(_ body: (IndexState) throws -> Value) throws(StoreError) -> Value? {
-    guard let state = try IndexState.read(from: database), state.isComplete else { return nil }
+  private func countedTransferChunks() throws(StoreError) -> PostingChunks {
+    var chunks = chunks(.transfers)
+    let rows = try newestTransferNumber() &- missingTransferCount()
+    chunks.expectedCount = Int(truncatingIfNeeded: rows) &* TransferPostings.count
+    return chunks
+  }
+
+  private func withIndex<Value>(_ list: PostingList, _ body: (IndexState) throws -> Value) throws(StoreError) -> Value?
+  {
+    guard let state = try IndexState.read(from: database), state.isComplete(list) else { return nil }
     do {
       return try body(state)
     } catch {

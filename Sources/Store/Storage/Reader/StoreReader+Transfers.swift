@@ -8,6 +8,9 @@ package struct NumberedTransfer: Equatable, Sendable {
   package let record: TransferRecord
 
   package init(number: UInt64, record: TransferRecord) { (self.number, self.record) = (number, record) }
+
+  /// Reads a row that has all columns of the table.
+  init(_ row: SQLiteStatement) throws { self.init(number: row.bits(8), record: try TransferRecord(row)) }
 }
 
 /// Reads transfers by their numbers. Call these within `withTables`, and only if `numbersTransfers`.
@@ -40,36 +43,8 @@ extension StoreReader {
     try numberedTransfers("WHERE number >= ? ORDER BY number LIMIT ?", [Int64(clamping: first), count])
   }
 
-  /// The newest row with this id, up to a number. An id may be used again once it is forgotten.
-  /// - Parameter account: nil for a row of any account.
-  package func transfer(
-    _ id: TransferID, owner: AccountID?, of account: AccountID? = nil, through last: UInt64
-  ) throws(StoreError) -> NumberedTransfer? {
-    try numberedTransfers(
-      """
-      INDEXED BY transfers_by_id WHERE id = ?1 AND \(StoreSchema.idOwnerSQL) IS ?2 AND number <= ?3
-      AND (?4 IS NULL OR coalesce(from_account, to_account) = ?4) ORDER BY number DESC LIMIT 1
-      """, [id, owner, Int64(clamping: last), account]
-    ).first
-  }
-
-  /// The transfers that an account has made or was paid by, newest first, from the row `last` back.
-  package func transfers(
-    of account: AccountID, downFrom last: NumberedTransfer, count: Int
-  ) throws(StoreError) -> [NumberedTransfer] {
-    var rows: [NumberedTransfer] = []
-    for list in TransferList.allCases {
-      rows += try numberedTransfers(
-        "\(list.selection) AND (stamp, dot) <= (?2, ?3) ORDER BY stamp DESC, dot DESC LIMIT ?4",
-        [account, last.record.stamp, last.record.entry, count])
-    }
-    return Array(rows.sorted { $0.number > $1.number }.prefix(count))
-  }
-
   private func numberedTransfers(_ rest: String, _ values: [any SQLiteValue]) throws(StoreError) -> [NumberedTransfer] {
-    try database.rows("\(DerivedTable.transfers.sql.select) \(rest)", values) {
-      NumberedTransfer(number: $0.bits(8), record: try TransferRecord($0))
-    }
+    try database.rows("\(DerivedTable.transfers.sql.select) \(rest)", values, NumberedTransfer.init)
   }
 
   // MARK: Gaps

@@ -32,7 +32,7 @@ extension HistoryWriter {
     var seed = seed
     // Older transfers never change, and there may be millions.
     seed.money.transfers = nil
-    try database.run("DELETE FROM transfers WHERE stamp > ?", [seed.state.position.stamp])
+    try deleteTransfers(where: "stamp > ?", seed.state.position.stamp)
     for table in DerivedTable.all where table.scope == .state { try database.run("DELETE FROM \(table.name)") }
     try insertState(of: seed)
   }

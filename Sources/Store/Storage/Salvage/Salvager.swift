@@ -244,3 +244,12 @@ extension StoreReader {
     throw database.corrupt(found.split(separator: "\n").joined(separator: " "))
   }
 }
+
+extension Store {
+  /// Whether `checkIndexes` passes. It has its own connection, so it can run beside other reads.
+  package static func hasSoundIndexes(in directory: String) -> Bool {
+    guard let database = try? openForReading(in: directory), let identity = try? StoreSchema.readIdentity(database)
+    else { return false }
+    return (try? StoreReader(database, identity: identity, lender: nil).checkIndexes()) != nil
+  }
+}

@@ -13,6 +13,7 @@ public final class ScratchHistory {
   private(set) var firstFill: UInt64 = 0
   /// Likewise for transfers.
   private(set) var firstTransfer = 0
+  private(set) var startsFromSnapshot = false
   /// Smaller than a node's, so that the memory of a check soon stops growing with the history.
   private static let cacheKilobytes = min(16_384, Store.cacheKilobytes)
 
@@ -40,6 +41,7 @@ public final class ScratchHistory {
   public func begin(from seed: HistorySeed) throws(StoreError) {
     try store.file.writeUnsynced { try store.history.insert(seed) }
     store.reader.restartHistory(at: seed.state)
+    startsFromSnapshot = true
     (firstFill, firstTransfer) = (seed.counts.fills, seed.money.transfers?.start ?? 0)
     for (index, base) in seed.bases.enumerated() where base.head.sequence > 0 {
       try store.file.database.run(
@@ -58,6 +60,11 @@ extension StoreReader {
   package func scratchHistory() throws(StoreError) -> ScratchHistory? {
     guard isHeldStill, database.isOpen, derived == nil else { return derived }
     let scratch = try ScratchHistory()
+    // A comparison finds each row by its key.
+    for index in [
+      "orders_by_end", "orders_still_open", "fills_by_maker", "fills_by_taker", "fills_by_instrument",
+      "transfers_by_stamp",
+    ] { try scratch.store.file.writeUnsynced { try scratch.store.file.database.execute("DROP INDEX \(index)") } }
     // The open transaction sees the attached file as it is when it first reads from it.
     try database.attach(scratch.store.reader.path, as: "derived")
     derived = scratch

@@ -32,10 +32,11 @@ extension StoreReader {
   ///   - through: everything up to this timestamp has been derived; `Int64.max` if the history tables hold nothing
   ///     later.
   ///   - max: how many differences are returned for each table; all are counted.
+  ///   - hasWrongTransfers: true if forgotten transfers are known to be wrong.
   /// - Returns: the first differences of each table, how many there are, and how many rows were compared.
   /// - Complexity: O(rows × log rows).
   public func compareTables(
-    through: Stamp, max: Int
+    through: Stamp, max: Int, hasWrongTransfers: Bool = false
   ) throws(StoreError) -> (differences: [TableDifference], count: Int, rows: UInt64) {
     guard let scratch = try scratchHistory() else { return ([], 0, 0) }
     var found: [TableDifference] = []
@@ -56,12 +57,19 @@ extension StoreReader {
       found.append(TableDifference(table: "transfers", kind: .missing, name: name, columns: []))
       count += 1
     }
-    if try isIndexDamaged() {
-      let checksum = TableDifference.Column(name: "checksum", found: "wrong", derived: "right")
-      found.append(TableDifference(table: "index_blocks", kind: .differs, name: "postings", columns: [checksum]))
+    let areTransfersRight = !hasWrongTransfers && !found.contains { $0.table == "transfers" }
+    if let flaw = try indexFlaw(comparingTransfers: areTransfersRight) {
+      found.append(TableDifference(table: "index_blocks", kind: .differs, name: "postings", columns: [flaw]))
       count += 1
     }
     return (found, count, rows)
+  }
+
+  /// - Parameter comparingTransfers: false if rows are known to be wrong, which is no fault of their postings.
+  func indexFlaw(comparingTransfers: Bool) throws(StoreError) -> TableDifference.Column? {
+    if try isIndexDamaged() { return TableDifference.Column(name: "checksum", found: "wrong", derived: "right") }
+    guard comparingTransfers, try hasWrongTransferPostings() else { return nil }
+    return TableDifference.Column(name: "the list of transfers", found: "other than their table", derived: "equal")
   }
 
   /// Every row that is on one side only, or differs; at most a million are looked at.
@@ -166,6 +174,7 @@ extension DerivedTable {
   /// The condition that a row is derived whole: it is not from before the snapshot that `derived` started from.
   fileprivate func isDerived(_ row: String, in scratch: ScratchHistory) -> String {
     switch scope {
+    case .entries where !scratch.startsFromSnapshot: "1"
     case .entries:
       "\(row).sequence > coalesce((SELECT b.sequence FROM derived.derived_from b WHERE b.origin = \(row).origin), 0)"
     case .fills: "\(row).number > \(scratch.firstFill)"
