@@ -31,6 +31,9 @@ extension HistoryWriter {
     _ answer: (request: HistoryRequest, page: HistoryPage)?, since: Stamp
   ) throws(StoreError) -> HistoryFetchStep {
     var step = HistoryFetchStep.done
+    // The savepoint of a step keeps the old pages in a temporary file otherwise.
+    try database.execute("PRAGMA temp_store = MEMORY")
+    defer { try? database.execute("PRAGMA temp_store = DEFAULT") }
     try writeOnRestoredRows {
       let before = try reader.historyStart()
       guard before.lacksRows(since: since) else { return }
