@@ -52,7 +52,7 @@ private struct Writer {
   /// - Returns: after how many milliseconds the orders leave, if one arrives in each of the first `arrivals`.
   private func gathering(isHistoryBehind: Bool, arrivals: Int) -> Int? {
     var writer = Writer()
-    writer.pace.isHistoryBehind = isHistoryBehind
+    writer.pace.catchUpGathering = .milliseconds(isHistoryBehind ? 25 : 0)
     writer.send()
     return (1...100).first { milliseconds in
       writer.wait(1, becomesFinal: true)

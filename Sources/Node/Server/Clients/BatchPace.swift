@@ -28,12 +28,11 @@ struct BatchPace {
   static let farTurns: Int64 = 3
   /// The longest wait for other writers.
   static let waitMax = TimeAmount.milliseconds(10)
-  /// The longest time between two batches while order history falls behind.
-  static let catchUpGathering = TimeAmount.milliseconds(25)
-  /// That gathering ends early if no order arrives for this long, because the clients may be waiting for answers.
+  /// `catchUpGathering` ends early if no order arrives for this long, because the clients may be waiting for answers.
   static let arrivalPause = TimeAmount.milliseconds(4)
 
-  var isHistoryBehind = false
+  /// The time between two batches while order history falls behind; otherwise zero.
+  var catchUpGathering = TimeAmount.zero
   private let gathering: TimeAmount
   /// The time of a turn with a commit, smoothed.
   private var turnNanoseconds: Int64 = 0
@@ -55,7 +54,7 @@ struct BatchPace {
   private var deadline: NIODeadline { lastBatch + time(ofTurns: areWritersNear ? Self.nearTurns : Self.farTurns) }
 
   private var catchUpEnd: NIODeadline {
-    isHistoryBehind ? min(lastBatch + Self.catchUpGathering, lastArrival + Self.arrivalPause) : .distantPast
+    catchUpGathering > .zero ? min(lastBatch + catchUpGathering, lastArrival + Self.arrivalPause) : .distantPast
   }
 
   mutating func noteArrival(at now: NIODeadline) { lastArrival = now }

@@ -69,7 +69,7 @@ final class Batcher: NodePart {
     if round.final >= round.newest || !driver.waits(until: roundEnd(at: ended)) { outbox.release() }
   }
 
-  func note(isHistoryBehind: Bool) { pace.isHistoryBehind = isHistoryBehind }
+  func note(catchUpGathering time: TimeAmount) { pace.catchUpGathering = time }
 
   func note(_ round: RoundState, _ activity: AccountActivity, at now: NIODeadline) {
     pace.note(round, at: now)

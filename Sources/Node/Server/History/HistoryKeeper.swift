@@ -45,7 +45,7 @@ final class HistoryKeeper {
   /// Whether the thread has work for many wakings.
   var isCatchingUp: Bool { backlog.gap != nil || disk.report.history.isIndexing }
 
-  func isFallingBehind(at now: NIODeadline) -> Bool { strain.isFallingBehind(at: now) }
+  func neededGathering(at now: NIODeadline) -> TimeAmount { strain.gathering(at: now) }
 
   // MARK: The backlog
 

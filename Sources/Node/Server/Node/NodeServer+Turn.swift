@@ -140,7 +140,7 @@ extension NodeServer {
     disk.poll()
     if let failure = disk.report.failure { historyThreadFailed(failure) }
     history.noteProgress(at: now)
-    batcher.note(isHistoryBehind: history.isFallingBehind(at: now))
+    batcher.note(catchUpGathering: history.neededGathering(at: now))
     guard phase.isServing else { return }
     reads.wake()
     if reads.isDiskAwaited { history.hurry() }
