@@ -8,6 +8,6 @@ struct BenchCommand: AsyncParsableCommand {
     abstract: "Benchmark parts of Rialto on this machine.",
     subcommands: [
       All.self, Engine.self, ConvergeCommand.self, CompareBaselines.self, Scale.self, Sick.self, Join.self,
-      Replicate.self, Soak.self, HTTP.self, Diff.self, ReplicateChild.self,
+      Replicate.self, Soak.self, HTTP.self, Diff.self, TimeFeatures.self, ReplicateChild.self,
     ])
 }

@@ -64,7 +64,7 @@ package final class HTTPSockets: @unchecked Sendable {
 }
 
 package struct HTTPAnswer {
-  let status: Int
+  package let status: Int
   let body: ArraySlice<UInt8>
 
   package var text: String { String(decoding: body, as: UTF8.self) }

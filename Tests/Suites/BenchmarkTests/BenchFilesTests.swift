@@ -44,7 +44,9 @@ struct BenchFilesTests {
 
   @Test("every command that measures has both options")
   func everyCommand() throws {
-    for name in ["replicate", "sick", "join", "diff", "engine", "converge", "http", "soak", "scale", "baselines"] {
+    for name in [
+      "replicate", "sick", "join", "diff", "engine", "converge", "http", "soak", "scale", "baselines", "features",
+    ] {
       #expect(throws: Never.self, "\(name)") {
         try BenchCommand.parseAsRoot([name, "--csv", "a.csv", "--svg", "a.svg"])
       }

@@ -10,7 +10,7 @@ enum LaboratoryCommands {
   struct Bench: LaboratoryCommand {
     /// The benchmarks of `rialto-lab`.
     static let laboratoryNames = [
-      "all", "engine", "baselines", "scale", "sick", "join", "replicate", "soak", "http", "diff",
+      "all", "engine", "baselines", "scale", "sick", "join", "replicate", "soak", "http", "diff", "features",
     ]
 
     static let configuration = CommandConfiguration(
