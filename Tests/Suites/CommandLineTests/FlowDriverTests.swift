@@ -321,13 +321,14 @@ struct FlowDriverTests {
     await node.stop()
   }
 
-  /// A rate limit may refuse the payment alone, and the withdrawal would then be rejected for ever.
-  @Test func aTransferDoesNotOvertakeAPaymentThatALimitMayRefuse() async throws {
+  /// Outside a block, a rate limit may refuse the payment alone, and the withdrawal would then be rejected for ever.
+  @Test(arguments: [true, false]) func aTransferDoesNotOvertakeAPaymentThatALimitMayRefuse(isBlock: Bool) async throws {
     let node = try await ScriptedNode.trading { _ in .accept }
-    let driver = try await Self.driver([("a", node)])
+    let driver = try await Self.driver([("a", node)], isOrdered: isBlock)
     let rows = Self.header + "Y,a,,,,1,EUR,1,2\nY,b,,,,1,EUR,1,2\nW,c,,,,2,EUR,2,\n"
     let report = await driver.verdicts(on: await driver.run(FlowSource(try FlowFile.parse(Array(rows.utf8)))))
-    #expect(report.isGood && node.frameSizes == [2, 1])
+    #expect(report.isGood && node.frameSizes == (isBlock ? [3] : [2, 1]))
+    #expect(node.submits.allSatisfy { $0.isBlock == isBlock })
     await node.stop()
   }
 

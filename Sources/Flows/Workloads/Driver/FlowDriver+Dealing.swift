@@ -247,13 +247,17 @@ extension FlowDriver {
     }
   }
 
+  func sendsBlocks(through client: RialtoClient) -> Bool {
+    (settings.isOrdered || settings.accounts > 1) && client.takesBlocks
+  }
+
   /// A node without blocks keeps one account's commands in order too, unless it throttles or limits that account.
   /// `RowOrder` then notices it.
   func submit(
     _ commands: [EngineCommand], after: Stamp, at client: RialtoClient,
     onOutcome: @escaping @Sendable (Int, Outcome) -> Void
   ) {
-    if settings.isOrdered || settings.accounts > 1, client.takesBlocks {
+    if sendsBlocks(through: client) {
       client.submit(block: commands, after: after, onOutcome: onOutcome)
     } else {
       client.submit(commands, after: after, onOutcome: onOutcome)

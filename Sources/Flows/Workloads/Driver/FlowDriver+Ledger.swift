@@ -33,11 +33,12 @@ extension FlowDriver {
     from first: FlowPending, _ source: inout FlowSource, issued: inout Int, _ start: Int64
   ) -> [FlowPending] {
     var window = [first]
-    let (now, sender) = (Self.microseconds, lanes[0].client.account)
+    let now = Self.microseconds
+    let limited = lanes.lazy.map(\.client).first { !self.sendsBlocks(through: $0) }?.account
     while window.count < Self.windowMax {
       let due = dueTime(of: issued, start) ?? now
       let last = window[window.count - 1].operation
-      guard due <= now, let operation = source.next(if: { mayShareWindow(last, $0, sentBy: sender) }) else { break }
+      guard due <= now, let operation = source.next(if: { mayShareWindow(last, $0, limited) }) else { break }
       window.append(
         FlowPending(operation: operation, dueMicroseconds: due, clientTimeMilliseconds: first.clientTimeMilliseconds))
       issued += 1
@@ -45,11 +46,12 @@ extension FlowDriver {
     return window
   }
 
-  /// A node takes or refuses a frame whole, with one exception: beyond the rate limit of the connection's account it
-  /// refuses that account's payments. Only more of them may follow one, so that a node always takes a prefix.
-  private func mayShareWindow(_ earlier: FlowOperation, _ later: FlowOperation, sentBy sender: AccountID) -> Bool {
+  /// A node must always take a prefix of a window. A block ends at its first refusal. In any other frame, the rate
+  /// limit of the connection's account refuses only that account's payments, so only more of them may follow one.
+  /// - Parameter limited: that account; nil if the window is a block.
+  private func mayShareWindow(_ earlier: FlowOperation, _ later: FlowOperation, _ limited: AccountID?) -> Bool {
     guard let earlier = earlier.transfer, let later = later.transfer else { return false }
-    return earlier.idOwner != sender || later.idOwner == earlier.idOwner
+    return limited == nil || earlier.idOwner != limited || later.idOwner == limited
   }
 
   /// Sends a window, after all that was accepted before, and waits until it is final.
