@@ -31,8 +31,8 @@ struct DemoCommand: AsyncParsableCommand {
       lists the requests that ignored Retry-After and the orders that look doubled, or that Binance would place \
       twice. The page and FIX get no faults.
 
-      Other commands find the demo without --to or --dir, unless the current directory contains a rialto-cluster. If \
-      several demos are running, commands use the oldest, or the demo whose directory RIALTO_CLUSTER names.
+      Other commands find the demo without --to or --dir. If several demos are running, or the current directory \
+      contains a rialto-cluster, choose one with RIALTO_CLUSTER.
 
       The nodes' files are in TMPDIR or /var/tmp. A node whose database reaches \(fileMegabytesDefault) MiB restarts \
       from a snapshot and discards its old trades. However the demo ends, its nodes stop and their files are deleted.

@@ -28,9 +28,10 @@ struct NodeCommand: AsyncParsableCommand, ReviewsOptions {
       --insecure and --peer with the address of one running node; on another machine, also --listen 0.0.0.0:PORT.
 
       On SIGTERM, SIGINT (Ctrl-C) or SIGHUP the node shuts down gracefully: its accepted orders become final, and the \
-      other nodes continue without waiting for it. That takes at most one second; another Ctrl-C ends the process at \
-      once. The node stays a member, and resumes when it is started again. Under `nohup` it ignores SIGHUP. With \
-      systemd's `Type=notify` it reports ready once it listens and has read its log.
+      other nodes continue without waiting for it. That takes about a second, after up to three seconds for HTTP \
+      requests in flight; another Ctrl-C ends the process at once. The node stays a member, and resumes when it is \
+      started again. Under `nohup` it ignores SIGHUP. With systemd's `Type=notify` it reports ready once it listens \
+      and has read its log.
 
       A node that listens on all addresses (0.0.0.0 or [::]) advertises to each peer the address at which that peer \
       sees it. If peers must dial another address, for example behind a router or a container's port mapping, give \

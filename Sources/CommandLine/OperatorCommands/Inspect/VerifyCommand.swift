@@ -31,9 +31,9 @@ package struct VerifyCommand: AsyncParsableCommand, ReviewsOptions {
       rewritten from its readable parts; the old file stays as node.sqlite.damaged.
 
       Examples:
-        rialto verify n1
+        rialto verify rialto-cluster/n1
         rialto verify monday.rialto --json
-        rialto verify n1 --repair --from 127.0.0.1:7002,127.0.0.1:7003
+        rialto verify data --repair --from 127.0.0.1:7002,127.0.0.1:7003
 
       Exit codes: 0 intact (with --repair: intact now); 1 damaged; 2 undetermined.
       """)

@@ -91,8 +91,8 @@ package struct ReplayCommand: ParsableCommand, ReviewsOptions {
       Output files use ticks and lots; orders are identified by their entry ids.
 
       Examples:
-        rialto replay n1 --until 2026-11-21T22:19:07Z
-        rialto replay n1 --until 2-1841 --book book.csv --json
+        rialto replay rialto-cluster/n1 --until 2026-11-21T22:19:07Z
+        rialto replay data --until 2-1841 --book book.csv --json
         rialto replay orders.csv
         rialto replay orders.csv --trades trades.csv --book book.csv --json
         rialto replay orders.csv --events events.csv --stops stops.csv

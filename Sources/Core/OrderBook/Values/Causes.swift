@@ -28,7 +28,7 @@ public struct RejectCause: OpenEnum {
   public static let tooManyInstruments = Self(rawValue: 16)
   /// The entry became void, because the others continued without its node, and cannot take effect any more.
   public static let sealed = Self(rawValue: 17)
-  /// The book never gives it.
+  /// The book has not adopted the protocol version of the command, or has no room for another incident.
   public static let unsupported = Self(rawValue: 18)
   /// The client's time is ahead of the entry's timestamp by more than the permitted clock skew.
   public static let clientTimeAhead = Self(rawValue: 19)
