@@ -86,7 +86,9 @@ struct FeaturesReport: BenchReport {
   let size: Int
   var rows: [Row] = []
 
-  var workload: Workload { Workload("a random order flow, or payments", hasClientOrderIDs: true, gateways: 1) }
+  var workload: Workload {
+    Workload("stored history: a random order flow, or payments", accounts: 0, hasClientOrderIDs: true, gateways: 1)
+  }
   /// A wrong answer ends the benchmark at once.
   var failures: [String] { [] }
 
