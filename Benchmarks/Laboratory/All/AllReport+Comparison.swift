@@ -109,15 +109,15 @@ extension AllReport {
   }
 
   private var throughput: Comparison {
-    func nats(_ series: String) -> [System: Comparison.Cell?] {
-      [.nats: peer(.nats, in: series).cell("writes_per_second")]
+    func stores(_ series: String) -> [System: Comparison.Cell?] {
+      Dictionary(uniqueKeysWithValues: System.stores.map { ($0, peer($0, in: series).cell("writes_per_second")) })
     }
     func peak(_ workload: String, _ series: String) -> Comparison.Row {
-      row(workload + ", peak", series, peers: nats(series)) { runs($0).cell("orders_per_second") }
+      row(workload + ", peak", series, peers: stores(series)) { runs($0).cell("orders_per_second") }
     }
     func sustained(_ workload: String, _ series: String) -> Comparison.Row {
       let seconds = runs(series)["seconds"].map { " for \($0) s" } ?? ""
-      return row(workload + ", sustained" + seconds, series, peers: nats(series)) { series in
+      return row(workload + ", sustained" + seconds, series, peers: stores(series)) { series in
         rounds(series)["highest_with_tables"].map { $0 > 0 ? .figure($0) : .failure("order history lagged") }
       }
     }

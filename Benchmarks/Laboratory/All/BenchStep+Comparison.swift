@@ -26,9 +26,15 @@ struct ComparisonPlan: Hashable, Sendable {
   /// The name that the steps of the earlier program have.
   static func before(_ series: String) -> String { series + "-before" }
 
+  private static let jetStreams = ["nats", "nats-synced"]
+
+  /// The options for those of the named peers that are installed.
+  private static func beside(_ names: [String], in peers: Set<String>) -> String {
+    names.filter(peers.contains).map { " --peer \($0)" }.joined()
+  }
+
   /// The steps that are repeated in each round.
   func repeatedSteps(isQuick: Bool, seed: UInt64, peers: Set<String>) -> [BenchStep] {
-    func beside(_ names: [String]) -> String { names.filter(peers.contains).map { " --peer \($0)" }.joined() }
     let (full, steady) = isQuick ? (2, 1) : (5, 3)
     let replicate = "bench replicate --warm-up 1 --no-drain --no-latency --seconds"
     let signed = "bench http --warm-up 1 --seconds \(steady) --skip latency --skip followers --skip fix"
@@ -36,20 +42,20 @@ struct ComparisonPlan: Hashable, Sendable {
     func add(_ group: String, _ series: String, _ words: String, beside: String = "") {
       pairs.append((group, series, words + beside, words))
     }
-    add("market", "market", "\(replicate) \(full)", beside: beside(["nats"]))
+    add("market", "market", "\(replicate) \(full)", beside: Self.beside(Self.jetStreams, in: peers))
     add("market", "funded", "\(replicate) \(full) --workload funded")
     if !isQuick {
       add("job", "job", "cluster run --nodes 3 --seconds \(full)")
       add("job", "paced", "cluster run --nodes 3 --seconds 20 --pace tables")
     }
     for rate in Self.steadyRates {
-      let others = beside(["nats", "nats-synced", "etcd"])
+      let others = Self.beside(Self.jetStreams + ["etcd"], in: peers)
       let seconds = isQuick ? steady : max(steady, Self.steadyOrdersMin / rate)
       add("steady", "steady-\(rate)", "\(replicate) \(seconds) --rate \(rate)", beside: others)
     }
     for delay in Self.delaysMilliseconds {
       let words = "\(replicate) \(steady) --rate \(Self.distanceRate) --delay-ms \(delay)"
-      add("distance", "distance-\(delay)", words, beside: beside(["nats-synced", "etcd"]))
+      add("distance", "distance-\(delay)", words, beside: Self.beside(["nats-synced", "etcd"], in: peers))
     }
     pairs.append(
       ("signed", "signed", signed + (peers.contains("nginx") ? "" : " --skip nginx"), signed + " --skip nginx"))
@@ -65,7 +71,7 @@ struct ComparisonPlan: Hashable, Sendable {
   /// The steps that fill the disk. They run once, after all others.
   func historySteps(isQuick: Bool, seed: UInt64, peers: Set<String>) -> [BenchStep] {
     let paced = "bench replicate --search-tables --warm-up \(isQuick ? 4 : 8) --no-drain --seconds"
-    let (short, nats) = ("\(paced) \(isQuick ? 3 : 20)", peers.contains("nats") ? " --peer nats" : "")
+    let (short, nats) = ("\(paced) \(isQuick ? 3 : 20)", Self.beside(Self.jetStreams, in: peers))
     var steps: [BenchStep] = []
     if !isQuick {
       let peak = "bench replicate --warm-up 1 --no-drain --no-latency --seconds 5"
