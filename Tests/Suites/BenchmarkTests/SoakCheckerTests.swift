@@ -104,6 +104,19 @@ struct SoakCheckerTests {
     try expect([.changed]) { $0.followed["transfers"]?[2].replace("300", with: "301") }
   }
 
+  @Test(arguments: [("1-9", "expired", true), ("", "expired", false), ("1-9", "cancelled", false)])
+  func aRefusedOrderMayOnlyExpireAsAVoidOne(firstID: String, status: String, isSound: Bool) throws {
+    try expect(isSound ? [] : [.changed]) { history in
+      let time = "1970-01-01T00:00:07.000Z"
+      let rows = try #require(history.followed["orders"])
+      history.followed["orders"] =
+        [rows[0] + ",expires"] + rows.dropFirst().map { $0 + "," }
+        + ["4,3-2,\(firstID),late,2,BTC-USD,buy,0,\(status),\(time),\(time)"]
+      history.exported["orders"] = nil
+      history.sentOrders["late"] = .init(label: "FIX gtd", account: 2, base: "BTC", side: .buy, fate: .refused)
+    }
+  }
+
   @Test func somethingIsDoubledOrUnasked() throws {
     try expect([.doubled]) { $0.followed["orders"]?[2].replace("rejected", with: "cancelled") }
     try expect([.doubled]) { $0.followed["transfers"]?.append("3,1970-01-01T00:00:09.000Z,d1,,1,BTC,5,done") }

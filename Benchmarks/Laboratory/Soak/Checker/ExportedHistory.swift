@@ -31,6 +31,8 @@ struct ExportedHistory {
   private(set) var ends: [String: (order: SoakHistory.ReportedOrder, milliseconds: UInt64)] = [:]
   /// The first client order ids of the orders that a cancel or a replacement has named and cancelled.
   private(set) var cancelledByName: Set<String> = []
+  /// The void orders that expired without a trade. Their expiry may have passed before their resubmission.
+  private(set) var expiredVoids: Set<Dot> = []
 
   init(_ tables: [String: [String]]) throws {
     try Row.each(of: tables["orders"]) { if $0["status"] != "rejected" { try addOrder($0) } }
@@ -51,6 +53,7 @@ struct ExportedHistory {
     orders.append((order, try row.number("account"), SoakMarket.base(of: row["symbol"]), row.side("side")))
     ends[order.name] = (order, try row.milliseconds(row["status"] == "expired" ? "expires" : "time"))
     if row["reason"] == "requested" { cancelledByName.insert(order.name) }
+    if row["status"] == "expired", !row["first_id"].isEmpty, order.filledLots == 0 { expiredVoids.insert(order.id) }
     firstIDs[try row.dot("id")] = order.id
   }
 

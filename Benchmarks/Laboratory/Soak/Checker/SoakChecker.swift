@@ -62,7 +62,10 @@ struct SoakChecker {
         continue
       }
       taken[sent.label, default: 0] += 1
-      if sent.fate == .refused { report(.changed, "\(order) was refused (\(sent.label)), and has taken effect") }
+      // A gateway's second copy is rejected after the expiry. The void first copy then expires outside the book.
+      if sent.fate == .refused, !tables.expiredVoids.contains(order.id) {
+        report(.changed, "\(order) was refused (\(sent.label)), and has taken effect")
+      }
       if (sent.account, sent.base, sent.side) != (account, base, side) {
         report(.changed, "\(order) was sent as \(sent), and is exported as a \(side) of \(base) by \(account)")
       }
