@@ -351,7 +351,7 @@ extension RialtoClient {
   /// Makes the node leave its cluster. The orders that it has accepted become final, the other members continue without
   /// it, and its process exits.
   /// - Throws: `requestRefused` if the node is the only member, or if no majority agrees to remove it. The node then
-  ///   remains a member.
+  ///   remains a member. The call also throws it if no member confirms the departure; the node then stops.
   public func leaveCluster() async throws(ClientError) { _ = try await order(.leave) }
 
   private func order(_ query: Query) async throws(ClientError) -> String {

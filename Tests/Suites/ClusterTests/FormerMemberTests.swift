@@ -41,7 +41,7 @@ import Wire
       try await cluster.administrator("n2").leaveCluster()
       _ = try await cluster.waitUntilStopped("n2")
       try await eventually("its key's connection is closed") { !session.isConnected }
-      try await eventually("its departure is known") { try await cluster.knock(as: "n2") == Denial.departed.refusal }
+      #expect(try await cluster.knock(as: "n2") == Denial.departed.refusal)
 
       await expectNoClientRights(of: "n2", cluster)
       #expect(try await cluster.knock(as: "n2", with: first) == Denial.departed.refusal)
@@ -52,6 +52,52 @@ import Wire
       try await cluster.startSecure("n2", invitation: cluster.invite("n2"))
       try await cluster.waitForMembers(["n1", "n2"])
       #expect(try await cluster.connect("n1", with: Credential(node: cluster.key("n2"))).status().ready)
+    }
+  }
+
+  /// Breaks the node's links just before it sends its departure mark.
+  private func loseDepartureMark(of name: String, _ cluster: TestCluster) throws {
+    let server = try cluster.server(name)
+    cluster.log.on("this node has left the cluster") { [weak server] in
+      for (_, link) in server?.links.all ?? [] { link.abort(reason: "broken by the test") }
+    }
+  }
+
+  @Test func aLostDepartureMarkIsSentAgainToASecureMember() async throws {
+    try await withSecureCluster(2) { cluster in
+      try loseDepartureMark(of: "n2", cluster)
+      try await cluster.administrator("n2").leavePatiently()
+      #expect(try await cluster.waitUntilStopped("n2") == nil)
+      #expect(try await cluster.knock(as: "n2") == Denial.departed.refusal)
+    }
+  }
+
+  @Test func aLostDepartureMarkIsSentAgainToAnOpenMember() async throws {
+    try await withCluster(2) { cluster in
+      try await cluster.startMarket()
+      try loseDepartureMark(of: "n2", cluster)
+      try await cluster.connect("n2").leavePatiently()
+      #expect(try await cluster.waitUntilStopped("n2") == nil)
+      let status = try await cluster.connect("n1").status()
+      #expect(status.members == ["n1"] && status.dropped?.isEmpty == true)
+    }
+  }
+
+  @Test func aDepartureThatNobodyConfirmsIsReported() async throws {
+    try await withCluster(2) { cluster in
+      try await cluster.startMarket()
+      let (server, other) = (try cluster.server("n2"), cluster.key("n1").publicKey.nodeID)
+      cluster.log.on("this node has left the cluster") { [weak server] in
+        server?.links.cut([CutLink(node: other, direction: .both)])
+      }
+      let error = await #expect(throws: ClientError.self) { try await cluster.connect("n2").leavePatiently() }
+      #expect(error?.description.contains("no member has confirmed its departure; run `rialto leave n2`") == true)
+      #expect(try await cluster.waitUntilStopped("n2") == nil)
+
+      let member = try await cluster.connect("n1")
+      #expect(try await member.status().dropped?.map(\.name) == ["n2"])
+      try await member.administer(.leave(name: "n2"))
+      #expect(try await member.status().dropped?.isEmpty == true)
     }
   }
 

@@ -299,7 +299,16 @@ extension [RialtoClient] {
 /// Everything that the nodes of a cluster log.
 final class LogRecorder: Sendable, CustomTestStringConvertible {
   private let lines = Mutex<[String]>([])
-  func add(_ line: String) { lines.withLock { $0.append(line) } }
+  private let hooks = Mutex<[(text: String, run: @Sendable () -> Void)]>([])
+
+  func add(_ line: String) {
+    lines.withLock { $0.append(line) }
+    for hook in hooks.withLock({ $0 }) where strstr(line, hook.text) != nil { hook.run() }
+  }
+
+  /// Runs `body` on the thread that logs a line with this text, before that thread continues.
+  func on(_ text: String, _ body: @escaping @Sendable () -> Void) { hooks.withLock { $0.append((text, body)) } }
+
   func contains(_ text: String) -> Bool { count(text) > 0 }
   /// Every connection asks this, and `strstr` is much faster than `String.contains`.
   func count(_ text: String) -> Int { lines.withLock { $0.count { strstr($0, text) != nil } } }

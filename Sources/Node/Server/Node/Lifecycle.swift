@@ -46,6 +46,12 @@ final class Lifecycle {
     if phase.beginStop(hasFailed: hasFailed) { onStop(reason) }
   }
 
+  /// Answers the request to leave, and stops.
+  func stopAsLeft() {
+    leaving.end()?.answer(.done)
+    stopNow(nil)
+  }
+
   /// Stops without writing or sending anything more, because the node cannot keep a promise.
   func fail(_ reason: String) { stopNow(reason, hasFailed: true) }
 

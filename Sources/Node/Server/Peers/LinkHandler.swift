@@ -100,7 +100,8 @@ final class LinkHandler: NodePart {
       case PartedPeers.frameType: try extents.receive(frame, from: peer, over: link)
       case KnownIncidents.frameType: try payouts.receiveIncident(frame, from: peer)
       case AccessControl.expelledFrameType:
-        members.expelOrLog(try access.credibleKeys(in: frame, from: link, replica.viewValue))
+        let keys = try access.credibleKeys(in: frame, from: link, replica.viewValue)
+        members.receive(expelled: keys, from: link.established?.publicKey)
       case LostDisks.frameType:
         if let key = link.established?.publicKey { try lostDisks.receive(frame.body, from: key) }
       default: receive(try frame.decodePeerMessage(), from: peer, over: link)

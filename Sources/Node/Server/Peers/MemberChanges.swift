@@ -109,7 +109,7 @@ final class MemberChanges: NodePart {
     try disk.writeSmallFile { () throws(StartError) in try ExpelledFile.save(expelled, in: directory) }
   }
 
-  func expelOrLog(_ keys: [PublicKey]) {
+  private func expelOrLog(_ keys: [PublicKey]) {
     do { try expel(keys) } catch { logger.error("\(error)") }
   }
 
@@ -148,7 +148,7 @@ final class MemberChanges: NodePart {
 
   private func waitToLeave(as member: OriginIndex?) {
     driver.after(.milliseconds(PendingLeave.timeoutMilliseconds)) { [self] in
-      guard life.leaving.isInFlight else { return }
+      guard life.leaving.isInFlight, life.leaving.mark == nil else { return }
       // The members had already removed this node. It rejoins, sends what they lack, and then leaves.
       if replica.member != member { return waitToLeave(as: replica.member) }
       if leavesWithoutVoting { return left() }
@@ -177,17 +177,36 @@ final class MemberChanges: NodePart {
     }
   }
 
+  /// Stops the node once a member has its departure mark. Without the mark, the members would report the node as
+  /// missing, and let it return without an invitation.
   func left() {
+    guard life.leaving.mark == nil, !phase.isStopping else { return }
     guard !replica.isOnlyMember else { return stayAsOnlyMember() }
     logger.notice("this node has left the cluster")
-    // The departure mark keeps the members from reporting this node as missing.
-    if let mark = access.roster.departureMark(of: configuration.key.publicKey) { expelOrLog([mark]) }
+    if let mark = access.roster.departureMark(of: configuration.key.publicKey), !access.policy.expelled.contains(mark) {
+      life.leaving.mark = mark
+      expelOrLog([mark])
+    }
     let file = LeftFile(in: configuration.dataDirectory)
     do { try disk.writeSmallFile { () throws(StartError) in try file.create() } } catch {
       logger.error("\(error)")
     }
-    life.leaving.end()?.answer(.done)
-    life.stopNow(nil)
+    guard life.leaving.mark != nil else { return life.stopAsLeft() }
+    driver.after(.milliseconds(PendingLeave.confirmationMilliseconds)) { [self] in
+      guard !phase.isStopping else { return }
+      let command = "rialto leave \(configuration.name)"
+      let text = "this node stops, but no member has confirmed its departure; run `\(command)` at a member"
+      logger.warning("\(text)")
+      life.leaving.end()?.refuse(.notReady, text)
+      life.stopNow(nil)
+    }
+  }
+
+  /// Takes a peer's list of expelled nodes. A member passes on each new mark, also to the node that has sent it.
+  func receive(expelled keys: [PublicKey], from sender: PublicKey?) {
+    expelOrLog(keys)
+    guard let mark = life.leaving.mark, keys.contains(mark) else { return }
+    if access.roster.members.contains(where: { $0.node.publicKey == sender }) { life.stopAsLeft() }
   }
 
   // MARK: Addresses

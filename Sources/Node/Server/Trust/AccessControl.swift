@@ -23,8 +23,6 @@ final class AccessControl: NodePart {
   private var allowances: [AccountID: AccountAllowance]
   /// The limits of the key file. Looked up only.
   private var fileLimits: [AccountID: AccountLimits]
-  /// How many departures were sent to each peer without TLS, by its boot number. Looked up only.
-  private var departuresSent: [UInt64: Int] = [:]
   /// The accounts for which removed keys could trade, kept until the replica is notified; nil stands for all accounts.
   private var revoked: Set<AccountID?> = []
   private(set) var refusals = RefusalTally(reasons: Denial.Reason.allCases.map(\.rawValue))
@@ -251,11 +249,6 @@ final class AccessControl: NodePart {
   func sendExpelled(over link: Connection) {
     let keys = policy.expelled.filter { link.isSecure || Departure.isMark($0) }
     guard !keys.isEmpty else { return }
-    if !link.isSecure {
-      // A version from before TLS closes the link on this frame. So send it once to each process, not on every link.
-      if departuresSent.count >= Limits.peerAddressesMax { departuresSent = [:] }
-      guard departuresSent.updateValue(keys.count, forKey: link.tag) != keys.count else { return }
-    }
     var writer = ByteWriter()
     writer.writeList(keys) { $0.write($1.bytes) }
     link.write(type: Self.expelledFrameType, body: writer.bytes)
