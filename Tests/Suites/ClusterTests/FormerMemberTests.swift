@@ -55,6 +55,19 @@ import Wire
     }
   }
 
+  /// A node may learn of the view without it before the others do. Its mark then names one of their writers.
+  @Test func theMarkOfAMemberThatHasJustJoinedCounts() async throws {
+    try await withSecureCluster(1) { cluster in
+      try await cluster.startSecure("n2", invitation: cluster.invite("n2"))
+      try await cluster.waitForWriters(["n1", "n2"])
+      let (server, key) = (try cluster.server("n2"), cluster.key("n2").publicKey)
+      try await server.loop.submit {
+        server.members.receive(expelled: [server.access.roster.departureMark(of: key)].compactMap(\.self), from: nil)
+      }.get()
+      try await eventually("n1 has the mark") { cluster.log.count("a node has left or is expelled") == 2 }
+    }
+  }
+
   /// Breaks the node's links just before it sends its departure mark.
   private func loseDepartureMark(of name: String, _ cluster: TestCluster) throws {
     let server = try cluster.server(name)

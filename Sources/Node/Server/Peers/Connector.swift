@@ -125,6 +125,8 @@ final class Connector: NodePart, ConnectionOwner, @unchecked Sendable {
   }
 
   private func handshakeFailed(_ connection: Connection, reason: String) {
+    // The member has the departure mark, though its answer has not arrived.
+    if life.leaving.mark != nil, connection.refusal == Denial.departed.refusal { return life.stopAsLeft() }
     access.countFailure(of: connection)
     renewal.renew(after: connection)
     if let refusal = connection.refusal, !phase.isStopping {
@@ -158,8 +160,6 @@ final class Connector: NodePart, ConnectionOwner, @unchecked Sendable {
 
   /// Stops this node if all peers refuse it for good: another process has its key, or it has no right to join.
   private func stopIfShutOut(by refusal: Refusal, wasDialled: Bool) {
-    // A secure member confirms a departure by closing the link, and refusing the next one.
-    if life.leaving.mark != nil, refusal == Denial.departed.refusal { return life.stopAsLeft() }
     // A restart may help, since the network can change.
     if refusal.text.hasPrefix(JoinerCheck.refusalWords), wasDialled, replica.member == nil {
       return life.stopNow(refusal.text)

@@ -163,8 +163,15 @@ final class AccessControl: NodePart {
   func deny(_ connection: Connection, _ denial: Denial) {
     // The link of a member that leaves ends like this, which is no cause for a warning.
     if denial != .departed { count(denial.reason, from: connection) }
-    guard connection.established?.role == .client else { return connection.abort(reason: denial.refusal.text) }
-    sessions[connection]?.drop(denial.refusal.text)
+    if connection.established?.role == .client {
+      sessions[connection]?.drop(denial.refusal.text)
+    } else if denial == .departed {
+      // It waits for its own mark as a confirmation.
+      sendExpelled(over: connection)
+      connection.close(reason: denial.refusal.text)
+    } else {
+      connection.abort(reason: denial.refusal.text)
+    }
   }
 
   // MARK: Requests
@@ -262,7 +269,8 @@ final class AccessControl: NodePart {
         try reader.readPublicKey()
       }
     }
-    let isKnown = link.established?.publicKey.map { policy.knows($0, view) } ?? false
+    // The link of a new member still has the principal of an invitee, until it is reviewed.
+    if link.isSecure, let key = link.established?.publicKey, policy.knows(key, view) { return nodes }
     // A joining node may not know the sender yet. Departure marks ban nobody, and without `--secure` anybody could join
     // and send them. Marks for origins far beyond the known ones would only fill the list.
     let marksMax = view.origins.count + ViewLimits.firstAdmissionsMax
@@ -273,7 +281,7 @@ final class AccessControl: NodePart {
       if let origin = Departure.origin(of: key), let invitedName, view.register[origin]?.name == invitedName {
         return !view.isWriter(origin)
       }
-      return link.isSecure && isKnown || !policy.isSecure && Departure.origin(of: key).map { $0.int < marksMax } == true
+      return !policy.isSecure && Departure.origin(of: key).map { $0.int < marksMax } == true
     }
   }
 }
