@@ -149,7 +149,8 @@ package final class PeerNode: Sendable {
       return PeerDeparture.Obstacle(error)
     }
     defer { directory.release() }
-    if let obstacle = await departure.leave() {
+    // The node has left even if the last other peer stops before it can confirm that.
+    if let obstacle = await departure.leave(), !LeftFile(in: directory.node(seat.name).path).exists {
       onStay()
       try await stop()
       return obstacle

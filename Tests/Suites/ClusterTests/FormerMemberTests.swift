@@ -104,7 +104,7 @@ import Wire
         server?.links.cut([CutLink(node: other, direction: .both)])
       }
       let error = await #expect(throws: ClientError.self) { try await cluster.connect("n2").leavePatiently() }
-      #expect(error?.description.contains("no member has confirmed its departure; run `rialto leave n2`") == true)
+      #expect(error?.description.contains("no member has confirmed its departure; run `rialto leave NAME`") == true)
       #expect(try await cluster.waitUntilStopped("n2") == nil)
 
       let member = try await cluster.connect("n1")

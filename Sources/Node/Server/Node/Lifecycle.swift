@@ -43,6 +43,10 @@ final class Lifecycle {
   /// - Parameter reason: nil if the node was asked to stop.
   func stopNow(_ reason: String?, hasFailed: Bool = false) {
     if let reason { logger.critical("stopping: \(reason)") }
+    if leaving.mark != nil, let call = leaving.end() {
+      logger.warning("\(PendingLeave.unconfirmedText)")
+      call.refuse(.notReady, PendingLeave.unconfirmedText)
+    }
     if phase.beginStop(hasFailed: hasFailed) { onStop(reason) }
   }
 

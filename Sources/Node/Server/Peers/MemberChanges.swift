@@ -192,14 +192,9 @@ final class MemberChanges: NodePart {
       logger.error("\(error)")
     }
     guard life.leaving.mark != nil else { return life.stopAsLeft() }
-    driver.after(.milliseconds(PendingLeave.confirmationMilliseconds)) { [self] in
-      guard !phase.isStopping else { return }
-      let command = "rialto leave \(configuration.name)"
-      let text = "this node stops, but no member has confirmed its departure; run `\(command)` at a member"
-      logger.warning("\(text)")
-      life.leaving.end()?.refuse(.notReady, text)
-      life.stopNow(nil)
-    }
+    // A node that leaves without voting would propose its removal at the next tick.
+    if replica.member != nil { driver.cancelTick() }
+    driver.after(.milliseconds(PendingLeave.confirmationMilliseconds)) { [self] in life.stopNow(nil) }
   }
 
   /// Takes a peer's list of expelled nodes. A member passes on each new mark, also to the node that has sent it.

@@ -11,6 +11,8 @@ final class PendingLeave {
   /// The replica ends a hand-over within a second, unless it stands still or waits for its disk.
   static let handOverMillisecondsMax: Int64 = 1_500
   static let onlyMemberText = "this node is the only member: nobody else would have its orders; stop it instead"
+  static let unconfirmedText =
+    "this node stops, but no member has confirmed its departure; run `rialto leave NAME` at a member"
 
   private var call: ClientCall?
   private(set) var isHandingOver = false
