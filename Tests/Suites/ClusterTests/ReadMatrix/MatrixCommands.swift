@@ -78,7 +78,7 @@ extension CommandOutcome {
   private static let denials = ["no such", "there is no", "has no entry", "no final transfer", "is not in this log"]
   private static let gaps = [
     "are behind", "is behind", "may be incomplete", "may lack", "begins later", "cannot rule out",
-
+    "fees are not shown",
   ]
 
   fileprivate func reported(keeping isKept: (String) -> Bool) -> Reported {

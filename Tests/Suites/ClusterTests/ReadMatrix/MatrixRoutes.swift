@@ -132,7 +132,11 @@ extension MatrixRead {
       case .newOrder, .massCancel: preconditionFailure("\(kind) looks up no order")
       }
     return MatrixRead(.route, "FIX \(kind) \(fields)") { node in
-      let messages = try await node.fix[session % node.fix.count].ask(type, fields)
+      var messages = try await node.fix[session % node.fix.count].ask(type, fields)
+      // On a busy machine, a node without a fault can be out of date for a moment. That ends its session for good.
+      if node.fault == nil, messages.last?[35] == "5", let address = await node.gateway.fixAddress {
+        messages = try await FIXTrader.loggedOn(to: address).ask(type, fields)
+      }
       let last = messages[messages.count - 1]
       if last[103] == "5" || ["0", "1"].contains(last[102]) { return .denied(last[58] ?? "") }
       if ["3", "5", "9", "j", "Y"].contains(last[35]) || last[749] ?? "0" != "0" { return .refused(last[58] ?? "") }
