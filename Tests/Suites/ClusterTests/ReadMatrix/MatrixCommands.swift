@@ -78,7 +78,6 @@ extension CommandOutcome {
   private static let denials = ["no such", "there is no", "has no entry", "no final transfer", "is not in this log"]
   private static let gaps = [
     "are behind", "is behind", "may be incomplete", "may lack", "begins later", "cannot rule out",
-    "fees are not shown",
   ]
 
   fileprivate func reported(keeping isKept: (String) -> Bool) -> Reported {
@@ -96,6 +95,7 @@ extension CommandOutcome {
         ["more fill", "rebuilding", #""checkpoint_hash":null"#].contains(where: output.contains)
         ? output : notes.first { !$0.contains(stale) && Self.gaps.contains(where: $0.contains) }
     }
+    reported.lacksPeer = errors.contains("fees are not shown")
     reported.isStale = errors.contains(stale) || output.contains(#""stale":""#)
     return reported
   }

@@ -9,6 +9,8 @@ struct Reported: Sendable {
   var caveat: String?
   /// The reader has warned that the node may be out of date. That excuses an old answer, but not every denial.
   var isStale = false
+  /// It lacks details that a joiner gets from another member. That excuses nothing: the joiner is asked again.
+  var lacksPeer = false
 
   private static let denial = "denied"
   var isDenial: Bool { answer == Self.denial }
@@ -64,12 +66,15 @@ struct MatrixRead: Sendable {
     (self.surface, self.name, self.denial, self.body) = (surface, name, denial, body)
   }
 
-  /// A node without a fault is asked until it answers, because it may refuse on a busy machine.
+  /// A node without a fault is asked until it answers, because it may refuse on a busy machine. There, the members
+  /// may also be too slow for a joiner.
   func ask(_ node: MatrixNode) async throws -> Reported {
     let deadline = ContinuousClock.now + .seconds(Patience.seconds / 2)
     while true {
       let reported = await askOnce(node)
-      let isPassing = reported.isCrowded || node.fault == nil && (reported.caveat != nil || reported.isStale)
+      let isPassing =
+        reported.isCrowded || node.fault == nil && (reported.caveat != nil || reported.isStale)
+        || node.fault == .joinFromSnapshot && reported.lacksPeer
       guard isPassing, .now < deadline else { return reported }
       try await Task.sleep(for: .milliseconds(200))
     }

@@ -15,9 +15,9 @@ extension RialtoClient {
       return .answer(try await book(symbol: symbol, depth: depth, level: level).sides)
     case .order(let reference, let level):
       let detail = try await order(reference, level: level)
-      // If the members that have its past are busy, a tentative read gets the order with a time of zero.
-      if level == .tentative, detail.stamp == .zero { return .answer(detail, lacking: "its time is unknown") }
-      return .answer(detail, lacking: detail.fillsOmitted > 0 ? "fills are omitted" : nil)
+      var reported = Reported.answer(detail, lacking: detail.fillsOmitted > 0 ? "fills are omitted" : nil)
+      reported.lacksPeer = detail.stamp == .zero
+      return reported
     case .openOrders(_, let level): return .answer(try await openOrders(level: level))
     case .trades(let symbol, let count, let level):
       return .answer(try await trades(symbol: symbol, count: count, level: level))
