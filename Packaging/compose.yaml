@@ -25,7 +25,7 @@ x-folders:
   - &tls {type: bind, source: ./tls, target: /run/tls, read_only: true, bind: {create_host_path: false}}
 
 x-container: &container
-  image: ${RIALTO_IMAGE:-localhost/rialto:0.7.0}
+  image: ${RIALTO_IMAGE:-localhost/rialto:0.8.0}
   restart: unless-stopped
   read_only: true
   tmpfs: [/tmp]

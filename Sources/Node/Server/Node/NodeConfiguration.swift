@@ -8,7 +8,7 @@ import RialtoClient
 
 /// The settings with which a node starts.
 public struct NodeConfiguration: Sendable {
-  public static let version = "0.7.0"
+  public static let version = "0.8.0"
 
   public var genesis: Genesis
   /// The name under which it joins, if it is not in the member list.
