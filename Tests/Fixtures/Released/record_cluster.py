@@ -18,7 +18,7 @@ from waiting import PATIENCE_SECONDS, wait_for
 
 FINAL = "--wait-final 60s"
 # The first release with each feature. The two releases of 0.1.0 differ, so `Recorder` asks them for their commands.
-MONEY, CONTROLS, RETENTION = (0, 3), (0, 4), (0, 6)
+MONEY, CONTROLS, RETENTION, COVERED_BUYS = (0, 3), (0, 4), (0, 6), (0, 7)
 
 
 class Recorder(Cluster):
@@ -85,7 +85,8 @@ class Recorder(Cluster):
         """Every founder logs orders, before and after a snapshot."""
         funded = "--funded --maker-fee 0.001 --taker-fee 0.002" if self.version >= MONEY else ""
         self.do(f"instrument define BTC-USD --tick 1 --lot 0.01 {funded}")
-        self.do("instrument define ETH-EUR --tick 1 --lot 1")
+        unfunded = "--unfunded" if self.version >= COVERED_BUYS else ""
+        self.do(f"instrument define ETH-EUR --tick 1 --lot 1 {unfunded}")
         wait_for("the instruments", lambda: all("ETH-EUR" in self.do("instrument list", at) for at in self.founders))
         if self.version >= MONEY:
             self.do("funds deposit 10 BTC --account 1 --id coins")
@@ -107,6 +108,15 @@ class Recorder(Cluster):
         if self.version >= CONTROLS:
             self.do("account set --account 1 --max-open-orders 50")
             self.do(f"order oco sell 1 BTC-USD --price 1200 --stop 700 --account 1 {FINAL}")
+        if self.version >= COVERED_BUYS:
+            self.buy_too_much()
+
+    def buy_too_much(self) -> None:
+        """Protocol version 7 rejects this market buy. Earlier versions would fill what the balance covers."""
+        self.do("funds deposit 150 USD --account 7 --id too-little")
+        line = f"order place buy 0.5 BTC-USD --market --account 7 --client-id uncovered --json {FINAL}"
+        order = json.loads(self.run(*line.split(), at="n1").stdout)
+        assert (order["state"], order["reason"]) == ("rejected", "insufficientFunds"), order
 
     def forget_transfers(self) -> None:
         """The book forgets the transfers so far, and remembers the next one for a century."""
@@ -130,6 +140,8 @@ class Recorder(Cluster):
             lines.append("funds history --account 2")
         if self.version >= RETENTION:
             lines.append("funds retention")
+        if self.version >= COVERED_BUYS:
+            lines += ["order show --client-id uncovered --final --account 7", "funds show --final --account 7"]
         if self.version >= MONEY and self.is_secure:
             lines.append("account list")
         self.write_answers("answers.json", ((line, self.do(f"{line} --json")) for line in lines))
@@ -155,6 +167,8 @@ class Recorder(Cluster):
         for price, name in enumerate(self.members, 100):
             self.processes[name].send_signal(signal.SIGCONT)
             line = f"order place buy 1 ETH-EUR --price {price} --account 4 --client-id tentative-{name} --json"
+            if self.version >= COVERED_BUYS:
+                line += " --tentative"
             orders[name] = json.loads(self.do(line, at=name))["id"]
             if name != self.members[-1]:
                 self.processes[name].send_signal(signal.SIGSTOP)

@@ -29,15 +29,12 @@ class MixedCluster(Cluster):
         for name in FOUNDERS:
             self.start_member(name)
         self.wait_for_members()
-        # In 0.6.0 that is the default, and has no flag.
-        unfunded = ["--unfunded"] if "--unfunded" in self.rialto("instrument", "define", "--help") else []
-        self.rialto("instrument", "define", "BTC-USD", *unfunded, at="n1")
+        self.rialto("instrument", "define", "BTC-USD", "--unfunded", at="n1")
         wait_for("BTC-USD", lambda: all("BTC" in self.rialto("instrument", "list", at=name) for name in FOUNDERS))
 
     def set_secure(self, is_secure: bool) -> None:
         self.is_secure = is_secure
         self.default_key = ADMIN_KEY if is_secure else None
-        # 0.6.0 has no --insecure, and only warns about the variable. So one setting serves both programs.
         self.launcher = () if is_secure else ("env", "RIALTO_INSECURE=true")
 
     def secured(self) -> Self:

@@ -7,7 +7,6 @@ import threading
 from collections.abc import Iterator
 from functools import partial
 from pathlib import Path
-from typing import Any
 
 from cluster import FOUNDERS
 from mixed_cluster import ACCOUNTS, ORDER, MixedCluster
@@ -144,31 +143,19 @@ def expect_all_kept(cluster: MixedCluster, traders: Traders) -> None:
             assert succeed(http, cluster.request(account, "GET", "myTrades", symbol="BTCUSD")), (name, account)
 
 
-def buy_too_much(cluster: MixedCluster, name: str) -> Any:
-    """An account with 15 EUR sends a market buy that costs 20. Returns its final result."""
-
-    def run(line: str) -> str:
-        return cluster.run(*line.split(), at="n1").stdout
-
-    run(f"funds deposit 2 ETH --account 5 --id ETH-{name}")
-    run(f"funds deposit 15 EUR --account 6 --id EUR-{name}")
-    run("order place sell 2 ETH-EUR --price 10 --account 5 --wait-final 60s")
-    return json.loads(run("order place buy 2 ETH-EUR --market --account 6 --wait-final 60s --json"))
-
-
-def expect_version_7(cluster: MixedCluster) -> None:
-    """The cluster rises by itself, and then rejects the order that it let trade before."""
-    wait_for("protocol version 7", lambda: '"rules":7' in cluster.rialto("log", cluster.address("n1"), "--json"))
-    order = buy_too_much(cluster, "after")
-    assert (order["state"], order["reason"]) == ("rejected", "insufficientFunds"), order
+def downgrade_one(old: MixedCluster, new: MixedCluster, traders: Traders) -> None:
+    """A member goes back to the released program on its directory, and is upgraded again."""
+    for cluster in (old, new):
+        cluster.stop(FOUNDERS[-1])
+        cluster.start_member(FOUNDERS[-1])
+        cluster.wait_for_members()
+        traders.wait_for_orders()
 
 
 def upgrade(old: MixedCluster, program: str) -> int:
     """A released gateway and a current one take orders all the while. Returns the number of orders."""
     new = old.using(program)
     old.rialto("funds", "deposit", "123.45", "USD", "--account", 1, "--id", "before", at="n1")
-    order = buy_too_much(old, "before")
-    assert (order["state"], order["reason"]) == ("cancelled", "insufficientFunds"), order
     old.start_observer(OBSERVER, *(invitation(old) if old.is_secure else ()))
     wait_for_agreement(old)
     old.start_gateway("released", FOUNDERS)
@@ -176,7 +163,7 @@ def upgrade(old: MixedCluster, program: str) -> int:
     traders = Traders(new)
     with traders.trading():
         roll(new, traders)
-        expect_version_7(new)
+        downgrade_one(old, new, traders)
         if not new.is_secure:
             make_secure(new, traders)
     expect_all_kept(new.secured(), traders)

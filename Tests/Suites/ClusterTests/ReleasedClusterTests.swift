@@ -17,7 +17,7 @@ import Wire
 @Suite(.takesTurns, .endsIfItHangs) struct ReleasedClusterTests {
   private static let withoutBackups = ["46244c0-two", "46244c0-three", "0d73651-two-of-three", "0d73651-three"]
   private static let withBackups = [
-    "8891448b-three", "7fd8f151-three", "19ec85d8-three", "ff8001dc-three", "ff8001dc-protocol-2",
+    "8891448b-three", "7fd8f151-three", "19ec85d8-three", "ff8001dc-three", "ff8001dc-protocol-2", "d62c710f-three",
   ]
   /// The upgrade to version 7 waits over three seconds for observers, so only two early clusters await it.
   private static let awaitingUpgrade = ["46244c0-three", "ff8001dc-protocol-2"]
@@ -53,7 +53,7 @@ import Wire
     try await cluster.running(["n1", "n2"], genesis: "genesis.json") { servers in
       try await cluster.expectRecordedAnswers(at: servers[0])
       try await cluster.trade(at: servers[1])
-      try await cluster.waitForRules(.version6, at: servers)
+      try await cluster.waitForRules(max(.minimum, Rules(rawValue: cluster.facts.rules)), at: servers)
       try await cluster.running(["n3"], genesis: "genesis.json", beside: servers) { last in
         try await cluster.waitForRules(.newest, at: servers + last)
         // The order that only n3 held is void, and too old to take effect when it is resubmitted.
@@ -96,6 +96,8 @@ private struct RecordedCluster {
   struct Facts: Decodable {
     let members: [String]
     let secure: Bool
+    /// The protocol version.
+    let rules: UInt8
     /// The account of each file with a valid key.
     let keys: [String: UInt64]
     /// The files with a removed key.
@@ -274,8 +276,10 @@ private struct RecordedCluster {
     guard let cursor = facts.cursor else { return }
     for file in try FileManager.default.contentsOfDirectory(atPath: folder.path) where file.hasSuffix(".csv") {
       let table = file == "resumed.csv" ? "fills --after \(cursor)" : String(file.dropLast(".csv".count))
-      let line = "export \(table) --format csv" + (table == "orders" ? " --no-protection" : "")
-      let (exported, rows) = (try await ask(line, at: [server]).output, try text(file))
+      let rows = try text(file)
+      let hasOldColumns = table == "orders" && !rows.contains("take_profit")
+      let line = "export \(table) --format csv" + (hasOldColumns ? " --no-protection" : "")
+      let exported = try await ask(line, at: [server]).output
       #expect(exported.hasPrefix(rows), "\(file)")
     }
   }
