@@ -84,7 +84,7 @@ extension JoinRun {
 
   private func waitUntil(_ member: String, writes: Bool) async throws {
     try await wait(for: "\(member) \(writes ? "a writer again" : "dropped")", everyMilliseconds: 50) {
-      try await cluster.all(Self.traders) { status, _ in status.writerNames.contains(member) == writes }
+      try await cluster.all(Self.traders) { status, _ in status.writers.contains(member) == writes }
     }
   }
 

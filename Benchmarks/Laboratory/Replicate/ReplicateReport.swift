@@ -166,7 +166,7 @@ extension ReplicateReport.Run {
         return sum + new - old
       }
     }
-    journalBytes = sum(names) { $0.journalBytes ?? 0 }
+    journalBytes = sum(names) { $0.journalBytes }
     counts = nil
     let first = Array(names.prefix(1))
     guard sealed.isEmpty, let entries = sum(first, \.entries), let fills = sum(first, \.fills),

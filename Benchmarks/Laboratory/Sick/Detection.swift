@@ -31,7 +31,7 @@ struct Detection: Sendable {
         default: break
         }
       }
-      let drops = (status.writerChanges ?? []).filter { !$0.writes && $0.at >= start }
+      let drops = status.writerChanges.filter { !$0.writes && $0.at >= start }
       alsoDropped.formUnion(drops.map(\.member).filter { $0 != victim })
       guard let drop = drops.first(where: { $0.member == victim }) else { continue }
       let at = drop.at

@@ -45,7 +45,7 @@ extension BenchCommand.Sick {
       // The fault of a node that a false alarm has dropped would cost nothing.
       try await cluster.waitForMembers(everyMilliseconds: Self.pollMilliseconds)
       let before = try await cluster.statuses(others)
-      run.healthyWritersDropped = before.compactMap(\.writersDropped).max()
+      run.healthyWritersDropped = before.map(\.writersDropped).max()
       let origin = try await cluster.status(victim)?.origin
       sick = try await Timing.period { try await cluster.inflict(run.fault, on: victim, seconds: seconds) }
       let after = try await cluster.statuses(others)

@@ -166,7 +166,7 @@ struct RealConvergence {
   }
 
   private static func batchesSent(_ status: NodeStatus) -> UInt64 {
-    status.cluster.framesByKind?[PeerMessage.Kind.batch.name] ?? 0
+    status.cluster.framesByKind[PeerMessage.Kind.batch.name] ?? 0
   }
 
   /// The counters of all nodes together since they started, and the status of each.
@@ -177,7 +177,7 @@ struct RealConvergence {
     for status in statuses {
       sum.bytes += status.bytesSent
       sum.messages += status.messagesSent
-      sum.framesByKind.merge(status.cluster.framesByKind ?? [:], uniquingKeysWith: +)
+      sum.framesByKind.merge(status.cluster.framesByKind, uniquingKeysWith: +)
       sum.duplicates += status.duplicateBatches
     }
     return (sum, statuses)

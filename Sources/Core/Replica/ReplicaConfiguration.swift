@@ -21,6 +21,8 @@ public struct ReplicaConfiguration: Sendable {
   public var writers = WriterConfiguration()
   /// Tests lower it, to stand in for the previous release, or to keep a lone node at its stored version.
   public var rulesMax = Rules.newest
+  /// The oldest protocol version that a peer may name as its newest.
+  package var peerRulesMin = Rules.minimum
   /// The budget that this node logs when it adopts a protocol version. Simulations use small ones.
   package var stepBudget = StepBudget.standard
   /// Where this node listens, as others should dial it.

@@ -12,7 +12,7 @@ struct NodeChanges {
     if status.view != view {
       let data = JSONLine([
         "view": status.view, "members": status.members, "at_ms": status.viewEnteredAt / 1_000,
-        "writers": status.writerNames,
+        "writers": status.writers,
       ])
       changes.append(("view", data))
     }

@@ -48,9 +48,6 @@ function drawPicture() {
     (node, member) => drawNode(node, member, places.get(member.name)));
   drawLines(byId("links"), gossipLinks(), places, radius);
   drawLines(byId("hops"), tracedNodes().map(({ from, name }) => ({ from, to: name })), places, radius + 4);
-  const older = cluster.members.filter(({ state, gossips_to }) => state === "up" && !gossips_to);
-  show(byId("link-note"), "Lines are gossip links; a link is dashed if only one end reports it."
-    + (older.length ? ` These nodes run a version that reports no links: ${namesOf(older)}.` : ""));
   drawBooks();
   drawMutex();
   drawDamage();

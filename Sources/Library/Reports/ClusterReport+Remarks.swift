@@ -11,7 +11,7 @@ extension ClusterReport {
     guard verdict.reason != .lostDisks, verdict.reason != .replaced else { return [] }
     let statuses = nodes.compactMap(\.reading?.status)
     let lock = verdict.reason == .payouts ? nil : statuses.compactMap(\.payoutLock).first
-    let isRestored = statuses.contains { $0.awaitsReconciliation == true && $0.ready && $0.payoutLock == nil }
+    let isRestored = statuses.contains { $0.awaitsReconciliation && $0.ready && $0.payoutLock == nil }
     let locks = [lock, isRestored ? Self.restoreLock : nil].compactMap(\.self)
     // The other side of an injected cut may not have been asked. The verdict explains its absence.
     let cut: [String] = verdict.reason == .injected ? statuses.flatMap(\.cutFrom) : []

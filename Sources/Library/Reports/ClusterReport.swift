@@ -211,10 +211,8 @@ extension ClusterReport.Node {
     ])
   }
 
-  /// Nil if the node does not report them.
+  /// Nil if the node has not answered.
   private var gossipPeers: [String]? {
-    guard let peers = reading?.status.cluster.peers.filter(\.connected) else { return nil }
-    guard peers.allSatisfy({ $0.gossips != nil }) else { return nil }
-    return peers.filter { $0.gossips == true }.map(\.name).sorted(byName: \.self)
+    reading?.status.cluster.peers.filter { $0.connected && $0.gossips }.map(\.name).sorted(byName: \.self)
   }
 }

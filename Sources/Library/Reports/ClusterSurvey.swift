@@ -209,8 +209,7 @@ package actor ClusterSurvey {
       node.isSame(name: status.name, id: status.nodeID)
         || status.knownNodes.contains { node.isSame(name: $0.name, id: $0.id) }
     }
-    // Only a node that tracks former members can tell one that has left from one that has crashed.
-    return !isKnown && statuses.contains { $0.dropped != nil }
+    return !isKnown && !statuses.isEmpty
   }
 
   /// Drops the old addresses of nodes that have moved, and nodes that have left.
@@ -254,6 +253,6 @@ extension ClientError {
 extension NodeStatus {
   /// The other members, and the former ones that are missed.
   fileprivate var knownNodes: [(name: String, id: String?, address: String)] {
-    self.peers.map { ($0.name, $0.nodeID, $0.address) } + (self.dropped ?? []).map { ($0.name, nil, $0.address) }
+    self.peers.map { ($0.name, $0.nodeID, $0.address) } + self.dropped.map { ($0.name, nil, $0.address) }
   }
 }

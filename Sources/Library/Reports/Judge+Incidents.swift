@@ -195,7 +195,7 @@ extension ClusterReport {
 
   /// When a member that a finding blames was right again; nil unless it is.
   ///
-  /// The node that blames cannot know that in every case, and one of version 0.6.0 never does.
+  /// The node that blames cannot know that in every case.
   func end(of blame: NodeFinding) -> UInt64? {
     guard !blame.isOwn, !blame.isOpen else { return nil }
     let node = node(blamedBy: blame)
@@ -218,7 +218,7 @@ extension ClusterReport {
       $0.kind == .added && $0.member == fork.member && $0.at / 1_000 >= fork.noticedAt
     }
     // The nodes forget old events, and the author may have been removed again since, for its silence.
-    let isRecent = newest.allSatisfy { $0.clockMilliseconds ?? 0 < fork.noticedAt + Judge.repairedMillisecondsMax }
+    let isRecent = newest.allSatisfy { $0.clockMilliseconds < fork.noticedAt + Judge.repairedMillisecondsMax }
     let isAway = node?.isMember == false && returns.isEmpty && isRecent
     return isOpen || isAway ? nil : returns.map { $0.at / 1_000 }.min() ?? fork.changedAt
   }

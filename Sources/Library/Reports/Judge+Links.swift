@@ -3,7 +3,7 @@ import RialtoClient
 /// The rules about nodes that are cut off, or that do not answer.
 extension Judge {
   func partition() -> ClusterVerdict? {
-    let members = up.filter { $0.status.isObserver != true && !($0.status.isStarting && $0.status.cutFrom.isEmpty) }
+    let members = up.filter { !$0.status.isObserver && !($0.status.isStarting && $0.status.cutFrom.isEmpty) }
     let sides = members.groups { $0.status.isConnected(to: $1.status) || $1.status.isConnected(to: $0.status) }
     var isolated = sides.dropFirst().joined().sorted().map { members[$0].node }
     // The other side of an injected cut may not have been asked.
@@ -77,7 +77,7 @@ extension Judge {
 
   /// When the others dropped a node as a writer; nil if they have not, or do not remember it.
   func lastSign(of node: Node) -> UInt64? {
-    let changes = up.filter { $0.status.view == report.view }.flatMap { $0.status.writerChanges ?? [] }
+    let changes = up.filter { $0.status.view == report.view }.flatMap { $0.status.writerChanges }
     let last = changes.filter { $0.member == node.name }.max { $0.at < $1.at }
     return last.flatMap { $0.writes ? nil : $0.at / 1_000 }
   }

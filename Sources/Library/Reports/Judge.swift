@@ -46,7 +46,7 @@ struct Judge {
   }
 
   /// The cluster's time, by its nodes' own word.
-  var now: UInt64 { up.compactMap(\.status.clockMilliseconds).max() ?? 0 }
+  var now: UInt64 { up.map(\.status.clockMilliseconds).max() ?? 0 }
 
   func time(_ milliseconds: UInt64) -> String {
     guard milliseconds + Self.undatedMillisecondsMax < now else { return ClusterVerdict.time(milliseconds) }
@@ -66,8 +66,8 @@ struct Judge {
   // MARK: Locked
 
   private func lostDisks() -> ClusterVerdict? {
-    guard let lost = up.compactMap(\.status.lostDisks).first(where: { !$0.isEmpty }) else { return nil }
-    let survivors = up.map(\.status).filter { $0.lostDisks?.isEmpty == false && $0.origin != nil }
+    guard let lost = up.map(\.status.lostDisks).first(where: { !$0.isEmpty }) else { return nil }
+    let survivors = up.map(\.status).filter { !$0.lostDisks.isEmpty && $0.origin != nil }
     var verdict = ClusterVerdict(.locked, .lostDisks, nodes: lost)
     verdict.summary =
       "a majority of the disks is gone (\(lost.joined(separator: ", "))), or was set back to older copies"

@@ -36,9 +36,9 @@ extension MetricsText {
       uses.map { (["limit": $0.limit.name], "\($0.max)") })
     counters(
       "rialto_snapshots_dropped_total", "Snapshots that were due, and were skipped or abandoned.", by: "cause",
-      status.droppedSnapshots ?? [:])
-    counters("rialto_gossip_frames_total", "Frames sent to other members.", by: "kind", status.framesByKind ?? [:])
-    counters("rialto_gossip_bytes_total", "Bytes sent to other members.", by: "kind", status.bytesByKind ?? [:])
+      status.droppedSnapshots)
+    counters("rialto_gossip_frames_total", "Frames sent to other members.", by: "kind", status.framesByKind)
+    counters("rialto_gossip_bytes_total", "Bytes sent to other members.", by: "kind", status.bytesByKind)
     add(status.longestTurn, as: "rialto_longest_turn", "the most processor time since the start")
     add(status.recentLongestTurn, as: "rialto_recent_longest_turn", "the most processor time in the last minutes")
     add(status.recentSlowestTurn, as: "rialto_recent_slowest_turn", "the most wall time in the last minutes")
@@ -53,11 +53,10 @@ extension MetricsText {
     counters(
       "rialto_refusals_total",
       "Connections and commands refused for a missing permission or an exceeded limit.",
-      by: "reason", status.refusals ?? [:])
-    if let delays = status.condition.correctionDelays {
-      histogram("rialto_correction_delay_seconds", "Time from a tentative answer until its correction.", delays)
-    }
-    guard let latencies = status.latencies else { return }
+      by: "reason", status.refusals)
+    histogram(
+      "rialto_correction_delay_seconds", "Time from a tentative answer until its correction.", status.correctionDelays)
+    let latencies = status.latencies
     histogram(
       "rialto_accepted_latency_seconds", "Time from the arrival of a command until it is on this node's disk.",
       latencies.accepted)
@@ -85,17 +84,17 @@ extension MetricsText {
     family("rialto_node_missing", "gauge", "1 for each missing node.", missing.map { (["peer": $0], "1") })
     family(
       "rialto_member_writing", "gauge", "Whether a member of the view is a writer.",
-      Set(status.members).sorted().map { (["peer": $0], status.writerNames.contains($0) ? "1" : "0") })
+      Set(status.members).sorted().map { (["peer": $0], status.writers.contains($0) ? "1" : "0") })
     family(
       "rialto_member_holding_up", "gauge", "1 for each member that holds up finality.",
-      Set(status.holdingUp ?? []).sorted().map { (["peer": $0], "1") })
+      Set(status.holdingUp).sorted().map { (["peer": $0], "1") })
     family(
       "rialto_upgrade_awaits", "gauge", "1 for each node whose old binary delays a protocol upgrade.",
       Set(status.upgradeAwaits ?? []).sorted().map { (["peer": $0], "1") })
     family(
       "rialto_sync_running_seconds", "gauge", "How long the current sync has lasted.",
-      [([:], Self.seconds((status.syncMilliseconds ?? 0) &* 1_000))])
-    let lead = status.clockLeadMilliseconds ?? 0
+      [([:], Self.seconds(status.syncMilliseconds &* 1_000))])
+    let lead = status.clockLeadMilliseconds
     family(
       "rialto_clock_lead_seconds", "gauge", "How far the cluster's time is ahead of the node's clock.",
       [([:], (lead < 0 ? "-" : "") + Self.seconds(lead.magnitude &* 1_000))])

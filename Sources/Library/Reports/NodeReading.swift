@@ -27,7 +27,7 @@ package struct NodeReading: Sendable {
 
   /// The reading as an audience may see it.
   package func shown(to audience: Audience) -> NodeReading {
-    audience.seesDetails(isSecure: status.isSecure == true) ? self : summary
+    audience.seesDetails(isSecure: status.isSecure) ? self : summary
   }
 
   var summary: NodeReading {

@@ -89,9 +89,9 @@ extension NodeStatus {
       Row("last_finding", condition.lastFinding), Row("fsync_p50_us", condition.fsyncP50Microseconds),
       Row("fsync_p99_us", condition.fsyncP99Microseconds),
       Row("uptime_seconds", identity.uptimeSeconds, gauge: "rialto_uptime_seconds", "Time since the node started."),
-      Row("version", identity.version), Row("secure", condition.isSecure == true), Row("exposure", condition.exposure),
+      Row("version", identity.version), Row("secure", condition.isSecure), Row("exposure", condition.exposure),
       Row(nil, condition.exposure != nil, gauge: "rialto_exposed", "Whether an insecure node is open to other hosts."),
-      Row("journal_bytes", history.journalBytes ?? 0), Row("journal_lag", history.journalLag ?? 0),
+      Row("journal_bytes", history.journalBytes), Row("journal_lag", history.journalLag),
       Row("tables_lock", history.tablesLock), Row("not_ready", notReadyReason),
       Row("missing_nodes", missingNodes.map(\.json)), Row("clock_lead_ms", identity.clockLeadMilliseconds),
       Row("wal_bytes", history.walBytes, gauge: "rialto_wal_bytes", "Size of SQLite's write-ahead log."),
@@ -120,7 +120,7 @@ extension NodeStatus {
   private var limitFields: [StatusField] {
     [
       Row("limits", limitUses.map { JSONLine(["limit": $0.limit.name, "used": $0.used, "max": $0.max]) }),
-      Row("snapshots_dropped", condition.droppedSnapshots?.values.reduce(0, +)),
+      Row("snapshots_dropped", condition.droppedSnapshots.values.reduce(0, +)),
       Row(
         "snapshot_overdue", condition.overdueSnapshot != nil, gauge: "rialto_snapshot_overdue",
         "Whether a snapshot should be on disk by now, and is not."),
@@ -129,31 +129,29 @@ extension NodeStatus {
 
   private var writerFields: [StatusField] {
     [
-      Row("writer", writes, gauge: "rialto_writer", "Whether the node is a writer of its view."),
-      Row("writers", writerNames),
-      Row(nil, writerNames.count, gauge: "rialto_view_writers", "Writers of the current view."),
-      Row("holding_up", cluster.holdingUp ?? []),
+      Row("writer", identity.isWriter, gauge: "rialto_writer", "Whether the node is a writer of its view."),
+      Row("writers", cluster.writers),
+      Row(nil, cluster.writers.count, gauge: "rialto_view_writers", "Writers of the current view."),
+      Row("holding_up", cluster.holdingUp),
       Row(
-        "writers_dropped", cluster.writersDropped ?? 0, counter: "rialto_writers_dropped_total",
+        "writers_dropped", cluster.writersDropped, counter: "rialto_writers_dropped_total",
         "Writers that views have dropped, orderly stops included."),
-      Row("rules", cluster.rules ?? 1, gauge: "rialto_rules", "Protocol version of the current view."),
+      Row("rules", cluster.rules, gauge: "rialto_rules", "Protocol version of the current view."),
       Row("upgrade_awaits", cluster.upgradeAwaits ?? []),
-      Row("origins", originCounts.used, gauge: "rialto_origins", "Origins that the cluster has used."),
-      Row("origins_max", originCounts.max, gauge: "rialto_origins_max", "Origins that the cluster may use."),
-      Row("sync_ms", condition.syncMilliseconds ?? 0),
+      Row("origins", cluster.origins, gauge: "rialto_origins", "Origins that the cluster has used."),
+      Row("origins_max", cluster.originsMax, gauge: "rialto_origins_max", "Origins that the cluster may use."),
+      Row("sync_ms", condition.syncMilliseconds),
     ]
   }
 
-  /// A node that keeps no money reports none of these.
   private var moneyFields: [StatusField] {
-    let limits = history.transfersMax.map { _ in (assets: Limits.assetsMax, cancelAfters: Limits.cancelAftersMax) }
-    return [
+    [
       Row("transfer_ids", history.transfers, gauge: "rialto_transfer_ids", "Transfer ids that are taken."),
       Row("transfer_ids_max", history.transfersMax, gauge: "rialto_transfer_ids_max", "Ids at which deposits stop."),
       Row("assets", history.assets, gauge: "rialto_assets", "Assets in the ledger."),
-      Row(nil, limits?.assets, gauge: "rialto_assets_max", "Assets that fit into the ledger."),
+      Row(nil, Limits.assetsMax, gauge: "rialto_assets_max", "Assets that fit into the ledger."),
       Row("cancel_afters", history.cancelAfters, gauge: "rialto_cancel_afters", "Accounts with a cancel-after."),
-      Row(nil, limits?.cancelAfters, gauge: "rialto_cancel_afters_max", "Accounts that may have a cancel-after."),
+      Row(nil, Limits.cancelAftersMax, gauge: "rialto_cancel_afters_max", "Accounts that may have a cancel-after."),
     ]
   }
 
@@ -195,7 +193,7 @@ extension NodeStatus {
       Row("recent_slowest_turn", condition.recentSlowestTurn?.json),
       Row("last_backup_ms", history.lastBackupMilliseconds),
       Row(
-        nil, history.lastBackupMilliseconds.map { $0 / 1_000 }, gauge: "rialto_last_backup_timestamp_seconds",
+        nil, history.lastBackupMilliseconds / 1_000, gauge: "rialto_last_backup_timestamp_seconds",
         "Unix time at which the newest backup from this node began; 0 if there is none."),
     ]
   }

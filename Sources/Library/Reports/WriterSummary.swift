@@ -18,14 +18,14 @@ package struct WriterSummary: Sendable {
   package init?(_ statuses: [NodeStatus]) {
     let view = statuses.map(\.view).max()
     let current = statuses.filter { $0.view == view }
-    guard let newest = current.first(where: { $0.rules != nil }) ?? current.first else { return nil }
+    guard let newest = current.first else { return nil }
     let missing = MissingNode.among(statuses).map(\.name)
     members = newest.members.sorted(byName: \.self)
-    writers = newest.writerNames.sorted(byName: \.self)
-    notWriting = members.filter { !newest.writerNames.contains($0) && !missing.contains($0) }
-    holdingUp = members.filter { name in current.contains { $0.holdingUp?.contains(name) == true } }
-    rules = newest.rules ?? 1
-    origins = newest.originCounts
+    writers = newest.writers.sorted(byName: \.self)
+    notWriting = members.filter { !newest.writers.contains($0) && !missing.contains($0) }
+    holdingUp = members.filter { name in current.contains { $0.holdingUp.contains(name) } }
+    rules = newest.rules
+    origins = (newest.origins, newest.originsMax)
     upgradeAwaits = Set(current.flatMap { $0.upgradeAwaits ?? [] }).sorted(byName: \.self)
     explained = missing + statuses.filter(\.isOutOfService).map(\.name)
   }

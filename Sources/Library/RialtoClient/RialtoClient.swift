@@ -145,15 +145,11 @@ extension RialtoClient {
     put(.submit(commands: commands, after: after, sink: .callback(onOutcome)), commands, onOutcome)
   }
 
-  /// Whether the node accepts blocks, and the client stays at that node.
-  package var takesBlocks: Bool { if case .direct(let link) = route { link.features.contains(.blocks) } else { false } }
-
   /// Submits commands that the node logs in their order; see `SubmitRequest.isBlock`.
-  /// - Precondition: `takesBlocks`.
+  /// - Precondition: the client does not reconnect.
   package func submit(
     block commands: [EngineCommand], after: Stamp, onOutcome: @escaping @Sendable (Int, Outcome) -> Void
   ) {
-    precondition(takesBlocks)
     put(.block(commands: commands, after: after, sink: .callback(onOutcome)), commands, onOutcome)
   }
 

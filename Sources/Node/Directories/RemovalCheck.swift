@@ -59,7 +59,7 @@ package struct RemovalCheck {
   private func record() async throws -> Bool {
     try await others { node -> Bool? in
       guard let status = await status(of: node), status.origin != nil else { return nil }
-      guard status.members.contains(name) || status.dropped?.contains(where: { $0.name == name }) == true else {
+      guard status.members.contains(name) || status.dropped.contains(where: { $0.name == name }) else {
         return true
       }
       return try await LeaveRequest.leave(for: name, at: connect(to: node)) == nil ? true : nil
@@ -100,7 +100,7 @@ package struct RemovalCheck {
     return status
   }
 
-  private func isWriter(at status: NodeStatus) -> Bool { status.writerNames.contains(name) }
+  private func isWriter(at status: NodeStatus) -> Bool { status.writers.contains(name) }
 
   private var again: String {
     "If there is a partition, end it with `rialto cluster heal --dir \(directory.path)`; then start it with "

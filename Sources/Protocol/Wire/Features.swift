@@ -9,19 +9,13 @@ package struct Features: OptionSet, Hashable, Sendable, ByteMessage {
 
   /// The client moves to another node by itself. So a node that is not ready refuses its orders at once.
   package static let reroutes = Features(rawValue: 1 << 2)
-  /// The sender supports the entries and reasons of protocol version 6. Each side requires it of the other.
-  package static let version6 = Features(rawValue: 1 << 16)
-  /// The sender supports the entry of protocol version 7.
+  /// The sender supports protocol version 7. Each side requires it of the other.
   package static let version7 = Features(rawValue: 1 << 17)
-  /// The node accepts blocks of commands.
-  package static let blocks = Features(rawValue: 1 << 18)
 
-  // Release 0.6.0 tests the other bits below 16 one by one; docs/internals/wire.md lists them.
-
-  /// Every client of this program names these.
-  package static let client: Features = [Features(rawValue: 0b0110_0100_0000_0011), .version6, .version7]
-  /// Every node of this program names these.
-  static let node: Features = [Features(rawValue: 0b1111_1111_1111_1011), .version6, .version7, .blocks]
+  /// The features of every client. Release 0.7.0 also requires bit 16.
+  package static let client: Features = [.version7, Features(rawValue: 1 << 16)]
+  /// The features of every node. A client of 0.7.0 sends blocks of commands only to a node with bit 18.
+  static let node: Features = [.client, Features(rawValue: 1 << 18)]
 
   package let rawValue: UInt64
 

@@ -45,8 +45,6 @@ package struct Handshake: Sendable {
     package var isInitiator: Bool
     /// The responder's welcome; nil at the responder.
     package var welcome: Welcome?
-    /// The node's features, at a client. A responder gets a client's features in the next frame.
-    package var features: Features = []
 
     package init(peer: Peer, clusterID: Hash256, isInitiator: Bool, welcome: Welcome?) {
       self.peer = peer
@@ -337,12 +335,12 @@ extension Handshake {
     return [.send(type: Features.frameType, body: features.bytes)]
   }
 
-  private mutating func receiveFeatures(_ body: UnsafeRawBufferPointer, _ welcomed: Established) -> [Action] {
-    var established = welcomed
-    do throws(CodecError) { established.features = try body.decode(Features.init(from:)) } catch {
+  private mutating func receiveFeatures(_ body: UnsafeRawBufferPointer, _ established: Established) -> [Action] {
+    let features: Features
+    do throws(CodecError) { features = try body.decode(Features.init(from:)) } catch {
       return refuse(.malformed, "the features are unreadable: \(error)")
     }
-    guard established.features.contains(.version6) else { return refuse(.oldNode) }
+    guard features.contains(.version7) else { return refuse(.oldNode) }
     state = .established
     return [.established(established)]
   }

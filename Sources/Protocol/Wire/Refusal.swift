@@ -28,8 +28,8 @@ public enum RefusalCode: UInt8, Hashable, Sendable, CaseIterable {
 public struct Refusal: Error, Hashable, Sendable, CustomStringConvertible {
   /// The part of a text that says that the refused side's cluster was restored as another.
   package static let restoreWords = "was replaced by a restore"
-  package static let oldClient = Refusal(.version, "this client is too old for the node; upgrade it to 0.6.0 or later")
-  package static let oldNode = Refusal(.version, "the node is too old for this client; upgrade it to 0.6.0 or later")
+  package static let oldClient = Refusal(.version, "this client is too old for the node; upgrade it to 0.7.0 or later")
+  package static let oldNode = Refusal(.version, "the node is too old for this client; upgrade it to 0.7.0 or later")
   /// With this code, a node logs the text, and exits with it if it is new to the cluster. Both sides log it.
   package static let oldPeer = Refusal(
     .notAMember, "one of these two nodes is too old for the cluster; upgrade it, and start it on the same directory")

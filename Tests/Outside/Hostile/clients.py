@@ -190,8 +190,8 @@ class Native(Client):
             if frame[0] == 4:
                 self.close()
                 raise Refused(0, frame[3:].decode(errors="replace"))
-        # The features of a client of 0.6.0.
-        self.send(5, varints(0x16403))
+        # The features of a client of 0.7.0.
+        self.send(5, varints(0x36403))
         self.requests, self.goodbye = {}, asyncio.Future()
 
     @staticmethod

@@ -12,6 +12,7 @@ import Testing
     /// As the other side sees them.
     var client: Features?
     var node: Features?
+    var isEstablished = false
     var refusal: Refusal?
   }
 
@@ -32,9 +33,10 @@ import Testing
     for case .send(let type, let body) in ofNode {
       meeting.typesToClient.append(type)
       let sent = type == Features.frameType ? features?.bytes ?? body : body
+      if type == Features.frameType { meeting.node = try Features(bytes: sent) }
       ofClient += sent.withUnsafeBytes { client.receive(type: type, body: $0) }
     }
-    for case .established(let result) in ofClient { meeting.node = result.features }
+    for case .established in ofClient { meeting.isEstablished = true }
     for case .refuse(let refusal) in ofClient + ofNode { meeting.refusal = refusal }
     for case .send(let type, let body) in ofClient {
       meeting.typesToNode.append(type)
@@ -43,11 +45,11 @@ import Testing
     return meeting
   }
 
-  /// Release 0.6.0 tests each of the bits 0 to 16, and both halves of the nonce's mark.
+  /// Release 0.7.0 tests the bits 2, 16, 17 and 18, and both halves of the nonce's mark.
   @Test func bothSidesNameTheirFeaturesWithinTheHandshakesRoundTrip() throws {
     let meeting = try meet()
     #expect(meeting.typesToNode == [1, 5] && meeting.typesToClient == [1, 2, 3, 5])
-    #expect(meeting.client?.rawValue == 0x3_6407 && meeting.node?.rawValue == 0x7_fffb)
+    #expect(meeting.client?.rawValue == 0x3_0004 && meeting.node?.rawValue == 0x7_0000)
     #expect(Hello.newNonce().starts(with: "rialto.2features".utf8))
   }
 
@@ -55,13 +57,13 @@ import Testing
     let nonce = Array((Array(mark.utf8) + (0..<32)).prefix(32))
     let (oldClient, oldNode) = (try meet(client: nonce), try meet(node: nonce))
     #expect(oldClient.refusal == .oldClient && oldClient.typesToClient.isEmpty)
-    #expect(oldNode.refusal == .oldNode && oldNode.node == nil)
+    #expect(oldNode.refusal == .oldNode && !oldNode.isEstablished)
   }
 
-  @Test func aClientNeedsVersion6OfItsNodeAndIgnoresUnknownBits() throws {
-    let (version5, version6) = (Features(rawValue: 0xfffb), Features(rawValue: 0x1_fffb | 1 << 60))
-    #expect(try meet(features: version5).refusal == .oldNode && meet(features: version5).node == nil)
-    #expect(try meet(features: version6).node == version6)
+  @Test func aClientNeedsVersion7OfItsNodeAndIgnoresUnknownBits() throws {
+    let old = try meet(features: Features(rawValue: 0x1_fffb))
+    #expect(old.refusal == .oldNode && !old.isEstablished)
+    #expect(try meet(features: Features(rawValue: 0x7_fffb | 1 << 60)).isEstablished)
   }
 
   @Test func queriesKeepTheirEnvelopes() {

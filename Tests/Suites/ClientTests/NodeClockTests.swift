@@ -12,7 +12,7 @@ import Wire
 /// The information that a client receives from its node besides answers to orders, such as the node's time.
 @Suite(.takesTurns, .endsIfItHangs)
 struct NodeClockTests {
-  private static func status(clock: UInt64?) -> NodeStatus {
+  private static func status(clock: UInt64) -> NodeStatus {
     var status = NodeStatus(
       name: "a", nodeID: "", clusterID: "", origin: 0, view: 1, entries: 0, orders: 0, fills: 0, applied: 0,
       tentative: 0, finalStamp: 0, lagMilliseconds: 0, bookHash: "", tradesHash: "", vector: [], peers: [],
@@ -21,7 +21,7 @@ struct NodeClockTests {
     return status
   }
 
-  private static func clock(_ reported: UInt64?) async throws -> NodeClock {
+  private static func clock(_ reported: UInt64) async throws -> NodeClock {
     var found: NodeClock?
     try await withClient(script: { request, connection in
       guard case .query(let number, .briefStatus) = request, let answer = QueryAnswer.status(status(clock: reported))
@@ -40,12 +40,6 @@ struct NodeClockTests {
     while clock.nowMilliseconds < first + 5 { await Task.yield() }
     // This machine's clock shows a later year.
     #expect(clock.machineAheadMilliseconds > 1_500_000_000_000)
-  }
-
-  @Test func aNodeThatDoesNotTellItsTimeGoesByThisMachines() async throws {
-    let before = NodeClock.machine.nowMilliseconds
-    let clock = try await Self.clock(nil)
-    #expect(clock.nowMilliseconds >= before && clock.machineAheadMilliseconds == 0)
   }
 
   @Test func rejectionsAreFollowedWithoutTheRest() async throws {

@@ -17,8 +17,7 @@ struct RialtoClientQueryTests {
       openLots: 2, filledLots: 0, status: .open)
   }
 
-  private static let peer = PeerStatus(
-    origin: 1, name: "b", address: "127.0.0.1:7002", connected: true, roundTripMicroseconds: 80)
+  private static let peer = PeerStatus(origin: 1, name: "b", address: "127.0.0.1:7002", connected: true)
   private static let status = NodeStatus(
     name: "a", nodeID: "00", clusterID: "01", origin: 0, view: 2, entries: .max, orders: 3, fills: 1, applied: 9,
     tentative: 4, finalStamp: 1 << 63, lagMilliseconds: -3, bookHash: "aa", tradesHash: "bb", vector: [1, .max],
@@ -121,18 +120,29 @@ struct RialtoClientQueryTests {
 
   @Test func theStatusIsOneObjectWithoutParts() {
     let text = """
-      {"applications":0,"applied":9,"auditLag":0,"bookHash":"aa","bookMismatches":0,"bytesSent":0,"clusterID":"01",\
-      "cutFrom":[],"duplicateBatches":0,"entries":18446744073709551615,"events":[],"fills":1,\
-      "finalStamp":9223372036854775808,"findingsOpen":0,"findingsTotal":0,"fsyncP50Microseconds":0,\
-      "fsyncP99Microseconds":0,"health":"sound","isFinalityStopped":false,"isWedged":false,\
-      "joinMutex":{"grantsTotal":0,"heldMilliseconds":0,"takenTotal":0,"usedTotal":0},"lagMilliseconds":-3,\
-      "lastFinding":"","logBase":[],"members":[],"messagesSent":0,"missing":0,"name":"a","nodeID":"00","orders":3,\
-      "origin":0,"pauses":[],"peers":[{"address":"127.0.0.1:7002","connected":true,"name":"b","origin":1,\
-      "queuedBytes":0,"roundTripMicroseconds":80}],"quarantined":false,"queues":{"audit":0,"clientBytes":0,\
-      "peerBytes":0,"reads":0,"unapplied":0,"uncommitted":0},"ready":false,"restingOrders":0,"rollbackDepthMax":0,\
-      "rollbacks":0,"scrubEndedMilliseconds":0,"scrubPasses":0,"scrubPerMille":0,"snapshotEntries":0,\
-      "snapshotNumber":0,"tentative":4,"tradesHash":"bb","undone":0,"uptimeSeconds":60,"vector":[1,\
-      18446744073709551615],"version":"0.1","view":2,"viewChanges":0,"viewEnteredAt":0}
+      {"applications":0,"applied":9,"auditLag":0,"awaitsReconciliation":false,"bookHash":"aa","bookMismatches":0,\
+      "bytesByKind":{},"bytesSent":0,"clockLeadMilliseconds":0,"clockMilliseconds":0,"clusterID":"01",\
+      "correctionDelays":{"boundsMicroseconds":[100,250,500,1000,2500,5000,10000,25000,50000,100000,250000,500000,\
+      1000000,2500000,5000000,10000000],"counts":[0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0],"sumMicroseconds":0},"cutFrom":[],\
+      "dropped":[],"droppedSnapshots":{},"duplicateBatches":0,"entries":18446744073709551615,"events":[],"fills":1,\
+      "finalStamp":9223372036854775808,"findingsOpen":0,"findingsTotal":0,"framesByKind":{},"fsyncP50Microseconds":0,\
+      "fsyncP99Microseconds":0,"health":"sound","holdingUp":[],"isFinalityStopped":false,"isObserver":false,\
+      "isSecure":false,"isWedged":false,"isWriter":false,"joinMutex":{"grantsTotal":0,"heldMilliseconds":0,\
+      "takenTotal":0,"usedTotal":0},"journalBytes":0,"journalLag":0,"lagMilliseconds":-3,"lastBackupMilliseconds":0,\
+      "lastFinding":"","latencies":{"accepted":{"boundsMicroseconds":[100,250,500,1000,2500,5000,10000,25000,50000,\
+      100000,250000,500000,1000000,2500000,5000000,10000000],"counts":[0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0],\
+      "sumMicroseconds":0},"final":{"boundsMicroseconds":[100,250,500,1000,2500,5000,10000,25000,50000,100000,250000,\
+      500000,1000000,2500000,5000000,10000000],"counts":[0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0],"sumMicroseconds":0},\
+      "sync":{"boundsMicroseconds":[100,250,500,1000,2500,5000,10000,25000,50000,100000,250000,500000,1000000,2500000,\
+      5000000,10000000],"counts":[0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0],"sumMicroseconds":0}},"logBase":[],"lostDisks":[],\
+      "members":[],"messagesSent":0,"missing":0,"name":"a","nodeID":"00","orders":3,"origin":0,"origins":0,\
+      "originsMax":65536,"pauses":[],"peers":[{"address":"127.0.0.1:7002","connected":true,"gossips":false,"name":"b",\
+      "origin":1,"queuedBytes":0}],"quarantined":false,"queues":{"audit":0,"clientBytes":0,"peerBytes":0,"reads":0,\
+      "unapplied":0,"uncommitted":0},"ready":false,"refusals":{},"restingOrders":0,"rollbackDepthMax":0,"rollbacks":0,\
+      "rules":0,"scrubEndedMilliseconds":0,"scrubPasses":0,"scrubPerMille":0,"snapshotBytes":0,"snapshotEntries":0,\
+      "snapshotNumber":0,"syncMilliseconds":0,"tentative":4,"tentativeAnswers":0,"tradesHash":"bb",\
+      "transfersMax":6000000,"undone":0,"uptimeSeconds":60,"vector":[1,18446744073709551615],"version":"0.1","view":2,\
+      "viewChanges":0,"viewEnteredAt":0,"walBytes":0,"writerChanges":[],"writers":[],"writersDropped":0}
       """
     #expect(QueryAnswer.status(Self.status) == .status(json: text))
   }

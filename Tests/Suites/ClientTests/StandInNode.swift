@@ -61,6 +61,8 @@ final class StandInNode: Sendable {
       tentative: 0, finalStamp: 0, lagMilliseconds: 0, bookHash: "", tradesHash: "", vector: [], peers: [],
       uptimeSeconds: 0, version: "")
     (status.ready, status.obstacle) = (state.obstacle == nil, state.obstacle)
+    status.isWriter = true
+    status.clockMilliseconds = NodeClock.machineMilliseconds
     state.changeStatus(&status)
     link.send(.answer(request: number, QueryAnswer.status(status)!))
     return true

@@ -74,7 +74,7 @@ import Wire
         _ = try await cluster.connect("n1", with: nil)
       }
       #expect(try await cluster.knock(cluster.clientHandshake()) == Denial.noKey.refusal)
-      let counts = try await cluster.administrator().status().refusals?.filter { $0.value > 0 }
+      let counts = try await cluster.administrator().status().refusals.filter { $0.value > 0 }
       #expect(counts == ["wrong_key": 3, "plain": 1, "no_key": 1])
       try await eventually("it is logged") { cluster.log.contains("warning refused: ") }
       #expect(!cluster.log.contains("guess") && !cluster.log.contains("secret of"))

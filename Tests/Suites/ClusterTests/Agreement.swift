@@ -23,7 +23,7 @@ func expectWriters(_ cluster: TestCluster, _ names: [String], of members: [Strin
     let client = try await cluster.connect(name)
     try await eventually("\(name) is in a view with the writers \(names)") {
       let status = try await client.status()
-      return status.writers?.sorted() == names.sorted() && status.members.sorted() == members ?? cluster.names
+      return status.writers.sorted() == names.sorted() && status.members.sorted() == members ?? cluster.names
         && status.ready
     }
   }

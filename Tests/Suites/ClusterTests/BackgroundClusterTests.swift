@@ -36,7 +36,7 @@ import Wire
     try await BackgroundCluster.with(nodes: 3) { cluster in
       #expect(try await cluster.run("kill", "n3").code == 0)
       let client = try await cluster.connect("n1")
-      try await eventually("n3 is dropped") { try await client.status().writers?.sorted() == ["n1", "n2"] }
+      try await eventually("n3 is dropped") { try await client.status().writers.sorted() == ["n1", "n2"] }
       #expect(try await client.status().members.count == 3)
       let removed = try await cluster.run("remove", "n3")
       #expect(removed.code == 0, "\(removed)")

@@ -43,7 +43,7 @@ import Testing
           Order(
             instrument: instrument, account: AccountID(1), side: .buy, timeInForce: .immediateOrCancel, priceTicks: 10,
             quantityLots: 100, clientOrderID: ClientOrderID(id),
-            clientTimeMilliseconds: try await client.status().clockMilliseconds ?? 0))
+            clientTimeMilliseconds: try await client.status().clockMilliseconds))
       }
       var first: [Dot] = []
       for id in 1...UInt64(5) { first.append(try await client.settled(order(id)).dot) }

@@ -40,7 +40,7 @@ import Wire
     let names = indices.map { "n\($0)" }
     try await eventually("n\(index) writes with \(names)") {
       guard let status = await status(index) else { return false }
-      return status.ready && status.members.sorted() == names && status.writers?.sorted() == names
+      return status.ready && status.members.sorted() == names && status.writers.sorted() == names
     }
   }
 
@@ -134,7 +134,7 @@ import Wire
 
   @Test func anObserverLosesItsAccessWithItsSecret() async throws {
     func refusals(_ reason: Denial.Reason) async -> Bool {
-      await status(0, secret: Self.second)?.refusals?[reason.rawValue] ?? 0 > 0
+      await status(0, secret: Self.second)?.refusals[reason.rawValue] ?? 0 > 0
     }
     let member = try start(0, peers: 0..<1, expect: 1)
     try write(Self.first, to: "old")

@@ -92,7 +92,7 @@ import Wire
       try await cluster.connect("n2").leavePatiently()
       #expect(try await cluster.waitUntilStopped("n2") == nil)
       let status = try await cluster.connect("n1").status()
-      #expect(status.members == ["n1"] && status.dropped?.isEmpty == true)
+      #expect(status.members == ["n1"] && status.dropped.isEmpty)
     }
   }
 
@@ -108,9 +108,9 @@ import Wire
       #expect(try await cluster.waitUntilStopped("n2") == nil)
 
       let member = try await cluster.connect("n1")
-      #expect(try await member.status().dropped?.map(\.name) == ["n2"])
+      #expect(try await member.status().dropped.map(\.name) == ["n2"])
       try await member.administer(.leave(name: "n2"))
-      #expect(try await member.status().dropped?.isEmpty == true)
+      #expect(try await member.status().dropped.isEmpty)
     }
   }
 

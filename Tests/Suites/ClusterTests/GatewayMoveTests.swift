@@ -47,7 +47,7 @@ import Testing
     let client = try await cluster.administrator(isCut ? "n1" : "n3")
     try await eventually("n3 is dropped") {
       let status = try await client.status()
-      return status.writers?.sorted() == ["n1", "n2"] && (isCut || status.peers.allSatisfy(\.connected))
+      return status.writers.sorted() == ["n1", "n2"] && (isCut || status.peers.allSatisfy(\.connected))
     }
   }
 

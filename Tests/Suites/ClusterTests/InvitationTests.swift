@@ -51,7 +51,7 @@ import Wire
       let client = try await cluster.administrator()
       let status = try await eventually("it is refused, or has joined") {
         let status = try await client.status()
-        return status.refusals?["other_name"] != 0 || status.members.count > 1 ? status : nil
+        return status.refusals["other_name"] != 0 || status.members.count > 1 ? status : nil
       }
       #expect(status.members == ["n1"])
     }

@@ -58,8 +58,8 @@ import Wire
       try await clients[1].accepted(.limit(instrument, .buy, 10, 1))
       _ = try await clients.expectAgreement()
       let sent = try await clients[1].status().cluster
-      #expect(sent.framesByKind?["batch"] ?? 0 > 0 && sent.framesByKind?["tally"] == 0)
-      #expect(sent.bytesByKind?.values.reduce(0, +) == sent.bytesSent)
+      #expect(sent.framesByKind["batch"] ?? 0 > 0 && sent.framesByKind["tally"] == 0)
+      #expect(sent.bytesByKind.values.reduce(0, +) == sent.bytesSent)
     }
   }
 

@@ -11,7 +11,7 @@ import Testing
     try await eventually("\(name) misses \(names)") {
       let status = try await client.status()
       return status.ready && status.missingNodes.map(\.name) == names
-        && status.writers?.contains(where: names.contains) == false
+        && !status.writers.contains(where: names.contains)
     }
   }
 

@@ -148,7 +148,7 @@ import Testing
       let start = carried.nowMilliseconds
       try await eventually("some time has passed") { carried.nowMilliseconds > start + 1_200 }
       let here = carried.nowMilliseconds
-      #expect(try await here < (client.status().clockMilliseconds ?? 0) + 500)
+      #expect(try await here < client.status().clockMilliseconds + 500)
     }
   }
 

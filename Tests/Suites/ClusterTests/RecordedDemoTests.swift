@@ -57,7 +57,7 @@ import Testing
     try await checkPast(demo)
     try await checkOrders(of: client)
     _ = try await demo.paste("rialto cluster kill n1")
-    try await eventually("the others have dropped n1") { try await !client.status().writerNames.contains("n1") }
+    try await eventually("the others have dropped n1") { try await !client.status().writers.contains("n1") }
     try await checkOrders(of: client)
     try await eventually("the page has another node") { try await demo.get("klines?symbol=BUSDT&interval=1h") is [Any] }
     try await checkPast(demo)

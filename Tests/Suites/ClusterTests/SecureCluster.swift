@@ -61,7 +61,7 @@ extension TestCluster {
     let client = try await administrator(node)
     try await eventually("the members are \(names)") {
       let status = try await client.status()
-      return status.members.sorted() == names && status.writers?.sorted() == names && status.ready
+      return status.members.sorted() == names && status.writers.sorted() == names && status.ready
         && status.peers.allSatisfy(\.connected)
     }
   }
@@ -70,13 +70,13 @@ extension TestCluster {
     let client = try await administrator()
     try await eventually("the writers are \(names), and no other member is linked") {
       let status = try await client.status()
-      return status.writers?.sorted() == names && status.peers.allSatisfy { $0.connected == names.contains($0.name) }
+      return status.writers.sorted() == names && status.peers.allSatisfy { $0.connected == names.contains($0.name) }
     }
   }
 
   func waitForRefusal(_ reason: Denial.Reason, at node: String = "n1") async throws {
     let client = try await administrator(node)
-    try await eventually("a refusal for \(reason)") { try await client.status().refusals?[reason.rawValue] ?? 0 > 0 }
+    try await eventually("a refusal for \(reason)") { try await client.status().refusals[reason.rawValue] ?? 0 > 0 }
   }
 
   /// Shakes hands with a node over TLS.

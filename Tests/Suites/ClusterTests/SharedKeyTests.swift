@@ -92,7 +92,7 @@ import Wire
       try await cluster.startSecure("n3", peers: [])
       try await cluster.startSecure("n2", peers: ["n3"])
       let admin = try await cluster.administrator("n3")
-      try await eventually("n2 and n3 write") { try await admin.status().writers?.sorted() == ["n2", "n3"] }
+      try await eventually("n2 and n3 write") { try await admin.status().writers.sorted() == ["n2", "n3"] }
       for name in ["n2", "n3"] { #expect(try await refusal(of: key, at: name, cluster) == Denial.staleKeys.refusal) }
       #expect(records("n2") == nil)
 

@@ -22,7 +22,7 @@ import Testing
       var second: Task<Acceptance, any Error>?
       try await server.withStalled(.journal) {
         second = Task { try await client.accepted(.limit(instrument, .buy, 6, 1)) }
-        try await eventually("the status shows the commit") { try await reader.status().syncMilliseconds ?? 0 >= 200 }
+        try await eventually("the status shows the commit") { try await reader.status().syncMilliseconds >= 200 }
         #expect(try await reader.order(.dot(first.dot)).status == .open)
         #expect(try await server.loop.submit { server.orders.accepted }.get() == 2)
       }
@@ -69,7 +69,7 @@ import Testing
       var sent: [Task<Acceptance, any Error>] = []
       try await server.withStalled(.journal) {
         sent.append(Task { try await client.accepted(order) })
-        try await eventually("a commit lasts") { try await client.status().syncMilliseconds ?? 0 >= 100 }
+        try await eventually("a commit lasts") { try await client.status().syncMilliseconds >= 100 }
         let before = try await server.loop.submit { server.orders.waitingCommands }.get()
         sent.append(Task { try await client.accepted(order) })
         try await eventually("the second order waits") {
@@ -94,7 +94,7 @@ import Testing
         try await eventually("the order is final without this disk") { try await slow.status().orders == 1 }
         #expect(try await slow.order(.dot(order.dot), level: .final).status == .open)
         // Each status asks for the history tables.
-        try await eventually("the tables have had their chance") { try await slow.status().syncMilliseconds ?? 0 > 600 }
+        try await eventually("the tables have had their chance") { try await slow.status().syncMilliseconds > 600 }
         #expect(try await server.loop.submit { server.disk.history.counts.orders }.get() == 0)
       }
       #expect(try await [client, slow].expectAgreement().orders == 1)
@@ -132,7 +132,7 @@ import Testing
       try await server.withStalled(.journal) {
         let unanswered = Task { try await client.submit([.limit(instrument, .buy, 6, 1)]) }
         defer { unanswered.cancel() }
-        try await eventually("a commit is in flight") { try await reader.status().syncMilliseconds ?? 0 > 0 }
+        try await eventually("a commit is in flight") { try await reader.status().syncMilliseconds > 0 }
         #expect(try await cluster.stop("n1") == nil)
         #expect(Store.isInUse(directory: cluster.directory("n1")), "the write may still reach the journal")
       }
@@ -149,7 +149,7 @@ import Testing
       let (client, slow) = (try await cluster.connect("n1"), try await cluster.connect("n3"))
       try await cluster.server("n3").withStalled(.journal) {
         _ = try await client.accepted(.limit(instrument, .buy, 5, 1))
-        try await eventually("the status shows the commit") { try await slow.status().syncMilliseconds ?? 0 >= 200 }
+        try await eventually("the status shows the commit") { try await slow.status().syncMilliseconds >= 200 }
         try await slow.leaveCluster()
         #expect(try await cluster.waitUntilStopped("n3") == nil)
         try await expectWriters(cluster, ["n1", "n2"], of: ["n1", "n2"])

@@ -25,7 +25,7 @@ import Testing
       try await cluster.partition([["n1", "n2"], ["n3"]])
       try await expectWriters(cluster, ["n1", "n2"])
       try await body(cluster, instrument, before.dot)
-      #expect(try await cluster.connect("n1").status().writers?.sorted() == ["n1", "n2"])
+      #expect(try await cluster.connect("n1").status().writers.sorted() == ["n1", "n2"])
     }
   }
 
@@ -73,9 +73,9 @@ import Testing
       let tentative = UInt64(reported.all(of: void).count { !$0.flags.contains(.final) })
       #expect(reported.all(of: void).filter { $0.flags.contains(.correction) }.count == 1)
       let after = try await third.status()
-      #expect(after.condition.tentativeAnswers == before.condition.tentativeAnswers.map { $0 + tentative })
+      #expect(after.condition.tentativeAnswers == before.condition.tentativeAnswers + tentative)
       #expect(before.correctedAnswers == 0 && after.correctedAnswers == 1)
-      #expect((after.condition.correctionDelays?.sumMicroseconds ?? 0) > 0)
+      #expect(after.condition.correctionDelays.sumMicroseconds > 0)
     }
   }
 

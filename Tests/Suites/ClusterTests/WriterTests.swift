@@ -85,7 +85,8 @@ import Wire
         try await client.accepted(.limit(instrument, .buy, 7, 1))
         #expect(try await agreement(cluster, cluster.names).rules == 6)
         try await cluster.stop(name)
-        try await cluster.start(name, peers: cluster.names.filter { $0 != name })
+        try await cluster.start(
+          name, peers: cluster.names.filter { $0 != name }, configure: { $0.peerRulesMin = .version6 })
         try await expectMembers(cluster, cluster.names)
       }
       let client = try await cluster.connect("n1")
@@ -94,10 +95,24 @@ import Wire
     }
   }
 
+  @Test func aPeerOfVersion6IsRefusedEvenIfTheClusterStillFollowsThatVersion() async throws {
+    try await withCluster(2) { cluster in
+      try await cluster.startMarket(.version6)
+      for name in cluster.names { try await cluster.stop(name) }
+      try await cluster.start("n1")
+      let raw = try await cluster.rawMember("old", to: "n1", boot: 5, isSilent: true)
+      raw.send(type: PeerMessage.version(.version6).frameType, PeerMessage.version(.version6).body)
+      #expect(try await raw.end() == .closed)
+      await #expect(throws: PeerLinks.outdatedRefusal) {
+        _ = try await cluster.rawMember("old", to: "n1", boot: 5, isSilent: true)
+      }
+      #expect(try await cluster.connect("n1").briefStatus().rules == 6)
+    }
+  }
+
   @Test(arguments: [Rules.budgets, .version6]) func anEarlierVersionIsToldToUpgrade(version: Rules) async throws {
     try await withCluster(1) { cluster in
-      // Version 6 is too old only for a cluster that has left it.
-      try await cluster.startMarket(version == .version6 ? .newest : .version6)
+      try await cluster.startMarket()
       try await cluster.start("n2", peers: ["n1"])
       try await expectMembers(cluster, ["n1", "n2"])
       let raw = try await cluster.rawMember("hasty", to: "n1", boot: 5, isSilent: true)

@@ -388,10 +388,11 @@ extension ScriptedNode {
     let script: Script = { request, connection in
       switch request {
       case .query(let number, .status), .query(let number, .briefStatus):
-        let status = NodeStatus(
+        var status = NodeStatus(
           name: "scripted", nodeID: "", clusterID: "", origin: 1, view: 1, entries: 0, orders: 0, fills: 0, applied: 0,
           tentative: 0, finalStamp: 0, lagMilliseconds: 0, bookHash: "", tradesHash: "", vector: [], peers: [],
           uptimeSeconds: 0, version: "")
+        status.clockMilliseconds = NodeClock.machineMilliseconds
         if let answer = QueryAnswer.status(status) { connection.send(.answer(request: number, answer)) }
       case .query(let number, .finality): connection.send(.answer(request: number, .finality(Stamp(.max))))
       case .query(let number, .log): connection.send(.answer(request: number, .log([], held: keepsLog ? 1 << 40 : 0)))

@@ -182,7 +182,7 @@ import Testing
       for name in ["n2", "n3"] { try await cluster.command("cluster kill \(name)") }
       let woken = NodeClock.machineMilliseconds + 3_600_000
       try Data().write(to: URL(fileURLWithPath: place.path + "/woken"))
-      #expect(try await client.briefStatus().clockMilliseconds ?? 0 > woken - Limits.stampAheadMillisecondsMax)
+      #expect(try await client.briefStatus().clockMilliseconds > woken - Limits.stampAheadMillisecondsMax)
       try await cluster.command("cluster kill n1")
     }
   }

@@ -10,7 +10,7 @@ import Testing
   /// A status in which only this limit's count is in use.
   private static func status(_ limit: String, used: Int, name: String = "n1") -> NodeStatus {
     var status = ClusterReportTests.status(name)
-    (status.rules, status.transfersMax, status.originsMax) = (6, Limits.transfersMax, Limits.originsMax)
+    status.rules = 7
     switch limit {
     case "transfer_ids", "transfer_ids_for_payments": status.transfers = used
     case "assets": status.assets = used
@@ -64,6 +64,7 @@ import Testing
   }
 
   @Test func aCountThatANodeDoesNotReportHasNoGauge() {
-    #expect(ClusterReportTests.status("n1").limitUses.map(\.limit.name) == ["members", "origins", "views"])
+    #expect(
+      ClusterReportTests.status("n1").limitUses.map(\.limit.name) == ["snapshot_bytes", "members", "origins", "views"])
   }
 }

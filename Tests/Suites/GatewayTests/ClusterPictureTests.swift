@@ -51,10 +51,8 @@ import Testing
     #expect(groups(nodes) == [nil, 0, nil])
   }
 
-  @Test func onlyReportedLinksAreListed() {
+  @Test func onlyGossipLinksAreListed() {
     var nodes = side([1, 2, 3], newest: 20)
-    #expect(!json(nodes).contains(#""gossips_to":["#))
-    nodes[0].reading?.status.peers[0].gossips = false
     nodes[0].reading?.status.peers[1].gossips = true
     #expect(json(nodes).contains(#""gossips_to":["n3"]"#))
   }

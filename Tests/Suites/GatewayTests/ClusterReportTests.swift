@@ -14,6 +14,8 @@ import Testing
       tentative: 0, finalStamp: 0, lagMilliseconds: 0, bookHash: "now", tradesHash: "", vector: [], peers: [],
       uptimeSeconds: 0, version: "1")
     status.members = members
+    status.writers = members
+    status.isWriter = true
     return status
   }
 
@@ -73,7 +75,7 @@ import Testing
   private func report(_ change: (inout NodeStatus) -> Void = { _ in }, answering: Int = 3) -> ClusterReport {
     let nodes = ["n1", "n2", "n3"].prefix(answering).map { name in
       var status = Self.status(name)
-      (status.writers, status.rules, status.dropped) = (["n1", "n2"], 2, [])
+      status.writers = ["n1", "n2"]
       (status.isWriter, status.ready, status.uptimeSeconds) = (name != "n3", name != "n3", 60)
       status.peers = status.members.filter { $0 != name }.map {
         PeerStatus(origin: 2, name: $0, address: "", connected: $0 != "n3" || answering == 3)
@@ -136,11 +138,8 @@ import Testing
     #expect(lines.suffix(4) == [#"t_bucket{le="10"} 3"#, #"t_bucket{le="+Inf"} 4"#, "t_sum 60.000751", "t_count 4"])
   }
 
-  @Test func correctionsAreMetricsAndMayBeMissingFromAStatus() throws {
+  @Test func correctionsAreMetrics() throws {
     var status = Self.status("n1")
-    let old = try JSONEncoder().encode(status)
-    #expect(!String(decoding: old, as: UTF8.self).contains("tentativeAnswers"))
-    #expect(try JSONDecoder().decode(NodeStatus.self, from: old).correctedAnswers == nil)
     var delays = DurationCounts()
     delays.add(microseconds: 20_000, times: 2)
     status.condition.tentativeAnswers = 9

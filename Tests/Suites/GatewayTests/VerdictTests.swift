@@ -127,7 +127,10 @@ import Testing
   // MARK: Absent nodes
 
   @Test func membersAreToldApartByTheirKeys() {
-    let nodes = changed(busy(20, 20)) { ($0.name, $0.members, $0.peers[0].name) = ("host", ["host", "host"], "host") }
+    let nodes = changed(busy(20, 20)) {
+      ($0.name, $0.peers[0].name) = ("host", "host")
+      ($0.members, $0.writers) = (["host", "host"], ["host", "host"])
+    }
     #expect(ClusterVerdict(nodes).agreeing.count == 2)
     let verdict = ClusterVerdict([nodes[0]])
     #expect(verdict.reason == .noAddress && verdict.nodes == ["host (\(Self.key(2).nodeID.description.prefix(8)))"])

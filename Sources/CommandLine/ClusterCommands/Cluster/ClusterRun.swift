@@ -97,7 +97,7 @@ struct ClusterRun {
     let (cluster, table) = (nodes.cluster, ClusterTable(cluster: nodes.cluster))
     let flow = try await ClusterFlow(plan, to: nodes, hasFaults: hasFaults)
     // Connects now: the time until all agree must not include that of connecting.
-    let droppedBefore = await nodes.read().statuses.compactMap(\.writersDropped).max() ?? 0
+    let droppedBefore = await nodes.read().statuses.map(\.writersDropped).max() ?? 0
     var player = await ScenarioPlayer(nodes, flow: flow, arguments: arguments)
     let watcher = Task { await table.watch() }
     defer {

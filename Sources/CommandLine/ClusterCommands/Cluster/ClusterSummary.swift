@@ -35,7 +35,7 @@ struct ClusterSummary {
   /// One for each node; none if the flow had no money.
   var audits: [FundsAudit] = []
 
-  private var writersDropped: UInt64? { statuses.compactMap(\.writersDropped).max() }
+  private var writersDropped: UInt64? { statuses.map(\.writersDropped).max() }
   private var auditLag: UInt64 { statuses.reduce(0) { $0 + $1.auditLag } }
 
   /// More than agreement: all nodes have the same book and fills after the last order.

@@ -45,7 +45,7 @@ struct HealProgress {
     }
     if let obstacle = Self.obstacle(among: statuses) { return obstacle }
     // This is later than every timestamp that any of the nodes has assigned so far, including resubmissions.
-    let stamp = Stamp(milliseconds: (statuses.compactMap(\.clockMilliseconds).max() ?? 0) + 1)
+    let stamp = Stamp(milliseconds: (statuses.map(\.clockMilliseconds).max() ?? 0) + 1)
     for (name, client) in nodes {
       let level = ReadLevel.atLeast(stamp, waitMilliseconds: Self.finalMilliseconds)
       if (try? await client.finalStamp(level: level)) == nil { return "nothing becomes final at \(name)" }

@@ -30,7 +30,7 @@ extension WatchedNodes {
     case .view(_, let writers):
       let names = Set(writers.map(Scenario.nodeName))
       return await complaint(about: present.filter { names.contains($0) }) { status, _ in
-        Set(status.writerNames) == names ? nil : "has the writers \(status.writerNames.joined(separator: " "))"
+        Set(status.writers) == names ? nil : "has the writers \(status.writers.joined(separator: " "))"
       }
     case .members(let members):
       let names = Set(members.map(Scenario.nodeName))

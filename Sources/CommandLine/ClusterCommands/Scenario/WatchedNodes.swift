@@ -92,7 +92,7 @@ final class WatchedNodes: Sendable {
       return nil
     }
     let found = ScenarioResult.Counts(
-      messages: status.messagesSent, bytes: status.bytesSent, corrections: status.correctedAnswers ?? 0)
+      messages: status.messagesSent, bytes: status.bytesSent, corrections: status.correctedAnswers)
     // Answers to concurrent requests may arrive in any order.
     counts.withLock { if ($0[pid]?.messages ?? 0) <= found.messages { $0[pid] = found } }
     return status
@@ -117,6 +117,6 @@ final class WatchedNodes: Sendable {
   }
 
   private static func takesOrders(_ status: NodeStatus) -> Bool {
-    status.ready && status.isWriter == true && !status.isWedged && status.health == "sound"
+    status.ready && status.isWriter && !status.isWedged && status.health == "sound"
   }
 }

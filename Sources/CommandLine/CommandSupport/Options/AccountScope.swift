@@ -86,5 +86,5 @@ extension NodeOptions<OneAccount> {
 }
 
 extension RialtoClient {
-  package func isOfSecureCluster() async throws(ClientError) -> Bool { try await briefStatus().isSecure != false }
+  package func isOfSecureCluster() async throws(ClientError) -> Bool { try await briefStatus().isSecure }
 }

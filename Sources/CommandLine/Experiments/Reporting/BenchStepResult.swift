@@ -57,7 +57,7 @@ package struct BenchStepResult: Sendable {
 }
 
 extension [BenchStepResult] {
-  /// The programs that measured these steps, as in "rialto 0.6.0".
+  /// The programs that measured these steps, as in "rialto 0.7.0".
   package var programs: String { "rialto " + Set(map(\.version)).sorted().joined(separator: " and ") }
 
   /// The lines under a picture: the machine, then each step's command, load, result and workload.

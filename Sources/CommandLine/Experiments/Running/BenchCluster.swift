@@ -98,7 +98,7 @@ package final class BenchCluster: Sendable {
   package func areMembers() async throws -> Bool {
     try await all { status, first in
       status.view == first.view && status.origin != nil && status.ready && !status.isWedged
-        && status.members.count == names.count && status.writerNames.count == names.count
+        && status.members.count == names.count && status.writers.count == names.count
         && status.peers.allSatisfy(\.connected)
     }
   }
@@ -106,9 +106,8 @@ package final class BenchCluster: Sendable {
   /// How many writers were dropped between two statuses, at the node that has counted most.
   package static func writersDropped(from before: [NodeStatus], to after: [NodeStatus]) -> UInt64? {
     after.compactMap { new -> UInt64? in
-      guard let first = before.first(where: { $0.name == new.name })?.writersDropped, let last = new.writersDropped
-      else { return nil }
-      return last - min(first, last)
+      guard let first = before.first(where: { $0.name == new.name })?.writersDropped else { return nil }
+      return new.writersDropped - min(first, new.writersDropped)
     }.max()
   }
 

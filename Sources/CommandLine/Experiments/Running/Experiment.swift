@@ -54,7 +54,7 @@ package struct Experiment: Sendable {
       try await cluster.startAll(nodes) { further($0) + (isSecure ? ["--secure"] : []) }
       let running = BenchCluster(cluster)
       let value = try await work(running)
-      if !hasFaults, try await running.statuses(isBrief: true).contains(where: { $0.writersDropped ?? 0 > 0 }) {
+      if !hasFaults, try await running.statuses(isBrief: true).contains(where: { $0.writersDropped > 0 }) {
         NodeLogs.noteDrop()
       }
       return value

@@ -38,7 +38,7 @@ struct ScaleDown: ExpressibleByArgument {
       throw CommandError("\(status.name) is not among the members that stay", advice: "Give --to one of those.")
     }
     let running = status.peers.filter(\.connected)
-    let known = Set(status.members + (status.dropped ?? []).map(\.name))
+    let known = Set(status.members + status.dropped.map(\.name))
     let all = known.filter(includes).sorted(by: >).map { name in
       let peer = status.members.contains(name) ? running.first { $0.name == name } : nil
       return Leaver(name: name, address: peer.flatMap { Address($0.address) })

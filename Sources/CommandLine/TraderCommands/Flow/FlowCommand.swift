@@ -211,7 +211,7 @@ package struct FlowCommand: AsyncParsableCommand, ReviewsOptions {
       content.map { FlowSource($0.operations, count: count) }
       ?? randomSource(firstIDDefault: NodeClock.machine.nowMilliseconds << 20, count: count)
     let accounts = source.accounts(besides: account)
-    let nodes = try await connect(to: addresses, for: accounts)
+    let nodes = try await connect(to: addresses, as: accounts[0])
     let clients = nodes.map(\.client)
     var settings = FlowDriver.Settings(instrument: .none, account: account)
     settings.accounts = accounts.count
@@ -257,20 +257,8 @@ package struct FlowCommand: AsyncParsableCommand, ReviewsOptions {
     if !report.isGood || report.failures > 0 || !isRandom && report.orderWarning != nil { throw ExitCode.notGood }
   }
 
-  /// Connects to the nodes that can take a flow of these accounts.
-  private func connect(to addresses: [Address], for accounts: [AccountID]) async throws -> [FlowNode] {
-    let account = accounts[0]
-    let all = Array(zip(try await NodeConnector.connect(toAll: addresses, account: account), addresses))
-    let able = all.filter { accounts.count == 1 || $0.0.takesBlocks }
-    if able.count < all.count {
-      let names = all.filter { !$0.0.takesBlocks }.map { $0.0.welcome.nodeName }.joined(separator: ", ")
-      let text = "release 0.6.0 takes no flow of several accounts, and runs on \(names)"
-      guard !able.isEmpty else {
-        throw CommandError(text, advice: "upgrade a node, or use the `rialto` of 0.6.0; nothing was sent")
-      }
-      Output.warning("\(text); the flow goes to the other nodes")
-    }
-    return able.map { client, address in
+  private func connect(to addresses: [Address], as account: AccountID) async throws -> [FlowNode] {
+    zip(try await NodeConnector.connect(toAll: addresses, account: account), addresses).map { client, address in
       FlowNode(name: client.welcome.nodeName, client: client) { [cluster = client.clusterID] in
         try await NodeConnector.connect(to: address, account: account, cluster: cluster)
       }

@@ -52,7 +52,7 @@ import Primitives
 
   package var isReplacement: Bool { if case .replace = self { true } else { false } }
 
-  /// Whether only a cluster on protocol version 7 may log the command: release 0.6.0 cannot read it.
+  /// Whether only a cluster on protocol version 7 may log the command.
   package var needsVersion7: Bool { if case .adoptRules(.version7) = self { true } else { false } }
 
   /// Whether the command exists only from protocol version 4 on.

@@ -2,7 +2,7 @@ import Primitives
 
 /// A command that a program submits to the book.
 ///
-/// This enum will never get another case. Other requests are methods of the client.
+/// Other requests are methods of the client.
 public enum Command: Hashable, Sendable {
   case instrument(Instrument)
   case order(Order)

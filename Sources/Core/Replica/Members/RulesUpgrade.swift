@@ -53,7 +53,9 @@ extension Replica {
   }
 
   /// Whether a peer has named a version that is too old for this node or for its view. The host then ends the link.
-  package func isOutdated(_ peer: PeerIndex) -> Bool { peers.rules(of: peer) ?? .newest < max(view.rules, .minimum) }
+  package func isOutdated(_ peer: PeerIndex) -> Bool {
+    peers.rules(of: peer) ?? .newest < max(view.rules, configuration.peerRulesMin)
+  }
 
   private mutating func reportIfOutdated(_ peer: PeerIndex) {
     if isOutdated(peer), peers.markReported(peer) { notify(.olderProgram(peer)) }
@@ -155,8 +157,6 @@ extension Replica {
     upgrade.dueMicroseconds = since
     guard micros >= since + UInt64(view.writers.count - 1 - rank) * Self.adoptionStaggerMicroseconds else { return }
     upgrade.hasLogged = true
-    // It gets a batch of its own, because a client of the previous release cannot check that batch's signature.
-    sealOpenBatch()
     let budget = configuration.stepBudget
     _ = log(.adoptRules(rules == .version6 ? .version6(budget) : .version7(budget)), at: clock.proposal())
     sealOpenBatch()

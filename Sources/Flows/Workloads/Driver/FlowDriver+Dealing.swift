@@ -247,17 +247,13 @@ extension FlowDriver {
     }
   }
 
-  func sendsBlocks(through client: RialtoClient) -> Bool {
-    (settings.isOrdered || settings.accounts > 1) && client.takesBlocks
-  }
+  var sendsBlocks: Bool { settings.isOrdered || settings.accounts > 1 }
 
-  /// A node without blocks keeps one account's commands in order too, unless it throttles or limits that account.
-  /// `RowOrder` then notices it.
   func submit(
     _ commands: [EngineCommand], after: Stamp, at client: RialtoClient,
     onOutcome: @escaping @Sendable (Int, Outcome) -> Void
   ) {
-    if sendsBlocks(through: client) {
+    if sendsBlocks {
       client.submit(block: commands, after: after, onOutcome: onOutcome)
     } else {
       client.submit(commands, after: after, onOutcome: onOutcome)

@@ -34,7 +34,7 @@ extension FlowDriver {
   ) -> [FlowPending] {
     var window = [first]
     let now = Self.microseconds
-    let limited = lanes.lazy.map(\.client).first { !self.sendsBlocks(through: $0) }?.account
+    let limited = sendsBlocks ? nil : lanes.first?.client.account
     while window.count < Self.windowMax {
       let due = dueTime(of: issued, start) ?? now
       let last = window[window.count - 1].operation

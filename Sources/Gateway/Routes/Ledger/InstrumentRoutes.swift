@@ -55,7 +55,7 @@ actor InstrumentRoutes: LoopActor {
     guard let status = try? await marketData.client?.briefStatus() else {
       throw .unavailable("The node did not say whether its cluster is secure; retry, or send 'funded'.")
     }
-    return status.isSecure != false
+    return status.isSecure
   }
 
   private func listing(of dot: Dot) throws(APIError) -> JSON {

@@ -16,7 +16,7 @@ final class ClientHandler: ChannelInboundHandler {
 
   static let tickMilliseconds: Int64 = 250
   private static let withoutTLS = ClientError.refused(
-    Refusal(.version, "the other side does not speak TLS; check the address, or upgrade the node to 0.6.0 or later"))
+    Refusal(.version, "the other side does not speak TLS; check the address, or upgrade the node to 0.7.0 or later"))
 
   private var phase: Phase
   private var lastLane: UInt64 = 0

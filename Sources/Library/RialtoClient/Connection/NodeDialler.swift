@@ -9,8 +9,6 @@ final class NodeLink: Sendable {
   let clusterID: Hash256
   /// The client has logged in with a credential.
   let hasKey: Bool
-  /// The node's.
-  let features: Features
   let channel: any Channel
   let outbox: Outbox
   let ended: EventLoopFuture<Void>
@@ -18,13 +16,12 @@ final class NodeLink: Sendable {
   private let lane: UInt64
 
   fileprivate init(
-    address: Address, welcome: Welcome, nodeKey: PublicKey, clusterID: Hash256, hasKey: Bool, features: Features,
-    channel: any Channel, outbox: Outbox, ended: EventLoopFuture<Void>, handler: NIOLoopBound<ClientHandler>,
-    lane: UInt64 = 0
+    address: Address, welcome: Welcome, nodeKey: PublicKey, clusterID: Hash256, hasKey: Bool, channel: any Channel,
+    outbox: Outbox, ended: EventLoopFuture<Void>, handler: NIOLoopBound<ClientHandler>, lane: UInt64 = 0
   ) {
     (self.address, self.welcome, self.nodeKey, self.clusterID) = (address, welcome, nodeKey, clusterID)
     (self.channel, self.outbox, self.ended) = (channel, outbox, ended)
-    (self.hasKey, self.features, self.handler, self.lane) = (hasKey, features, handler, lane)
+    (self.hasKey, self.handler, self.lane) = (hasKey, handler, lane)
   }
 
   // MARK: On the event loop
@@ -40,7 +37,7 @@ final class NodeLink: Sendable {
   func openLane(for account: AccountID, onUpdates: @escaping @Sendable ([OrderUpdate]) -> Void) -> RialtoClient? {
     guard let opened = handler.value.openLane(for: account, onUpdates: onUpdates) else { return nil }
     let link = NodeLink(
-      address: address, welcome: welcome, nodeKey: nodeKey, clusterID: clusterID, hasKey: hasKey, features: features,
+      address: address, welcome: welcome, nodeKey: nodeKey, clusterID: clusterID, hasKey: hasKey,
       channel: channel, outbox: opened.outbox, ended: opened.ended, handler: handler, lane: opened.id)
     return RialtoClient(.direct(link), account: account, updates: OwnUpdates(callback: onUpdates))
   }
@@ -85,8 +82,7 @@ struct NodeDialler: Sendable {
     }
     let link = NodeLink(
       address: address, welcome: welcome, nodeKey: key, clusterID: established.clusterID, hasKey: credential != nil,
-      features: established.features, channel: opened.channel, outbox: opened.outbox,
-      ended: opened.channel.closeFuture, handler: opened.handler)
+      channel: opened.channel, outbox: opened.outbox, ended: opened.channel.closeFuture, handler: opened.handler)
     return RialtoClient(.direct(link), account: account, updates: updates)
   }
 

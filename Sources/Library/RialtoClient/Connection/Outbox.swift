@@ -4,7 +4,7 @@ import Synchronization
 /// A call from any thread to the connection's event loop.
 enum ClientCall: Sendable {
   case submit(commands: [EngineCommand], after: Stamp, sink: SubmitBatch.Sink)
-  /// As `submit`, for a node that has `Features.blocks`.
+  /// As `submit`, but the node logs the commands in their order.
   case block(commands: [EngineCommand], after: Stamp, sink: SubmitBatch.Sink)
   /// One command, or those of one list. The outcome is that of the last.
   case execute(

@@ -52,12 +52,12 @@ extension RialtoClient {
   package func reconcile(timeoutMilliseconds: UInt64) async throws(ClientError) -> Bool {
     let status = try await briefStatus()
     guard status.serves else { throw .requestRefused(RequestRefusal(.rebuilding, status.notReadyReason ?? "")) }
-    guard status.awaitsReconciliation == true else {
+    guard status.awaitsReconciliation else {
       // The survivor of a set-back knows of no lock, and neither does a node that is behind.
       if let cause = try await staleness(askingMajority: true) {
         throw .requestRefused(RequestRefusal(.notReady, "a lock may be unknown here; ask another node (\(cause))"))
       }
-      guard try await briefStatus().awaitsReconciliation == true else { return false }
+      guard try await briefStatus().awaitsReconciliation else { return false }
       return try await reconcile(timeoutMilliseconds: timeoutMilliseconds)
     }
     var commands: [EngineCommand] = []

@@ -75,7 +75,7 @@ actor KnownNodes {
     let searches = status.needsWriter && !isFounding
     // A node that has just started has no links yet.
     let peers = status.peers.filter {
-      searches && status.writerNames.contains($0.name) && ($0.connected || status.uptimeSeconds == 0)
+      searches && status.writers.contains($0.name) && ($0.connected || status.uptimeSeconds == 0)
     }
     // At the start of a large cluster every home searches, so each begins with the writers after itself.
     let first = peers.count > Self.writersMax ? peers.firstIndex { $0.origin > status.origin ?? 0 } ?? 0 : 0
@@ -96,7 +96,8 @@ extension NodeStatus {
   /// Whether it is a sound member that takes no orders now: it has just started, was dropped, or its disk hangs.
   fileprivate var needsWriter: Bool {
     // Its peers may have continued from older copies.
-    guard self.lostDisks?.isEmpty != false else { return false }
-    return self.origin != nil && serves && self.health != Self.diskFull && (!self.ready || !writes || isSyncStalled)
+    guard self.lostDisks.isEmpty else { return false }
+    return self.origin != nil && serves && self.health != Self.diskFull
+      && (!self.ready || !self.isWriter || isSyncStalled)
   }
 }

@@ -11,7 +11,7 @@ package struct ClusterLimit: Sendable {
   /// What the limit counts, in the plural.
   let unit: String
   /// The use and the limit; the use is nil if the node does not report it.
-  let count: @Sendable (NodeStatus) -> (used: Int?, max: Int?)
+  let count: @Sendable (NodeStatus) -> (used: Int?, max: Int)
   /// What happens at the limit.
   let effect: String
   let advice: @Sendable (NodeStatus) -> String
@@ -68,11 +68,11 @@ package struct ClusterLimit: Sendable {
       name: "members", unit: "members", count: { ($0.members.count, Limits.membersMax) }, effect: "no node can join",
       advice: { _ in "remove members with `rialto leave`, and run nodes that only serve reads with --observe" }),
     ClusterLimit(
-      name: "origins", unit: "origins", count: { ($0.originCounts.used, $0.originCounts.max) },
+      name: "origins", unit: "origins", count: { ($0.origins, $0.originsMax) },
       effect: "no node can join, and one that crashes may never write again",
       advice: { status in
-        if status.rules ?? 1 == 1 { return "upgrade all nodes, which raises the limit" }
-        return status.originCounts.used < status.originCounts.max
+        if status.rules == 1 { return "upgrade all nodes, which raises the limit" }
+        return status.origins < status.originsMax
           ? "find the node that keeps crashing" : "stop nodes only with SIGTERM, and move to a new cluster"
       }),
     ClusterLimit(
@@ -90,7 +90,7 @@ package struct LimitUse: Sendable {
   package let warning: String?
 
   fileprivate init?(_ limit: ClusterLimit, _ status: NodeStatus) {
-    guard case (let used?, let max?) = limit.count(status) else { return nil }
+    guard case (let used?, let max) = limit.count(status) else { return nil }
     (self.limit, self.used, self.max) = (limit, used, max)
     guard Int128(used) * 100 >= Int128(max) * Int128(ClusterLimit.warningPercent) else {
       warning = nil

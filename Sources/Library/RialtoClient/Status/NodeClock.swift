@@ -56,9 +56,8 @@ extension RialtoClient {
   public func clock() async throws(ClientError) -> NodeClock {
     let (asked, machine) = (ContinuousClock.now, NodeClock.machineMilliseconds)
     let status = try await briefStatus()
-    guard let milliseconds = status.clockMilliseconds else { return .machine }
-    var clock = NodeClock(milliseconds: milliseconds, asked: asked, machineMilliseconds: machine)
-    clock.leadMilliseconds = UInt64(clamping: status.clockLeadMilliseconds ?? 0)
+    var clock = NodeClock(milliseconds: status.clockMilliseconds, asked: asked, machineMilliseconds: machine)
+    clock.leadMilliseconds = UInt64(clamping: status.clockLeadMilliseconds)
     return clock
   }
 }

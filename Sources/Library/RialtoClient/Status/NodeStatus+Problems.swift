@@ -47,14 +47,13 @@ extension NodeStatus {
 
   /// Whether it is meant to make orders final and cannot. An observer is not meant to.
   package var isOutOfService: Bool {
-    let mayObserve = self.isObserver ?? (self.origin == nil)
-    return notReadyReason != nil && (!mayObserve || !serves || self.health == Self.diskFull)
+    notReadyReason != nil && (!self.isObserver || !serves || self.health == Self.diskFull)
   }
 
   /// The nodes that the view has removed, and the members that this member has no connection to.
   public var missingNodes: [MissingNode] {
     let silent = self.origin == nil ? [] : self.peers.filter { !$0.connected }
-    return silent.map { MissingNode(name: $0.name, address: $0.address) } + (self.dropped ?? [])
+    return silent.map { MissingNode(name: $0.name, address: $0.address) } + self.dropped
   }
 
   /// Nil also if `notReadyReason` is shown as a fault, which says more.
@@ -75,12 +74,12 @@ extension NodeStatus {
   }
 
   private var ownWarnings: [String] {
-    let clock = self.clockLeadMilliseconds.flatMap(Self.clockWarning)
+    let clock = Self.clockWarning(lead: self.clockLeadMilliseconds)
     return [clock, self.longReader, self.overdueSnapshot, self.keyFileFault, staleWarning].compactMap(\.self)
   }
 
   /// Whether one sync has lasted so long that the node cannot follow the others.
-  package var isSyncStalled: Bool { self.syncMilliseconds ?? 0 >= Self.syncMillisecondsMax }
+  package var isSyncStalled: Bool { self.syncMilliseconds >= Self.syncMillisecondsMax }
 
   /// - Parameter lead: by how many milliseconds the cluster's time is ahead of a node's clock.
   package static func clockWarning(lead: Int64) -> String? {

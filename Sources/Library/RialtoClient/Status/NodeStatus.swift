@@ -84,15 +84,14 @@ extension NodeStatus {
     public var origin: UInt32?
     public var version: String
     public var uptimeSeconds: UInt64
-    /// The cluster time from which the node assigns timestamps, in milliseconds since 1970; nil if it does not report
-    /// it.
-    public var clockMilliseconds: UInt64?
+    /// The cluster time from which the node assigns timestamps, in milliseconds since 1970.
+    public var clockMilliseconds: UInt64 = 0
     /// How far cluster time is ahead of this node's own clock; negative if it is behind.
-    public var clockLeadMilliseconds: Int64?
-    /// Whether the node is an observer, which only follows the logs; nil if it does not report that.
-    public var isObserver: Bool?
+    public var clockLeadMilliseconds: Int64 = 0
+    /// Whether the node is an observer, which only follows the logs.
+    public var isObserver = false
     /// Whether the node is a writer, whose log is open.
-    public var isWriter: Bool?
+    public var isWriter = false
   }
 
   /// The entries that the node holds, and the state of its book.
@@ -133,15 +132,15 @@ extension NodeStatus {
     public var rollbackDepthMax: UInt64 = 0
     /// Final entries that are not in the history tables yet.
     public var auditLag: UInt64 = 0
-    /// Bytes written to the journal since the node started; nil from a node without a journal.
-    public var journalBytes: UInt64?
-    /// Journal commits that are not in the database tables yet; nil from a node without a journal.
-    public var journalLag: UInt64?
+    /// Bytes written to the journal since the node started.
+    public var journalBytes: UInt64 = 0
+    /// Journal commits that are not in the database tables yet.
+    public var journalLag: UInt64 = 0
     /// Names the other program whose lock keeps the node from writing its history tables, and says what to do; nil if
     /// there is none.
     public var tablesLock: String?
-    /// Bytes in SQLite's write-ahead log after the last commit; nil if the node does not report them.
-    public var walBytes: UInt64?
+    /// Bytes in SQLite's write-ahead log after the last commit.
+    public var walBytes: UInt64 = 0
     /// A warning, with advice, that another program's long read makes the write-ahead log grow; nil if there is none.
     public var longReader: String?
     /// The number of the newest snapshot on disk; 0 if there is none.
@@ -149,7 +148,7 @@ extension NodeStatus {
     /// How many final entries that snapshot covers; 0 if there is none.
     public var snapshotEntries: UInt64 = 0
     /// The size of that snapshot, or the limit if a later one has exceeded it.
-    package var snapshotBytes: Int?
+    package var snapshotBytes = 0
     /// For each origin, the sequence number up to which entries are no longer retained. It is no longer than `vector`.
     public var logBase: [UInt64] = []
     /// The total of entries that are no longer retained, over all origins; nil if `logBase` lists all origins.
@@ -164,14 +163,12 @@ extension NodeStatus {
     public var wantsHistory: Bool?
     /// How many forgotten transfers the node's history lacks.
     package var missingTransfers: UInt64?
-    /// When the newest backup from this node began, in milliseconds since 1970; 0 if there is none. Nil from an earlier
-    /// version.
-    public var lastBackupMilliseconds: UInt64?
-    /// The number of transfer ids in the ledger. This field and the next three are nil from a node that does not
-    /// support funds.
+    /// When the newest backup from this node began, in milliseconds since 1970; 0 if there is none.
+    public var lastBackupMilliseconds: UInt64 = 0
+    /// The number of transfer ids in the ledger. The counts of the book are nil while the node rebuilds it.
     public var transfers: Int?
     /// The number of transfer ids at which the ledger refuses deposits.
-    public var transfersMax: Int?
+    public var transfersMax = Limits.transfersMax
     /// The number of assets that instruments and deposits have referred to.
     public var assets: Int?
     /// The number of accounts with an active cancel-after.
@@ -196,26 +193,26 @@ extension NodeStatus {
     /// The names of the view's members, including members that are down.
     public var members: [String] = []
     /// The members that accept orders, and for which finality waits.
-    public var writers: [String]?
+    public var writers: [String] = []
     /// The members that have delayed finality for longer than `--drop-after`.
-    public var holdingUp: [String]?
+    public var holdingUp: [String] = []
     /// How many writers have been dropped since the node started, including writers that stopped cleanly.
-    public var writersDropped: UInt64?
+    public var writersDropped: UInt64 = 0
     /// Members that stopped or resumed writing, oldest first; the newest 64.
-    public var writerChanges: [WriterChange]?
+    public var writerChanges: [WriterChange] = []
     /// The protocol version of the current view. In version 1, every member is a writer.
-    public var rules: UInt8?
+    public var rules: UInt8 = 0
     /// While the cluster's protocol version is older than this node's newest: the nodes that are not known to run the
     /// new binary.
     public var upgradeAwaits: [String]?
     /// How many origins the cluster has used, and how many it may use.
-    public var origins: Int?
-    public var originsMax: Int?
-    /// The number of valid replicated keys. Nil unless the node is secure and reports it.
+    public var origins = 0
+    public var originsMax = Limits.originsMax
+    /// The number of valid replicated keys. Nil unless the node is secure.
     package var keyCount: Int?
-    /// The newest 64 former members that have neither left nor been expelled. Nil from a node that does not track them.
+    /// The newest 64 former members that have neither left nor been expelled.
     /// A member that is down is not listed here, except by an observer: use `missingNodes` for that.
-    public var dropped: [MissingNode]?
+    public var dropped: [MissingNode] = []
     /// Whether a view change is in progress. Nothing becomes final until it ends.
     public var isWedged = false
     /// Whether too few members are reachable for anything new to become final.
@@ -223,10 +220,10 @@ extension NodeStatus {
     /// The members for which the node is waiting, such as `n3 (127.0.0.1:7003)`; nil if none is missing.
     public var awaited: String?
     /// The members that have lost their disks, if the remaining members are not a majority. Only a restore helps then.
-    public var lostDisks: [String]?
+    public var lostDisks: [String] = []
     /// Whether the cluster was restored or reverted to older data, and refuses withdrawals until `rialto funds
     /// reconcile` is run.
-    public var awaitsReconciliation: Bool?
+    public var awaitsReconciliation = false
     /// Set while a cluster that was reverted to older data awaits reconciliation. It says which entries are lost, and
     /// what to do.
     public var payoutLock: String?
@@ -249,8 +246,8 @@ extension NodeStatus {
     public var bytesSent: UInt64 = 0
     public var messagesSent: UInt64 = 0
     /// The same counts by kind of frame.
-    package var bytesByKind: [String: UInt64]?
-    package var framesByKind: [String: UInt64]?
+    package var bytesByKind: [String: UInt64] = [:]
+    package var framesByKind: [String: UInt64] = [:]
     /// Batches that were received more than once.
     public var duplicateBatches: UInt64 = 0
   }
@@ -283,30 +280,30 @@ extension NodeStatus {
     public var fsyncP50Microseconds: UInt64 = 0
     public var fsyncP99Microseconds: UInt64 = 0
     /// How long the current fsync has lasted; 0 if none is running.
-    public var syncMilliseconds: UInt64?
+    public var syncMilliseconds: UInt64 = 0
     /// The turn with the most processor time since the node began to serve.
     package var longestTurn: NodeTurn?
     /// The turns of the last one to two minutes with the most processor time, and with the most wall time.
     package var recentLongestTurn: NodeTurn?
     package var recentSlowestTurn: NodeTurn?
     /// The snapshots that the node has dropped since it started, by cause.
-    package var droppedSnapshots: [String: UInt64]?
+    package var droppedSnapshots: [String: UInt64] = [:]
     /// A warning, with advice, that a snapshot should be on disk by now; nil if none is overdue.
     package var overdueSnapshot: String?
     /// A warning, with advice, that this member cannot store the account keys; nil if it can.
     package var keyFileFault: String?
     public var queues = QueueStatus()
-    /// The node's latency histograms; nil if it does not measure them.
-    public var latencies: NodeLatencies?
-    /// The order updates that the node has sent before they were final, since it started; nil from version 0.6.0.
-    package var tentativeAnswers: UInt64?
+    /// The node's latency histograms.
+    public var latencies = NodeLatencies()
+    /// The order updates that the node has sent before they were final, since it started.
+    package var tentativeAnswers: UInt64 = 0
     /// For each of those that the node has corrected, the time until the correction.
-    package var correctionDelays: DurationCounts?
+    package var correctionDelays = DurationCounts()
     /// The number of connections and requests that the node has refused for a missing permission or an exceeded limit,
     /// by reason.
-    public var refusals: [String: UInt64]?
+    public var refusals: [String: UInt64] = [:]
     /// Whether it authenticates its peers and clients.
-    public var isSecure: Bool?
+    public var isSecure = false
     /// A warning for operators if the node is not secure and other hosts can reach it.
     public var exposure: String?
     /// In a secure cluster, former members that are not expelled and so may rejoin. The newest 256.
@@ -316,7 +313,7 @@ extension NodeStatus {
 
 extension NodeStatus {
   /// How many of its `tentativeAnswers` the node has corrected.
-  package var correctedAnswers: UInt64? { condition.correctionDelays?.counts.reduce(0, &+) }
+  package var correctedAnswers: UInt64 { condition.correctionDelays.counts.reduce(0, &+) }
 }
 
 /// The duration and main work of one iteration of a node's event loop, between two polls of its sockets.
@@ -413,7 +410,7 @@ public struct NodeEvent: Codable, Hashable, Sendable {
   public var kind: Kind
   /// The member that the event concerns.
   public var origin: UInt32?
-  /// The name of that member; nil if there is none, or if the node does not report it.
+  /// The name of that member; nil if there is none.
   public var member: String?
   /// The view that the node was in at the event, or entered with it.
   public var view: UInt64
@@ -475,24 +472,18 @@ public struct PeerStatus: Codable, Equatable, Sendable {
   /// `host:port`; empty if not known.
   public var address: String
   public var connected: Bool
-  /// Nil until measured.
-  public var roundTripMicroseconds: UInt64?
   /// Bytes queued for sending to the peer.
   public var queuedBytes: UInt64
   /// The peer's public key in hexadecimal.
   public var publicKey: String?
   /// Whether the two nodes pass batches to each other.
-  public var gossips: Bool?
+  public var gossips = false
 
-  public init(
-    origin: UInt32, name: String, address: String, connected: Bool, roundTripMicroseconds: UInt64? = nil,
-    queuedBytes: UInt64 = 0
-  ) {
+  public init(origin: UInt32, name: String, address: String, connected: Bool, queuedBytes: UInt64 = 0) {
     self.origin = origin
     self.name = name
     self.address = address
     self.connected = connected
-    self.roundTripMicroseconds = roundTripMicroseconds
     self.queuedBytes = queuedBytes
   }
 }

@@ -73,7 +73,7 @@ final class ClientSession {
   func decode(_ frame: Frame) -> Request? {
     do throws(CodecError) {
       switch (try Request.decode(frame), features.isEmpty) {
-      case (.features(let named), true) where named.contains(.version6): features = named
+      case (.features(let named), true) where named.contains(.version7): features = named
       // Its first request gets the refusal, since not every program shows the text of a goodbye.
       case (.features, true): break
       case (_, true): refuseOldClient(frame)

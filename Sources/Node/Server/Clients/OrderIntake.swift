@@ -201,7 +201,7 @@ extension [Range<Int>] {
 
 extension OrderIntake: StatusSource {
   func addStatus(to status: inout NodeStatus, _: StatusContext) {
-    status.latencies?.accepted = times.accepted
-    status.latencies?.final = times.final
+    status.latencies.accepted = times.accepted
+    status.latencies.final = times.final
   }
 }

@@ -499,6 +499,6 @@ extension NodeDisk: StatusSource {
     status.syncMilliseconds = syncer.busyMilliseconds
     status.fsyncP50Microseconds = commits.microseconds(perMille: 500)
     status.fsyncP99Microseconds = commits.microseconds(perMille: 990)
-    status.latencies?.sync = commits.all
+    status.latencies.sync = commits.all
   }
 }

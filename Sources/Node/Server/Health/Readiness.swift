@@ -93,7 +93,7 @@ extension Readiness: StatusSource {
   private func blameDisk(_ status: inout NodeStatus) {
     let last = disk.commits.lastMicroseconds
     if status.isSyncStalled, phase == .running {
-      let seconds = ((status.syncMilliseconds ?? 0) / 1_000).grouped
+      let seconds = (status.syncMilliseconds / 1_000).grouped
       status.obstacle = "this node has waited \(seconds) s for a sync, and acks nothing until it ends; check its disk"
     } else if status.onlyFollows, last >= configuration.writers.dropAfterMicroseconds {
       status.obstacle? += " (its last sync took \((last / 1_000).grouped) ms)"

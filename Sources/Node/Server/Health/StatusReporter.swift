@@ -126,7 +126,6 @@ final class StatusReporter: NodePart {
     status.findingsOpen = replica.findings.open
     status.findingsTotal = replica.findings.total
     status.lastFinding = replica.findings.findings.last.map { FindingFormatter(replica, admission).text(of: $0) } ?? ""
-    status.latencies = NodeLatencies()
     status.clockMilliseconds = max(time, replica.clockStamp.milliseconds)
     addCounts(to: &status, asOf: Stamp(milliseconds: time))
     addSnapshots(to: &status, replica.snapshotStatus(now))
@@ -136,7 +135,6 @@ final class StatusReporter: NodePart {
 
   /// Adds the counts that have a limit, most of which `ClusterLimit` reads.
   private func addCounts(to status: inout NodeStatus, asOf stamp: Stamp) {
-    status.transfersMax = Limits.transfersMax
     guard replica.healthState.serves else { return }
     replica.withBook { book in
       (status.transfers, status.assets) = (book.transferCount, book.assets.count)

@@ -42,6 +42,8 @@ public struct NodeConfiguration: Sendable {
   public var gatherMicroseconds: UInt64 = 0
   /// The newest rules that this node follows. Tests lower it to stand in for the previous release.
   var rulesMax = Rules.newest
+  /// Peers must support the protocol version of the previous release. Tests of a protocol upgrade lower it.
+  var peerRulesMin = Rules.version7
   /// Seconds from one snapshot to the next, the same on all nodes; 0 makes none.
   public var snapshotSeconds: UInt64 = 60
   /// Microseconds from one whole pass of the scrubber over the book to the next; 0 for none.

@@ -235,7 +235,7 @@ extension PeerLinks: StatusSource {
         address: address(of: origin, onSameHost: isOnSameHost) ?? "",
         connected: link != nil, queuedBytes: UInt64(link?.bytes ?? 0))
       peer.publicKey = replica.registered(origin)?.publicKey.description
-      if let link { peer.gossips = replica.gossip.gossips(with: link.peer) } else { peer.gossips = false }
+      if let link { peer.gossips = replica.gossip.gossips(with: link.peer) }
       return peer
     }
   }

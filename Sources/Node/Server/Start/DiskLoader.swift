@@ -79,6 +79,7 @@ struct DiskLoader {
     settings.gossip = configuration.gossip
     settings.writers = configuration.writers
     settings.rulesMax = configuration.rulesMax
+    settings.peerRulesMin = min(configuration.peerRulesMin, configuration.rulesMax)
     settings.snapshotSeconds = configuration.snapshotSeconds
     settings.snapshotBehindEntries = configuration.snapshotBehindEntries
     settings.scrubMicroseconds = configuration.scrubMicroseconds

@@ -132,7 +132,7 @@ import Testing
       // A stalled node could not store the new view.
       for name in linked {
         let client = try await cluster.connect(name)
-        try await eventually("\(name) is in the new view") { try await client.briefStatus().writers?.count == 2 }
+        try await eventually("\(name) is in the new view") { try await client.briefStatus().writers.count == 2 }
       }
       try await cluster.server("n7").holdInRebuild()
       try await cluster.server("n4").withStalled(.journal) {

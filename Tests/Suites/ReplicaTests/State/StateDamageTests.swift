@@ -12,10 +12,10 @@ import Testing
 
 /// A flipped bit in any field of the state is detected, identified and repaired.
 @Suite(.takesTurns) struct StateDamageTests {
-  /// The digest covers the names of 0.6.0, which its nodes send to `rialto diff`.
+  /// The digest covers the names of 0.7.0, which its nodes send to `rialto diff`.
   @Test func fieldsKeepTheirReleasedNames() {
-    let names = (0...ItemField.version6Since.rawValue).compactMap { ItemField(rawValue: $0)?.name }
-    #expect(names.joined().utf8.reduce(UInt32(0)) { $0 &* 31 &+ UInt32($1) } == 3_349_100_415)
+    let names = (0...ItemField.version7Since.rawValue).compactMap { ItemField(rawValue: $0)?.name }
+    #expect(names.joined().utf8.reduce(UInt32(0)) { $0 &* 31 &+ UInt32($1) } == 2_667_659_225)
   }
 
   @Test func everyStoredFieldHasACase() throws {
