@@ -147,49 +147,47 @@ import Testing
   @Test func aRebateComesFromTheTakersFee() {
     check(
       """
-      adopt-rules
-        done 1-1
       define BTC-USD funded maker=0.001 taker=0.002
-        defined 1-2
+        defined 1-1
       alice deposit 10 BTC id=1
-        done 1-3
+        done 1-2
       bob deposit 1000 USD id=2
-        done 1-4
+        done 1-3
       alice sell 10 @ 100
-        accepted 1-5
-        rested 1-5 with 10
+        accepted 1-4
+        rested 1-4 with 10
       alice terms maker=-0.0005
-        done 1-6
+        done 1-5
       # Bob pays 0.02 BTC, and Alice gets 0.005 of it.
       bob buy 10 @ 100
-        accepted 1-7
-        filled 10 @ 100: maker 1-5 keeps 0, taker 1-7 keeps 0
+        accepted 1-6
+        filled 10 @ 100: maker 1-4 keeps 0, taker 1-6 keeps 0
       balances
         alice BTC 0.005
         alice USD 1000
         bob BTC 9.98
         fees BTC 0.015
       alice buy 3 @ 100
-        accepted 1-8
-        rested 1-8 with 3
+        accepted 1-7
+        rested 1-7 with 3
       # Bob pays only 0.01 USD, so Alice gets that instead of 0.05.
       bob terms taker=0.0001
-        done 1-9
+        done 1-8
       bob sell 1 @ 100
-        accepted 1-10
-        filled 1 @ 100: maker 1-8 keeps 2, taker 1-10 keeps 0
+        accepted 1-9
+        filled 1 @ 100: maker 1-7 keeps 2, taker 1-9 keeps 0
       # Without a taker's fee there is no rebate, and still no maker's fee.
       bob terms taker=0
-        done 1-11
+        done 1-10
       bob sell 1 @ 100
-        accepted 1-12
-        filled 1 @ 100: maker 1-8 keeps 1, taker 1-12 keeps 0
+        accepted 1-11
+        filled 1 @ 100: maker 1-7 keeps 1, taker 1-11 keeps 0
       # The instrument's rate holds again: 0.001 BTC.
       alice terms maker=none
-        done 1-13
+        done 1-12
       bob sell 1 @ 100
-        accepted 1-14
-        filled 1 @ 100: maker 1-8 keeps 0, taker 1-14 keeps 0
+        accepted 1-13
+        filled 1 @ 100: maker 1-7 keeps 0, taker 1-13 keeps 0
       balances
         alice BTC 3.004
         alice USD 700.01
@@ -260,6 +258,7 @@ import Testing
   @Test func anOlderInstrumentRoundsAnOwnFeeButNoRebate() {
     check(
       """
+      version2
       define BTC-USD funded
         defined 1-1
       alice terms maker=-0.001

@@ -97,7 +97,7 @@ import Testing
     let instrument = try Instrument(
       symbol: #require(Symbol("BTC-USD")), tick: #require(Increment(mantissa: 1, scale: 2)),
       lot: #require(Increment(mantissa: 1, scale: 3)), funding: Funding(base: base, quote: quote))
-    // The fill of `FundsTranscripts.feesComeFromWhatIsReceivedAndRoundUp`.
+    // The fill of `FundsTranscripts.feesComeFromWhatIsReceived`.
     let buyer = try FeeRate(decimal: "0.002").commission(
       for: .buy, priceTicks: 10001, quantityLots: 1001, in: instrument)
     let seller = try FeeRate(decimal: "0.001")

@@ -6,84 +6,80 @@ import Testing
   @Test func aStopRestsAtTheEdgeThatHeldWhenItEntered() {
     check(
       """
-      budget 100 100
-        done 1-1
       define BTC-USD
-        defined 1-2
+        defined 1-1
       bob buy 1 @ 100
+        accepted 1-2
+        rested 1-2 with 1
+      bob buy 1 @ 96
         accepted 1-3
         rested 1-3 with 1
-      bob buy 1 @ 96
-        accepted 1-4
-        rested 1-4 with 1
       bob buy 9 @ 80
-        accepted 1-5
-        rested 1-5 with 9
+        accepted 1-4
+        rested 1-4 with 9
       alice sell 3 stop=100
-        accepted 1-6
-        waiting 1-6 with 3
+        accepted 1-5
+        waiting 1-5 with 3
       carol sell 1 stop=100 ioc
-        accepted 1-7
-        waiting 1-7 with 1
+        accepted 1-6
+        waiting 1-6 with 1
       # No bid is within this limit, and an ask there would block the buyers.
       dave sell 1 @ 85 stop=100
-        accepted 1-8
-        waiting 1-8 with 1
+        accepted 1-7
+        waiting 1-7 with 1
       set band=0.05
-        done 1-9
+        done 1-8
       bob sell 1 @ 100
-        accepted 1-10
-        filled 1 @ 100: maker 1-3 keeps 0, taker 1-10 keeps 0
+        accepted 1-9
+        filled 1 @ 100: maker 1-2 keeps 0, taker 1-9 keeps 0
+        triggered 1-5
+        filled 1 @ 96: maker 1-3 keeps 0, taker 1-5 keeps 2
+        adjusted 1-5: 2 @ 95, reduced by 0
+        rested 1-5 with 2
         triggered 1-6
-        filled 1 @ 96: maker 1-4 keeps 0, taker 1-6 keeps 2
-        adjusted 1-6: 2 @ 95, reduced by 0
-        rested 1-6 with 2
+        cancelled 1-6 with 1: priceBand
         triggered 1-7
-        cancelled 1-7 with 1: priceBand
-        triggered 1-8
-        adjusted 1-8: 1 @ 92, reduced by 0
-        rested 1-8 with 1
+        adjusted 1-7: 1 @ 92, reduced by 0
+        rested 1-7 with 1
       book
         BTC-USD
-          sell 2 @ 95: 1-6×2
-          sell 1 @ 92: 1-8×1
-          buy 9 @ 80: 1-5×9
+          sell 2 @ 95: 1-5×2
+          sell 1 @ 92: 1-7×1
+          buy 9 @ 80: 1-4×9
       """)
   }
 
   @Test func aBuyLocksItsCostAtTheEdge() {
     check(
       """
-      budget 100 100
-        done 1-1
       define BTC-USD funded
-        defined 1-2
+        defined 1-1
       alice deposit 400 USD id=1
-        done 1-3
+        done 1-2
       bob deposit 10 BTC id=2
-        done 1-4
+        done 1-3
       bob sell 1 @ 100
-        accepted 1-5
-        rested 1-5 with 1
+        accepted 1-4
+        rested 1-4 with 1
       bob sell 9 @ 120
-        accepted 1-6
-        rested 1-6 with 9
+        accepted 1-5
+        rested 1-5 with 9
       set band=0.05
-        done 1-7
+        done 1-6
       alice buy 5 stop=100
-        accepted 1-8
-        waiting 1-8 with 5
+        accepted 1-7
+        waiting 1-7 with 5
       alice buy 1 stop=100
-        accepted 1-9
-        waiting 1-9 with 1
+        accepted 1-8
+        waiting 1-8 with 1
       alice buy 1 @ 100
-        accepted 1-10
-        filled 1 @ 100: maker 1-5 keeps 0, taker 1-10 keeps 0
+        accepted 1-9
+        filled 1 @ 100: maker 1-4 keeps 0, taker 1-9 keeps 0
+        triggered 1-7
+        adjusted 1-7: 2 @ 105, reduced by 3
+        rested 1-7 with 2
         triggered 1-8
-        adjusted 1-8: 2 @ 105, reduced by 3
-        rested 1-8 with 2
-        triggered 1-9
-        cancelled 1-9 with 1: insufficientFunds
+        cancelled 1-8 with 1: insufficientFunds
       balances
         alice BTC 1
         alice USD 90 + 210
@@ -96,7 +92,7 @@ import Testing
     check(
       """
       # One entry wakes a tenth of its steps.
-      budget 10 10
+      version5 10 10
         done 1-1
       define BTC-USD
         defined 1-2
@@ -138,83 +134,79 @@ import Testing
   @Test func aStopRestsWhereBuyersCanTakeIt() {
     check(
       """
-      version6 100 100
-        done 1-1
       define BTC-USD
-        defined 1-2
+        defined 1-1
       bob buy 20 @ 8000
-        accepted 1-3
-        rested 1-3 with 20
+        accepted 1-2
+        rested 1-2 with 20
       bob buy 1 @ 9600
-        accepted 1-4
-        rested 1-4 with 1
+        accepted 1-3
+        rested 1-3 with 1
       carol sell 1 @ 9600
-        accepted 1-5
-        filled 1 @ 9600: maker 1-4 keeps 0, taker 1-5 keeps 0
+        accepted 1-4
+        filled 1 @ 9600: maker 1-3 keeps 0, taker 1-4 keeps 0
       set band=0.05
-        done 1-6
+        done 1-5
       bob buy 1 @ 9610
-        accepted 1-7
-        rested 1-7 with 1
+        accepted 1-6
+        rested 1-6 with 1
       # Its own fill raises the buyers' band above its edge of 9120.
       alice sell 10 stop=9700
-        accepted 1-8
-        triggered 1-8
-        filled 1 @ 9610: maker 1-7 keeps 0, taker 1-8 keeps 9
-        adjusted 1-8: 9 @ 9130, reduced by 0
-        rested 1-8 with 9
+        accepted 1-7
+        triggered 1-7
+        filled 1 @ 9610: maker 1-6 keeps 0, taker 1-7 keeps 9
+        adjusted 1-7: 9 @ 9130, reduced by 0
+        rested 1-7 with 9
       bob buy 9 @ 9600
-        accepted 1-9
-        filled 9 @ 9130: maker 1-8 keeps 0, taker 1-9 keeps 0
+        accepted 1-8
+        filled 9 @ 9130: maker 1-7 keeps 0, taker 1-8 keeps 0
       """)
   }
 
   @Test func aBlockedStopWakesWhenItsBlockerEndsOrTheBandChanges() {
     check(
       """
-      version6 100 100
-        done 1-1
       define BTC-USD
-        defined 1-2
+        defined 1-1
       bob buy 2 @ 100
-        accepted 1-3
-        rested 1-3 with 2
+        accepted 1-2
+        rested 1-2 with 2
       bob sell 1 @ 100
-        accepted 1-4
-        filled 1 @ 100: maker 1-3 keeps 1, taker 1-4 keeps 0
+        accepted 1-3
+        filled 1 @ 100: maker 1-2 keeps 1, taker 1-3 keeps 0
       carol buy 1 @ 110
-        accepted 1-5
-        rested 1-5 with 1
+        accepted 1-4
+        rested 1-4 with 1
       set band=0.05
-        done 1-6
+        done 1-5
       alice sell 1 stop=100
-        accepted 1-7
-        triggered 1-7
+        accepted 1-6
+        triggered 1-6
       tick
         (silent)
-      carol cancel 1-5
-        cancelled 1-5 with 1: requested
-        filled 1 @ 100: maker 1-3 keeps 0, taker 1-7 keeps 0
+      carol cancel 1-4
+        cancelled 1-4 with 1: requested
+        filled 1 @ 100: maker 1-2 keeps 0, taker 1-6 keeps 0
       set band=none
-        done 1-10
+        done 1-9
       carol buy 1 @ 110
-        accepted 1-11
-        rested 1-11 with 1
+        accepted 1-10
+        rested 1-10 with 1
       set band=0.05
-        done 1-12
+        done 1-11
       alice sell 1 stop=100
-        accepted 1-13
-        triggered 1-13
+        accepted 1-12
+        triggered 1-12
       set band=none
-        done 1-14
-        filled 1 @ 110: maker 1-11 keeps 0, taker 1-13 keeps 0
+        done 1-13
+        filled 1 @ 110: maker 1-10 keeps 0, taker 1-12 keeps 0
       """)
   }
 
   @Test func theUpgradeWakesAStopThatNoOrderBlocks() {
     check(
       """
-      budget 10 10
+      version5 10 10
         done 1-1
       define BTC-USD
         defined 1-2

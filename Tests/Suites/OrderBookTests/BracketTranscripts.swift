@@ -106,7 +106,7 @@ import Testing
         cancelled 1-5 with 1: otherLeg
         triggered 1-6
         rested 1-6 with 1
-      # If the book refuses one leg, both end.
+      # If the book refuses the target, the stop stands alone.
       alice otoco | buy 1 @ 80 | sell 1 @ 70 post-only | sell 1 stop=60
         done 1-11
         accepted 1-8
@@ -116,7 +116,8 @@ import Testing
         held 1-10
         filled 1 @ 80: maker 1-2 keeps 0, taker 1-8 keeps 0
         cancelled 1-9 with 1: releaseRefused
-        cancelled 1-10 with 1: releaseRefused
+        released 1-10
+        waiting 1-10 with 1
       """)
   }
 
@@ -135,13 +136,15 @@ import Testing
         accepted 1-5
         held 1-5
         rested 1-4 with 10
-      # The fee leaves too little to sell.
+      # The fee leaves too little to sell, so the exit shrinks.
       bob sell 10 market
         accepted 1-7
         filled 10 @ 100: maker 1-4 keeps 0, taker 1-7 keeps 0
-        cancelled 1-5 with 10: releaseUnfunded
+        adjusted 1-5: 9 @ 110, reduced by 1
+        released 1-5
+        rested 1-5 with 9
       balances
-        alice BTC 9
+        alice BTC 0 + 9
         bob USD 1000
         fees BTC 1
       """)

@@ -8,22 +8,20 @@ import Testing
   @Test func theSlicesOfAnIcebergDoNotChangeTheFee() {
     check(
       """
-      adopt-rules
-        done 1-1
       define BTC-USD funded maker=0.001 taker=0.002
-        defined 1-2
+        defined 1-1
       alice deposit 2 BTC id=1
-        done 1-3
+        done 1-2
       bob deposit 14 USD id=2
-        done 1-4
+        done 1-3
       alice sell 2 @ 7 show=1
-        accepted 1-5
-        rested 1-5 with 2
+        accepted 1-4
+        rested 1-4 with 2
       bob buy 2 @ 7
-        accepted 1-6
-        filled 1 @ 7: maker 1-5 keeps 1, taker 1-6 keeps 1
-        refreshed 1-5, shows 1
-        filled 1 @ 7: maker 1-5 keeps 0, taker 1-6 keeps 0
+        accepted 1-5
+        filled 1 @ 7: maker 1-4 keeps 1, taker 1-5 keeps 1
+        refreshed 1-4, shows 1
+        filled 1 @ 7: maker 1-4 keeps 0, taker 1-5 keeps 0
       balances
         alice USD 13.986
         bob BTC 1.996
@@ -37,7 +35,7 @@ import Testing
       """
       define BTC-USD funded taker=0.002
         defined 1-1
-      adopt-rules
+      version4
         done 1-2
       alice deposit 2 BTC id=1
         done 1-3
@@ -67,20 +65,18 @@ import Testing
   @Test func aHugeFeeIsExactAndAFractionOfAUnitRoundsUp() {
     check(
       """
-      adopt-rules
-        done 1-1
       define BTC-USD funded tick=0.000000000000000001 lot=999999999999999999 maker=0.000000001 taker=0.999999999
-        defined 1-2
+        defined 1-1
       alice deposit 98999999999999999901 BTC id=1
-        done 1-3
+        done 1-2
       bob deposit 98.999999999999999901 USD id=2
-        done 1-4
+        done 1-3
       alice sell 99 @ 1
-        accepted 1-5
-        rested 1-5 with 99
+        accepted 1-4
+        rested 1-4 with 99
       bob buy 99 @ 1
-        accepted 1-6
-        filled 99 @ 1: maker 1-5 keeps 0, taker 1-6 keeps 0
+        accepted 1-5
+        filled 99 @ 1: maker 1-4 keeps 0, taker 1-5 keeps 0
       balances
         alice USD 98.999999900999999901
         bob BTC 98999999999.999999901
@@ -98,7 +94,7 @@ import Testing
         done 1-2
       alice deposit 9000 USD id=2
         done 1-3
-      adopt-rules
+      version4
         done 1-4
       alice sell 9 @ 100
         accepted 1-5

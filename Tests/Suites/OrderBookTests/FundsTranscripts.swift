@@ -36,7 +36,7 @@ import Testing
       """)
   }
 
-  @Test func feesComeFromWhatIsReceivedAndRoundUp() {
+  @Test func feesComeFromWhatIsReceived() {
     check(
       """
       define BTC-USD funded tick=0.01 lot=0.001 maker=0.001 taker=0.002
@@ -48,17 +48,17 @@ import Testing
       alice sell 2000 @ 10001
         accepted 1-4
         rested 1-4 with 2000
-      # Bob pays the maker's price. His fee of 2.002 lots is 3; hers of 0.10011001 USD is 0.10012.
+      # Bob pays the maker's price. His fee is 2.002 lots, and hers 0.10011001 USD.
       bob buy 1001 @ 20000
         accepted 1-5
         filled 1001 @ 10001: maker 1-4 keeps 999, taker 1-5 keeps 0
       balances
         alice BTC 0 + 0.999
-        alice USD 100.00989
-        bob BTC 0.998
+        alice USD 100.00989999
+        bob BTC 0.998998
         bob USD 899.88999
-        fees BTC 0.003
-        fees USD 0.10012
+        fees BTC 0.002002
+        fees USD 0.10011001
       # The rates at the fill count, not those when the order came.
       set maker=0 taker=1
         done 1-6
@@ -66,11 +66,11 @@ import Testing
         accepted 1-7
         filled 999 @ 10001: maker 1-4 keeps 0, taker 1-7 keeps 0
       balances
-        alice USD 199.91988
-        bob BTC 0.998
+        alice USD 199.91988999
+        bob BTC 0.998998
         bob USD 799.98
-        fees BTC 1.002
-        fees USD 0.10012
+        fees BTC 1.001002
+        fees USD 0.10011001
       """)
   }
 
@@ -98,7 +98,7 @@ import Testing
       alice amend 1-6 price=99
         rejected 1-8: belowMinimum (1-6)
       alice amend 1-6 total=1
-        amended 1-6 by 1-9: 1 @ 100, reduced by 1
+        rejected 1-9: belowMinimum (1-6)
       """)
   }
 
@@ -124,9 +124,10 @@ import Testing
       """)
   }
 
-  @Test func aMarketBuySpendsWhatIsFree() {
+  @Test func beforeVersion7AMarketBuySpendsWhatIsFree() {
     check(
       """
+      version2
       define BTC-USD funded
         defined 1-1
       alice deposit 10 BTC id=1
@@ -155,9 +156,10 @@ import Testing
       """)
   }
 
-  @Test func aMarketBuyDoesNotSpendItsOwnProceedsLotByLot() {
+  @Test func beforeVersion7AMarketBuyDoesNotSpendItsOwnProceedsLotByLot() {
     check(
       """
+      version2
       define BTC-USD funded
         defined 1-1
       alice deposit 1000 BTC id=1

@@ -21,7 +21,7 @@ import Testing
         accepted 1-6
         filled 1 @ 100: maker 1-5 keeps 1, taker 1-6 keeps 1
         cancelled 1-6 with 1: insufficientFunds
-      version7 100 100
+      budget 100 100
         done 1-7
       bob deposit 269 USD id=3
         done 1-8
@@ -53,7 +53,7 @@ import Testing
   @Test func onlyTheFillsThatItWouldMakeCount() {
     check(
       """
-      version7 2 2
+      budget 2 2
         done 1-1
       define BTC-USD funded
         defined 1-2
@@ -101,72 +101,68 @@ import Testing
   @Test func itsOwnAsksCountOnlyIfItWouldTradeWithThem() {
     check(
       """
-      version7 100 100
-        done 1-1
       define BTC-USD funded
-        defined 1-2
+        defined 1-1
       alice deposit 9 BTC id=1
-        done 1-3
+        done 1-2
       bob deposit 9 BTC id=2
-        done 1-4
+        done 1-3
       bob deposit 150 USD id=3
-        done 1-5
+        done 1-4
       bob sell 2 @ 100
+        accepted 1-5
+        rested 1-5 with 2
+      alice sell 2 @ 110
         accepted 1-6
         rested 1-6 with 2
-      alice sell 2 @ 110
-        accepted 1-7
-        rested 1-7 with 2
       bob buy 2 market
-        rejected 1-8: insufficientFunds
+        rejected 1-7: insufficientFunds
       bob buy 2 market stp=cancel-oldest
-        rejected 1-9: insufficientFunds
+        rejected 1-8: insufficientFunds
       bob buy 4 market stp=decrement
-        rejected 1-10: insufficientFunds
+        rejected 1-9: insufficientFunds
       bob buy 4 market stp=cancel-newest
-        accepted 1-11
-        cancelled 1-11 with 4: selfTrade
+        accepted 1-10
+        cancelled 1-10 with 4: selfTrade
       bob buy 3 market stp=decrement
-        accepted 1-12
-        reduced 1-6 by 2, keeps 0
-        reduced 1-12 by 2, keeps 1
-        cancelled 1-6 with 0: selfTrade
-        filled 1 @ 110: maker 1-7 keeps 1, taker 1-12 keeps 0
+        accepted 1-11
+        reduced 1-5 by 2, keeps 0
+        reduced 1-11 by 2, keeps 1
+        cancelled 1-5 with 0: selfTrade
+        filled 1 @ 110: maker 1-6 keeps 1, taker 1-11 keeps 0
       """)
   }
 
   @Test func aReplacementKeepsItsOldOrderAndAStopBuysWhatItCan() {
     check(
       """
-      version7 100 100
-        done 1-1
       define BTC-USD funded
-        defined 1-2
+        defined 1-1
       alice deposit 9 BTC id=1
-        done 1-3
+        done 1-2
       bob deposit 350 USD id=2
-        done 1-4
+        done 1-3
       alice sell 9 @ 100
-        accepted 1-5
-        rested 1-5 with 9
+        accepted 1-4
+        rested 1-4 with 9
       bob buy 3 @ 90
-        accepted 1-6
-        rested 1-6 with 3
+        accepted 1-5
+        rested 1-5 with 3
       bob buy 5 stop=100
-        accepted 1-7
-        waiting 1-7 with 5
-      bob replace 1-6 | buy 4 market
+        accepted 1-6
+        waiting 1-6 with 5
+      bob replace 1-5 | buy 4 market
+        rejected 1-7: insufficientFunds
         rejected 1-8: insufficientFunds
-        rejected 1-9: insufficientFunds
       # The old order's lock pays for the new one, whose trade triggers the stop.
-      bob replace 1-6 | buy 2 market
-        done 1-10
-        cancelled 1-6 with 3: requested
-        accepted 1-11
-        filled 2 @ 100: maker 1-5 keeps 7, taker 1-11 keeps 0
-        triggered 1-7
-        filled 1 @ 100: maker 1-5 keeps 6, taker 1-7 keeps 4
-        cancelled 1-7 with 4: insufficientFunds
+      bob replace 1-5 | buy 2 market
+        done 1-9
+        cancelled 1-5 with 3: requested
+        accepted 1-10
+        filled 2 @ 100: maker 1-4 keeps 7, taker 1-10 keeps 0
+        triggered 1-6
+        filled 1 @ 100: maker 1-4 keeps 6, taker 1-6 keeps 4
+        cancelled 1-6 with 4: insufficientFunds
       """)
   }
 }

@@ -161,7 +161,8 @@ import Testing
         cancelled 1-11 with 1: priceBand
         triggered 1-8
         filled 1 @ 111: maker 1-6 keeps 0, taker 1-8 keeps 4
-        cancelled 1-8 with 4: priceBand
+        adjusted 1-8: 4 @ 121, reduced by 0
+        rested 1-8 with 4
       # Now it ends at 122.1.
       bob buy 1 @ 130 fok
         accepted 1-12

@@ -30,17 +30,21 @@ import Testing
 /// alice deposit 100 USD id=1   alice withdraw 5 USD id=2      alice pay 5 USD to=bob id=3
 /// alice buy 0 market value=500                                a quote value, in ticks × lots
 /// alice buy 5 @ 100 void=2-1 taken=3s                         a resubmission: its first order id, and its age
-/// alice cancel-after 30s       tick                           adopt-rules
-/// budget 2 4                   adopts protocol version 5: icebergs are sliced for 2 steps, and an order has 4
-/// version6 2 4                 likewise for protocol version 6; `version7` too
+/// alice cancel-after 30s       tick
+/// budget 2 4                   adopts the newest protocol version: icebergs are sliced for 2 steps, an order has 4
+/// version5 2 4                 likewise for protocol version 5; `version6` too; `version4` takes no budget
 /// nothing                      an entry that the book ignores
+/// version2                     adopts no protocol version
 /// wait 601s                    or in milliseconds: 500ms
 /// book                         levels with their orders, icebergs as visible+hidden; then the waiting orders
 /// balances                     free + locked; account 0 is called `fees`
 /// ```
 ///
-/// Every command but the last three is the next entry of origin 1, a millisecond after the one before, so entry ids
+/// Every command but the last four is the next entry of origin 1, a millisecond after the one before, so entry ids
 /// count 1-1, 1-2 … `known` adds the target's timestamp, which asserts that the target has already been applied.
+///
+/// The book follows the newest protocol version from the start, as in a new cluster. A transcript with a line `budget`
+/// or `version…` starts in version 2 instead.
 struct Transcript<Book: BookUnderTest & ~Copyable>: ~Copyable {
   private var book = Book()
   private var sequence: UInt64 = 0
@@ -53,14 +57,22 @@ struct Transcript<Book: BookUnderTest & ~Copyable>: ~Copyable {
   /// What the transcript would say if its commands were run now, and the hash after each of them.
   static func run(_ text: String) -> (text: String, hashes: [Hash256]) {
     var transcript = Transcript()
-    for line in text.split(separator: "\n", omittingEmptySubsequences: false) where !line.hasPrefix("  ") {
+    let lines = text.split(separator: "\n", omittingEmptySubsequences: false)
+    if !lines.contains(where: { $0.hasPrefix("budget ") || $0.hasPrefix("version") }) { transcript.adoptNewestRules() }
+    for line in lines where !line.hasPrefix("  ") {
       transcript.out.append(String(line))
       if !line.isEmpty && !line.hasPrefix("#") { transcript.execute(line.split(separator: " ")) }
     }
     return (transcript.out.joined(separator: "\n"), transcript.hashes)
   }
 
+  /// Another origin logs the entry, so that the transcript's own entries count from 1-1.
+  private mutating func adoptNewestRules() {
+    _ = book.events(of: .adoptRules(.newest), at: Dot(origin: OriginIndex(0), sequence: 1), stamp: stamp)
+  }
+
   private mutating func execute(_ words: [Substring]) {
+    if words[0] == "version2" { return }
     if words[0] == "wait" {
       stamp = Stamp(milliseconds: stamp.milliseconds + Self.milliseconds(words[1]))
       return
@@ -116,11 +128,11 @@ struct Transcript<Book: BookUnderTest & ~Copyable>: ~Copyable {
   private mutating func command(_ words: [Substring], _ dot: Dot) -> EngineCommand? {
     if words[0] == "nothing" { return nil }
     if words[0] == "tick" { return .tick }
-    if words[0] == "adopt-rules" { return .adoptRules(.shares) }
-    if ["budget", "version6", "version7"].contains(words[0]) {
+    if words[0] == "version4" { return .adoptRules(.shares) }
+    if ["budget", "version5", "version6"].contains(words[0]) {
       let budget = StepBudget(slicedSteps: Int(words[1])!, stepsMax: Int(words[2])!)
-      if words[0] == "version7" { return .adoptRules(.version7(budget)) }
-      return .adoptRules(words[0] == "budget" ? .budgets(budget) : .version6(budget))
+      if words[0] == "budget" { return .adoptRules(.version7(budget)) }
+      return .adoptRules(words[0] == "version5" ? .budgets(budget) : .version6(budget))
     }
     if words[0] == "set" { return .change(change(Options(words.dropFirst()))) }
     if words[0] == "define" {
