@@ -38,6 +38,7 @@ package struct HashComparison: Sendable {
     var profile = SimulationProfile(measuring: 3, delayMicroseconds: 10_000)
     // 1 Gbit/s.
     profile.bytesPerMicrosecond = 125
+    profile.scrubUnitsPerSecond = ReplicaConfiguration.scrubUnitsPerSecondDefault
     let replicas = try DifferingReplicas(profile, orders: orders, seed: seed)
     let book = replicas.book
     let idle = replicas.idleSecond()

@@ -11,7 +11,7 @@ public struct LogScrubber: Sendable {
   private static let rowBytes = 512
   /// A signature costs as much as hashing 30 kB. Each pass therefore checks the signature and columns of only one batch
   /// in this many, and the next pass picks others.
-  private static let passesPerSignature: UInt64 = 8
+  package static let passesPerSignature: UInt64 = 8
 
   private var origins: [OriginIndex] = []
   private var cursor: Cursor?
@@ -21,6 +21,9 @@ public struct LogScrubber: Sendable {
   public private(set) var passes: UInt64 = 0
   /// Bytes of this pass so far.
   public private(set) var bytes: UInt64 = 0
+
+  /// Whether the current or last pass has found damage that most passes would have missed: in a signature or a column.
+  package private(set) var hasFoundRareDamage = false
 
   /// The position of the scan in one origin's log.
   private struct Cursor {
@@ -60,6 +63,7 @@ public struct LogScrubber: Sendable {
     var holes: [LogHole] = []
     if origins.isEmpty {
       origins = try source.origins().reversed()
+      hasFoundRareDamage = false
       if origins.isEmpty { return [] }
     }
     // Read the index again: since the last call the log may have been compacted or cut off.
@@ -97,6 +101,7 @@ public struct LogScrubber: Sendable {
         self.cursor = Cursor(head: row.head, place: row.firstSequence)
         continue
       }
+      if cursor.hole == nil, row?.isLinked(to: cursor.head.hash, sha) == true { hasFoundRareDamage = true }
       // An altered batch can be relinked but not signed, so the hole may begin before the row where it shows.
       cursor.hole = try lastIntact(before: cursor, source, origin, begin, isSigned)
       cursor.lose(row, at: place)

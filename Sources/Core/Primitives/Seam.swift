@@ -35,7 +35,7 @@
     // Replacements
     case atomicReplace, voidReplace
     // Health
-    case selfRepair, scrub, storedRow, serving, accusation, rebuildBase, rebuiltBook, rebuildProof
+    case selfRepair, scrub, storedRow, serving, accusation, rebuildBase, rebuiltBook, rebuildProof, makerAnswer
   }
 
   /// Returns a replacement of the same type as `value`.

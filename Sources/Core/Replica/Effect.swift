@@ -53,8 +53,8 @@ public enum Input: Sendable {
   /// The asynchronous answer to `Effect.readLog`.
   indirect case logRead(LogPiece)
   /// A part of the stored log is not what was written. The scrubber has found it, or the start, which has cut the log
-  /// off before it; give that after `recovered`.
-  indirect case logDamaged(LogHole)
+  /// off before it; give that after `recovered`. The time is when the scrubber last found that part clean.
+  indirect case logDamaged(LogHole, cleanMilliseconds: UInt64? = nil)
   /// The scrubber has gone over the whole stored log.
   case logScrubbed
   /// The host has derived its history tables again, and these rows have changed.

@@ -106,7 +106,7 @@ public struct Replica: ~Copyable {
     writers = WriterWatch(views.view, me: views.me, configuration.writers)
     standby = Standby(configuration.writers)
     equivocations = Equivocations(proofs: configuration.equivocations)
-    health = HealthRecord(findings: configuration.findings)
+    health = HealthRecord(findings: configuration.findings, outcomeWords: configuration.outcomeWords)
     orderedLog.engine.seam = seam
     orderedLog.retainedBatchesMax = configuration.retainedBatchesMax
     grow(views.register)
@@ -165,7 +165,7 @@ public struct Replica: ~Copyable {
     case .stay: membership.stay()
     case .logRead(let piece): receive(piece)
     case .inject(let damage): inject(damage)
-    case .logDamaged(let hole): logDamaged(hole)
+    case .logDamaged(let hole, let clean): logDamaged(hole, cleanMilliseconds: clean)
     case .rowsCorrected(let rows): note(rows)
     case .rewindFailed: if isBookProven { failAttempt { _ in } }
     case .logScrubbed: logScrubbed()

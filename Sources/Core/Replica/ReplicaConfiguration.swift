@@ -54,10 +54,17 @@ public struct ReplicaConfiguration: Sendable {
   public var snapshotSeconds: UInt64 = 60
   /// A node that is no member and lacks more entries than this starts from a snapshot rather than fetch them.
   public var snapshotBehindEntries: UInt64 = 10_000_000
-  /// Whole passes of the scrubber over the book, one each; 0 for none.
+  /// The longest time for a pass of the scrubber over a book of ordinary size; 0 turns the scrubber off.
   public var scrubMicroseconds: UInt64 = 10_000_000
+  /// The scrubber's budget, with which it passes over a small book more often: about 1 % of a core.
+  package var scrubUnitsPerSecond = Self.scrubUnitsPerSecondDefault
+  package static let scrubUnitsPerSecondDefault: UInt64 = 20_000
+  /// The size of `RecentOutcomes`, a power of two: 4 MiB, for about 80,000 entries.
+  package var outcomeWords = 1 << 19
   /// Findings of earlier runs. If one is open, the book must be proven before anything is served.
   public var findings = FindingLog()
+  /// The host has found the journal of the last run missing, with any commits that only the journal had.
+  package var isJournalMissing = false
   /// Authors that were proven to have signed two logs.
   public var equivocations: [Equivocation] = []
   /// How much of the books one step hashes or saves: 32,768 orders at one price, or about 2,500 levels.

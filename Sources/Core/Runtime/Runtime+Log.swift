@@ -78,13 +78,14 @@ extension Runtime {
   /// Scrubs a slice of the stored log, if one is due.
   /// - Parameters:
   ///   - bytesMax: roughly how much to read; at least one batch is read.
-  ///   - passMicroseconds: the time of one pass over the book. The log is scrubbed at most five times in that time.
+  ///   - passMicroseconds: the scrub interval. The log is scrubbed at most five times in that time.
   package func scrubLog(bytesMax: Int, passMicroseconds: UInt64) {
     let now = host.now()
     guard isDiskIdle, !replica.isPaused(at: now) else { return }
     // A replica that makes its book again needs to know of every hole.
     guard scrub.isDue(now.monotonicMicroseconds, isUrgent: replica.healthState != .sound) else { return }
     let passes = scrub.scrubber.passes
+    scrub.begunMilliseconds = scrub.begunMilliseconds ?? now.wallMilliseconds
     scrub.scrubber.seam = replica.seam
     let disk = host.disk
     let holes = disk.scrub(
@@ -93,7 +94,7 @@ extension Runtime {
       end: { [self] in replica.durableHead(of: $0) }, isSigned: { [self] in replica.isSigned($1, by: $0) },
       bytesMax: bytesMax)
     guard let holes else { return scrub.scrubber = LogScrubber() }
-    for hole in holes { input(.logDamaged(hole)) }
+    for hole in holes { input(.logDamaged(hole, cleanMilliseconds: scrub.cleanMilliseconds)) }
     if !holes.isEmpty { scrub.hasFoundDamage = true }
     guard scrub.scrubber.passes > passes else { return }
     scrub.endPass(now.monotonicMicroseconds, passMicroseconds: passMicroseconds)
@@ -111,7 +112,7 @@ extension Runtime {
 struct ScrubPace {
   /// Between two slices: of small batches some 2,000 a second, more than single orders make.
   private static let sliceMicroseconds: UInt64 = 50_000
-  /// In the time of one pass over the book, a short log is gone over at most so often.
+  /// In one scrub interval, a short log is gone over at most so often.
   private static let passesMax: UInt64 = 5
 
   var scrubber = LogScrubber()
@@ -120,6 +121,15 @@ struct ScrubPace {
   private var passStart: UInt64 = 0
   /// Damage was found in this pass. Earlier rows may be damaged too, so the next pass starts at once.
   var hasFoundDamage = false
+  /// The wall-clock start of the current pass, and those of the newest clean passes, oldest first.
+  var begunMilliseconds: UInt64?
+  private var cleanStarts: [UInt64] = []
+
+  /// When the part that the current pass finds damaged was last known to be clean.
+  var cleanMilliseconds: UInt64? {
+    guard scrubber.hasFoundRareDamage else { return cleanStarts.last }
+    return cleanStarts.count == LogScrubber.passesPerSignature ? cleanStarts.first : nil
+  }
 
   mutating func isDue(_ now: UInt64, isUrgent: Bool) -> Bool {
     guard now >= lastSlice + Self.sliceMicroseconds, now >= passStart || isUrgent else { return false }
@@ -128,7 +138,12 @@ struct ScrubPace {
   }
 
   mutating func endPass(_ now: UInt64, passMicroseconds: UInt64) {
-    passStart = hasFoundDamage ? now : max(now, passStart + passMicroseconds / Self.passesMax)
+    // An urgent pass begins early, and must not postpone the later ones.
+    passStart = hasFoundDamage ? now : max(now, min(now, passStart) + passMicroseconds / Self.passesMax)
+    if let begun = begunMilliseconds.take(), !hasFoundDamage {
+      if cleanStarts.count == LogScrubber.passesPerSignature { cleanStarts.removeFirst() }
+      cleanStarts.append(begun)
+    }
     hasFoundDamage = false
   }
 }

@@ -224,6 +224,8 @@ package enum Defect: Sendable {
   case rebuildsNothing
   /// Trusts the batch that follows a damaged one.
   case believesNextBatch
+  /// Names only the takers of the fills that it got wrong.
+  case forgetsMakers
 
   /// Plants the defect in a node whose records have been restored.
   func plant(in settings: inout ReplicaConfiguration) {
@@ -283,7 +285,7 @@ package enum Defect: Sendable {
     case .digestOfHeld, .noScrub, .servesWhileRebuilding, .believesRebuild, .accusesAtOnce, .rebuildsNothing,
       .believesNextBatch, .wedgeTimesOut, .noTakeover, .floorNotCarried, .promiseNotDurable, .acceptedNotDurable,
       .reusesBallot, .ignoresAccepted, .baseWithoutAcks, .tooFewSigners, .leaseNotFenced, .noFlush, .ignoresToken,
-      .ignoresForks:
+      .ignoresForks, .forgetsMakers:
       true
     default: false
     }
@@ -402,6 +404,7 @@ package enum Defect: Sendable {
     case .believesRebuild: return [.rebuildBase: yes, .rebuildProof: no]
     case .accusesAtOnce: return [.accusation: yes]
     case .rebuildsNothing: return [.rebuiltBook: no, .rebuildProof: no]
+    case .forgetsMakers: return [.makerAnswer: no]
     case .believesNextBatch: return [.storedRow: hook { (isProven: Bool, afterHole: Bool) in isProven || afterHole }]
     }
   }

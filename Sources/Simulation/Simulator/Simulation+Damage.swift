@@ -1,9 +1,12 @@
+import OrderBook
 import Primitives
 import Replica
 
 /// Tracks the corruption of a node's book, from its injection until the node serves a correct book again.
 struct SimulatedDamage {
   let kind: FaultKind
+  /// When the book became wrong; nil while a fill is still to be left out.
+  var beganAt: UInt64?
   /// For how long the process has run well since: only then can it find anything.
   var awakeMicroseconds: UInt64 = 0
   /// Describes the damage.
@@ -30,10 +33,22 @@ extension Simulation {
     guard let process = node.process, node.damage == nil, process.replica.healthState == .sound,
       process.runtime.isDiskIdle, node.pauses == 0, process.replica.status.restingOrders > 0
     else { return false }
-    node.damage = SimulatedDamage(kind: fault.kind)
+    node.damage = SimulatedDamage(kind: fault.kind, beganAt: fault.kind == .skippedFill ? nil : now)
     node.wasDamaged = true
-    give(.inject(fault.kind == .skippedFill ? .skipFill : .flipBookBit(seed: fault.detail)), to: node, process)
+    if fault.kind == .flippedState {
+      node.damage?.text = flipState(of: process, seed: fault.detail)
+    } else {
+      give(.inject(fault.kind == .skippedFill ? .skipFill : .flipBookBit(seed: fault.detail)), to: node, process)
+    }
     return true
+  }
+
+  /// Half of the flips hit an instrument: every book has one, and its terms decide the most outcomes.
+  private func flipState(of process: SimulatedProcess, seed: UInt64) -> String {
+    let kind = seed % 2 == 0 ? .instrument : StateFlip.allCases[Int(seed / 2 % UInt64(StateFlip.allCases.count))]
+    let text = process.replica.flip(kind, seed: seed) ?? process.replica.flip(.instrument, seed: seed) ?? ""
+    process.node.timeline.note(.said("injected fault: \(text)"), at: now)
+    return text
   }
 
   /// - Returns: false if it is no member, or somebody else is a liar already: one at a time is what can be borne.

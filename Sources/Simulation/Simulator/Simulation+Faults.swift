@@ -75,13 +75,14 @@ extension Simulation {
       }
       schedule(.start(node: node.index), after: fault.microseconds)
     case .damagedRow: guard damageRows(node, fault) else { return }
-    case .flippedBook, .skippedFill: guard damage(node, fault) else { return }
+    case .flippedBook, .flippedState, .skippedFill: guard damage(node, fault) else { return }
     case .equivocation: guard equivocate(node) else { return }
     case .falseAttestation: guard lie(node) else { return }
     case .restore: guard restore(fault) else { return }
     case .wipedDisk:
       guard mayLoseDisk(fault.node) else { return }
       end(node, "killed, its disk wiped")
+      node.wipedToken = node.token
       node.wipeDisk()
       node.hasLostData = true
       schedule(.start(node: node.index), after: fault.microseconds)

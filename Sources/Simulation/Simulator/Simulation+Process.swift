@@ -56,6 +56,8 @@ extension Simulation {
     settings.snapshotSeconds = profile.snapshotSeconds
     settings.snapshotBehindEntries = profile.snapshotBehindEntries
     settings.scrubMicroseconds = profile.scrubMicroseconds
+    settings.scrubUnitsPerSecond = profile.scrubUnitsPerSecond
+    settings.outcomeWords = profile.outcomeWords
     settings.rulesMax = node.rulesMax
     settings.stepBudget = profile.stepBudget
     settings.writers.dropAfterMicroseconds = profile.dropAfterMicroseconds
@@ -116,6 +118,7 @@ extension Simulation {
     end(node, reason, isOut: !node.isLiar)
     guard node.isLiar else { return }
     // The operator has found the process that misused the key, and restarts it with an empty disk.
+    node.wipedToken = node.token
     wipe(node)
     node.isLiar = false
     schedule(.start(node: node.index), after: 1_000_000)

@@ -367,6 +367,9 @@ package final class Simulation {
   func finalised(_ run: AppliedRun, _ node: SimulatedNode) {
     // From here on its runs come from the rebuilt book.
     if run.rewind != nil || node.damage?.foundAt != nil { node.damage?.isReplaced = true }
+    if node.damage?.isReplaced == false {
+      for index in checkers.indices { checkers[index].answered(run, from: history.reported[node.index], node, self) }
+    }
     let known = history.entries.count
     if let text = history.record(run, from: node) { fail("convergence", text, node: node.index) }
     for entry in history.entries[known...] {

@@ -50,6 +50,8 @@ package enum FaultKind: String, CaseIterable, Sendable {
   case join
   /// A bit of a book in memory flips.
   case flippedBook = "flipped-book"
+  /// A bit flips in a part of the book that has no parity, so the process may give false answers until it notices.
+  case flippedState = "flipped-state"
   /// A process leaves a final fill out of everything that follows from it.
   case skippedFill = "skipped-fill"
   /// Neighbouring rows of the stored log are altered or gone, one of them or many, while the process runs.
@@ -69,7 +71,7 @@ package enum FaultKind: String, CaseIterable, Sendable {
       .slowDisk, .fullDisk, .readError, .leave:
       true
     case .reset, .crash, .stop, .upgrade, .powerLoss, .failedSync, .flippedBit, .wipedDisk, .join, .flippedBook,
-      .skippedFill, .damagedRow, .equivocation, .falseAttestation, .restore:
+      .flippedState, .skippedFill, .damagedRow, .equivocation, .falseAttestation, .restore:
       false
     }
   }
@@ -77,7 +79,7 @@ package enum FaultKind: String, CaseIterable, Sendable {
   /// A process is damaged from within, or lies: only profiles that ask for it have such faults.
   var isDamage: Bool {
     switch self {
-    case .flippedBook, .skippedFill, .damagedRow, .equivocation, .falseAttestation: true
+    case .flippedBook, .flippedState, .skippedFill, .damagedRow, .equivocation, .falseAttestation: true
     default: false
     }
   }
@@ -212,6 +214,10 @@ package struct SimulationProfile: Hashable, Sendable {
 
   /// From one whole pass of the scrubber to the next.
   package var scrubMicroseconds: UInt64 = 2_000_000
+  /// The scrubber's budget. It would multiply the cost of a run, and leave damage little time to do harm.
+  package var scrubUnitsPerSecond: UInt64 = 0
+  /// How many words of outcomes a node keeps to judge its answers.
+  var outcomeWords = 1 << 14
 
   // Members and writers
   /// The newest protocol version that the founders' programs support at first. With version 1 they run the newest
@@ -294,7 +300,8 @@ package struct SimulationProfile: Hashable, Sendable {
         FaultKind.allCases.filter { ![.join, .clocksBack, .stop, .upgrade, .restore].contains($0) && !$0.isDamage }
       case .damage:
         [
-          .flippedBook, .flippedBook, .flippedBook, .skippedFill, .damagedRow, .damagedRow, .crash, .pause, .partition,
+          .flippedBook, .flippedBook, .flippedBook, .skippedFill, .damagedRow, .damagedRow, .crash, .pause,
+          .partition,
           .cutLink,
         ]
       case .controls: [.partition, .partition, .oneWayPartition, .crash, .crash, .powerLoss, .pause]
@@ -354,7 +361,16 @@ package struct SimulationProfile: Hashable, Sendable {
     profile.drawWriters(seed: seed, name: name)
     if name == .protection || name == .renames { profile.planProtection(seed: seed) }
     profile.hasRenames = name == .renames
+    if name == .damage, seed % 2 == 1 { profile.planFalseAnswers(&generator) }
     return profile
+  }
+
+  /// Moves the flips to the parts of the book that have no parity. With funds, a flipped fee changes every fill.
+  private mutating func planFalseAnswers(_ generator: inout SeededGenerator) {
+    hasFunds = true
+    for index in faults.indices where faults[index].kind == .flippedBook { faults[index].kind = .flippedState }
+    if generator.chance(1, of: 4) { scrubUnitsPerSecond = 2_000 }
+    if generator.chance(1, of: 4) { outcomeWords = 256 }
   }
 
   /// Draws who is stopped when: some or all, at once or seconds apart, and started again in an order of their own.

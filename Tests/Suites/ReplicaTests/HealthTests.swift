@@ -1,5 +1,6 @@
 import OrderBook
 import Primitives
+import Runtime
 import TestSupport
 import Testing
 
@@ -65,8 +66,9 @@ import Testing
       #expect(values == [flip.after, flip.before])
     }
     // And it is on disk.
-    let record = try #require(cluster.nodes[victim].records.last { $0.key == RecordKey.findings }?.value)
-    #expect(try FindingLog(bytes: record) == cluster.nodes[victim].replica.findings)
+    var stored = cluster.configuration(victim)
+    try stored.restore(from: cluster.nodes[victim].disk)
+    #expect(stored.findings == cluster.nodes[victim].replica.findings)
   }
 
   @Test(arguments: (1...4 as ClosedRange<UInt64>).inDebugOnly(1)) func isContradictedByAMajority(_ seed: UInt64) throws

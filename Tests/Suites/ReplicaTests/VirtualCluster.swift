@@ -126,6 +126,8 @@ final class VirtualCluster {
   var wordsSent = 0
   /// The newest rules that each node knows from its next start on.
   var programs: [Rules]
+  /// For the nodes that start from now on.
+  var isJournalMissing = false
   /// By node, from its next start on.
   var bookUnitsPerSlice: [Int: Int] = [:]
 
@@ -138,8 +140,9 @@ final class VirtualCluster {
     tentativeEntriesMax: Int = Limits.tentativeEntriesMax, snapshotSeconds: UInt64 = 0, defect: Defect? = nil,
     liars: [Int] = [], scrubMicroseconds: UInt64 = 1_000_000, retainedBatchesMax: Int = 16,
     dropsLateWriters: Bool = true, rules: Rules = .newest, stored: Rules? = nil,
-    stepBudget: StepBudget = .standard
+    stepBudget: StepBudget = .standard, scrubUnitsPerSecond: UInt64 = 0
   ) throws {
+    self.scrubUnitsPerSecond = scrubUnitsPerSecond
     self.stepBudget = stepBudget
     programs = Array(repeating: rules, count: members + observers)
     storedRules = stored ?? rules
@@ -185,6 +188,7 @@ final class VirtualCluster {
   /// False keeps a writer that holds finality up, until failure detection gives it up.
   let dropsLateWriters: Bool
   let scrubMicroseconds: UInt64
+  let scrubUnitsPerSecond: UInt64
   /// Few, so that disks serve, too.
   let retainedBatchesMax: Int
 
@@ -215,7 +219,9 @@ final class VirtualCluster {
     if index < nodes.count { configuration.snapshots = nodes[index].disk.snapshots }
     (liars.contains(index) ? .liesInAttestation : defect)?.plant(in: &configuration)
     configuration.scrubMicroseconds = scrubMicroseconds
+    configuration.scrubUnitsPerSecond = scrubUnitsPerSecond
     configuration.retainedBatchesMax = retainedBatchesMax
+    configuration.isJournalMissing = isJournalMissing
     return configuration
   }
 

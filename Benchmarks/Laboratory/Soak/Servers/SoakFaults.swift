@@ -125,7 +125,8 @@ struct SoakFaults: Sendable {
       try await Task.sleep(for: time)
       if kind == .replace {
         try FileManager.default.removeItem(atPath: node.dataPath)
-        node.expectedFindings.store(0, ordering: .relaxed)
+        // Rialto 0.7.0 does not record lost data.
+        node.expectedFindings.store(node.isOld ? 0 : 1, ordering: .relaxed)
       }
       try servers.start(node)
     case .pause:
@@ -203,7 +204,7 @@ struct SoakFaults: Sendable {
     }
     venue.recorder.log("\(node.name): \(done ?? kind.name)")
     func hasFound() async throws -> Bool {
-      try await ask(node, "counting findings") { try await $0.briefStatus().findingsTotal } != known
+      try await ask(node, "counting findings") { try await $0.briefStatus().findingsTotal } ?? .max > known
     }
     let isFound = try await poll(seconds: Self.selfCheckSeconds, everyMilliseconds: 250) {
       try await hasFound() ? true : nil

@@ -17,7 +17,7 @@ final class SoakServer: Sendable {
   let certificate: SoakCertificate
   /// Nil for the gateway, and without a C compiler.
   let machine: SoakMachine?
-  /// One for each bit that the soak has flipped here.
+  /// One for each bit that the soak has flipped here, and one for a lost directory.
   let expectedFindings = Atomic<UInt64>(0)
   private let logPrefix: String
   /// The process is nil while the soak wants none.

@@ -107,8 +107,8 @@ struct NodeCommand: AsyncParsableCommand, ReviewsOptions {
   var snapshotEvery = TimeSpan(milliseconds: 60_000)
   @Option(
     help: """
-      Time for one full scrub, which checks the book in memory against its hashes; a large book takes longer. \
-      (default: 10s)
+      Longest time for one full scrub, which checks the book in memory against its hashes. A small book is scrubbed \
+      more often, and a huge one takes longer. (default: 10s)
       """,
     transform: TimeSpan.parse)
   var scrubInterval = TimeSpan(milliseconds: 10_000)

@@ -51,10 +51,12 @@ enum BooksPart: StatePart {
 
   // MARK: Self-check
 
+  private static var unitsPerBook: Int { 6 }
+
   static func checkedUnits(_ engine: borrowing MatchingEngine) -> Int {
     let pages = Int(engine.ladder.pages.end + engine.stops.pages.end) - 2
     return 2 * engine.orders.count + pages + Int(engine.extremes.groups.end - 1) + Int(engine.hasher.trie.end - 1)
-      + Int(engine.books.count)
+      + unitsPerBook * Int(engine.books.count)
   }
 
   /// It also checks the inner nodes of the other parts' tries, since all share one pool.
@@ -64,7 +66,7 @@ enum BooksPart: StatePart {
       scrub.cursor.enter(stage: stage + 1)
     }
     return scrub.each(stage: 2, 1..<Int(engine.hasher.trie.end)) { engine.hasher.damage(ofNode: UInt32($0)) }
-      && scrub.each(stage: 3, 0..<Int(engine.books.count)) { place in
+      && scrub.each(stage: 3, 0..<Int(engine.books.count), units: unitsPerBook) { place in
         isSound(UInt32(place), &engine) ? nil : BookDamage(.book, instrument: engine.books[UInt32(place)].dot)
       }
       && scrub.each(stage: 4, 1..<Int(engine.extremes.groups.end)) { group in

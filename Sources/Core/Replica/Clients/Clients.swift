@@ -164,7 +164,9 @@ extension Replica {
 
   /// Changes of levels since the last call, as views show them; tracked once asked for.
   @usableFromInline package mutating func takeChangedLevels() -> [LevelChange] {
-    clients.takeChangedLevels(asOf: viewStamp, in: &orderedLog)
+    let changes = clients.takeChangedLevels(asOf: viewStamp, in: &orderedLog)
+    if !changes.isEmpty { noteRead() }
+    return changes
   }
 }
 

@@ -120,6 +120,7 @@ extension Replica {
   /// subscribers to market data may get an update for a price level that has not changed.
   package mutating func preview(_ order: Order, replacing replaced: Dot, _ clocks: LogicalTime) -> OrderVerdict {
     let stamp = max(clockStamp, Stamp(milliseconds: time(clocks).wallMilliseconds))
+    health.scrubbing.previewCheckpoint = audit.checkpoints.newestAttested + 1
     return orderedLog.engine.preview(order, replacing: replaced, at: stamp)
   }
 
@@ -264,6 +265,9 @@ extension Replica {
   public func durableHead(of origin: OriginIndex) -> Head? {
     orderedLog.isKnown(origin) ? orderedLog[origin].acked : nil
   }
+
+  /// Whether it has read its log.
+  package var hasRecovered: Bool { orderedLog.hasRecovered }
 
   /// Origins that are known.
   package var originCount: Int { orderedLog.logs.count }

@@ -54,6 +54,7 @@ extension Replica {
     // A gateway retries a void transfer, unless it has learnt by then that the key was removed.
     guard own.catchUpStamp == nil, knowsRemovedKeys, health.state.serves else { return }
     for (dot, command) in exchange(&clients.voids, with: []) {
+      noteRead()
       if case .amend(let amend) = command {
         settle(amend, voidAs: dot)
       } else if let (first, reason) = firstEntry(withIDOf: command) {

@@ -52,6 +52,7 @@ extension Replica {
     orderedLog.releaseFinal(count)
     if snapshots.noteFinal(entries: count) { encodeSnapshot() }
     leaveOutSkippedFill()
+    health.outcomes.record(last: count, of: orderedLog.finalRun)
   }
 
   /// Adds a newly final entry to its checkpoint, and compares its fills and attestations with those of the members.

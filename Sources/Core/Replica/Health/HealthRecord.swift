@@ -15,46 +15,20 @@ struct HealthRecord: ~Copyable {
   var books = BookHashes()
   var bookRepair = BookRepair()
   var logRepairs = LogRepairs()
+  var outcomes: RecentOutcomes
+  var lostData: LostData
   var damage = InjectedDamage()
 
   /// - Parameter findings: the findings from before a restart, so that no node is accused twice.
-  init(findings: FindingLog) {
+  init(findings: FindingLog, outcomeWords: Int) {
     self.findings = findings
     disputes = Disputes(findings)
+    outcomes = RecentOutcomes(capacity: outcomeWords)
+    lostData = LostData(findings)
   }
 
   /// Whether the replica applies no entries, because its book is known to be wrong.
   var isStopped: Bool { !state.serves && !bookRepair.isProving }
-}
-
-/// The progress of the scrubber, the background self-check of the book in memory.
-struct Scrubbing: Sendable {
-  /// The factor by which the scrubber speeds up when its result is urgently needed.
-  static let hurry: UInt64 = 16
-  /// Units of work in one tick. In a large book, 2,000 units take a millisecond.
-  static let unitsMin = 8
-  static let unitsMax = 3_072
-  static let urgentUnitsMax = 8_192
-  /// The maximum units of work per pass interval. A larger book takes longer per pass, instead of using more CPU.
-  static let unitsPerIntervalMax: UInt64 = 1_000_000
-
-  var cursor = ScrubCursor()
-  var lastMicroseconds: UInt64?
-  var passEndedMilliseconds: UInt64?
-
-  /// The units for this many microseconds: a little more than a pass needs, as the book may grow meanwhile.
-  static func share(of whole: UInt64, in microseconds: UInt64, pass: UInt64) -> UInt64 {
-    min(whole, unitsPerIntervalMax) * microseconds * 9 / 8 / pass + 1
-  }
-
-  /// The units of work to do now, so that a pass takes `passMicroseconds`.
-  mutating func units(of whole: UInt64, passMicroseconds: UInt64, isUrgent: Bool, nowMicroseconds now: UInt64) -> Int {
-    let elapsed = min(now - (lastMicroseconds ?? now), 1_000_000)
-    lastMicroseconds = now
-    let share = Self.share(of: whole, in: elapsed, pass: passMicroseconds)
-    let units = isUrgent ? min(Int(share * Self.hurry), Self.urgentUnitsMax) : min(Int(share), Self.unitsMax)
-    return max(Self.unitsMin, units)
-  }
 }
 
 /// Peers' claims that contradict this node's results, kept until it is known which side is wrong.
@@ -157,6 +131,8 @@ struct BookRepair: ~Copyable {
   static let lacksMax = 10
 
   var made: Rebuild?
+  /// Nil if the wrong book belonged to an earlier process.
+  var inquiry: Inquiry?
   var number: UInt64 = 0
   var isReading = false
   var attempts: UInt64 = 0
@@ -198,6 +174,7 @@ struct BookRepair: ~Copyable {
   }
 
   mutating func succeeded() {
+    inquiry = nil
     isProving = false
     attempts = 0
   }

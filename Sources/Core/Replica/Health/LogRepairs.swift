@@ -128,7 +128,7 @@ extension Replica {
   // MARK: Detection
 
   /// The scrubber of the stored log has found something, or the start has: then the log ends before it.
-  mutating func logDamaged(_ hole: LogHole) {
+  mutating func logDamaged(_ hole: LogHole, cleanMilliseconds: UInt64?) {
     guard orderedLog.isKnown(hole.origin), seam(.selfRepair, hole.through > hole.before.sequence) else { return }
     // Batches beyond the end of the log arrive by normal replication.
     let isEnd = hole.before.sequence >= orderedLog[hole.origin].held.sequence
@@ -137,7 +137,7 @@ extension Replica {
       // Rows beyond the end of a sealed log are not part of it.
       if let end = orderedLog[hole.origin].end, hole.through > end { return }
     }
-    let number = findingOfLog(hole)
+    let number = findingOfLog(hole, cleanMilliseconds: cleanMilliseconds)
     if isEnd {
       health.logRepairs.lostEnds.append(number)
     } else {
@@ -146,7 +146,7 @@ extension Replica {
   }
 
   /// Before a restart it may have been noticed already.
-  private mutating func findingOfLog(_ hole: LogHole) -> UInt64 {
+  private mutating func findingOfLog(_ hole: LogHole, cleanMilliseconds: UInt64?) -> UInt64 {
     let first = hole.before.sequence + 1
     let known = health.findings.findings.first {
       isAbandoned($0) && $0.entry.origin == hole.origin && $0.entry.sequence <= hole.through
@@ -162,6 +162,11 @@ extension Replica {
     var finding = newFinding(.logDamage, .noticed)
     finding.entry = Dot(origin: hole.origin, sequence: first)
     finding.lastSequence = hole.through
+    // Without a clean pass, the damage is only known to be younger than the entries.
+    let written = orderedLog[hole.origin].entry(at: first) ?? orderedLog[hole.origin].entry(at: first - 1)
+    finding.cleanMilliseconds = cleanMilliseconds ?? written.map { min($0.stamp.milliseconds, clock.ownMilliseconds) }
+    // Every reader of the stored log checks its hash chain.
+    finding.wrongAnswers = WrongAnswers()
     add(finding)
     return finding.number
   }

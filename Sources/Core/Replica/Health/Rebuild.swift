@@ -42,6 +42,8 @@ final class Rebuild {
   private var followedSet: Set<Dot> = []
   /// The first checkpoint that differs from the replica's.
   var firstDiffering: (mine: Checkpoint, theirs: Checkpoint)?
+  /// Nil unless it repairs a book that has given answers in this process.
+  var answers: AnswerComparison?
   /// The differences in the replica's book that were found so far.
   private(set) var difference = BookDifference()
   /// The first damage that the self-check of the replica's book has found.
@@ -126,10 +128,12 @@ final class Rebuild {
   }
 
   private func drainFinalRun(_ orders: borrowing FollowedOrders) {
+    let first = orderedLog.finalEntries - UInt64(orderedLog.finalRun.items.count)
     for index in orderedLog.finalRun.items.indices {
       let item = orderedLog.finalRun.items[index]
       let found = orderedLog.finalRun.withEvents(of: index..<index + 1) {
-        history.append(item.dot, item.entry, $0, of: orderedLog.engine)
+        answers?.compare(item, at: first + UInt64(index), $0)
+        return history.append(item.dot, item.entry, $0, of: orderedLog.engine)
       }
       if case .attestation(let difference) = found { note(difference) }
       guard purpose == .repair, orders.count > 0 else { continue }
@@ -150,6 +154,7 @@ final class Rebuild {
   private func close(_ number: UInt64, _ list: CheckpointList) {
     let (checkpoint, isAttested, differences) = history.close(number, &orderedLog.engine, sha)
     for difference in differences { note(difference) }
+    answers?.compare(checkpoint)
     if isAttested {
       attested.append(checkpoint)
       if attested.count > Limits.unattestedCheckpointsMax { attested.removeFirst() }

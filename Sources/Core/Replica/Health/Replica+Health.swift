@@ -31,6 +31,8 @@ extension Replica {
   /// Resumes the findings that were open before the restart. The book has just been rebuilt from the log, so only the
   /// proof and the history tables are missing.
   mutating func resumeHealth() {
+    beginWatchingBook()
+    lookForLostDataAtStart()
     if health.findings.openOfBook == nil { checkLastRun() }
     guard let open = health.findings.openOfBook else { return }
     health.state = .rebuilding
@@ -47,6 +49,11 @@ extension Replica {
     else { return }
     var finding = newFinding(.replayDiffers, .rebuilding)
     finding.record(stored.number, mine: stored.hash, theirs: replayed.hash)
+    // The last run was right as far as the log confirms its attestations.
+    let agreed = register.origins.indices.map { OriginIndex(UInt32($0)) }.filter { isOwn($0) }
+      .map { audit.checkpoints.attested(by: $0) }.max()
+    finding.cleanMilliseconds = estimatedCleanMilliseconds(agreedThrough: agreed ?? 0)
+    finding.doubtAnswers()
     add(finding)
   }
 
@@ -71,45 +78,7 @@ extension Replica {
     }
   }
 
-  // MARK: Scrubbing
-
-  private mutating func scrub() {
-    guard seam(.scrub, configuration.scrubMicroseconds > 0) else { return }
-    let whole = orderedLog.engine.scrubUnits
-    var pace = (units: UInt64(whole), microseconds: configuration.scrubMicroseconds)
-    if snapshotAwaitsScrub {
-      // At least full speed, and fast enough to finish before the next snapshot is due.
-      pace.units = Scrubbing.unitsPerIntervalMax
-      let inTime = snapshotScrubMicroseconds / (1 + UInt64(whole) / pace.units)
-      pace.microseconds = min(pace.microseconds, inTime)
-    }
-    let units = health.scrubbing.units(
-      of: pace.units, passMicroseconds: pace.microseconds, isUrgent: health.disputes.mismatch != nil,
-      nowMicroseconds: now.monotonicMicroseconds)
-    guard whole > 0 else {
-      // Nothing is there to be damaged.
-      health.scrubbing.cursor.skip()
-      return endPass()
-    }
-    let passes = health.scrubbing.cursor.passes
-    var damages: [BookDamage] = []
-    orderedLog.engine.scrub(&health.scrubbing.cursor, unitsMax: units, &damages)
-    if let damage = damages.first {
-      reportMismatch(passed: false)
-      return becomeUnsound(.bookDamage) { $0.record(damage) }
-    }
-    if health.scrubbing.cursor.passes > passes { endPass() }
-  }
-
-  private mutating func endPass() {
-    health.scrubbing.passEndedMilliseconds = now.wallMilliseconds
-    guard let mismatch = health.disputes.mismatch, health.scrubbing.cursor.passes >= mismatch.afterPasses else {
-      return
-    }
-    reportMismatch(passed: true)
-    health.disputes.wrongDigests.append(mismatch)
-    health.disputes.wantsCheck = true
-  }
+  // MARK: Digests
 
   /// Somebody has another book for the same entries: the whole book is looked at now, in slices.
   mutating func checkBook(against peer: PeerIndex, mine: Hash256, theirs: Hash256) {
@@ -125,11 +94,6 @@ extension Replica {
   private var mayCheck: Bool {
     guard let newest = health.disputes.newestWrongDigest else { return true }
     return audit.checkpoints.closedThrough >= newest || orderedLog.tail.isEmpty && orderedLog.finalKey.stamp <= newest
-  }
-
-  private mutating func reportMismatch(passed: Bool) {
-    guard let mismatch = health.disputes.mismatch.take() else { return }
-    notify(.bookMismatch(peer: mismatch.peer, mine: mismatch.mine, theirs: mismatch.theirs, selfCheckPassed: passed))
   }
 
   // MARK: Who is wrong
@@ -267,6 +231,7 @@ extension Replica {
     if snapshots.kept.contains(where: { $0.number <= good }) { dropSnapshots(after: good) }
     var finding = newFinding(cause, .rebuilding)
     describe(&finding)
+    openInquiry(&finding)
     health.current = finding.number
     add(finding)
   }
@@ -302,7 +267,7 @@ extension Finding.Cause {
   var isOfBook: Bool {
     switch self {
     case .bookDamage, .contradicted, .replayDiffers: true
-    case .wrongAttestation, .wrongDigest, .logDamage, .equivocation: false
+    case .wrongAttestation, .wrongDigest, .logDamage, .equivocation, .lostData: false
     }
   }
 }

@@ -93,11 +93,14 @@ extension Replica {
   }
 
   private func makeRebuild(_ base: StateBox?) -> Rebuild {
-    Rebuild(
+    let made = Rebuild(
       purpose: health.state == .suspect ? .check : .repair, cluster: configuration.cluster,
       chainStarts: orderedLog.logs.indices.map { orderedLog.logs[$0].chainStart },
       target: orderedLog.logs.indices.map { orderedLog.logs[$0].final }, closedThrough: audit.checkpoints.closedThrough,
       from: base?.take(), sha)
+    made.answers = health.bookRepair.inquiry?.comparison
+    made.answers?.sharedThrough = made.baseNumber
+    return made
   }
 
   /// The replay of the own log is done, or could not be.
@@ -141,6 +144,8 @@ extension Replica {
         $0.item = "order \(altered.maker) traded a wrong quantity or price with order \(altered.taker)"
       }
     }
+    closeInquiry(with: rebuilt)
+    beginWatchingBook()
     awaitProof()
     health.disputes.contraries.removeAll()
     for difference in rebuilt.differences { note(difference) }
@@ -199,7 +204,11 @@ extension Replica {
   mutating func note(_ corrected: CorrectedRows) {
     // A repair that a restart has repeated finds nothing more.
     guard corrected.total > 0 else { return }
-    changeCurrent { $0.correctedRows = corrected }
+    changeCurrent {
+      $0.correctedRows = corrected
+      // No outcome explains these rows, but clients may have read them.
+      if $0.wrongAnswers == WrongAnswers() { $0.doubtAnswers() }
+    }
   }
 
   // MARK: Proof
@@ -207,8 +216,6 @@ extension Replica {
   /// The book has been replaced. It is not trusted until a majority attests its checkpoint and a scrub confirms its
   /// hash.
   mutating func awaitProof() {
-    health.scrubbing.cursor.restart()
-    health.scrubbing.lastMicroseconds = nil
     health.bookRepair.awaitProof(
       of: audit.checkpoints.newestAttested, afterPasses: health.scrubbing.cursor.passes + 1)
   }
@@ -252,6 +259,8 @@ extension Replica {
     if isOver { health.state = .unreconciled }
     changeCurrent {
       describe(&$0)
+      // The answers were compared with a book that is wrong, too.
+      $0.doubtAnswers()
       if isOver { $0.state = .unreconciled }
     }
   }

@@ -119,6 +119,7 @@ extension Replica {
     views.electorsHeard =
       gossip.membersHeard(inLast: Self.hearingMicroseconds, nowMicroseconds: micros) + guestVotersHeard(micros)
     tickForks()
+    endLostDataIfCaughtUp()
     for index in 0..<gossip.peerCount { announceVersion(to: PeerIndex(index)) }
     watchVersions(micros)
     checkAcks()
@@ -237,6 +238,7 @@ extension Replica {
   mutating func noteView(_ number: UInt64, of peer: PeerIndex, isBeat: Bool) {
     membership.hasHeard = true
     let isSame = number == views.knownView
+    if isSame, isBeat { lookForLostMember() }
     guard !isSame || isBeat && views.watchesNewcomers else { return }
     let micros = now.monotonicMicroseconds
     guard isSame || peers.mayNoteView(peer, nowMicroseconds: micros, pause: Self.viewNotePauseMicroseconds),

@@ -13,6 +13,7 @@ extension Replica {
     let value = views.newestKnown.value
     guard let namesake = value.namesake(of: membership.name, key: signatures.publicKey) else {
       membership.namesakeSince = nil
+      noteNameIsFree()
       return true
     }
     let isThere = peers.peer(with: value.origins[namesake.int].publicKey) != nil

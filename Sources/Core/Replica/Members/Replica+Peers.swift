@@ -135,6 +135,9 @@ extension Replica {
     }
     if restoreLostBatch(through: header.lastSequence) { return true }
     notify(.diskLost(peer: peer, held: held.sequence, theirs: header.lastSequence))
+    noteLostData(
+      "its directory is an older copy: its own log ends at entry \(held.sequence.grouped), and \(name(of: peer)) holds "
+        + "later ones")
     giveUpName()
     return true
   }

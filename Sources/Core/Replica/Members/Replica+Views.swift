@@ -47,7 +47,9 @@ extension Replica {
       truncate(decision.value)
     case .entered(let view, let me): enter(view, me: me)
     case .sealed(let origin, _): wasSealed(origin, isRenewed: views.recordsAsMember() != nil)
-    case .leaseTaken(let ballot): membership.tookLease(round: ballot.round)
+    case .leaseTaken(let ballot):
+      membership.tookLease(round: ballot.round)
+      lookForLostMember()
     }
   }
 

@@ -28,6 +28,10 @@ extension NodeFinding {
     (summary.origin, summary.member, summary.attempts) = (origin, member, attempts)
     (summary.checkpoint, summary.mine, summary.theirs) = (checkpoint, mine, theirs)
     (summary.differencesTotal, summary.correctedRowsTotal) = (differencesTotal, correctedRowsTotal)
+    summary.cleanAt = cleanAt
+    summary.wrongAnswers = wrongAnswers.map {
+      WrongAnswers(total: $0.total, uncertainFrom: $0.uncertainFrom, uncertainUntil: $0.uncertainUntil)
+    }
     summary.areDetailsWithheld = true
     return summary
   }

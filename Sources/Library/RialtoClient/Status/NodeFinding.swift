@@ -62,9 +62,33 @@ public struct NodeFinding: Codable, Equatable, Sendable {
     public init(table: String, id: String, change: String) { (self.table, self.id, self.change) = (table, id, change) }
   }
 
+  /// What a fault did to the node's final answers. No ids, a total of 0 and no period mean that none was wrong.
+  public struct WrongAnswers: Codable, Equatable, Sendable {
+    /// The ids of the first 64 orders whose final answers were wrong. Any other command has the id of its entry.
+    public var orders: [String]
+    /// The same for transfers.
+    public var transfers: [String]
+    /// All such orders and transfers, including those that the lists leave out.
+    public var total: UInt64
+    /// The period in which further answers may have been wrong, in milliseconds since 1970; nil if there is none.
+    public var uncertainFrom: UInt64?
+    public var uncertainUntil: UInt64?
+
+    public init(
+      orders: [String] = [], transfers: [String] = [], total: UInt64 = 0, uncertainFrom: UInt64? = nil,
+      uncertainUntil: UInt64? = nil
+    ) {
+      self.orders = orders
+      self.transfers = transfers
+      self.total = total
+      self.uncertainFrom = uncertainFrom
+      self.uncertainUntil = uncertainUntil
+    }
+  }
+
   public var number: UInt64
-  /// `book_damage`, `contradicted`, `replay_differs`, `wrong_attestation`, `wrong_digest`, `log_damage` or
-  /// `equivocation`.
+  /// `book_damage`, `contradicted`, `replay_differs`, `wrong_attestation`, `wrong_digest`, `log_damage`,
+  /// `equivocation` or `lost_data`.
   public var cause: String
   /// `noticed`, `rebuilding`, `repaired`, `unreconciled`, `outlived`, or `accused` if another member is at fault. That
   /// becomes `repaired` once this node sees the member's hash agree again.
@@ -72,6 +96,10 @@ public struct NodeFinding: Codable, Equatable, Sendable {
   /// When the finding was noticed, in milliseconds since 1970.
   public var noticedAt: UInt64
   public var changedAt: UInt64
+  /// The last time at which the node's own check found this part clean; the fault began after it. Nil if unknown.
+  public var cleanAt: UInt64?
+  /// Nil while the node rebuilds its book, and if it does not report them.
+  public var wrongAnswers: WrongAnswers?
   /// The member that is accused, or that disagreed; nil if the node noticed it by itself.
   public var origin: UInt32?
   /// The name of the member in `origin`.
@@ -96,7 +124,8 @@ public struct NodeFinding: Codable, Equatable, Sendable {
   public var fill: Fill?
   /// That fill's quantity, symbol and price, for people; nil if they are not known.
   package var fillText: String?
-  /// The damaged part of the state, for people, if it is no order: a balance, for example.
+  /// The damaged part of the state, for people, if it is no order: a balance, for example. For `lost_data`, the
+  /// evidence.
   package var item: String?
   /// The oldest corrected rows of each table.
   public var correctedRows: [Row]?

@@ -36,6 +36,8 @@ final class Gatekeeper: NodePart {
   struct Read {
     /// Nil for the node itself.
     fileprivate let session: ClientSession?
+    /// Whether its answer rests on the book being right.
+    fileprivate let trustsBook: Bool
     fileprivate let run: (Admission) -> Void
     fileprivate let refuse: (RequestRefusal) -> Void
 
@@ -74,7 +76,8 @@ final class Gatekeeper: NodePart {
     orElse refuse: @escaping (RequestRefusal) -> Void
   ) {
     let now = NIODeadline.now()
-    enter(Gate.Ticket(Read(session: session, run: run, refuse: refuse), of: session?.holder, needs, at: now), at: now)
+    let read = Read(session: session, trustsBook: needs.book != .wrong, run: run, refuse: refuse)
+    enter(Gate.Ticket(read, of: session?.holder, needs, at: now), at: now)
   }
 
   func admit(_ needs: ReadNeeds, _ call: ClientCall, _ run: @escaping (Admission) -> Void) {
@@ -236,6 +239,7 @@ final class Gatekeeper: NodePart {
     guard read.isWanted else { return false }
     switch verdict {
     case .admitted(let isWhole):
+      if read.session != nil, read.trustsBook { replica.noteRead() }
       read.run(Admission(isWhole: isWhole, disk))
       return true
     case .refused(let obstacle): read.refuse(stages.refusal(for: obstacle))

@@ -23,13 +23,24 @@ struct FindingFormatter {
   private func current(_ finding: Finding) -> Finding {
     var finding = finding
     if ended.contains(finding.number) { finding.state = .repaired }
+    // A resubmitted order keeps the id that its client was given.
+    let names = finding.wrongAnswers?.orders.map { dot in (try? admission.file.order(dot))?.name ?? dot }
+    finding.wrongAnswers?.orders = names ?? []
     return finding
   }
 
   func report(_ finding: Finding) -> NodeFinding {
+    let finding = current(finding)
     var report = NodeFinding(
-      number: finding.number, cause: finding.cause.word, state: "\(current(finding).state)",
-      noticedAt: finding.noticedMilliseconds, changedAt: finding.changedMilliseconds, text: text(of: finding))
+      number: finding.number, cause: finding.cause.word, state: "\(finding.state)",
+      noticedAt: finding.noticedMilliseconds, changedAt: finding.changedMilliseconds, text: text(ofCurrent: finding))
+    report.cleanAt = finding.cleanMilliseconds
+    report.wrongAnswers = finding.settledAnswers.map { answers in
+      NodeFinding.WrongAnswers(
+        orders: answers.orders.map(\.description), transfers: answers.transfers.map(\.description),
+        total: answers.total, uncertainFrom: answers.uncertain?.lowerBound,
+        uncertainUntil: answers.uncertain?.upperBound)
+    }
     report.origin = finding.origin?.value
     report.checkpoint = finding.checkpoint
     if finding.checkpoint > 0 || finding.mine != finding.theirs {
@@ -70,14 +81,16 @@ struct FindingFormatter {
     return report
   }
 
-  func text(of finding: Finding) -> String {
+  func text(of finding: Finding) -> String { text(ofCurrent: current(finding)) }
+
+  private func text(ofCurrent finding: Finding) -> String {
     var place: String?
     if let instrument = instrument(finding.instrument) {
       place = "\(instrument.symbol)"
       if let side = finding.side { place? += side == .buy ? " buy" : " sell" }
       if finding.priceTicks > 0 { place? += " at \(price(finding.priceTicks, of: instrument))" }
     }
-    return current(finding).text(
+    return finding.text(
       member: finding.origin.flatMap { register[$0]?.name }, place: place, missed: missedFill(of: finding))
   }
 
@@ -142,6 +155,7 @@ extension Finding.Cause {
     case .wrongDigest: "wrong_digest"
     case .logDamage: "log_damage"
     case .equivocation: "equivocation"
+    case .lostData: "lost_data"
     }
   }
 }

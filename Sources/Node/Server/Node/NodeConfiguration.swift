@@ -46,7 +46,7 @@ public struct NodeConfiguration: Sendable {
   var peerRulesMin = Rules.version7
   /// Seconds from one snapshot to the next, the same on all nodes; 0 makes none.
   public var snapshotSeconds: UInt64 = 60
-  /// Microseconds from one whole pass of the scrubber over the book to the next; 0 for none.
+  /// As `ReplicaConfiguration.scrubMicroseconds`.
   public var scrubMicroseconds: UInt64 = 10_000_000
   /// A joining node that lacks more entries than this starts from a snapshot.
   public var snapshotBehindEntries: UInt64 = 10_000_000

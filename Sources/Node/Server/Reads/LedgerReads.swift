@@ -47,6 +47,7 @@ final class LedgerReads: NodePart {
     let stamp = replica.finalThrough
     let (reader, unstored) = (ledgerReader(at: stamp), replica.oldestUnstoredTransfer)
     // Sending can close a session, and the replica must be notified of that. So send nothing while reading the book.
+    replica.noteRead()
     let answers = replica.withFinalBook { [followers] book in
       followers.look(at: book, stamp: stamp, unstoredFrom: unstored)
       var answers: [Result<MoneyAnswer, RequestRefusal>] = []

@@ -30,9 +30,12 @@ struct DiskLoader {
     var opened: Store?
     func begin(_ store: Store) throws -> (NodeDisk, ReplicaConfiguration) {
       try store.file.mark(isSecure: configuration.isSecure && SecureFile(in: configuration.dataDirectory).isRemembered)
+      let fault = store.reader.journalFault
       let disk = try NodeDisk(store, configuration, loop: loop)
       do {
-        return (disk, try settings(from: disk))
+        var settings = try self.settings(from: disk)
+        if case .missingJournal? = fault { settings.isJournalMissing = true }
+        return (disk, settings)
       } catch {
         disk.close()
         throw error

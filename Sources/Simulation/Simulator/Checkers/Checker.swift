@@ -15,6 +15,8 @@ package protocol Checker {
   mutating func sample(_ world: Simulation) -> String?
   /// An entry has become final. Called once, for the first node at which it does.
   mutating func finalised(_ item: FinalEntry, _ node: SimulatedNode, _ world: Simulation) -> String?
+  /// A node whose book is damaged has made entries final. `first` is their position in `Simulation.history`.
+  mutating func answered(_ run: AppliedRun, from first: Int, _ node: SimulatedNode, _ world: Simulation)
   /// The first node has a view on its disk, and nobody has acted in it yet.
   mutating func decided(_ value: ViewValue, after before: ViewValue, _ world: Simulation) -> String?
   mutating func noticed(_ notice: Notice, _ node: SimulatedNode, _ world: Simulation) -> String?
@@ -45,6 +47,7 @@ extension Checker {
   package mutating func step(_ node: SimulatedNode, _ world: Simulation) -> String? { nil }
   package mutating func sample(_ world: Simulation) -> String? { nil }
   package mutating func finalised(_ item: FinalEntry, _ node: SimulatedNode, _ world: Simulation) -> String? { nil }
+  package mutating func answered(_ run: AppliedRun, from first: Int, _ node: SimulatedNode, _ world: Simulation) {}
   package mutating func decided(_ value: ViewValue, after before: ViewValue, _ world: Simulation) -> String? { nil }
   package mutating func noticed(_ notice: Notice, _ node: SimulatedNode, _ world: Simulation) -> String? { nil }
   package mutating func received(submission: Int) {}
@@ -100,7 +103,7 @@ package enum Checkers {
       ResubmissionChecker(nodes: nodes), OutcomesChecker(), ExtentChecker(), LimitsChecker(), StructureChecker(),
       FinalityChecker(nodes: nodes), MajorityChecker(nodes: nodes), DamageChecker(), QuotasChecker(),
       TallyChecker(nodes: nodes), OneLegChecker(), HeldOrdersChecker(), WholeListsChecker(), TriggersChecker(),
-      StopsChecker(), RealTimeChecker(),
+      StopsChecker(), RealTimeChecker(), AnswersChecker(), LostDataChecker(),
     ]
   }
 }

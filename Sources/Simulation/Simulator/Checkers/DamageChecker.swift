@@ -9,6 +9,7 @@ import Replica
 /// - From one second after it has detected a corrupted book, the node accepts no orders and sends no book hash until it
 ///   has repaired the book.
 /// - No node reports corruption that was not injected, either in itself or in another node.
+/// - A finding's last clean check is not later than the damage.
 /// - At the end of the run, no finding is open, and all corrupted rows that a node has detected are repaired.
 struct DamageChecker: Checker {
   let name = "damage"
@@ -52,7 +53,7 @@ struct DamageChecker: Checker {
       damage.awakeMicroseconds += Simulation.sampleMicroseconds
       node.damage = damage
       let interval = world.profile.scrubMicroseconds + Self.slackMicroseconds
-      if damage.kind == .flippedBook, damage.awakeMicroseconds > interval {
+      if damage.kind != .skippedFill, damage.awakeMicroseconds > interval {
         let raw = process.replica.withBook { $0.recomputedBookHash() }
         if raw != process.replica.bookHash() {
           return "\(node.name) has had a flipped bit in its book for \(damage.awakeMicroseconds / 1_000) ms: "
@@ -60,7 +61,7 @@ struct DamageChecker: Checker {
         }
       }
       // A fill that is to be left out may be long in coming.
-      if damage.kind == .flippedBook, damage.awakeMicroseconds > interval + Self.goneMicroseconds { node.damage = nil }
+      if damage.kind != .skippedFill, damage.awakeMicroseconds > interval + Self.goneMicroseconds { node.damage = nil }
     }
     return nil
   }
@@ -87,13 +88,22 @@ struct DamageChecker: Checker {
     guard case .finding(let finding) = notice else { return nil }
     switch finding.cause {
     case .bookDamage, .contradicted, .replayDiffers:
-      return node.wasDamaged ? nil : "\(node.name) has a sound book but reports: \(finding)"
+      guard node.wasDamaged else { return "\(node.name) has a sound book but reports: \(finding)" }
+      return node.damage?.beganAt.flatMap { lateCheck(in: finding, damagedAt: $0, node) }
+    // `LostDataChecker` judges it.
+    case .lostData: return nil
     case .wrongAttestation where finding.origin.map { world.isFalse($0) } == true: return nil
     case .wrongAttestation, .wrongDigest:
       let accused = finding.origin.flatMap { world.machine(of: $0) }
       return accused.map { world.nodes[$0].wasDamaged } == true
         ? nil : "\(node.name) reports a false finding: \(finding)"
     case .logDamage:
+      let hit = node.damagedRows.first {
+        !$0.isFound && $0.rows.origin == finding.entry.origin && $0.rows.first == finding.entry.sequence
+      }
+      if finding.state == .noticed, let late = hit.flatMap({ lateCheck(in: finding, damagedAt: $0.at, node) }) {
+        return late
+      }
       for index in node.damagedRows.indices where node.damagedRows[index].rows.origin == finding.entry.origin {
         find(index, from: finding.entry.sequence, node)
       }
@@ -102,6 +112,12 @@ struct DamageChecker: Checker {
       return finding.origin.map { world.isForked($0) } == true
         ? nil : "\(node.name) reports a false finding: \(finding)"
     }
+  }
+
+  private func lateCheck(in finding: Finding, damagedAt time: UInt64, _ node: SimulatedNode) -> String? {
+    let damaged = node.clock.read(time).wallMilliseconds
+    guard let clean = finding.cleanMilliseconds, clean > damaged else { return nil }
+    return "\(node.name) calls itself clean \(clean - damaged) ms after it was damaged: \(finding)"
   }
 
   /// The damage may have come when the scrubber was in the middle of it: what lies before, its next pass finds.

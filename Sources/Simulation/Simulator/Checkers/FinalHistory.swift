@@ -60,7 +60,7 @@ package struct FinalEntry {
 struct FinalHistory {
   private(set) var entries: [FinalEntry] = []
   /// How many entries each node has reported.
-  private var reported: [Int]
+  private(set) var reported: [Int]
   /// Orders that wait for the entry of their list.
   private var unlisted: [(dot: Dot, order: Order)] = []
   /// Replacements that wait for their new order.

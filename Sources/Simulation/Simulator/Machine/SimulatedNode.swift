@@ -40,6 +40,8 @@ package final class SimulatedNode {
   package var viewNumber: UInt64 = 0
   /// The member admitted under this token has acknowledged entries that its disk has lost since.
   var weakToken: StoreToken?
+  /// The token of the disk that it lost last, other than in a restore.
+  var wipedToken: StoreToken?
   /// It is to run: not one that joins later, nor one that has left for now.
   package var isWanted = true
   /// Its book is not what it should be, and it does not serve right or nothing yet.

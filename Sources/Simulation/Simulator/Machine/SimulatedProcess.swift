@@ -140,6 +140,7 @@ extension SimulatedProcess: Host {
 
   package func noticed(_ notice: Notice) {
     if case .injected(let flip) = notice { node.damage?.text = "\(flip)" }
+    if case .leftOut = notice { node.damage?.beganAt = world.now }
     node.timeline.note(.noticed(notice), at: world.now)
     world.noticed(notice, node)
   }
