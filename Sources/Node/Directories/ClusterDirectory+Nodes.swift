@@ -8,11 +8,10 @@ extension ClusterDirectory {
 
   /// Prepares a node's directory, and has the node run: in a new process, or in this one.
   /// - Parameters:
-  ///   - isWatched: people watch the cluster, and want to see damage found at once. False for benchmarks.
   ///   - further: more arguments for a new process.
   ///   - run: starts the node, and returns once it listens and has published its record.
   package func launch<Node>(
-    _ name: String, isWatched: Bool = true, further: [String] = [],
+    _ name: String, further: [String] = [],
     _ run: (NodeLaunch) async throws -> (Node, http: String?, fix: String?)
   ) async throws -> Node {
     try await invite(name)
@@ -28,8 +27,8 @@ extension ClusterDirectory {
       launch.listen = wanted.first { isUsable($0.description) } ?? Address(host: host, port: 0)
       if settings.fix == true { launch.fix = port(fix) }
       if settings.http == true {
-        (launch.http, launch.clusterPath) = (port(http), isShared ? nil : path)
-        if isWatched { launch.scrubInterval = TimeSpan(milliseconds: 400) }
+        launch.http = port(http)
+        launch.clusterPath = isShared ? nil : path
       }
       return launch
     }

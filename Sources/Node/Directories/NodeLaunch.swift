@@ -21,15 +21,13 @@ package struct NodeLaunch: Sendable {
   package var secretPath: String?
   /// The directory that the buttons of the node's page control; nil for a page without them.
   package var clusterPath: String?
-  /// Nil for the default.
-  package var scrubInterval: TimeSpan?
 
   /// The arguments of `rialto node`.
   package var arguments: [String] {
     let options: KeyValuePairs<String, String?> = [
       "--data": files.path, "--genesis": genesisPath, "--listen": listen.description, "--fanout": "\(settings.fanout)",
       "--log-level": settings.logLevel, "--name": name, "--http": http, "--fix": fix, "--cluster-secret": secretPath,
-      "--cluster-dir": clusterPath, "--scrub-interval": scrubInterval?.description,
+      "--cluster-dir": clusterPath,
     ]
     var arguments: [String] = []
     for case (let option, let value?) in options { arguments += [option, value] }

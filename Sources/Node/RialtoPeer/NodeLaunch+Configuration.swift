@@ -21,7 +21,6 @@ extension NodeLaunch {
     if let secretPath { configuration.clusterSecret = try ClusterSecret(file: secretPath) }
     (configuration.isDemo, configuration.remembersAddresses) = (isDemo, remembers)
     configuration.gossip.fanout = settings.fanout
-    if let scrubInterval { configuration.scrubMicroseconds = scrubInterval.milliseconds * 1_000 }
     configuration.writers = writers
     return configuration
   }

@@ -50,9 +50,6 @@ enum RealFault: Equatable, Sendable {
 }
 
 extension Scenario {
-  /// A flipped bit stays hidden until the scrubber passes it, which by default takes up to ten seconds.
-  private static let scrubInterval = "400ms"
-
   static func nodeName(_ node: Int) -> String { "n\(node + 1)" }
 
   /// The flow's file, as the scenario names it.
@@ -63,14 +60,9 @@ extension Scenario {
 
   /// The options of `rialto node` that this scenario needs, and their values.
   var nodeOptions: [String: String] {
-    let corrupts = steps.contains { step in
-      guard case .fault(let fault) = step.action else { return false }
-      return fault.kind == .corrupt
-    }
     let options: [String: String?] = [
       "--drop-after": settings.dropAfterMicroseconds.map { "\($0 / 1_000)ms" },
       "--remove-after": settings.removeAfterMicroseconds.map { "\($0 / 1_000)ms" },
-      "--scrub-interval": corrupts ? Self.scrubInterval : nil,
     ]
     return options.compactMapValues { $0 }
   }

@@ -19,7 +19,7 @@ extension ClusterDirectory {
   package func start(
     _ name: String, attached: Bool, further: [String] = [], spawned: (StartedNode) -> Void = { _ in }
   ) async throws -> StartedNode {
-    try await launch(name, isWatched: !attached, further: further) { launch in
+    try await launch(name, further: further) { launch in
       let process = try await spawn(name, attached, ["node"] + launch.arguments, spawned)
       return (process, process.http, process.fix)
     }

@@ -106,8 +106,7 @@ final class DemoRun: Sendable {
     var settings = ClusterDirectory.Settings(nodes: options.nodes, fanout: 3, seed: 0, logLevel: "warning")
     // A log of this length is a small part of the file. A node that is further behind starts from a snapshot.
     let entries = "\(options.fileMegabytes * 400)"
-    // A check must find injected damage before a maker moves the damaged order.
-    settings.nodeOptions = ["--retain": entries, "--join-entries": entries, "--scrub-interval": "400ms"]
+    settings.nodeOptions = ["--retain": entries, "--join-entries": entries]
     try directory.create(settings)
     try await Self.start(cluster)
   }
