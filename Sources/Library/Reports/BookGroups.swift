@@ -15,7 +15,7 @@ extension Agreement {
 
 extension Array {
   /// The indices of the elements that are linked, directly or through others. The largest group comes first.
-  func groups(linkedBy areLinked: (Element, Element) -> Bool) -> [[Int]] {
+  package func groups(linkedBy areLinked: (Element, Element) -> Bool) -> [[Int]] {
     var rest = [Int](indices)
     var groups: [[Int]] = []
     while !rest.isEmpty {
@@ -53,6 +53,13 @@ extension NodeStatus {
       && cluster.peers.contains {
         $0.connected && ($0.nodeID.map { $0 == other.identity.nodeID } ?? ($0.name == other.identity.name))
       }
+  }
+
+  /// Whether either node reports that it does not hear the other.
+  func isCut(from other: NodeStatus) -> Bool {
+    [(self, other), (other, self)].contains { one, other in
+      one.cluster.peers.contains { $0.name == other.identity.name } && !one.isConnected(to: other)
+    }
   }
 }
 

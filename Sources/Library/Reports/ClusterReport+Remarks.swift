@@ -7,27 +7,28 @@ extension ClusterReport {
 
   /// The problems that the verdict leaves out, and their remedies, a sentence each; the worst first.
   package var remarks: [String] {
+    let state = verdict.state
     // Nothing else is of use then, least of all the advice to wait.
-    guard verdict.reason != .lostDisks, verdict.reason != .replaced else { return [] }
+    guard state?.reason != .lostDisks, state?.reason != .replaced else { return [] }
     let statuses = nodes.compactMap(\.reading?.status)
-    let lock = verdict.reason == .payouts ? nil : statuses.compactMap(\.payoutLock).first
     let isRestored = statuses.contains { $0.awaitsReconciliation && $0.ready && $0.payoutLock == nil }
-    let locks = [lock, isRestored ? Self.restoreLock : nil].compactMap(\.self)
     // The other side of an injected cut may not have been asked. The verdict explains its absence.
-    let cut: [String] = verdict.reason == .injected ? statuses.flatMap(\.cutFrom) : []
-    let absent = nodes.filter { $0.reading == nil && verdict.kind != .unreachable && !verdict.nodes.contains($0.name) }
+    let cut: [String] = state?.reason == .injected ? statuses.flatMap(\.cutFrom) : []
+    let named = state?.kind == .locked ? [] : state?.nodes ?? []
+    let absent = nodes.filter { $0.reading == nil && state?.kind != .unreachable && !named.contains($0.name) }
       .filter { $0.absence != nil || !cut.contains($0.name) }
     let absences = absent.map { "\($0.name) was not reached: \(cause(ofAbsence: $0)); \(advice(onAbsence: $0))" }
-    let others = statuses.filter { !verdict.nodes.contains($0.name) || verdict.kind == .locked || verdict.isGood }
-    let unready = others.filter { $0.isOutOfService && !$0.isAboutToWrite }
-    let faults = others.filter { $0.findingsOpen > 0 }.map {
-      "\($0.name) has \($0.findingsOpen.counted("open finding")): see `rialto findings`"
-    }
-    let cuts = statuses.filter { !$0.cutFrom.isEmpty && verdict.kind != .partitioned }.map {
+    let unready = statuses.filter { $0.isOutOfService && $0.serves && !$0.isAboutToWrite && !named.contains($0.name) }
+    let reasons = unready.map { "\($0.name): \($0.notReadyReason ?? "")" }
+    let cuts = state?.kind == .partitioned ? [] : injectedCuts
+    let lock = isRestored ? [Self.restoreLock] : []
+    return [lock, absences, cuts, reasons, writers?.remarks ?? [], NodeStatus.warnings(of: statuses)].flatMap(\.self)
+  }
+
+  private var injectedCuts: [String] {
+    if let oneWayCut { return ["an injected one-way cut: \(oneWayCut)"] }
+    return nodes.compactMap(\.reading?.status).filter { !$0.cutFrom.isEmpty }.map {
       "\($0.name) is cut off from \($0.cutFrom.sorted(byName: \.self).joined(separator: ", ")) by an injected fault"
     }
-    let reasons = unready.map { "\($0.name): \($0.notReadyReason ?? "")" }
-    return [locks, absences, faults, cuts, reasons, writers?.remarks ?? [], NodeStatus.warnings(of: statuses)]
-      .flatMap(\.self)
   }
 }

@@ -37,6 +37,10 @@ package struct ClusterReport: Sendable {
     /// See `Agreement.Node`.
     package internal(set) var checkpoint: CheckpointHashes?
     var isOutvoted = false
+    /// Whether it has an open incident.
+    var isWrong = false
+    /// Whether it has stopped because a majority contradicts it, although its book follows from the log.
+    package internal(set) var isStoppedByMajority = false
   }
 
   package private(set) var nodes: [Node]
@@ -89,7 +93,12 @@ package struct ClusterReport: Sendable {
       nodes[index].reading?.findings = findings.map { finding in end(of: finding).map(finding.ended(at:)) ?? finding }
     }
     self.nodes = nodes
-    verdict = verdict(after: ClusterVerdict.Inspection())
+    let judge = Judge(self, ClusterVerdict.Inspection())
+    verdict = judge.verdict
+    for index in nodes.indices {
+      self.nodes[index].isWrong = verdict.incidents.contains { $0.isOpen && $0.node == judge.label(nodes[index]) }
+      self.nodes[index].isStoppedByMajority = judge.outvoted.contains { $0.node.isSame(as: nodes[index]) }
+    }
   }
 
   /// The verdict, given what a closer look has found.

@@ -1,8 +1,9 @@
 import Formats
 import RialtoClient
 
-/// The state of a cluster in one statement: what is wrong, where, since when, why, and what to do next.
+/// The state of a cluster and its incidents: what is wrong, where, since when, why, and what to do next.
 ///
+/// The fields from `kind` to `step` describe the most urgent matter, and `summary` and `lines` cover all of them.
 /// Every command, route and page that judges a cluster shows this value, and decides nothing itself.
 package struct ClusterVerdict: Equatable, Sendable {
   package enum Kind: String, Sendable, CaseIterable {
@@ -14,6 +15,9 @@ package struct ClusterVerdict: Equatable, Sendable {
     /// Of a node that is or was wrong. `book` is another book from the same log, for no known reason.
     case memory, fill, book, log, equivocation
     case attestation = "false_hash"
+    /// Only of an incident. `history` is anything on disk that derives from the log.
+    case history
+    case lostData = "lost_data"
     /// Of an unreachable node. A paused one accepts connections, and a silent one does not even refuse them.
     case down, paused, silent, refused
     case noAddress = "no_address"
@@ -50,33 +54,8 @@ package struct ClusterVerdict: Equatable, Sendable {
   package struct Source: Equatable, Sendable {
     package var node: String
     package var number: UInt64
-  }
 
-  /// What `diff` has found by reading more than statuses: books, logs and stopped directories.
-  package struct Inspection: Sendable {
-    package var agreeing: [String]
-    package var wrong: [String]
-    /// Replicas that differ, while nothing shows which one is wrong.
-    package var undecided: [String]
-    package var notCompared: [String]
-    /// Each of the following replaces the verdict's own, unless it is nil.
-    package var reason: Reason?
-    package var since: UInt64?
-    package var cause: String?
-    package var effect: String?
-    package var next: String?
-    package var impact: Impact?
-    package var step: Step?
-
-    package init(
-      agreeing: [String] = [], wrong: [String] = [], undecided: [String] = [], notCompared: [String] = [],
-      reason: Reason? = nil, since: UInt64? = nil, cause: String? = nil, effect: String? = nil, next: String? = nil,
-      impact: Impact? = nil, step: Step? = nil
-    ) {
-      (self.agreeing, self.wrong, self.undecided, self.notCompared) = (agreeing, wrong, undecided, notCompared)
-      (self.reason, self.since, self.cause, self.effect, self.next) = (reason, since, cause, effect, next)
-      (self.impact, self.step) = (impact, step)
-    }
+    var json: JSONLine { JSONLine(["node": node, "number": number]) }
   }
 
   package var kind: Kind
@@ -95,9 +74,15 @@ package struct ClusterVerdict: Equatable, Sendable {
   package var impact: Impact?
   package var step = Step.none
   package var findings: [Source] = []
+  /// The open ones first.
+  package var incidents: [Incident] = []
+  /// One statement for the cluster's state and each incident that the text shows; empty if there is only one.
+  var parts: [ClusterVerdict] = []
 
   init(_ kind: Kind, _ reason: Reason? = nil, nodes: [String] = []) {
-    (self.kind, self.reason, self.nodes) = (kind, reason, nodes)
+    self.kind = kind
+    self.reason = reason
+    self.nodes = nodes
   }
 
   /// Judges a cluster by what its nodes have answered. It reads no clock, and asks no node.
@@ -119,19 +104,33 @@ package struct ClusterVerdict: Equatable, Sendable {
     }
   }
 
+  /// The cluster's state apart from its incidents; nil if that is good.
+  package var state: ClusterVerdict? {
+    (parts.isEmpty ? [self] : parts).first { !$0.isGood && ($0.kind != .wrong || $0.nodes.isEmpty) }
+  }
+
   package var lines: [String] {
+    guard parts.isEmpty else { return [summary] + parts.flatMap { [$0.summary] + $0.details.map { "  " + $0 } } }
+    return [summary] + details
+  }
+
+  private var details: [String] {
     let step = kind == .wrong || kind == .repaired ? "repair   " : "next     "
-    return [summary, cause.map { "cause    " + $0 }, effect.map { "effect   " + $0 }, next.map { step + $0 }]
-      .compactMap(\.self)
+    return [cause.map { "cause    " + $0 }, effect.map { "effect   " + $0 }, next.map { step + $0 }].compactMap(\.self)
   }
 
   package var json: JSONLine {
-    let sources: [JSONLine] = findings.map { JSONLine(["node": $0.node, "number": $0.number]) }
+    let parts = parts.map {
+      JSONLine([
+        "kind": $0.kind.rawValue, "tone": $0.tone.rawValue, "summary": $0.summary, "cause": $0.cause,
+        "effect": $0.effect, "next": $0.next,
+      ])
+    }
     return JSONLine([
       "kind": kind.rawValue, "good": isGood, "reason": reason?.rawValue, "impact": impact?.rawValue,
       "step": step.rawValue, "nodes": nodes, "agreeing": agreeing, "not_compared": notCompared, "since_ms": since,
       "until_ms": until, "summary": summary, "cause": cause, "effect": effect, "next": next, "lines": lines,
-      "tone": tone.rawValue, "findings": sources,
+      "tone": tone.rawValue, "findings": findings.map(\.json), "incidents": incidents.map(\.json), "parts": parts,
     ])
   }
 
@@ -141,7 +140,7 @@ package struct ClusterVerdict: Equatable, Sendable {
 
 extension [String] {
   /// `n1, n2 and n3`.
-  var listed: String {
+  package var listed: String {
     count < 2 ? joined() : dropLast().joined(separator: ", ") + " and " + self[count - 1]
   }
 

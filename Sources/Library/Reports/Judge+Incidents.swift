@@ -1,8 +1,11 @@
 import RialtoClient
 
-/// The rules about nodes that are wrong, or were.
+/// Lists the incidents: which nodes are wrong, or were.
+///
+/// A replay of the log by `diff` outranks a node's own replay, which outranks the majority.
 extension Judge {
   typealias Found = (node: Node, finding: NodeFinding)
+  typealias Incident = ClusterVerdict.Incident
 
   /// A repair stays in the verdict for this long. `rialto findings` keeps it longer.
   static let repairedMillisecondsMax: UInt64 = 3_600_000
@@ -11,178 +14,225 @@ extension Judge {
 
   private var found: [Found] { up.flatMap { node, _ in (node.reading?.findings ?? []).map { (node, $0) } } }
 
-  // MARK: Wrong
-
-  /// A fault that a node has found in itself, or that signatures prove.
-  func admittedFault() -> ClusterVerdict? {
-    let own = found.filter { $0.finding.isOwn && $0.finding.isOpen }.max { $0.finding.noticedAt < $1.finding.noticedAt }
-    if let own {
-      var verdict = describe(own, of: label(own.node), as: .wrong)
-      let isStuck = own.finding.state == "unreconciled"
-      verdict.step = isStuck ? .repair : .wait
-      let work = own.finding.cause == "log_damage" ? "fetching the entries from its peers" : "rebuilding its book"
-      verdict.next = isStuck ? Self.repairAdvice(label(own.node)) : "\(label(own.node)) is \(work); wait"
-      return verdict
+  /// Open incidents come first, then those that have left work to do. Within each, the newest comes first.
+  /// - Parameter isSetBack: whether final entries are lost. A survivor then differs from the majority, and is right.
+  func incidents(isSetBack: Bool) -> [Incident] {
+    var all = admitted + unreported + proven
+    let inspected = inspection.incidents.filter { !isSetBack || [.memory, .history].contains($0.reason) }
+    for incident in inspected { merge(incident, into: &all) }
+    for incident in isSetBack ? [] : outvoting + differing
+    where !all.contains(where: { $0.node == incident.node && $0.isOpen && $0.isOfBook }) {
+      all.append(incident)
     }
-    if let fork = found.last(where: { $0.finding.cause == "equivocation" && $0.finding.state != "repaired" }) {
-      let name = fork.finding.member ?? "a member"
-      var verdict = describe(fork, of: name, as: .wrong)
-      let isUndecided = found.contains { $0.finding.cause == "equivocation" && $0.finding.isOpen }
-      let runs = up.contains { $0.node.name == name }
-      verdict.step = runs && !isUndecided ? .wait : .restart
-      verdict.next =
-        isUndecided
-        ? "start the members that are down: nothing becomes final until they are back"
-        : runs ? "\(name) rejoins under a new origin; wait" : "find out who else has its key, then start \(name) again"
-      return verdict
+    let advice = majorityAdvice
+    for index in all.indices {
+      all[index].summary = heading(all[index], of: [all[index].node])
+      guard let advice, all[index].isOpen, all[index].isOfBook else { continue }
+      all[index].step = advice.step
+      all[index].next = advice.next
     }
-    // The node has not sent its findings.
-    let ill = up.filter { !$0.status.serves || $0.status.findingsOpen > 0 && $0.node.reading?.findings.isEmpty == true }
-    guard let first = ill.first else { return nil }
-    var verdict = ClusterVerdict(.wrong, .book, nodes: ill.map { label($0.node) })
-    verdict.summary = wrongText(verdict)
-    (verdict.cause, verdict.step) = ("\(label(first.node)) is \(first.status.healthText)", .wait)
-    verdict.next = "see `rialto findings`"
-    return verdict
+    func rank(_ incident: Incident) -> (Int, UInt64) {
+      (incident.isOpen ? 2 : incident.step == .none ? 0 : 1, incident.until ?? 0)
+    }
+    return all.sorted(byName: \.node).sorted { rank($0) > rank($1) }
   }
 
-  private static func repairAdvice(_ name: String) -> String {
-    "\(name) cannot repair itself: stop it, and run `rialto verify DIR --repair --from HOST:PORT`"
+  /// The node's own finding knows the period and the repair. The comparison may know more of the cause.
+  private func merge(_ inspected: Incident, into all: inout [Incident]) {
+    let same = all.firstIndex {
+      $0.node == inspected.node && $0.isOpen && ($0.reason == inspected.reason || $0.isOfBook && inspected.isOfBook)
+    }
+    guard let same else { return all.append(inspected) }
+    guard inspected.reason != .equivocation else { return }
+    if inspected.reason != .book || all[same].reason == .book {
+      all[same].reason = inspected.reason
+      all[same].cause = inspected.cause
+    }
+    guard all[same].wrongAnswers == nil else { return }
+    all[same].impact = inspected.impact
+    all[same].effect = inspected.effect
   }
 
-  /// A difference that no node has admitted yet.
-  func difference() -> ClusterVerdict? {
-    let differing = up.map(\.node).filter { $0.verdict == .differs }
-    guard !differing.isEmpty || !inspection.wrong.isEmpty || !inspection.undecided.isEmpty else { return nil }
+  // MARK: Findings
+
+  private func isRecent(_ finding: NodeFinding) -> Bool {
+    finding.endedAt.map { $0 + Self.repairedMillisecondsMax > now } ?? true
+  }
+
+  /// The faults that nodes have found in themselves.
+  private var admitted: [Incident] {
+    var incidents: [Incident] = []
+    for own in found where own.finding.isOwn && isRecent(own.finding) && !isOutvoted(own) {
+      var incident = describe(own, of: label(own.node))
+      // One bad sector damages several logs, and each of them gets a finding.
+      if incident.reason == .log, let last = incidents.last, last.reason == .log, last.node == incident.node,
+        incident.since ?? 0 <= last.until ?? .max
+      {
+        incident = incidents.removeLast().joining(incident)
+      }
+      incidents.append(incident)
+    }
+    return incidents
+  }
+
+  /// Nodes that have a fault, and have not sent their findings.
+  private var unreported: [Incident] {
+    let ill = up.filter {
+      $0.node.reading?.findings.isEmpty == true && (!$0.status.serves || $0.status.findingsOpen > 0)
+    }
+    return ill.map { node, status in
+      let cause = "unknown: \(label(node)) is \(status.healthText), and has not sent its findings"
+      var incident = Incident(node: label(node), reason: .book, cause: cause)
+      incident.effect = "not known yet"
+      incident.step = .check
+      incident.next = "run `rialto findings`"
+      return incident
+    }
+  }
+
+  /// Faults that other nodes prove with signatures, unless the wrong node has a finding that says more.
+  private var proven: [Incident] {
+    let proofs = found.filter { _, finding in
+      guard !finding.isOwn, isRecent(finding) else { return false }
+      return finding.cause == "equivocation"
+        || finding.endedAt != nil && report.node(blamedBy: finding)?.repair(after: finding) == nil
+    }
+    let faults = proofs.groups { $0.finding.origin == $1.finding.origin && $0.finding.reason == $1.finding.reason }
+    return faults.map { indices in
+      let all = indices.map { proofs[$0] }
+      let worst = all.first { $0.finding.isOpen } ?? all.first { $0.finding.endedAt == nil } ?? all[0]
+      var incident = describe(worst, of: worst.finding.member ?? "a member")
+      incident.findings = all.map(Self.source)
+      return incident
+    }
+  }
+
+  static func source(_ found: Found) -> ClusterVerdict.Source {
+    ClusterVerdict.Source(node: found.node.name, number: found.finding.number)
+  }
+
+  // MARK: A wrong majority
+
+  /// The nodes that have stopped because a majority contradicts them, although their books follow from the log.
+  var outvoted: [Found] { found.filter(isOutvoted) }
+
+  private func isOutvoted(_ own: Found) -> Bool {
+    guard own.finding.cause == "contradicted", own.finding.isOpen else { return false }
+    let name = label(own.node)
+    if inspection.confirmed.contains(name) { return inspection.restoreAdvice != nil }
+    // After an equivocation, the node may have replayed another log than the majority has.
+    return own.finding.isConfirmedByReplay && !inspection.incidents.contains { $0.node == name && $0.isOfBook }
+      && !found.contains { $0.finding.cause == "equivocation" && isRecent($0.finding) }
+  }
+
+  /// The nodes whose hash has stopped an outvoted node for good.
+  private var outvoting: [Incident] {
+    guard let right = outvoted.first(where: { $0.finding.state == "unreconciled" }) else { return [] }
+    let majority = up.filter { node, status in
+      status.serves && node.reading?.newestCheckpoint ?? 0 >= right.finding.checkpoint
+        && node.repair(after: right.finding) == nil && !inspection.confirmed.contains(label(node))
+    }
+    return majority.map { node, _ in
+      let cause = "unknown: \(label(right.node)) has replayed the common log, and gets another result than the majority"
+      var incident = Incident(node: label(node), reason: .book, cause: cause)
+      incident.since = right.finding.beganAt
+      incident.effect = "their answers may be wrong; \(label(right.node)) has stopped serving"
+      incident.findings = [Self.source(right)]
+      return incident
+    }
+  }
+
+  /// No node repairs itself against a majority, so waiting does not help then.
+  private var majorityAdvice: (step: ClusterVerdict.Step, next: String)? {
+    if let advice = inspection.restoreAdvice { return (.restore, advice) }
+    guard let right = outvoted.first else { return nil }
+    return (.compare, "keep the directory of \(label(right.node)), and run `rialto diff`, which replays the log")
+  }
+
+  // MARK: Hashes that differ
+
+  private var differingNodes: [Node] {
+    up.map(\.node).filter { $0.verdict == .differs && !inspection.confirmed.contains(label($0)) }
+  }
+
+  /// Nodes whose hashes are wrong, whether or not they have noticed it.
+  private var differing: [Incident] {
     // Without a majority, a node that has replayed its log and blames another one decides.
     let blames = found.filter { $0.finding.state == "accused" }
-    var wrong = differing.filter(\.isOutvoted)
+    var wrong = differingNodes.filter(\.isOutvoted)
     let blamed = blames.compactMap { report.node(blamedBy: $0.finding) }
-    if wrong.isEmpty { wrong = differing.filter { blamed.contains(where: $0.isSame(as:)) } }
-    if wrong.count == up.count { wrong = [] }
-    let names = inspection.wrong.isEmpty ? wrong.map(label) : inspection.wrong
-    var verdict = ClusterVerdict(.wrong, .book, nodes: names.sorted(byName: \.self))
-    let about = blames.filter { blame in wrong.contains { $0.name == blame.finding.member } }
-    verdict.findings = about.map { ClusterVerdict.Source(node: $0.node.name, number: $0.finding.number) }
-    let seconds: [UInt64] = differing.compactMap(\.checkpoint?.number).map { ($0 - 1) * 1_000 }
-    verdict.since = (about.map(\.finding.beganAt) + seconds).min()
-    verdict.cause = "the same entries gave different books"
-    if let node = wrong.first ?? differing.first { compare(node, into: &verdict) }
-    if let reason = inspection.reason { verdict.reason = reason }
-    if let since = inspection.since { verdict.since = since }
-    guard !names.isEmpty else {
-      let all = Set(differing.map(label) + inspection.undecided).sorted(byName: \.self)
-      verdict.summary = "\(all.listed) differ\(sinceText(verdict.since)), and no majority shows which is wrong"
-      (verdict.step, verdict.next) = (.compare, "`rialto diff` replays their logs")
-      return verdict
+    if wrong.isEmpty { wrong = differingNodes.filter { blamed.contains(where: $0.isSame(as:)) } }
+    guard wrong.count < up.count, inspection.restoreAdvice == nil else { return [] }
+    return wrong.map { node in
+      let about = blames.filter { $0.finding.member == node.name }
+      var incident = difference(at: node)
+      incident.since = (about.map(\.finding.beganAt) + [incident.since].compactMap(\.self)).min()
+      incident.findings = about.map(Self.source)
+      incident.next = "\(incident.node) rebuilds its book once it notices; wait. `rialto diff` says more"
+      return incident
     }
-    verdict.summary = wrongText(verdict)
-    (verdict.step, verdict.next) = (.wait, "a running node repairs itself once it notices; `rialto diff` says more")
-    return verdict
   }
 
   /// Tells from the parts of a checkpoint what differs.
-  private func compare(_ node: Node, into verdict: inout ClusterVerdict) {
-    guard let own = node.checkpoint,
-      let other = up.compactMap({ $0.node.reading?[own.number] }).first(where: { $0.hash != own.hash })
-    else { return }
-    let haveSameFills = own.fills == other.fills && own.fillsHash == other.fillsHash
-    if !haveSameFills { (verdict.impact, verdict.effect) = (.fills, "the fills differ") }
+  private func difference(at node: Node) -> Incident {
+    var incident = Incident(node: label(node), reason: .book, cause: "unknown: the same entries gave different books")
+    incident.effect = "not known yet"
+    guard let own = node.checkpoint else { return incident }
+    incident.since = (own.number - 1) * 1_000
+    guard let other = up.compactMap({ $0.node.reading?[own.number] }).first(where: { $0.hash != own.hash }) else {
+      return incident
+    }
+    if own.fills != other.fills || own.fillsHash != other.fillsHash {
+      incident.impact = .fills
+      incident.effect = "the fills differ"
+    }
     if own.bookHash == other.bookHash, own.fills < other.fills {
-      (verdict.reason, verdict.cause) = (.fill, "it left out \((other.fills - own.fills).counted("fill"))")
+      incident.reason = .fill
+      incident.cause = "unknown: it left out \((other.fills - own.fills).counted("fill"))"
     } else if own.logHash != other.logHash {
       // That hash covers outcomes too, so a wrong book changes it although the log is intact.
-      verdict.cause = "the final entries or their outcomes differ"
+      incident.cause = "unknown: the final entries or their outcomes differ"
     } else if own.bookHash == other.bookHash {
-      verdict.cause = "the books are equal now, but their histories differ"
+      incident.cause = "unknown: the books are equal now, but their histories differ"
     }
+    return incident
   }
 
-  private func wrongText(_ verdict: ClusterVerdict) -> String {
-    let part = verdict.reason == .log ? "log" : "book"
-    let subject =
-      verdict.nodes.count == 1 ? "\(verdict.nodes[0])'s \(part) is" : "the \(part)s of \(verdict.nodes.listed) are"
-    return subject + " wrong" + sinceText(verdict.since)
-  }
-
-  // MARK: Repaired
-
-  func repaired() -> ClusterVerdict? {
-    let ended = found.filter { $0.finding.endedAt.map { $0 + Self.repairedMillisecondsMax > now } == true }
-    // A node's own finding says more than the blame of others for the same fault.
-    let incidents = ended.filter { _, finding in
-      finding.isOwn || finding.cause == "equivocation" || report.node(blamedBy: finding)?.repair(after: finding) == nil
-    }
-    guard let last = incidents.max(by: { $0.finding.noticedAt < $1.finding.noticedAt }) else { return nil }
-    let name = last.finding.isOwn ? label(last.node) : last.finding.member ?? "a member"
-    var verdict = describe(last, of: name, as: .repaired)
-    let done =
-      switch last.finding.cause {
-      case "log_damage" where last.finding.state == "outlived": "a snapshot replaces the entries, which no node keeps"
-      case "log_damage" where last.finding.entry.isEmpty: "\(name) restored its file from what was intact and its peers"
-      case "log_damage": "\(name) fetched the entries from its peers"
-      case "equivocation": "the cluster kept one version, and closed that log"
-      case "wrong_attestation", "wrong_digest":
-        name
-          + (report.isWhole && report.node(blamedBy: last.finding) == nil ? " has left the cluster" : " agrees again")
-      default: "\(name) rebuilt its book from its log"
-      }
-    let hasRows = last.finding.correctedRowsTotal ?? 0 > 0
-    verdict.step = hasRows ? .exportAgain : .none
-    var tasks: [String] = []
-    if hasRows { tasks.append("export the corrected rows again, if they came from \(name)") }
-    if last.finding.cause == "equivocation" { tasks.append("clients must place the void orders again") }
-    // The newest repair must not hide the work that an earlier one has left.
-    let corrections = incidents.count(where: { ($0.finding.correctedRowsTotal ?? 0) > 0 })
-    if corrections > (hasRows ? 1 : 0) {
-      tasks.append("an earlier repair corrected exported rows: see `rialto findings`")
-    }
-    verdict.next = done + "; " + (tasks.isEmpty ? "nothing to do" : tasks.joined(separator: "; "))
-    return verdict
-  }
-
-  /// Replaces the words of a verdict with those of the inspection.
-  func refine(_ verdict: inout ClusterVerdict) {
-    let isOfOthers = !inspection.wrong.isEmpty && !verdict.nodes.contains(where: inspection.wrong.contains)
-    guard !isOfOthers else { return }
-    verdict.reason = inspection.reason ?? verdict.reason
-    (verdict.cause, verdict.effect) = (inspection.cause ?? verdict.cause, inspection.effect ?? verdict.effect)
-    (verdict.impact, verdict.step) = (inspection.impact ?? verdict.impact, inspection.step ?? verdict.step)
-    verdict.next = inspection.next ?? verdict.next
-  }
-
-  // MARK: Words for a finding
-
-  private func describe(_ source: Found, of name: String, as kind: ClusterVerdict.Kind) -> ClusterVerdict {
-    let finding = source.finding
-    var verdict = ClusterVerdict(kind, finding.reason, nodes: [name])
-    verdict.findings = [ClusterVerdict.Source(node: source.node.name, number: finding.number)]
-    (verdict.since, verdict.until) = (finding.beganAt, finding.endedAt)
-    verdict.cause = finding.causeText
-    if finding.cause == "equivocation" {
-      verdict.summary = "\(name) signed two versions of its log at \(time(finding.beganAt)) UTC"
-      (verdict.impact, verdict.effect) = (.voidOrders, "the orders of the discarded version are void")
-      return verdict
-    }
-    if let until = finding.endedAt {
-      let part = finding.reason == .log ? "log" : finding.reason == .attestation ? "hash" : "book"
-      verdict.summary = "\(name)'s \(part) was wrong from \(time(finding.beganAt)) to \(time(until + 999)) UTC"
+  /// A difference of which nothing shows the wrong side.
+  func undecided(besides incidents: [Incident]) -> ClusterVerdict? {
+    let isExplained = incidents.contains { $0.isOpen && $0.isOfBook }
+    var nodes = inspection.undecided?.nodes ?? []
+    if !isExplained { nodes += differingNodes.map(label) }
+    let difference = inspection.undecided?.difference ?? differingNodes.first.map(difference(at:))
+    var verdict = ClusterVerdict(.wrong, .book)
+    if let difference, !nodes.isEmpty {
+      verdict = ClusterVerdict(difference, nodes: [])
+      let names = Set(nodes).sorted(byName: \.self).listed
+      verdict.summary = "\(names) differ\(sinceText(verdict.since)), and nothing shows which is wrong"
+    } else if let right = outvoted.first, !isExplained {
+      verdict.since = right.finding.beganAt
+      verdict.summary = "\(label(right.node)) differs from the majority, but a replay of its log confirms its book"
     } else {
-      verdict.summary = wrongText(verdict)
+      return nil
     }
-    let corrected = finding.correctedRowsTotal ?? 0
-    if finding.fill != nil || corrected > 0 {
-      let rows = corrected > 0 ? "\(corrected.counted("exported row")) corrected" : nil
-      let fill = finding.fill == nil ? nil : "\(name) lacked a fill that the others have"
-      (verdict.impact, verdict.effect) = (.fills, [fill, rows].compactMap(\.self).joined(separator: "; "))
-    } else if finding.reason == .log {
-      (verdict.impact, verdict.effect) = (ClusterVerdict.Impact.none, "no fill differs")
-    } else if kind == .wrong {
-      verdict.effect = "\(name) refuses requests until its book is right"
-    } else if finding.areDetailsWithheld != true {
-      (verdict.impact, verdict.effect) = (ClusterVerdict.Impact.none, "no fill differs")
-    }
+    guard inspection.undecided == nil else { return verdict }
+    verdict.step = majorityAdvice?.step ?? .compare
+    verdict.next = majorityAdvice?.next ?? "run `rialto diff`, which replays their logs"
     return verdict
+  }
+}
+
+extension ClusterVerdict.Incident {
+  /// One incident for two damaged parts of a log.
+  fileprivate func joining(_ other: Self) -> Self {
+    var joined = other.isOpen && (!isOpen || other.step != .wait) || !isOpen && step == .none ? other : self
+    joined.since = [since, other.since].compactMap(\.self).min()
+    joined.mayBeOlder = mayBeOlder || other.mayBeOlder
+    joined.until = until.flatMap { one in other.until.map { max(one, $0) } }
+    joined.findings = findings + other.findings
+    joined.cause = cause
+    if findings.count == 1 { joined.cause += ", and more: see `rialto findings`" }
+    return joined
   }
 }
 

@@ -2,6 +2,8 @@ import RialtoClient
 
 /// The rules about nodes that are cut off, or that do not answer.
 extension Judge {
+  static let healAdvice = "`rialto cluster heal` ends the partition"
+
   func partition() -> ClusterVerdict? {
     let members = up.filter { !$0.status.isObserver && !($0.status.isStarting && $0.status.cutFrom.isEmpty) }
     let sides = members.groups { $0.status.isConnected(to: $1.status) || $1.status.isConnected(to: $0.status) }
@@ -17,9 +19,12 @@ extension Judge {
     let isInjected = !cut.isEmpty
     var verdict = ClusterVerdict(.partitioned, isInjected ? .injected : .network, nodes: isolated.map(label))
     verdict.since = lastSign(of: first)
-    verdict.summary = verdict.nodes.subject("is", "are") + " cut off" + sinceText(verdict.since)
+    let deaf = report.oneWayCut
+    verdict.summary =
+      verdict.nodes.subject("is", "are") + (deaf == nil ? " cut off" : " cut off one way") + sinceText(verdict.since)
     verdict.cause =
-      isInjected ? "an injected partition" : "a partition: the nodes run, but have no connection to each other"
+      deaf.map { "an injected one-way partition: \($0)" }
+      ?? (isInjected ? "an injected partition" : "a partition: the nodes run, but have no connection to each other")
     let isEverywhere = isStopped && unasked.isEmpty
     verdict.impact = isEverywhere ? .noQuorum : .tentative
     verdict.effect =
@@ -27,7 +32,7 @@ extension Judge {
       ? "no side has a quorum, so finality has stopped"
       : "no order becomes final at \(verdict.nodes.listed), and reads there may be out of date"
     verdict.step = .reconnect
-    verdict.next = isInjected ? "`rialto cluster heal` ends the partition" : "repair the network between the nodes"
+    verdict.next = isInjected ? Self.healAdvice : "repair the network between the nodes"
     return verdict
   }
 
@@ -86,6 +91,15 @@ extension Judge {
 }
 
 extension ClusterReport {
+  /// Which messages an injected cut loses, if it loses them in one direction only.
+  var oneWayCut: String? {
+    let statuses = nodes.compactMap(\.reading?.status)
+    let receivers = statuses.filter { !$0.cutFrom.isEmpty }
+    let senders = statuses.filter { sender in receivers.contains { $0.cutFrom.contains(sender.name) } }
+    guard !senders.isEmpty, senders.allSatisfy(\.cutFrom.isEmpty) else { return nil }
+    return "messages from \(senders.map(\.name).listed) to \(receivers.map(\.name).listed) are lost"
+  }
+
   /// Why a node has not answered, as far as this machine and the other nodes can tell.
   func absence(of node: Node) -> ClusterVerdict.Reason {
     if let known = node.absence, known == .paused || known == .refused || node.state == .down { return known }

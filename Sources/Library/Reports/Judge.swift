@@ -1,7 +1,8 @@
 import Formats
 import RialtoClient
 
-/// Derives the `ClusterVerdict` from a report. Each rule gives a verdict or nil, and the worst state comes first.
+/// Derives the `ClusterVerdict` from a report. Each rule gives a state or nil, and the worst state counts.
+/// The incidents stand beside that state.
 struct Judge {
   typealias Node = ClusterReport.Node
 
@@ -14,23 +15,50 @@ struct Judge {
   let up: [(node: Node, status: NodeStatus)]
 
   init(_ report: ClusterReport, _ inspection: ClusterVerdict.Inspection) {
-    (self.report, self.inspection) = (report, inspection)
+    self.report = report
+    self.inspection = inspection
     up = report.nodes.compactMap { node in node.reading.map { (node, $0.status) } }
   }
 
   var verdict: ClusterVerdict {
-    // The survivor of a set-back differs from the majority, and is right. So the lock outranks a mere difference.
-    let rules: [() -> ClusterVerdict?] = [
-      lostDisks, replaced, admittedFault, payoutLock, difference, diskOutage, partition, unreachable, noOrigins,
-      outOfService, lagging, uncompared, repaired,
-    ]
-    var verdict = rules.reduce(nil) { $0 ?? $1() } ?? good()
-    if verdict.kind == .wrong || verdict.kind == .repaired { refine(&verdict) }
-    (verdict.agreeing, verdict.notCompared) = (agreeing, notCompared)
-    let others = agreeing.filter { !verdict.nodes.contains($0) }
+    let lock = lostDisks() ?? replaced() ?? payoutLock()
+    let incidents = incidents(isSetBack: lock != nil)
+    let state = lock ?? state(besides: incidents)
+    let (statements, omitted) = statements(incidents)
+    var parts = statements
+    var claims = overview(incidents)
+    if let state {
+      // Only a restore helps a cluster that is lost. Any other state is less urgent than an open incident.
+      let isFirst = [.lostDisks, .replaced].contains(state.reason)
+      parts.insert(state, at: isFirst ? 0 : parts.count { $0.kind == .wrong })
+      claims.insert(state.summary, at: isFirst ? 0 : overview(incidents.filter(\.isOpen)).count)
+    }
+    var verdict = parts.first ?? good()
+    if verdict != state {
+      let concerned = incidents.filter { $0.isOpen == (verdict.kind == .wrong) }
+      verdict.nodes = Set(concerned.map(\.node)).sorted(byName: \.self)
+      verdict.findings = concerned.flatMap(\.findings)
+    }
+    if parts.count > 1 {
+      verdict.summary = claims.joined(separator: "; ")
+      verdict.parts = parts + omitted.map(ClusterVerdict.init(note:))
+    }
+    verdict.incidents = incidents
+    verdict.agreeing = agreeing.filter { name in !incidents.contains { $0.isOpen && $0.node == name } }
+    verdict.notCompared = notCompared
+    let others = verdict.agreeing.filter { name in !(parts + [verdict]).contains { $0.nodes.contains(name) } }
     if verdict.kind != .good, others.count > 1 { verdict.summary += "; \(others.listed) agree" }
     verdict.summary += "."
     return verdict
+  }
+
+  private func state(besides incidents: [Incident]) -> ClusterVerdict? {
+    var rules: [() -> ClusterVerdict?] = [
+      { undecided(besides: incidents) }, diskOutage, partition, unreachable, noOrigins,
+    ]
+    // A wrong node is out of service too, which its incident explains.
+    if !incidents.contains(where: \.isOpen) { rules += [outOfService, lagging, uncompared] }
+    return rules.reduce(nil) { $0 ?? $1() }
   }
 
   // MARK: Names and times
@@ -55,12 +83,12 @@ struct Judge {
 
   private var agreeing: [String] {
     let all = (up.count > 1 ? names { node, _ in node.verdict == .agrees } : []) + inspection.agreeing
-    return Set(all).subtracting(inspection.wrong + inspection.undecided).sorted(byName: \.self)
+    return Set(all).subtracting(inspection.faulty).sorted(byName: \.self)
   }
 
   private var notCompared: [String] {
     let all = report.nodes.filter { $0.verdict == .unknown }.map(label) + inspection.notCompared
-    return Set(all).subtracting(inspection.agreeing + inspection.wrong + inspection.undecided).sorted(byName: \.self)
+    return Set(all).subtracting(inspection.agreeing + inspection.faulty).sorted(byName: \.self)
   }
 
   // MARK: Locked
@@ -137,7 +165,8 @@ struct Judge {
     var verdict = ClusterVerdict(.behind, nodes: found.map { label($0.node) })
     verdict.cause = first.status.notReadyReason.map { "\(label(first.node)): \($0)" }
     verdict.effect = verdict.nodes.subject("accepts", "accept") + " no orders"
-    (verdict.impact, verdict.step, verdict.next) = (.staleReads, .wait, Self.lagAdvice)
+    verdict.impact = .staleReads
+    (verdict.step, verdict.next) = lagAdvice(for: first.status)
     verdict.since = lastSign(of: first.node)
     if found.allSatisfy({ $0.status.isStarting && !$0.status.isSyncStalled }) {
       (verdict.reason, verdict.summary) = (.starting, verdict.nodes.subject("is", "are") + " starting")
@@ -154,7 +183,12 @@ struct Judge {
     return verdict
   }
 
-  private static let lagAdvice = "wait until it has caught up; if it does not, check its disk, load and network"
+  private func lagAdvice(for node: NodeStatus) -> (ClusterVerdict.Step, String?) {
+    let isCut = !node.cutFrom.isEmpty || up.contains { $0.status.cutFrom.contains(node.name) }
+    return isCut
+      ? (.reconnect, Self.healAdvice)
+      : (.wait, "wait until it has caught up; if it does not, check its disk, load and network")
+  }
 
   private func lagging() -> ClusterVerdict? {
     let found = up.filter { $0.node.verdict == .behind }
@@ -164,7 +198,7 @@ struct Judge {
     verdict.since = first.node.reading?.newestCheckpoint.map { $0 * 1_000 }
     verdict.cause = verdict.since.map { "the final history of \(verdict.nodes[0]) ends at \(time($0)) UTC" }
     (verdict.impact, verdict.effect) = (.staleReads, "reads there may be out of date")
-    (verdict.step, verdict.next) = (.wait, Self.lagAdvice)
+    (verdict.step, verdict.next) = lagAdvice(for: first.status)
     return verdict
   }
 
@@ -177,8 +211,9 @@ struct Judge {
     guard !nodes.isEmpty || up.isEmpty && inspection.agreeing.isEmpty else { return nil }
     var verdict = ClusterVerdict(.behind, .notCompared, nodes: nodes)
     verdict.summary = nodes.isEmpty ? "no node answers" : nodes.subject("was", "were") + " not compared"
-    verdict.cause = inspection.cause ?? (up.isEmpty ? nil : "the nodes have no checkpoint in common yet")
-    (verdict.step, verdict.next) = (.wait, inspection.next ?? "ask again in a few seconds")
+    verdict.cause = inspection.obstacle?.cause ?? (up.isEmpty ? nil : "the nodes have no checkpoint in common yet")
+    verdict.step = inspection.obstacle == nil ? .wait : .check
+    verdict.next = inspection.obstacle?.next ?? "ask again in a few seconds"
     return verdict
   }
 
@@ -194,5 +229,12 @@ struct Judge {
       verdict.summary = "all agree"
     }
     return verdict
+  }
+}
+
+extension ClusterVerdict {
+  fileprivate init(note: String) {
+    self.init(.repaired)
+    summary = note
   }
 }

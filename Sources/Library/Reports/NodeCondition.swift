@@ -6,7 +6,9 @@ extension ClusterReport.Node {
     guard let status = reading?.status else {
       return (absence == .paused || absence == .down ? absence?.rawValue ?? "" : state.rawValue, .bad)
     }
-    if verdict == .differs { return (isOutvoted ? "wrong" : "differs", .bad) }
+    if isWrong, status.serves { return ("wrong", .bad) }
+    if verdict == .differs { return ("differs", .bad) }
+    if isStoppedByMajority { return ("outvoted", .warn) }
     if status.health != "sound" { return (status.healthText, status.health == "suspect" ? .warn : .bad) }
     if !status.cutFrom.isEmpty, status.isFinalityStopped || !isWriter { return ("cut off", .bad) }
     if status.isFinalityStopped { return ("no finality", .bad) }

@@ -10,6 +10,11 @@ extension NodeFinding {
   var beganAt: UInt64 { checkpoint > 0 ? min(noticedAt, (checkpoint - 1) * 1_000) : noticedAt }
   var endedAt: UInt64? { state == "repaired" || state == "outlived" ? changedAt : nil }
 
+  /// Whether the node has rebuilt its book from its log, found no fault in the old one, and still differs.
+  var isConfirmedByReplay: Bool {
+    attempts > 1 && damage.isEmpty && differencesTotal == 0 && item == nil && fill == nil
+  }
+
   package var line: String { UTCTime(milliseconds: noticedAt).text("%Y-%m-%d %H:%M:%S UTC  ") + text }
 
   /// The same blame, once the other member is right again.
@@ -25,6 +30,7 @@ extension NodeFinding {
   var reason: ClusterVerdict.Reason {
     switch cause {
     case "log_damage": .log
+    case "lost_data": .lostData
     case "equivocation": .equivocation
     case "wrong_attestation", "wrong_digest": .attestation
     case "book_damage": .memory
@@ -41,17 +47,22 @@ extension NodeFinding {
       let part: String? =
         place.map { (damage == "book" ? "the instrument " : "the book of ") + $0 }
         ?? (damage.isEmpty ? nil : "its \(damage)")
-      let detail: String? = differences.first.map { $0.change + more } ?? item ?? part
+      let order = orders.count == 1 ? "order \(orders[0])" + (place.map { " in \($0)" } ?? "") : nil
+      let detail: String? = differences.first.map { $0.change + more } ?? item ?? order ?? part
       return "its memory changed" + (detail.map { ": " + $0 } ?? withheld)
     case .fill:
       let orders = fill.map { "between orders \($0.maker) and \($0.taker)" } ?? ""
-      return "it left out the fill " + (fillText.map { "of \($0) " } ?? "") + orders
-    case .log: return "its disk damaged " + (entry.isEmpty ? "its file" + withheld : "its log from entry \(entry) on")
+      return "unknown: it left out the fill " + (fillText.map { "of \($0) " } ?? "") + orders
+    case .log:
+      return entry.isEmpty ? "its file on disk was damaged" + withheld : "its log on disk was damaged at entry \(entry)"
+    case .lostData: return "it lost data" + (item.map { ": " + $0 } ?? withheld)
     case .equivocation:
       return "its key signed two different batches" + (entry.isEmpty ? "" : " for entry \(entry)")
         + ", as an old copy of its disk or a second process would"
-    case .attestation: return "it published a hash that the log does not give"
-    default: return "it derived another book from the same log" + withheld
+    case .attestation: return "unknown: it published a hash that the log does not give"
+    default:
+      let other = cause == "contradicted" ? "the majority's" : "a replay of its log"
+      return "unknown: its hash differed from \(other)" + withheld
     }
   }
 

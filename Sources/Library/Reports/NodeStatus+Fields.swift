@@ -232,12 +232,6 @@ extension NodeFinding {
     let fill: JSONLine? = self.fill.map {
       JSONLine(["maker": $0.maker, "taker": $0.taker, "price_ticks": $0.priceTicks, "quantity_lots": $0.quantityLots])
     }
-    let answers: JSONLine? = wrongAnswers.map {
-      JSONLine([
-        "orders": $0.orders, "transfers": $0.transfers, "total": $0.total, "uncertain_from_ms": $0.uncertainFrom,
-        "uncertain_until_ms": $0.uncertainUntil,
-      ])
-    }
     return JSONLine([
       "number": number, "cause": cause, "state": state, "noticed_ms": noticedAt, "changed_ms": changedAt,
       "origin": origin, "member": member, "checkpoint": checkpoint, "mine": mine, "theirs": theirs, "damage": damage,
@@ -245,7 +239,7 @@ extension NodeFinding {
       "attempts": attempts, "differences": differences.map(\.json), "differences_total": differencesTotal,
       "text": text, "corrected_rows": rows, "corrected_rows_total": correctedRowsTotal,
       "details_withheld": areDetailsWithheld == true, "ended_ms": endedAt, "state_text": stateText,
-      "clean_ms": cleanAt, "wrong_answers": answers,
+      "clean_ms": cleanAt, "wrong_answers": wrongAnswers?.json,
     ])
   }
 }

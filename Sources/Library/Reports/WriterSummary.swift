@@ -6,12 +6,12 @@ package struct WriterSummary: Sendable {
   package let writers: [String]
   /// Members that are no writers, although they are not missing.
   package let notWriting: [String]
-  /// Members that finality waits for at any node.
+  /// Members that finality waits for at any writer that is not cut off.
   package let holdingUp: [String]
   let rules: UInt8
   let origins: (used: Int, max: Int)
   private let upgradeAwaits: [String]
-  /// The nodes that are missing, or give their own reason for taking no orders.
+  /// The nodes that are missing or cut off, or give their own reason for taking no orders.
   private let explained: [String]
 
   /// - Returns: nil if no node answered.
@@ -23,11 +23,16 @@ package struct WriterSummary: Sendable {
     members = newest.members.sorted(byName: \.self)
     writers = newest.writers.sorted(byName: \.self)
     notWriting = members.filter { !newest.writers.contains($0) && !missing.contains($0) }
-    holdingUp = members.filter { name in current.contains { $0.holdingUp.contains(name) } }
+    let sides = statuses.groups { !$0.isCut(from: $1) }
+    let isolated = sides.dropFirst().joined().map { statuses[$0].name }
+    // A node that is cut off or dropped waits for healthy members.
+    let sources = current.filter { $0.isWriter && !isolated.contains($0.name) }
+    holdingUp = members.filter { name in sources.contains { $0.holdingUp.contains(name) } }
     rules = newest.rules
     origins = (newest.origins, newest.originsMax)
     upgradeAwaits = Set(current.flatMap { $0.upgradeAwaits ?? [] }).sorted(byName: \.self)
-    explained = missing + statuses.filter(\.isOutOfService).map(\.name)
+    let cut = statuses.filter { status in statuses.contains(where: status.isCut(from:)) }
+    explained = missing + (cut + statuses.filter(\.isOutOfService)).map(\.name)
   }
 
   package var hasOriginsLeft: Bool { origins.used < origins.max }

@@ -6,6 +6,8 @@ import RialtoClient
 import TestSupport
 import Testing
 
+@testable import Storage
+
 /// The verdict with which `rialto diff` ends.
 @Suite(.takesTurns) struct DiffVerdictTests {
   /// In any book, this seed flips a bit of an order's filled quantity.
@@ -18,6 +20,11 @@ import Testing
 
     subscript(_ keys: String...) -> [String?] { keys.map { verdict[$0] as? String } }
     var nodes: [String]? { verdict["nodes"] as? [String] }
+    /// The node and the reason of each.
+    var incidents: [String] {
+      let incidents = verdict["incidents"] as? [[String: Any]] ?? []
+      return incidents.map { "\($0["node"] ?? "") \($0["reason"] ?? "")" }.sorted()
+    }
   }
 
   private func diff(_ words: String...) async throws -> Answer {
@@ -92,6 +99,85 @@ import Testing
     }
   }
 
+  @Test(arguments: [0, 1]) func eachOfTwoFaultsIsAnIncident(secondVictim: Int) async throws {
+    try await withCluster(3) { cluster in
+      let clients = try await market(cluster).clients
+      _ = try await corrupt(clients[0], .bitflipBook)
+      _ = try await corrupt(clients[secondVictim], .alterEntry)
+      let expected = ["n1 memory", "\(cluster.names[secondVictim]) log"].sorted()
+      let address = try cluster.address("n3").description
+      let wrong = try await diff(address)
+      #expect(wrong.code == 1 && wrong.incidents == expected, "\(wrong)")
+      for client in clients { try await client.inject(.pause(milliseconds: 0)) }
+      try await eventually("both repairs") {
+        let answer = try await diff(address)
+        return answer["kind"] == ["repaired"] && answer.incidents == expected
+      }
+    }
+  }
+
+  @Test func aReplayOutranksTheMajorityAndARestoreMendsTheCluster() async throws {
+    try await withCluster(3) { cluster in
+      let (instrument, clients) = try await market(cluster)
+      for client in clients.prefix(2) { try await client.inject(.corrupt(.skipFill, seed: 1)) }
+      try await clients[0].settled(.limit(instrument, .buy, 101, 7))
+      try await eventually("n3 gives up") { try await cluster.connect("n3").briefStatus().health == "unreconciled" }
+      let address = try cluster.address("n1").description
+      for answer in [try await diff(address), try await diff(address, "--deep")] {
+        #expect(answer.incidents == ["n1 fill", "n2 fill"] && answer["step"] == ["restore"], "\(answer)")
+      }
+      let findings = try await rialto("findings", "--cluster", "--to", address).output
+      #expect(findings.contains("the books of n1 and n2 are wrong") && !findings.contains("--repair"), "\(findings)")
+      await cluster.end()
+      let paths = cluster.names.map(cluster.directory)
+      let stopped = try await diff(paths[0], paths[1], paths[2])
+      #expect(stopped.nodes == [paths[0], paths[1]] && stopped["step"] == ["restore"], "\(stopped)")
+      let scratch = try TemporaryDirectory()
+      let restored = try await rialto("restore", paths[2], "--data", scratch.path + "/new", "--unverified")
+      #expect(restored.code == 0, "\(restored)")
+      #expect(try await rialto("verify", scratch.path + "/new", "--json").json()["fills"] as? Int == 1)
+    }
+  }
+
+  @Test func twoNamesOfOneReplicaCompareNothing() async throws {
+    try await withCluster(2) { cluster in
+      _ = try await market(cluster)
+      let (address, path) = (try cluster.address("n1"), cluster.directory("n1"))
+      let scratch = try TemporaryDirectory()
+      try FileManager.default.createSymbolicLink(atPath: scratch.path + "/link", withDestinationPath: path)
+      let pairs = [
+        [path, scratch.path + "/link"], [path, path + "/../n1/"], ["\(address)", "localhost:\(address.port)"],
+        ["\(address)", path],
+      ]
+      for names in pairs {
+        let run = try await rialto(["diff"] + names)
+        #expect(run.code == 2 && run.output.hasPrefix("compared nothing\n") && !run.output.contains("agree"), "\(run)")
+      }
+      let both = try await rialto("diff", "\(address)")
+      #expect(both.code == 0 && both.output.hasPrefix("compared n1 and n2\n"), "\(both)")
+    }
+  }
+
+  @Test func theStoppedNodesOfALocalClusterAreComparedByTheirFiles() async throws {
+    let scratch = try TemporaryDirectory()
+    func run(_ script: String) async throws -> CommandOutcome {
+      try await shell("cd '\(scratch.path)' && export RIALTO_CLUSTER=c && r=$0 && \(script)")
+    }
+    try await attempt {
+      let partly = try await run(
+        "$r cluster up --no-http >&2 && $r flow random --count 30 --wait-final 60s >&2 && "
+          + "$r cluster kill n3 >&2; $r diff"
+      )
+      #expect(partly.code == 2 && partly.output.hasPrefix("compared n1, n2 and n3 (stopped)\n"), "\(partly)")
+      let stopped = try await run("$r cluster down >&2; $r diff")
+      #expect(stopped.code == 0 && stopped.output.hasSuffix("all agree.\n"), "\(stopped)")
+      let lost = try await run("rm c/n2/node.sqlite*; $r diff")
+      #expect(lost.code == 1 && lost.output.contains("n2 is missing data; n1 and n3 agree."), "\(lost)")
+    } finally: {
+      _ = try await run("$r cluster down")
+    }
+  }
+
   @Test func aPartitionIsNamed() async throws {
     try await withCluster(3) { cluster in
       let (instrument, clients) = try await market(cluster)
@@ -114,6 +200,15 @@ import Testing
       let wrong = try await diff(paths[0], paths[1], paths[2])
       #expect(wrong.code == 1 && wrong.nodes == [paths[2]] && wrong["step"] == ["repair"], "\(wrong)")
       #expect(wrong["next"][0]?.contains("rialto verify \(paths[2]) --repair") == true, "\(wrong)")
+      let store = try Store.open(directory: paths[0], identity: Store.identity(of: paths[0]))
+      try store.file.database.execute("PRAGMA wal_checkpoint(TRUNCATE)")
+      store.close()
+      let file = try #require(FileHandle(forWritingAtPath: paths[0] + "/node.sqlite"))
+      try file.seek(toOffset: 4_096)
+      try file.write(contentsOf: [UInt8](repeating: 0xff, count: 1 << 18))
+      try file.close()
+      let two = try await diff(paths[0], paths[1], paths[2])
+      #expect(two.code == 1 && two.incidents == [paths[0] + " log", paths[2] + " history"], "\(two)")
     }
   }
 }

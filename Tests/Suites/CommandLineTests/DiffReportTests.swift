@@ -35,19 +35,19 @@ import Testing
     var divergence = Self.divergence(isRunning: isRunning)
     (divergence.verdict, divergence.cause, divergence.culprit) = (.divergent, .missing, .right)
     divergence.fill = Divergence.FillDifference(number: 3, fills: Divergence.Pair(Self.fill(5), nil))
-    let found = Self.report(divergence).inspection()
-    #expect(found.reason == (isRunning ? .fill : .book) && found.impact == .fills)
-    #expect(found.effect?.contains("maker 0-2, taker 1-3") == true)
-    #expect(found.next?.hasPrefix(isRunning ? "n2 rebuilds its book" : "run `rialto verify n2 --repair`") == true)
+    let found = Self.report(divergence).incident()
+    #expect(found.reason == (isRunning ? .fill : .history) && found.impact == .fills)
+    #expect(found.effect.contains("maker 0-2, taker 1-3"))
+    #expect(found.next.hasPrefix(isRunning ? "n2 rebuilds its book" : "run `rialto verify n2 --repair`"))
   }
 
   @Test func aDifferenceWithoutACulpritSaysWhyAndWhatToDo() {
     var divergence = Self.divergence()
     (divergence.verdict, divergence.cause) = (.divergent, .sameLog)
     divergence.fill = Divergence.FillDifference(number: 3, fills: Divergence.Pair(Self.fill(5), Self.fill(6)))
-    let found = Self.report(divergence).inspection(doubt: "their logs cannot be replayed")
-    #expect(found.reason == .book && found.step == .compare && found.cause?.contains("logs are equal") == true)
-    #expect(found.next?.hasPrefix("their logs cannot be replayed; compare them with a third node") == true)
+    let found = Self.report(divergence).incident(doubt: "their logs cannot be replayed")
+    #expect(found.reason == .book && found.step == .compare && found.cause.contains("logs are equal"))
+    #expect(found.next.hasPrefix("their logs cannot be replayed; compare them with a third node"))
   }
 
   /// The damaged order has left the book.
@@ -55,8 +55,19 @@ import Testing
     var divergence = Self.divergence()
     (divergence.verdict, divergence.cause, divergence.culprit) = (.divergent, .sameLog, .right)
     divergence.fill = Divergence.FillDifference(number: 3, fills: Divergence.Pair(Self.fill(5), Self.fill(6)))
-    let cause = Self.report(divergence).inspection().cause ?? ""
+    let cause = Self.report(divergence).incident().cause
     #expect(cause.hasPrefix("its memory changed: order 0-2 traded 6") && cause.contains(" instead of 5"), "\(cause)")
+  }
+
+  @Test func memoryIsNotBlamedWithoutEvidence() {
+    var divergence = Self.divergence()
+    (divergence.verdict, divergence.cause, divergence.culprit) = (.divergent, .sameLog, .right)
+    var other = Self.fill(5)
+    other.maker = Dot("0-9")!
+    divergence.fill = Divergence.FillDifference(number: 3, fills: Divergence.Pair(Self.fill(5), other))
+    #expect(Self.report(divergence).incident().cause == "unknown: fill 3 differs")
+    divergence.fill?.fills.right = Self.fill(6)
+    #expect(Self.report(divergence).incident(isShared: true).cause.hasPrefix("unknown: order 0-2 traded 6"))
   }
 
   /// Fills can differ long after the books did.
@@ -64,10 +75,11 @@ import Testing
     var divergence = Self.divergence()
     (divergence.verdict, divergence.cause, divergence.culprit) = (.divergent, .sameLog, .left)
     let fill = Divergence.FillDifference(number: 3, fills: Divergence.Pair(Self.fill(5), Self.fill(6)))
+    divergence.book = Divergence.BookDifference(point: .now, roots: Divergence.Pair(nil, nil))
     divergence.laterFill = doFillsDiffer ? fill : nil
-    let found = Self.report(divergence).inspection()
+    let found = Self.report(divergence).incident()
     #expect(found.reason == .memory && (found.impact == .fills) == doFillsDiffer)
-    #expect(found.effect?.hasPrefix(doFillsDiffer ? "fills differ, starting with 6" : "no fill differs") == true)
+    #expect(found.effect.hasPrefix(doFillsDiffer ? "fills differ, starting with 6" : "no fill differs"))
   }
 
   /// No repair puts back the end of a log; the node itself has it sent again.
@@ -76,8 +88,8 @@ import Testing
     (divergence.verdict, divergence.cause, divergence.culprit) = (.divergent, .missing, .right)
     divergence.entry = Divergence.EntryDifference(
       dot: Dot("0-3")!, author: "n1", entries: Divergence.Pair(nil, nil), batches: Divergence.Pair(nil, nil))
-    let found = Self.report(divergence).inspection()
-    #expect(found.cause?.hasSuffix("entry 0-3 is missing") == true && found.next?.hasPrefix("start its node") == true)
+    let found = Self.report(divergence).incident()
+    #expect(found.cause.hasSuffix("entry 0-3 is missing") && found.next.hasPrefix("start its node"))
   }
 
   /// Not all that an entry has is in its text.

@@ -66,7 +66,7 @@ import Testing
     #expect(ClusterVerdict(busy(21, 20)).lines == ["all agree as of 00:00:20 UTC."])
     #expect(ClusterVerdict(busy(20)).lines == ["one node, nothing to compare."])
     let wrong = ClusterVerdict(busy(21, 20, 21, wrong: 3))
-    #expect(!wrong.isGood && wrong.summary == "n3's book is wrong since 00:00:19 UTC; n1 and n2 agree.")
+    #expect(!wrong.isGood && wrong.summary == "n3's book is wrong since 00:00:19 UTC or earlier; n1 and n2 agree.")
     let two = ClusterVerdict(busy(21, 20, wrong: 2))
     #expect(two.kind == .wrong && two.nodes == [] && two.step == .compare)
   }
@@ -78,7 +78,7 @@ import Testing
     nodes[1].reading?.checkpoints = [checkpoint]
     let verdict = ClusterVerdict(nodes)
     #expect(verdict.reason == .book && verdict.summary.hasPrefix("n2's book is wrong"), "\(verdict.lines)")
-    #expect(verdict.cause == "the final entries or their outcomes differ")
+    #expect(verdict.cause == "unknown: the final entries or their outcomes differ")
   }
 
   @Test func notComparedIsNeitherAgreementNorDifference() {
@@ -172,6 +172,19 @@ import Testing
     #expect(!report.remarks.contains { $0.contains("was not reached") }, "\(report.remarks)")
   }
 
+  @Test func aOneWayCutIsCalledThatAndBlamesNoDisk() {
+    let nodes = changed(busy(20, 20, 20)) { status in
+      status.cutFrom = status.name == "n3" ? [] : ["n3"]
+      status.holdingUp = status.name == "n3" ? ["n1", "n2"] : ["n3"]
+    }
+    let report = ClusterReport(nodes, home: nil, isDemo: false)
+    #expect(report.verdict.summary == "n3 is cut off one way; n1 and n2 agree.")
+    #expect(report.verdict.cause == "an injected one-way partition: messages from n3 to n1 and n2 are lost")
+    #expect(report.remarks == [] && report.writers?.holdingUp == ["n3"])
+    let slow = ClusterReport(changed(busy(20, 20, 20)) { $0.holdingUp = ["n3"] }, home: nil, isDemo: false)
+    #expect(slow.remarks.count == 1 && slow.remarks[0].hasPrefix("n3 holds up finality"))
+  }
+
   @Test func theSurvivorOfASetBackIsNotCalledWrong() {
     let nodes = changed(busy(20, 20, 20, wrong: 1)) { $0.payoutLock = $0.name == "n1" ? nil : "entries are lost" }
     #expect(ClusterVerdict(nodes).reason == .payouts)
@@ -184,13 +197,15 @@ import Testing
     var (here, rebuilt) = (Self.side(141), Self.side(115))
     (here.open, rebuilt.open) = ("0.0141", "0.0115")
     (own.differences, own.differencesTotal) = ([.init(order: "1-195", here: here, rebuilt: rebuilt)], 1)
+    own.cleanAt = 11_500
+    own.wrongAnswers = NodeFinding.WrongAnswers()
     nodes[0].reading?.findings = [finding("wrong_attestation", "accused", of: "n2")]
     nodes[1].reading?.findings = [own]
     let report = ClusterReport(nodes, home: nil, isDemo: false)
     #expect(
       report.verdict.lines == [
-        "n2's book was wrong from 00:00:13 to 00:00:14 UTC; n1 and n3 agree.",
-        "cause    its memory changed: order 1-195 had 0.0141 open instead of 0.0115", "effect   no fill differs",
+        "n2's book was wrong from 00:00:11 to 00:00:14 UTC; n1 and n3 agree.",
+        "cause    its memory changed: order 1-195 had 0.0141 open instead of 0.0115", "effect   no answer was wrong",
         "repair   n2 rebuilt its book from its log; nothing to do",
       ])
     #expect(report.isGood && report.findings.allSatisfy { $0.finding.text.hasSuffix("; repaired") })
@@ -199,17 +214,84 @@ import Testing
     #expect(ClusterVerdict(changed(nodes) { $0.clockMilliseconds = 3_620_000 }).kind == .good)
   }
 
-  @Test func aHarmlessRepairDoesNotHideEarlierCorrectedRows() {
+  private func repair(_ number: UInt64, _ answers: NodeFinding.WrongAnswers? = .init()) -> NodeFinding {
+    var repair = finding("book_damage", "repaired")
+    repair.number = number
+    repair.changedAt += number
+    repair.cleanAt = 12_000
+    repair.wrongAnswers = answers
+    return repair
+  }
+
+  private func verdict(of findings: NodeFinding..., in nodes: [Node]? = nil) -> ClusterVerdict {
+    var nodes = nodes ?? busy(20, 20, 20)
+    nodes[1].reading?.findings = findings
+    return ClusterVerdict(nodes)
+  }
+
+  @Test func wrongAnswersAreNamedAndLeaveWork() {
+    let named = verdict(of: repair(1, .init(orders: ["0-4", "1-9"], transfers: ["w1"], total: 5)))
+    #expect(
+      named.effect
+        == "n2 gave wrong answers about orders 0-4, 1-9, transfer w1 and 2 more (see `rialto findings --json`)")
+    let uncertain = verdict(of: repair(1, .init(uncertainFrom: 12_000, uncertainUntil: 13_000)))
+    #expect(uncertain.effect == "n2 cannot tell whether its answers from 00:00:12 to 00:00:13 UTC were right")
+    let withheld = verdict(of: repair(1, .init(orders: ["0-4"], total: 1)).summary)
+    #expect(withheld.effect?.contains("admin key") == true && !withheld.json.text.contains("0-4"))
+    for verdict in [named, uncertain, withheld] {
+      #expect(verdict.step == .check && verdict.next?.contains("nothing to do") == false, "\(verdict.lines)")
+    }
+  }
+
+  /// As a node of version 0.7.0 reports it.
+  @Test func aFindingWithoutPeriodAndAnswersPromisesNeither() {
+    let verdict = verdict(of: finding("book_damage", "repaired"))
+    #expect(verdict.summary.hasPrefix("n2's book was wrong from 00:00:13 or earlier to"))
+    #expect(verdict.cause?.hasSuffix("noticed at 00:00:13") == true)
+    #expect(verdict.effect == "n2 cannot tell whether it gave wrong answers" && verdict.impact == nil)
+  }
+
+  @Test func harmlessRepairsDoNotHideOneThatLeftWork() {
+    var harmful = repair(1)
+    harmful.correctedRowsTotal = 3
+    let verdict = verdict(of: harmful, repair(2), repair(3), repair(4), repair(5))
+    #expect(verdict.step == .exportAgain && verdict.incidents.map(\.findings[0].number) == [1, 5, 4, 3, 2])
+    #expect(verdict.lines.count == 10 && verdict.lines[9].hasPrefix("n2 had 3 more incidents"), "\(verdict.lines)")
+  }
+
+  @Test func incidentsAndAPartitionStandSideBySide() {
+    var nodes = cutting("n5", busy(20, 20, 20, 20, 20))
+    #expect(verdict(of: repair(1), in: nodes).summary == "n5 is cut off; n2's book was wrong; n1, n3 and n4 agree.")
+    nodes[3].reading?.findings = [finding("log_damage", "noticed")]
+    let verdict = verdict(of: repair(1), in: nodes)
+    #expect(verdict.summary == "n4's log is wrong; n5 is cut off; n2's book was wrong; n1 and n3 agree.")
+    #expect(verdict.kind == .wrong && verdict.nodes == ["n4"] && verdict.state?.kind == .partitioned)
+    #expect(verdict.incidents.map(\.reason) == [.log, .memory] && verdict.lines.count == 13, "\(verdict.lines)")
+  }
+
+  @Test func lostDataIsAnIncident() {
+    var lost = repair(1)
+    lost.cause = "lost_data"
+    let verdict = verdict(of: lost)
+    #expect(verdict.summary.hasPrefix("n2 was missing data from") && verdict.step == .check)
+    #expect(verdict.reason == .log && verdict.incidents.map(\.reason) == [.lostData])
+  }
+
+  @Test func aNodeWhoseReplayConfirmsItsBookOutweighsTheMajority() {
+    var own = finding("contradicted", "rebuilding")
+    own.checkpoint = 13
+    own.attempts = 2
     var nodes = busy(20, 20, 20)
-    var (earlier, later) = (finding("contradicted", "repaired"), finding("book_damage", "repaired"))
-    earlier.correctedRowsTotal = 3
-    (later.number, later.noticedAt, later.changedAt) = (2, 15_100, 15_400)
-    nodes[1].reading?.findings = [earlier]
-    #expect(ClusterVerdict(nodes).next?.hasSuffix("if they came from n2") == true)
-    nodes[1].reading?.findings = [earlier, later]
-    let verdict = ClusterVerdict(nodes)
-    #expect(verdict.since == 15_100)
-    #expect(verdict.next?.hasSuffix("log; an earlier repair corrected exported rows: see `rialto findings`") == true)
+    nodes[1].reading?.status.health = "rebuilding"
+    let early = verdict(of: own, in: nodes)
+    #expect(early.kind == .wrong && early.nodes == [] && early.step == .compare, "\(early.lines)")
+    own.state = "unreconciled"
+    nodes[1].reading?.findings = [own]
+    let report = ClusterReport(nodes, home: nil, isDemo: false)
+    #expect(report.verdict.nodes == ["n1", "n3"] && report.verdict.step == .compare && report.verdict.agreeing == [])
+    #expect(report.nodes.map(\.condition.words) == ["wrong", "outvoted", "wrong"])
+    own.differencesTotal = 1
+    #expect(verdict(of: own, in: nodes).nodes == ["n2"])
   }
 
   private static func side(_ lots: Int64) -> NodeFinding.Side {
@@ -235,8 +317,11 @@ import Testing
   }
 
   @Test func anInspectionNamesWhatStatusesCannotShow() {
-    let verdict = ClusterVerdict(busy(20, 20, 20), inspection: .init(wrong: ["n2"], reason: .log, cause: "a bit"))
+    var inspection = ClusterVerdict.Inspection()
+    inspection.agreeing = ["n1", "n3"]
+    #expect(ClusterVerdict([], inspection: inspection).lines == ["all agree."])
+    inspection.incidents = [ClusterVerdict.Incident(node: "n2", reason: .log, cause: "a bit")]
+    let verdict = ClusterVerdict(busy(20, 20, 20), inspection: inspection)
     #expect(verdict.lines.prefix(2) == ["n2's log is wrong; n1 and n3 agree.", "cause    a bit"])
-    #expect(ClusterVerdict([], inspection: .init(agreeing: ["a", "b"])).lines == ["all agree."])
   }
 }

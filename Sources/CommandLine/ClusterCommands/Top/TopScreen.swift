@@ -4,6 +4,7 @@ import RialtoClient
 
 /// The layout of one frame of `rialto top`.
 struct TopScreen {
+  private static let verdictRowsMax = 9
   private static let historyRowsMax = 6
   private static let remarkRowsMax = 5
   /// Below this the trades are left out.
@@ -46,7 +47,11 @@ struct TopScreen {
     let verdict = cluster.verdict
     let summary =
       verdict.tone == .bad ? StyledText(" \(verdict.summary) ", .alarm) : Self.text(verdict.summary, verdict.tone)
-    return [summary] + Self.wrapped([String](verdict.lines.dropFirst()), columns).map { StyledText($0) }
+    var details = Self.wrapped([String](verdict.lines.dropFirst()), columns)
+    if details.count > Self.verdictRowsMax {
+      details[(Self.verdictRowsMax - 1)...] = ["`rialto status` shows the rest"]
+    }
+    return [summary] + details.map { StyledText($0) }
   }
 
   private static func text(_ words: String, _ tone: ClusterVerdict.Tone) -> StyledText {

@@ -12,7 +12,8 @@ struct VerdictWatch {
   /// Called every `interval`.
   mutating func lines(for verdict: ClusterVerdict) -> [String] {
     func isSame(as other: ClusterVerdict?) -> Bool {
-      verdict.kind == other?.kind && verdict.nodes == other?.nodes && verdict.until == other?.until
+      verdict.kind == other?.kind && verdict.nodes == other?.nodes
+        && verdict.incidents.compactMap(\.until).max() == other?.incidents.compactMap(\.until).max()
     }
     defer { last = verdict }
     switch verdict.kind {

@@ -47,8 +47,8 @@ struct RestoreCommand: ParsableCommand, ReviewsOptions {
   var firstOrigin: Int?
   @Flag(
     help: """
-      Restore a damaged copy without its damaged account keys, without the log before its newest intact snapshot, or \
-      with damaged rows of forgotten transfers, if the rest is intact.
+      Restore a damaged copy without its damaged account keys, without the log before its newest intact snapshot, \
+      with damaged rows of forgotten transfers, or against the hashes of a wrong majority, if the rest is intact.
       """)
   var unverified = false
   @Flag(help: "Print the result as one JSON object on one line.") var json = false
@@ -108,10 +108,12 @@ struct RestoreCommand: ParsableCommand, ReviewsOptions {
     let file = try NodeFile(work, genesis: genesis)
     defer { file.store.close() }
     // The balances do not depend on those rows, and the copy may be the last one.
-    func isFatal(_ damage: Damage) -> Bool { damage.kind != .forgottenTransfers || !unverified }
+    func isFatal(_ damage: Damage) -> Bool {
+      !unverified || damage.kind != .forgottenTransfers && !damage.isMajorityClaim
+    }
     let damages = try Verification.runShowingProgress(file, options).damages
     guard let damage = damages.first(where: isFatal) else {
-      return damages.first.map { "warning: \(source) is damaged: \($0.text)" }
+      return damages.first.map { "warning: \(source) is \($0.isMajorityClaim ? "outvoted" : "damaged"): \($0.text)" }
     }
     func refusal(_ text: String, _ more: String = "") -> any Error {
       ExitCode.notGood(

@@ -20,16 +20,12 @@ package struct ClusterDiff: Sendable {
     var isDeep = false
     var genesis: String?
 
-    package init(places: [Place], isWhole: Bool) { (self.places, self.isWhole) = (places, isWhole) }
+    package init(places: [Place], isWhole: Bool) {
+      self.places = places
+      self.isWhole = isWhole
+    }
 
     var addresses: [Address] { places.compactMap { if case .node(let address) = $0 { address } else { nil } } }
-  }
-
-  struct Participant {
-    var name: String
-    /// Nil if it cannot be compared.
-    var source: (any ReplicaSource)?
-    var obstacle = ""
   }
 
   struct Pair {
@@ -38,6 +34,7 @@ package struct ClusterDiff: Sendable {
     var right: Int
     /// Nil if they were not compared.
     var report: DiffReport?
+    /// Why they were not compared, or why no replay shows which is wrong.
     var obstacle = ""
     var wasInterrupted = false
   }
@@ -51,12 +48,17 @@ package struct ClusterDiff: Sendable {
   private static let concurrentPairsMax = 4
   private static let concurrentOrdersMax = 20_000
 
-  private let request: Request
+  let request: Request
   /// Nil if all replicas are directories.
-  private let cluster: ClusterReport?
-  private(set) var participants: [Participant] = []
+  let cluster: ClusterReport?
+  let stopped: ClusterDirectory?
+  var participants: [Participant] = []
+  /// The pairs of the first replica with each other one come first.
   var pairs: [Pair] = []
-  private var wasInterrupted = false
+  /// Whether a running node matches a replay of its log, by its index.
+  var replays: [Int: Bool] = [:]
+  var notes: [String] = []
+  var wasInterrupted = false
   package private(set) var verdict: ClusterVerdict
 
   package static func run(_ request: Request) async throws -> ClusterDiff {
@@ -67,7 +69,7 @@ package struct ClusterDiff: Sendable {
       try await diff.comparePairs()
       let isLast = attempts == attemptsMax || !diff.wasInterrupted && !diff.hasNewerFindings
       if isLast {
-        let inspection = await diff.inspect()
+        let inspection = try await diff.inspect()
         diff.verdict = diff.cluster?.verdict(after: inspection) ?? ClusterVerdict([], inspection: inspection)
       }
       for case let node as NodeSource in diff.participants.compactMap(\.source) { await node.client.close() }
@@ -79,51 +81,11 @@ package struct ClusterDiff: Sendable {
 
   private init(gathering request: Request) async throws {
     let addresses = request.addresses.isEmpty ? request.contacts : request.addresses
-    let hasNodes = request.isWhole || addresses != nil
     self.request = request
+    stopped = try Self.stoppedCluster(request)
+    let hasNodes = stopped == nil && (request.isWhole || addresses != nil)
     cluster = hasNodes ? try await ClusterReport.gather(addresses, isWhole: request.isWhole) : nil
     verdict = cluster?.verdict ?? ClusterVerdict([])
-  }
-
-  // MARK: Connecting
-
-  private mutating func connect() async throws {
-    var rest = cluster?.nodes ?? []
-    for place in request.places {
-      switch place {
-      case .directory(let path):
-        let file = try NodeFile(path, genesis: try DataDirectory.genesis(request.genesis, near: path))
-        participants.append(Participant(name: path, source: try DirectorySource(file, label: path)))
-      case .node(let address):
-        let one = await connect(to: address, cluster?.nodes.first { $0.address == address })
-        // The cluster may know the node by another address.
-        let index = rest.firstIndex { $0.address == address } ?? rest.firstIndex { $0.name == one.name }
-        if let index { rest.remove(at: index) }
-        participants.append(one)
-      }
-    }
-    guard request.isWhole else { return }
-    var others: [Participant] = []
-    for node in rest { others.append(await connect(to: node.address, node)) }
-    participants += others.filter { $0.source != nil } + others.filter { $0.source == nil }
-  }
-
-  private mutating func connect(to address: Address?, _ node: ClusterReport.Node?) async -> Participant {
-    let name = node?.name ?? address?.description ?? ""
-    guard let address, node == nil || node?.state == .up else {
-      return Participant(name: name, obstacle: node?.failure ?? "it is down or cut off")
-    }
-    // It would answer only once it has caught up.
-    if let node, node.verdict == .behind || node.reading?.status.isSyncStalled == true {
-      return Participant(name: name, obstacle: "it is behind")
-    }
-    do {
-      let source = try await NodeSource(connectingTo: address)
-      return Participant(name: source.label, source: source)
-    } catch {
-      wasInterrupted = true
-      return Participant(name: name, obstacle: "\(error)")
-    }
   }
 
   // MARK: Comparing
@@ -161,7 +123,7 @@ package struct ClusterDiff: Sendable {
     return found
   }
 
-  private func compare(_ one: Int, _ other: Int) async throws -> Pair {
+  func compare(_ one: Int, _ other: Int, skipsLogs: Bool = false) async throws -> Pair {
     guard let left = participants[one].source, let right = participants[other].source else {
       let absent = participants[participants[other].source == nil ? other : one]
       return Pair(left: one, right: other, obstacle: "\(absent.name) was not compared: \(absent.obstacle)")
@@ -169,10 +131,11 @@ package struct ClusterDiff: Sendable {
     let report: DiffReport
     do {
       let awaitsBooks = await isAdvancing(left) ? await isAdvancing(right) : false
-      report = try await Comparison(left, right, isDeep: request.isDeep, awaitsBooks: awaitsBooks).report()
-    } catch let error where !left.isStored && !right.isStored {
+      report = try await Comparison(left, right, isDeep: request.isDeep, awaitsBooks: awaitsBooks, skipsLogs: skipsLogs)
+        .report()
+    } catch let error where !left.isStored && !right.isStored || request.places.isEmpty && cluster != nil {
       let obstacle = "\(left.label) and \(right.label) were not compared: \(error)"
-      return Pair(left: one, right: other, obstacle: obstacle, wasInterrupted: true)
+      return Pair(left: one, right: other, obstacle: obstacle, wasInterrupted: !left.isStored || !right.isStored)
     }
     guard report.divergence.left.cluster == report.divergence.right.cluster else {
       return Pair(left: one, right: other, report: report)
@@ -192,7 +155,7 @@ package struct ClusterDiff: Sendable {
   /// Whether a node still makes entries final.
   private func isAdvancing(_ source: any ReplicaSource) async -> Bool {
     guard !verdict.isGood, let node = source as? NodeSource else { return true }
-    if verdict.kind == .partitioned, verdict.nodes.contains(node.label) { return false }
+    if let state = verdict.state, state.kind == .partitioned, state.nodes.contains(node.label) { return false }
     guard let status = try? await node.client.briefStatus() else { return false }
     return status.serves && !status.isFinalityStopped && status.lagMilliseconds < Self.lagMillisecondsMax
   }
@@ -207,29 +170,41 @@ package struct ClusterDiff: Sendable {
 
   // MARK: Results
 
-  func has(_ result: Divergence.Verdict) -> Bool {
-    pairs.isEmpty
-      ? result == .undetermined : pairs.contains { $0.report?.divergence.verdict ?? .undetermined == result }
+  var hasDifference: Bool { pairs.contains { $0.report?.divergence.verdict == .divergent } }
+
+  /// Whether at least two replicas were compared, and none was left out.
+  var isComplete: Bool {
+    replicaCount > 1 && !pairs.contains { $0.report?.divergence.verdict ?? .undetermined == .undetermined }
   }
 
-  /// The evidence, and then the verdict.
+  private var comparedLine: String {
+    let names = participants.indices.filter(isCompared).map { index in
+      let one = participants[index]
+      return one.name + (one.isRunning || one.home == nil ? "" : " (stopped)")
+    }
+    return "compared " + (names.isEmpty ? "nothing" : names.listed)
+  }
+
+  /// The replicas, the evidence, and then the verdict.
   package var lines: [String] {
     let all = pairs.compactMap(\.report)
     var shown: [DiffReport] = []
-    for report in all
-    where report.searchVerdict == .divergent && !shown.contains(where: { $0.culprit == report.culprit }) {
+    for report in blamed.compactMap(\.report)
+    where report.wrongCheckpoint == nil || !shown.contains(where: { $0.wrongCheckpoint == report.wrongCheckpoint }) {
       shown.append(report)
     }
+    if shown.isEmpty { shown += all.filter { $0.searchVerdict == .divergent }.prefix(1) }
     var blocks = shown.map(\.lines)
-    if shown.isEmpty, verdict.reason == .log || verdict.reason == .equivocation {
-      blocks += all.lazy.map { $0.repairLines(of: verdict.nodes) }.filter { !$0.isEmpty }.prefix(1)
-    }
+    let signed = verdict.incidents.filter { $0.reason == .log || $0.reason == .equivocation }.map(\.node)
+    if shown.isEmpty { blocks += all.lazy.map { $0.repairLines(of: signed) }.filter { !$0.isEmpty }.prefix(1) }
     // The verdict names the nodes that did not answer.
-    let failed = pairs.filter { participants[$0.left].source != nil && participants[$0.right].source != nil }
+    let failed = pairs.filter { pair in
+      pair.report == nil && [pair.left, pair.right].allSatisfy { participants[$0].source != nil }
+    }
     let remarks = all.filter { $0.divergence.verdict != .divergent }.flatMap(\.divergence.remarks)
-    var seen: Set<String> = [""]
-    blocks.append((remarks + failed.map(\.obstacle)).filter { seen.insert($0).inserted })
-    return blocks.filter { !$0.isEmpty }.flatMap { $0 + [""] } + verdict.lines
+    var seen: Set<String> = []
+    let heading = ([comparedLine] + notes + remarks + failed.map(\.obstacle)).filter { seen.insert($0).inserted }
+    return ([heading] + blocks).filter { !$0.isEmpty }.flatMap { $0 + [""] } + verdict.lines
   }
 
   /// A line for each pair of the first replica and another one. Each has the verdict.
@@ -240,11 +215,14 @@ package struct ClusterDiff: Sendable {
         "remarks": [remark],
       ])
     }
-    let lines = pairs.filter { $0.left == 0 }.map {
+    // A node's equality with its own directory says nothing.
+    let isOneReplica = replicaCount < 2 && !hasDifference && participants.allSatisfy { $0.source != nil }
+    let lines = pairs.prefix(isOneReplica ? 0 : participants.count - 1).map {
       $0.report?.json ?? undetermined(participants[$0.right].name, $0.obstacle)
     }
     return (lines.isEmpty ? [undetermined(nil, "there is no other replica")] : lines).map { line in
       var line = line
+      line.add("compared", names(where: isCompared))
       line.add("cluster_verdict", verdict.json)
       return line
     }

@@ -73,7 +73,7 @@ extension ClusterReport {
   private var mayChangeSoon: Bool {
     guard home != nil, !verdict.isGood else { return false }
     let statuses = nodes.compactMap(\.reading?.status)
-    return [.starting, .notWriting, .notReady, .notCompared, .noAddress, .network].contains(verdict.reason)
+    return [.starting, .notWriting, .notReady, .notCompared, .noAddress, .network].contains(verdict.state?.reason)
       || nodes.contains { $0.verdict == .differs && $0.checkpoint == nil }
       || nodes.contains(where: \.isBusy) || statuses.contains { $0.uptimeSeconds < 2 }
   }

@@ -12,10 +12,17 @@ package struct Comparison {
   private let right: any ReplicaSource
   private var options = DivergenceSearch.Options()
 
-  /// - Parameter awaitsBooks: see `DivergenceSearch.Options`.
-  package init(_ left: any ReplicaSource, _ right: any ReplicaSource, isDeep: Bool = false, awaitsBooks: Bool = true) {
-    (self.left, self.right) = (left, right)
-    (options.isDeep, options.awaitsBooks, options.rehashedEntriesMax) = (isDeep, awaitsBooks, Self.rehashedEntriesMax)
+  /// `DivergenceSearch.Options` explains the parameters.
+  package init(
+    _ left: any ReplicaSource, _ right: any ReplicaSource, isDeep: Bool = false, awaitsBooks: Bool = true,
+    skipsLogs: Bool = false
+  ) {
+    self.left = left
+    self.right = right
+    options.isDeep = isDeep
+    options.awaitsBooks = awaitsBooks
+    options.skipsLogs = skipsLogs
+    options.rehashedEntriesMax = Self.rehashedEntriesMax
   }
 
   /// - Throws: `CommandError` if a node ends the connection, as it does when it rebuilds from its log.

@@ -8,12 +8,13 @@ package struct DiffCommand: AsyncParsableCommand, ReviewsOptions {
     abstract: "Compare replicas, and say which one is wrong, since when, why, and what to do.",
     discussion: """
       A replica is a running node, given by its name or address, or the data directory of a stopped one. With fewer \
-      than two replicas, or with --cluster, all nodes of the cluster are compared too.
+      than two replicas, or with --cluster, all nodes of the cluster are compared too. A stopped node of a local \
+      cluster is compared by its directory.
 
-      The output shows the first difference, if there is one, and ends with the cluster's verdict: the node, the \
-      cause, the effect on fills, and the next step. It also explains a fault that a node has already repaired, a \
-      partition, and a node that is down or behind. If no majority shows which of two nodes is wrong, their logs are \
-      replayed.
+      The output names the replicas that were compared, shows each first difference, and ends with the cluster's \
+      verdict. That lists every incident with its node, cause, period, effect and next step, also if the node has \
+      repaired it within the last hour. A replay of the log decides which replica is wrong; the majority decides only \
+      if the log cannot be replayed.
 
       Only final history is compared. A replica that lags, or has tentative entries, has not diverged.
 
@@ -23,8 +24,8 @@ package struct DiffCommand: AsyncParsableCommand, ReviewsOptions {
         rialto diff --to 10.0.0.1:7001 --json
         rialto diff data/n1 backup/n1
 
-      Exit codes: 0 equal; 1 a replica is wrong; 2 undetermined, because a replica could not be compared. Without \
-      arguments, any other fault of the cluster gives 2 as well.
+      Exit codes: 0 equal; 1 a replica is wrong; 2 undetermined, because a replica could not be compared, or \
+      there is only one. Without arguments, any other fault of the cluster gives 2 as well.
       """)
 
   @Argument(help: ArgumentHelp("Names or addresses of nodes, or data directories.", valueName: "replica"))
@@ -58,8 +59,8 @@ package struct DiffCommand: AsyncParsableCommand, ReviewsOptions {
     if isWhole, request.addresses.isEmpty, nodes.namesNodes { request.contacts = try await nodes.addresses() }
     let diff = try await ClusterDiff.run(request)
     (json ? diff.json.map(\.text) : diff.lines).forEach(Output.result)
-    if diff.verdict.kind == .wrong || diff.has(.divergent) { throw ExitCode.notGood }
-    if diff.has(.undetermined) || replicas.isEmpty && !diff.verdict.isGood { throw ExitCode.couldNot }
+    if diff.verdict.kind == .wrong || diff.hasDifference { throw ExitCode.notGood }
+    if !diff.isComplete || replicas.isEmpty && !diff.verdict.isGood { throw ExitCode.couldNot }
   }
 
   /// A directory goes before a node of the same name.

@@ -4,6 +4,7 @@ import EventLog
 import Inspect
 import OrderBook
 import Reports
+import RialtoClient
 
 /// The first difference in the words of a verdict.
 extension DiffReport {
@@ -15,38 +16,96 @@ extension DiffReport {
     var unit = ""
   }
 
-  /// The cause, the effect and the next step. It names no replica as right or wrong.
-  /// - Parameter doubt: why the wrong side is unknown.
-  func inspection(doubt: String? = nil) -> ClusterVerdict.Inspection {
-    var inspection = ClusterVerdict.Inspection(reason: reason)
-    if reason == .equivocation {
-      // Running nodes have findings, which say more.
-      guard findings.isEmpty else { return inspection }
-      let name = culprit?.printable ?? "the author"
-      inspection.cause = "it signed two versions of entry \(divergence.entry?.dot ?? .none)"
-      (inspection.impact, inspection.effect) = (.voidOrders, "the orders of one version become void")
-      (inspection.step, inspection.next) = (.check, "keep both files, and find out who else has the key of \(name)")
-      return inspection
+  /// Where the wrong replica is, so that the advice can be typed as it stands.
+  struct Place {
+    var directory: String?
+    var home: ClusterDirectory?
+    /// A running node that is right.
+    var peer: Address?
+
+    /// How a stopped node gets back what its files have lost.
+    /// - Parameter canRepair: false if the end of a log may be lost. The file cannot say what was acknowledged.
+    func adviceToFetch(for name: String, canRepair: Bool = true) -> (ClusterVerdict.Step, String) {
+      if let home {
+        return (.restart, "run `rialto cluster up\(home.option)`: \(name) then fetches what it lacks from its peers")
+      }
+      guard canRepair, let peer else {
+        return (.repair, "start its node and the other members: it then fetches what it lacks from them")
+      }
+      return (.repair, "run `rialto verify \((directory ?? name).quotedForShell) --repair --from \(peer)`")
     }
+  }
+
+  /// The difference as an incident of the culprit.
+  /// - Parameters:
+  ///   - isShared: whether another replica has the same fault, which no flipped bit explains.
+  ///   - doubt: why the culprit is unknown.
+  func incident(at place: Place = Place(), isShared: Bool = false, doubt: String = "") -> ClusterVerdict.Incident {
+    let name = culprit ?? ""
+    guard divergence.culprit != .author else {
+      let cause = "it signed two versions of entry \(divergence.entry?.dot ?? .none)"
+      var incident = ClusterVerdict.Incident(node: name, reason: .equivocation, cause: cause)
+      incident.impact = .voidOrders
+      incident.effect = "the orders of one version become void"
+      incident.step = .check
+      incident.next = "keep both files, and find out who else has the key of \(name.printable)"
+      return incident
+    }
+    let reason = isShared && reason == .memory ? .book : reason
+    var incident = ClusterVerdict.Incident(node: name, reason: reason, cause: cause(reason))
     let fill = divergence.fill ?? divergence.laterFill
-    let doFillsDiffer = fill != nil || tables.contains { $0.table == .fills } || doCheckpointFillsDiffer
     let checkpoint = divergence.differing?.left.map { Checkpoint.boundary($0.number) }
     let stamps = [checkpoint, fill?.fills.left?.stamp, fill?.fills.right?.stamp].compactMap { $0?.milliseconds }
-    (inspection.since, inspection.cause) = (stamps.min(), cause)
-    inspection.impact = doFillsDiffer ? .fills : ClusterVerdict.Impact.none
-    inspection.effect = fill.map(effect) ?? (doFillsDiffer ? "fills differ" : "no fill differs")
-    if let (step, words) = advice(doubt) { (inspection.step, inspection.next) = (step, words) }
-    return inspection
+    // The time of a stored row says nothing about the time of its damage.
+    incident.since = reason == .history ? nil : stamps.min()
+    incident.mayBeOlder = reason != .fill || divergence.fill == nil
+    let doFillsDiffer = fill != nil || tables.contains { $0.table == .fills } || doCheckpointFillsDiffer
+    incident.impact = doFillsDiffer ? .fills : ClusterVerdict.Impact.none
+    if reason == .log, !doFillsDiffer {
+      incident.wrongAnswers = NodeFinding.WrongAnswers()
+      incident.effect = "no answer was wrong"
+    } else {
+      incident.effect =
+        (fill.map(effect) ?? (doFillsDiffer ? "fills differ" : "no fill differs")) + "; "
+        + (reason == .history
+          ? "queries and exports that read this data were wrong" : "which answers were wrong is not known yet")
+    }
+    (incident.step, incident.next) = advice(at: place, doubt: doubt)
+    return incident
+  }
+
+  /// Whether stored data differs, although the replicas have derived the same results.
+  var isOfStoredHistory: Bool {
+    guard divergence.entry == nil, divergence.differing == nil else { return false }
+    guard tables.isEmpty, isCulpritRunning else { return true }
+    // Equal checkpoints cover the fill that differs.
+    let agreed = min(divergence.left.checkpoint?.number ?? 0, divergence.right.checkpoint?.number ?? 0)
+    return divergence.fill != nil && divergence.checkpoint ?? .max <= agreed
+  }
+
+  /// A replica can have one fault in each of these parts.
+  var faultyPart: String { divergence.entry != nil ? "log" : isOfStoredHistory ? "history" : "book" }
+
+  /// The hash of the culprit's first wrong checkpoint.
+  var wrongCheckpoint: Hash256? {
+    guard divergence.entry == nil, divergence.culprit == .left || divergence.culprit == .right else { return nil }
+    return divergence.differing.flatMap { wrong(of: $0) }?.hash
   }
 
   private var reason: ClusterVerdict.Reason {
-    if divergence.culprit == .author { return .equivocation }
     if divergence.entry != nil { return .log }
-    guard isCulpritRunning, tables.isEmpty, divergence.culprit != nil else { return .book }
+    if isOfStoredHistory { return .history }
+    guard isCulpritRunning, divergence.culprit != nil else { return .book }
     let checkpoints = divergence.differing
-    let areBooksEqual = book == nil && checkpoints?.left?.bookHash == checkpoints?.right?.bookHash
-    let lacksFill = divergence.fill.map { wrong(of: $0.fills) == nil } ?? doCheckpointFillsDiffer
-    return areBooksEqual && lacksFill ? .fill : .memory
+    // Only a book that is or was different shows that memory has changed.
+    if book != nil || checkpoints?.left?.bookHash != checkpoints?.right?.bookHash { return .memory }
+    guard let fill = divergence.fill else { return doesCheckpointLackFills ? .fill : .book }
+    return wrong(of: fill.fills) == nil ? .fill : otherQuantity(in: fill) == nil ? .book : .memory
+  }
+
+  private var doesCheckpointLackFills: Bool {
+    guard let pair = divergence.differing, let own = wrong(of: pair) else { return false }
+    return own.fills < max(pair.left?.fills ?? 0, pair.right?.fills ?? 0)
   }
 
   private var book: Divergence.BookDifference? { divergence.book ?? divergence.bookBesidesFill }
@@ -70,7 +129,7 @@ extension DiffReport {
 
   // MARK: Cause
 
-  private var cause: String {
+  private func cause(_ reason: ClusterVerdict.Reason) -> String {
     if let entry = divergence.entry {
       guard divergence.culprit != nil else { return "the stored logs differ at entry \(entry.dot)" }
       let state = wrong(of: entry.batches).map {
@@ -78,13 +137,18 @@ extension DiffReport {
       }
       return "its stored log is damaged: entry \(entry.dot) \(state ?? "is missing")"
     }
-    if let table = tables.first { return "row \(table.number) of the history table `\(table.table)` differs" }
-    if reason == .fill { return "it left out a fill, although its log and its book are right" }
+    if let table = tables.first { return "row \(table.number) of the stored history table `\(table.table)` differs" }
+    if reason == .fill { return "unknown: a fill was left out, although the log and the book are right" }
     let lead =
-      divergence.culprit == nil
-      ? "the logs are equal" : reason == .memory ? "its memory changed" : "its stored data does not match its log"
+      switch reason {
+      case _ where divergence.culprit == nil: "the logs are equal"
+      case .memory: "its memory changed"
+      case .history: "its stored history does not match its log"
+      default: "unknown"
+      }
     guard let contrast = book.flatMap(contrast) else {
-      let past = divergence.fill.map(change) ?? "the books differed, and are equal again"
+      let fill = divergence.fill.map { otherQuantity(in: $0) ?? "fill \($0.number.grouped) differs" }
+      let past = fill ?? "the checkpoints differ, but the books are equal now"
       return "\(lead): \(book.map { $0.other ?? "the books differ" } ?? past)"
     }
     guard divergence.culprit != nil else {
@@ -94,12 +158,12 @@ extension DiffReport {
     return "\(lead): \(contrast.subject) \(values.0)\(contrast.unit) instead of \(values.1)"
   }
 
-  private func change(_ difference: Divergence.FillDifference) -> String {
+  private func otherQuantity(in difference: Divergence.FillDifference) -> String? {
     let fills = difference.fills
     guard divergence.culprit != nil, let bad = wrong(of: fills),
       let good = divergence.culprit == .left ? fills.right : fills.left,
       (bad.maker, bad.taker) == (good.maker, good.taker), bad.quantityLots != good.quantityLots
-    else { return "the same orders gave other fills" }
+    else { return nil }
     let sizes = [bad, good].map { text.quantity($0.quantityLots, of: $0.instrument).trimmedDecimal }
     return "order \(bad.maker) traded \(sizes[0]) instead of \(sizes[1]) with order \(bad.taker)"
   }
@@ -150,23 +214,24 @@ extension DiffReport {
     return reason == .fill ? "a fill is missing: \(words)" : "fills differ, starting with \(words)"
   }
 
-  /// Nil if the wrong node has noticed the fault, and reports its repair.
-  private func advice(_ doubt: String?) -> (ClusterVerdict.Step, String)? {
+  private func advice(at place: Place, doubt: String) -> (ClusterVerdict.Step, String) {
     guard let name = culprit?.printable else {
-      let check = "compare them with a third node, or stop each in turn and run `rialto verify DIR`"
-      return (.compare, doubt.map { "\($0); \(check)" } ?? check)
+      return (.compare, "\(doubt); compare them with a third node, or run `rialto verify DIR` on each directory")
+    }
+    let directory = place.directory ?? (isCulpritRunning ? "DIR" : name)
+    let repair = "rialto verify \(directory.quotedForShell) --repair"
+    if isCulpritRunning, isOfStoredHistory {
+      guard let node = place.home.map({ name.quotedForShell + $0.option }) else {
+        return (.repair, "stop \(name), run `\(repair)` on its directory, and start it again")
+      }
+      return (.repair, "run `rialto cluster kill \(node)`, `\(repair)` and `rialto cluster restart \(node)`")
     }
     if isCulpritRunning {
-      if !tables.isEmpty { return (.repair, "stop \(name), and run `rialto verify DIR --repair` on its directory") }
-      if reporting.contains(name) { return nil }
       let work = divergence.entry == nil ? "rebuilds its book from its log" : "fetches the entries from its peers"
       return (.wait, "\(name) \(work) as soon as it notices; wait")
     }
-    let repair = "rialto verify \(name.quotedForShell) --repair"
     guard divergence.entry != nil else { return (.repair, "run `\(repair)`") }
-    // No repair restores the end of a log: the file cannot say what else the node had acknowledged there.
-    guard divergence.cause == .missing else { return (.repair, "run `\(repair) --from HOST:PORT`") }
-    return (.repair, "start its node, which fetches the entries; `\(repair) --from HOST:PORT` fills only inner gaps")
+    return place.adviceToFetch(for: name, canRepair: divergence.cause != .missing)
   }
 }
 

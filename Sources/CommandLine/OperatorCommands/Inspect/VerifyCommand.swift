@@ -242,6 +242,9 @@ package struct VerifyCommand: AsyncParsableCommand, ReviewsOptions {
         fault
         """
     }
+    if report.damages.allSatisfy(\.isMajorityClaim) {
+      return "the majority may share a fault: keep this copy, and run `rialto diff`, which says who is wrong"
+    }
     if isBackup { return "the node's own file had this damage: verify that node, and take a backup of another one" }
     if report.count(.forgottenTransfers) == report.damageCount {
       return "--repair cannot derive these rows: if all other members are intact, let this node join again with an "

@@ -212,8 +212,8 @@ extension Finding: CustomStringConvertible {
   private var advice: String {
     switch cause {
     case .bookDamage, .contradicted, .replayDiffers:
-      "the stored log does not lead to the majority's hash; stop this node, then run `rialto verify DIR "
-        + "--repair --from HOST:PORT`, or start it with an empty directory"
+      "the stored log does not lead to the majority's hash, so the majority may be wrong; keep this node's directory, "
+        + "and run `rialto diff`"
     case .logDamage:
       "no connected node has these entries; start a node that keeps them, or stop this one and run `rialto verify DIR "
         + "--repair --from HOST:PORT` with the address of a node that does"

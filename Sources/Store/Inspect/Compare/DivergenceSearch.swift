@@ -39,6 +39,8 @@ package struct DivergenceSearch: Sendable {
     package var rehashedEntriesMax: UInt64 = 0
     /// If false, running nodes compare their books only if they are at the same point now.
     package var awaitsBooks = true
+    /// Looks past a known difference of the stored logs.
+    package var skipsLogs = false
     /// Running nodes compare their books at a future timestamp. The first attempt chooses one this far ahead.
     package var leadMilliseconds: UInt64 = 40
     package var attemptsMax = 6
@@ -78,9 +80,11 @@ package struct DivergenceSearch: Sendable {
       return
     }
     let range = try await searchCheckpoints()
-    if try await searchForks() { return }
-    if try await searchSuspects() { return }
-    if try await searchLogs(range) { return }
+    if !options.skipsLogs {
+      if try await searchForks() { return }
+      if try await searchSuspects() { return }
+      if try await searchLogs(range) { return }
+    }
     if try await searchFills(range) { return try await searchBookBesidesFill() }
     if try await searchBooks() { return try await searchLaterFill(range) }
     if let differing = divergence.differing {

@@ -55,6 +55,9 @@ package struct Damage: Hashable, Sendable {
   package var expected: String?
   /// For a person: what is wrong, in one sentence.
   package var text: String
+
+  /// Whether the file agrees with its own log, and only a majority of the members reports another hash.
+  package var isMajorityClaim: Bool { kind == .checkpoint && found == nil }
 }
 
 /// The result of a verification.

@@ -238,7 +238,7 @@ struct VerificationObserver: HistoryObserver {
     let majority = file.decision?.value.view.majority ?? .max
     if withLog.count >= majority { return "a majority (\(names(withLog))) reports what the log leads to" }
     if withTable.count >= majority {
-      return "a majority (\(names(withTable))) disagrees with this log: it is not the log that became final"
+      return "a majority (\(names(withTable))) disagrees with this log: they share a fault, or another log became final"
     }
     let log = withLog.isEmpty ? "nobody" : names(withLog)
     let table = withTable.isEmpty ? "nobody" : names(withTable)
