@@ -117,9 +117,9 @@ const drawTimeline = chart("timeline", plot => {
       const from = Math.max(since, start), to = spans[index + 1]?.[0] ?? now;
       if (looks[condition] && from < to) plot.row(y, x(from), x(to), ...looks[condition]);
     });
-    for (const { node, noticed_ms } of cluster.findings) {
-      const at = x(noticed_ms), diamond = [[at - 7, y], [at, y - 7], [at + 7, y], [at, y + 7]];
-      if (node === member.name && noticed_ms >= start) plot.path(diamond, "fill", colours.bad);
+    for (const { node, until_ms } of cluster.verdict.incidents) {
+      const at = x(until_ms ?? now), diamond = [[at - 7, y], [at, y - 7], [at + 7, y], [at, y + 7]];
+      if (node === member.name && (until_ms ?? now) >= start) plot.path(diamond, "fill", colours.bad);
     }
   });
 });

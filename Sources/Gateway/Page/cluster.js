@@ -3,7 +3,7 @@
 const historyShown = 100;
 const timelineMillisecondsMin = 60_000;
 const timelineMillisecondsMax = 15 * 60_000;
-const openFindingTones = { noticed: "warn", rebuilding: "warn" };
+const openFindingTones = { noticed: "warn", rebuilding: "warn", accused: "" };
 const eventSentences = {
   suspected: ({ member }) => `${member} is not responding and is suspected`,
   heard_again: ({ member }) => `${member} is responding again`,
@@ -30,7 +30,7 @@ const pageOf = member => `http://${member.http}/`;
 /** Changes with the state of the cluster, but not with its counters. */
 const outline = () => JSON.stringify([
   cluster?.members.map(member => [conditionOf(member), member.book_group]), cluster?.findings, cluster?.join_mutex,
-  cluster?.verdict.kind, cluster?.verdict.nodes,
+  cluster?.verdict.kind, cluster?.verdict.nodes, cluster?.verdict.incidents.length,
 ]);
 
 function takeCluster(next) {

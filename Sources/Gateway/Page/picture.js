@@ -4,7 +4,7 @@ const ringRadius = 132;
 /** Larger clusters leave no room for a second line at each node, or for any text. */
 const remarkedNodesMax = 12;
 const namedNodesMax = 32;
-/** A repair takes a moment. Its finding stays in the picture long enough to be read. */
+/** A repair takes a moment. Its incident stays in the picture long enough to be read. */
 const damageShownMilliseconds = 60_000;
 const bookHues = [255, 55, 160, 325, 100, 205];
 
@@ -29,12 +29,9 @@ function showsPresentHash({ book_group, book_hash, verdict }) {
   return verdict !== "differs" && others.some(other => verdict === "behind" || other.book_hash === book_hash);
 }
 
-/** A node's newest finding about itself, while that is open or recent. */
-function damageOf({ name }) {
-  const isOpen = state => ["noticed", "rebuilding", "unreconciled"].includes(state);
-  return cluster.findings.findLast(({ node, state, changed_ms }) => node === name
-    && (isOpen(state) || state === "repaired" && serverNow() - changed_ms < damageShownMilliseconds));
-}
+/** A node's most urgent incident, while that is open or recent. */
+const damageOf = ({ name }) => detailedVerdict().incidents
+  .find(({ node, open, until_ms }) => node === name && (open || serverNow() - until_ms < damageShownMilliseconds));
 
 function drawPicture() {
   if (!cluster) return;
@@ -48,6 +45,7 @@ function drawPicture() {
     (node, member) => drawNode(node, member, places.get(member.name)));
   drawLines(byId("links"), gossipLinks(), places, radius);
   drawLines(byId("hops"), tracedNodes().map(({ from, name }) => ({ from, to: name })), places, radius + 4);
+  drawStrip();
   drawBooks();
   drawMutex();
   drawDamage();
@@ -128,10 +126,11 @@ function drawMutex() {
 
 function drawDamage() {
   const create = () => element("div", "", element("h3", "bad"), element("p"), element("p"));
-  showList(byId("damage"), cluster.members.map(damageOf).filter(Boolean).map(detailed), ({ node }) => node, create,
-    ({ children: [title, finding, orders] }, { node, state_text, text, details }) => {
-      show(title, `◆ Corruption at ${node}: ${state_text}`);
-      show(finding, text);
-      show(orders, details.join("\n"));
+  showList(byId("damage"), cluster.members.map(damageOf).filter(Boolean), ({ node }) => node, create,
+    ({ children: [title, cause, effect] }, incident) => {
+      const kind = incident.reason === "lost_data" ? "Lost data" : "Corruption";
+      show(title, `◆ ${kind} at ${incident.node}: ${incident.open ? "not repaired" : "repaired"}`);
+      show(cause, `Cause: ${incident.cause}`.replace("Cause: unknown", "Cause unknown"));
+      show(effect, `Effect: ${incident.effect}`);
     });
 }

@@ -166,7 +166,7 @@ byId("forget-key").onclick = () => {
   byId("add-key").elements.label.focus();
 };
 // The fragment names the view, so these links must not change it.
-byId("connection").onclick = byId("to-cluster").onclick = event => {
+byId("connection").onclick = byId("to-cluster").onclick = byId("strip").onclick = event => {
   event.preventDefault();
   byId("cluster").scrollIntoView();
   byId("cluster").focus();

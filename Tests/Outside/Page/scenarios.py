@@ -62,7 +62,8 @@ def empty_cluster(screen):
     expect(screen("#no-market")).to_contain_text(f"rialto flow random --to {node('n1')['address']} --rate 50")
 
 
-scenarios += [verdict.every_verdict, picture.watch_a_demo, *money.SCENARIOS, *controls.SCENARIOS, *tickets.SCENARIOS]
+scenarios += [verdict.every_verdict, verdict.only_the_wrong_node, picture.watch_a_demo]
+scenarios += [*money.SCENARIOS, *controls.SCENARIOS, *tickets.SCENARIOS]
 
 
 @scenario

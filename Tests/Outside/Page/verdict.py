@@ -4,7 +4,7 @@ import json
 import re
 
 from playwright.sync_api import expect
-from support import Screen, get, rialto
+from support import Screen, demo, get, rialto
 
 ENGINE_WORDS = re.compile(r"attests|accused|\bsound\b|\d lots|\d ticks|checkpoint \d")
 TONES = {
@@ -51,7 +51,7 @@ def every_verdict(first: Screen) -> None:
         for kind, tone in TONES.items():
             words = {field: f"<img src=x> {field} of {kind}" for field in ["summary", "cause", "effect", "next"]}
             screen.page.evaluate("report => hold(report)", {**report, "verdict": {
-                **report["verdict"], **words, "kind": kind, "tone": tone,
+                **report["verdict"], **words, "kind": kind, "tone": tone, "parts": [],
             }})
             expect(screen("#verdict")).to_have_class(tone)
             expect(screen("#verdict-kind, #agreement")).to_have_text([kind] * 2)
@@ -61,6 +61,27 @@ def every_verdict(first: Screen) -> None:
             assert screen.overflow() == 0, f"{kind} is too wide at {width} px"
     screen.expect_no_errors()
     screen.page.close()
+
+
+def only_the_wrong_node(first: Screen) -> None:
+    """The first screen shows every node. A node that has only noticed another one's wrong hash gets no mark."""
+    with demo(nodes=5) as start:
+        screen = Screen(first.page.context.browser, http=start["http"])
+        screen.expect_healthy(5)
+        for width, height in (390, 664), (1280, 720), (1440, 900):
+            screen.page.set_viewport_size({"width": width, "height": height})
+            expect(screen("#strip b")).to_have_text(["n1", "n2", "n3", "n4", "n5"])
+            expect(screen("#strip")).to_be_in_viewport(ratio=1)
+        for node, kind in ("n2", "skip-fill"), ("n4", "alter-entry"):
+            rialto("cluster", "corrupt", node, "--kind", kind, "--dir", start["directory"])
+        expect(screen("#findings")).to_contain_text("published a wrong hash")
+        expect(screen("#damage h3")).to_have_text(["◆ Corruption at n2: repaired", "◆ Corruption at n4: repaired"])
+        expect(screen("#strip [data-damaged=true] b")).to_have_text(["n2", "n4"])
+        expect(screen("#nodes [data-damaged=true]")).to_have_count(2)
+        screen("#verdict summary").click()
+        for words in "n2's book was wrong", "n4's log was wrong":
+            expect(screen("#verdict h3", has_text=words)).to_be_in_viewport(ratio=1)
+        screen.page.close()
 
 
 def expect_differing_order(screen: Screen, node: str) -> None:
@@ -77,7 +98,7 @@ def expect_differing_order(screen: Screen, node: str) -> None:
         count = repairs.count()
         rialto("cluster", "corrupt", node, "--kind", "bitflip-book")
         expect(repairs).to_have_count(count + 1)
-    difference = screen("#verdict-facts div", has_text="Difference")
+    difference = screen("#verdict-facts dl div", has_text="Difference")
     expect(difference).to_be_hidden()
     screen("#verdict summary").click()
     expect(difference).to_be_in_viewport(ratio=1)
