@@ -28,8 +28,9 @@ extension BenchCommand {
 
         With --live, the benchmark scores the verdict of the command `rialto diff` on real clusters. Each seed gives \
         two runs, each on a new cluster. One run has a fault: a partition, paused or dead nodes, a node that is \
-        behind, or a kind of `rialto cluster corrupt`. Its verdict must name the right nodes, cause, effect and next \
-        step. The other run is healthy, with a join, a pause and a restart, and no verdict may call a node wrong. \
+        behind, a kind of `rialto cluster corrupt`, two at once, one that a majority shares, or lost data. Its verdict \
+        must name the right nodes, cause, period, effect and next step. The other run is healthy, with a join, a \
+        pause and a restart, and no verdict may call a node wrong. \
         \(2 * LiveFault.allCases.count) seeds give each fault to three nodes and to five.
 
         \(DiffBenchReport.fields.help)

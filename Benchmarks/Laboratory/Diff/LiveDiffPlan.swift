@@ -7,10 +7,22 @@ import Foundation
 enum LiveFault: Hashable, Sendable, CaseIterable {
   case partition, paused, dead, behind
   case corruption(CorruptionKind)
+  case twoFaults, sharedFault, oldCopy, lostDatabase
 
-  static let allCases = [.partition, .paused, .dead, .behind] + CorruptionKind.allCases.map(corruption)
+  static let allCases: [LiveFault] =
+    [.partition, .paused, .dead, .behind] + CorruptionKind.allCases.map(corruption)
+    + [.twoFaults, .sharedFault, .oldCopy, .lostDatabase]
 
-  var name: String { if case .corruption(let kind) = self { kind.name } else { "\(self)" } }
+  var name: String {
+    switch self {
+    case .partition, .paused, .dead, .behind: "\(self)"
+    case .corruption(let kind): kind.name
+    case .twoFaults: "two-faults"
+    case .sharedFault: "shared-fault"
+    case .oldCopy: "old-copy"
+    case .lostDatabase: "lost-database"
+    }
+  }
 }
 
 /// The runs of `bench diff --live`. Each seed gives one run with a fault, and one healthy run.

@@ -13,13 +13,13 @@ final class LiveDiffRun {
   /// Orders per second, in a cluster that is not idle.
   static let rate = 50
   /// The scrubber is as fast as in `cluster up`. The load of the other clusters must not drop a writer.
-  private static let nodeOptions = ["--scrub-interval", "400ms", "--drop-after", "1s"]
-  private static let patienceSeconds = 30
+  static let nodeOptions = ["--scrub-interval", "400ms", "--drop-after", "1s"]
+  static let patienceSeconds = 30
   private static let laggingMilliseconds: UInt64 = 2_000
 
-  private let cluster: BenchCluster
-  private var result: LiveDiffReport.Run
-  private var random: SeededGenerator
+  let cluster: BenchCluster
+  var result: LiveDiffReport.Run
+  var random: SeededGenerator
 
   /// A run that cannot be completed counts as wrong.
   static func perform(_ trial: LiveDiffPlan.Trial, in scratch: String) async throws -> LiveDiffReport.Run {
@@ -41,7 +41,9 @@ final class LiveDiffRun {
   }
 
   private init(_ trial: LiveDiffPlan.Trial, _ cluster: BenchCluster) {
-    (self.cluster, result, random) = (cluster, .init(trial: trial), SeededGenerator(seed: trial.seed))
+    self.cluster = cluster
+    result = LiveDiffReport.Run(trial: trial)
+    random = SeededGenerator(seed: trial.seed)
   }
 
   private func perform() async throws {
@@ -50,7 +52,12 @@ final class LiveDiffRun {
     let names = cluster.names.shuffled(using: &random)
     switch result.trial.fault {
     case nil: try await disturb(market)
-    case .corruption(let kind): try await corrupt(names[0], kind, Array(names.dropFirst()), market)
+    case .corruption(let kind): try await corrupt([(names[0], kind)], market)
+    case .twoFaults:
+      let log: [Corruption] = [.bitflipLog, .dropEntry, .alterEntry]
+      try await corrupt([(names[0], .one(.bitflipBook)), (names[1], .one(log[random.pick(0...2)]))], market)
+    case .sharedFault: try await corruptMajority(names, market)
+    case .oldCopy, .lostDatabase: try await loseData(of: names[0], keepsOldCopy: result.trial.fault == .oldCopy, market)
     case let fault?:
       let most = fault == .behind ? 1 : fault == .partition ? (names.count - 1) / 2 : 2
       let count = random.pick(1...most)
@@ -120,82 +127,11 @@ final class LiveDiffRun {
     }
   }
 
-  private func corrupt(
-    _ victim: String, _ kind: CorruptionKind, _ others: [String], _ market: LiveDiffMarket
-  )
-    async throws
-  {
-    // A node cannot delay the repair of these two.
-    let isHeld = ![.one(.equivocate), .neighbours(.lostPage)].contains(kind)
-    let origin = try await cluster.status(victim)?.origin
-    if isHeld { try await delayRepairs(at: victim, milliseconds: 600_000) }
-    let place = try await inject(kind, into: victim, others[0], market)
-    let fillsDiffer = isHeld ? try await market.fills(at: victim) != market.fills(at: others[0]) : false
-    let truth = LiveDiffTruth.corruption(kind, of: victim, at: place, fillsDiffer: fillsDiffer)
-    // Further orders go to a new instrument, so that they neither spread the damage nor remove it.
-    try await trading(nil, through: others) {
-      if isHeld {
-        try await waitAMoment()
-        try await ask(truth.mistakes)
-        try await delayRepairs(at: victim, milliseconds: 0)
-      }
-      try await wait(for: "the repair", seconds: Self.patienceSeconds) {
-        let isOver =
-          kind == .one(.equivocate)
-          ? try await cluster.status(victim)?.origin != origin : await hasRepaired(victim, place)
-        return isOver ? try await cluster.areMembers() : false
-      }
-      try await finalize(.order(market.order(.buy, -3_000)), at: others + [victim])
-      try await ask(truth.repaired.mistakes)
-    }
-  }
-
-  /// Injects the corruption, and sends the order that it needs to take effect, if any.
-  private func inject(
-    _ kind: CorruptionKind, into victim: String, _ healthy: String, _ market: LiveDiffMarket
-  )
-    async throws -> LiveDiffTruth.Place
-  {
-    let (seed, isWorse) = (random.below(1_000_000), random.chance(1, of: 2))
-    let run = isWorse && kind.ofNeighbours != nil && kind != .neighbours(.lostPage) ? 8 : nil
-    var done = try await cluster.ask(victim) { try await kind.inject(into: $0, run: run, seed: seed) }
-    let isOfOrder = kind == .one(.bitflipBook) && done.contains("quantity of order")
-    if kind == .one(.equivocate) {
-      _ = try? await cluster.ask(victim) { try await $0.submitAll([.order(market.order(.buy, -1_000))]) }
-      let log = cluster.nodes.directory.node(victim)
-      let sent = try await poll(seconds: Self.patienceSeconds) {
-        log.logTail(lines: 100).first { $0.contains("sent two versions") }
-      }
-      done = sent ?? done
-    } else if kind == .one(.skipFill) || isWorse && (kind == .state(.instrument) || done.contains("open quantity")) {
-      try await finalize(.order(market.sweep(reaching: done)), at: [healthy, victim])
-      try await cluster.waitForHistory()
-      done += "; then a sweep"
-    }
-    result.done.append("\(victim): \(done)")
-    // The description of a lost page names only one of its rows.
-    guard kind != .neighbours(.lostPage) else { return LiveDiffTruth.Place() }
-    var place = LiveDiffTruth.Place(done)
-    place.isRequired = isOfOrder || !place.batches.isEmpty
-    return place
-  }
-
-  private func delayRepairs(at name: String, milliseconds: UInt64) async throws {
-    _ = try await cluster.ask(name) { try await $0.inject(.pause(milliseconds: milliseconds)) }
-  }
-
-  /// Findings decide only when to ask. Each damaged log gets one, perhaps after another has been repaired.
-  private func hasRepaired(_ name: String, _ place: LiveDiffTruth.Place) async -> Bool {
-    let findings = (try? await cluster.ask(name) { try await $0.findings() }) ?? []
-    return !findings.isEmpty && !findings.contains(where: \.isOpen)
-      && place.batches.allSatisfy { batch in findings.contains { Dot($0.entry)?.origin == batch.first.origin } }
-  }
-
   // MARK: Steps
 
   /// Lets orders arrive during `work`, in every second run on average.
   /// - Parameter instrument: nil for a new one.
-  private func trading(_ instrument: Dot?, through names: [String], during work: () async throws -> Void) async throws {
+  func trading(_ instrument: Dot?, through names: [String], during work: () async throws -> Void) async throws {
     guard random.chance(1, of: 2) else { return try await work() }
     result.done.append("orders arrive")
     let other = EngineCommand.instrument(Instrument(symbol: try parseSymbol("OTHER")))
@@ -205,7 +141,7 @@ final class LiveDiffRun {
   }
 
   /// Sends a command to the first of these nodes, and waits until it is final at each.
-  @discardableResult private func finalize(_ command: EngineCommand, at names: [String]) async throws -> Acceptance {
+  @discardableResult func finalize(_ command: EngineCommand, at names: [String]) async throws -> Acceptance {
     let acceptance = try await poll(seconds: Self.patienceSeconds, everyMilliseconds: 50) { () -> Acceptance? in
       let outcome = try await cluster.ask(names[0]) { try await $0.submit([command])[0] }
       return if case .accepted(let acceptance) = outcome { acceptance } else { nil }
@@ -220,7 +156,7 @@ final class LiveDiffRun {
   }
 
   /// Long enough, in some runs, for the next checkpoint and for the others to drop a writer.
-  private func waitAMoment() async throws { try await Task.sleep(for: .milliseconds(random.pick(50...1_500))) }
+  func waitAMoment() async throws { try await Task.sleep(for: .milliseconds(random.pick(50...1_500))) }
 
   private var outputPath: String { cluster.nodes.directory.path + "/output" }
 
@@ -233,7 +169,7 @@ final class LiveDiffRun {
       messagesPath: outputPath + ".messages")
   }
 
-  private func ask(_ judge: (LiveDiffAnswer) -> [String]) async throws {
+  func ask(_ judge: (LiveDiffAnswer) -> [String]) async throws {
     let began = ContinuousClock.now
     let command = try start(["diff", "--json"])
     let exitCode = try await command.exitCode(seconds: Self.patienceSeconds)

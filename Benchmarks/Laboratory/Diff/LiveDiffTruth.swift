@@ -16,7 +16,8 @@ struct LiveDiffAnswer {
   /// The mistakes of an answer about healthy nodes that may still be starting or catching up.
   var accusations: [String] {
     guard let state = verdict["kind"].text else { return ["no verdict, exit code \(exitCode)"] }
-    return ["wrong", "repaired"].contains(state) ? ["an accusation: \(state)"] : []
+    let isAccusing = ["wrong", "repaired"].contains(state) || !verdict["incidents"].items.isEmpty
+    return isAccusing ? ["an accusation: \(state)"] : []
   }
 }
 
@@ -52,12 +53,30 @@ struct LiveDiffTruth {
     }
   }
 
+  /// One fault of one node.
+  struct Incident {
+    var node: String
+    var reason: String
+    /// When the benchmark caused it, in milliseconds since 1970.
+    var during: ClosedRange<UInt64>
+    var place = Place()
+    /// The orders of which the node has shown other final fills than a healthy node.
+    var wrongOrders: [String] = []
+    var isOpen = true
+    var step = "wait"
+    /// Whether a damaged file may cause several incidents, as it holds several logs.
+    var isSpread = false
+    /// Whether no parity guards the flipped bit. The node then cannot tell what the benchmark's reads have seen.
+    var isUnguarded = false
+  }
+
   var state: String
   var nodes: [String] = []
   var cause: String?
   var effect: String?
   var nextStep = "none"
-  var place = Place()
+  /// If there are any, they replace the three fields above.
+  var incidents: [Incident] = []
 
   static var good: LiveDiffTruth { LiveDiffTruth(state: "good") }
 
@@ -70,28 +89,25 @@ struct LiveDiffTruth {
       case .paused: ("unreachable", "paused", rest, "resume")
       case .dead: ("unreachable", "down", rest, "restart")
       case .behind: ("behind", "lagging", "stale_reads", "wait")
-      case .corruption: preconditionFailure("a corruption is no outage")
+      case .corruption, .twoFaults, .sharedFault, .oldCopy, .lostDatabase: preconditionFailure("this is no outage")
       }
     return LiveDiffTruth(state: state, nodes: nodes, cause: cause, effect: effect, nextStep: step)
   }
 
-  /// The verdict before the repair.
-  /// - Parameter fillsDiffer: the node has shown other final fills than a healthy node.
-  static func corruption(_ kind: CorruptionKind, of node: String, at place: Place, fillsDiffer: Bool) -> LiveDiffTruth {
-    let (cause, effect) =
-      switch kind {
-      case .one(.skipFill): ("fill", "fills")
-      case .one(.equivocate): ("equivocation", "void_orders")
-      case .one(.bitflipBook), .one(.bitflipBalance), .state: ("memory", fillsDiffer ? "fills" : "none")
-      case .one(.bitflipLog), .one(.dropEntry), .one(.alterEntry), .neighbours: ("log", "none")
-      }
-    return LiveDiffTruth(state: "wrong", nodes: [node], cause: cause, effect: effect, nextStep: "wait", place: place)
+  /// The verdict before the repairs.
+  static func wrong(_ incidents: [Incident]) -> LiveDiffTruth {
+    LiveDiffTruth(state: "wrong", nodes: incidents.map(\.node), incidents: incidents)
   }
 
-  /// The verdict after the repair. Wrong fills were in the history tables, so an export may contain them.
+  /// The verdict after the repairs. Wrong fills were in the history tables, so an export may contain them.
   var repaired: LiveDiffTruth {
     var truth = self
-    (truth.state, truth.nextStep) = ("repaired", effect == "fills" ? "export_again" : "none")
+    truth.state = "repaired"
+    for (index, incident) in incidents.enumerated() {
+      let needsCheck = ["equivocation", "lost_data"].contains(incident.reason)
+      truth.incidents[index].isOpen = false
+      truth.incidents[index].step = needsCheck ? "check" : incident.wrongOrders.isEmpty ? "none" : "export_again"
+    }
     return truth
   }
 
@@ -100,19 +116,93 @@ struct LiveDiffTruth {
     let said = answer.verdict
     guard said["kind"].text != nil else { return answer.accusations }
     let named = said["nodes"].items.compactMap(\.text).sorted()
-    let expected: KeyValuePairs<String, String?> = ["kind": state, "reason": cause, "impact": effect, "step": nextStep]
-    var mistakes = expected.filter { said[$0.key].text != $0.value }.map {
-      "\($0.key) \(said[$0.key].text ?? "null") instead of \($0.value ?? "null")"
-    }
+    var mistakes = said.mistakes(["kind": state])
+    if incidents.isEmpty { mistakes += said.mistakes(["reason": cause, "impact": effect, "step": nextStep]) }
     if named != nodes.sorted() { mistakes.append("nodes \(named) instead of \(nodes.sorted())") }
-    if state == "repaired", said["since_ms"].number ?? .infinity > said["until_ms"].number ?? 0 {
-      mistakes.append("the incident has no period")
-    }
     // The exit code for a node that is behind depends on whether it could be compared.
     let codes: [String: Int32] = ["good": 0, "repaired": 0, "wrong": 1, "partitioned": 2, "unreachable": 2]
     if let code = codes[state], code != answer.exitCode {
       mistakes.append("exit code \(answer.exitCode) instead of \(code)")
     }
-    return mistakes + place.mistakes(in: said["cause"].literal)
+    let listed = said["incidents"].items
+    let blamed = listed.map { $0["node"].literal }.filter { name in !incidents.contains { $0.node == name } }
+    return mistakes + blamed.map { "an accusation of \($0)" }
+      + incidents.flatMap { truth in
+        truth.mistakes(in: listed.filter { $0["node"].text == truth.node }).map { "\(truth.node): \($0)" }
+      }
+  }
+}
+
+extension LiveDiffTruth.Incident {
+  init(_ kind: CorruptionKind, of node: String, at place: LiveDiffTruth.Place, during: ClosedRange<UInt64>) {
+    let reason =
+      switch kind {
+      case .one(.skipFill): "fill"
+      case .one(.equivocate): "equivocation"
+      case .one(.bitflipBook), .one(.bitflipBalance), .state: "memory"
+      case .one(.bitflipLog), .one(.dropEntry), .one(.alterEntry), .neighbours: "log"
+      }
+    self.init(node: node, reason: reason, during: during, place: place)
+    if case .neighbours = kind { isSpread = true }
+    if case .state = kind { isUnguarded = true }
+    // The sum of a level belongs to no order.
+    if kind == .one(.bitflipBook), !place.isRequired { isUnguarded = true }
+  }
+
+  /// - Parameter listed: the verdict's incidents of this node.
+  fileprivate func mistakes(in listed: [JSONTree]) -> [String] {
+    guard let said = listed.first(where: { $0["reason"].text == reason }) ?? listed.first, listed.count == 1 || isSpread
+    else { return ["\(listed.count) incidents instead of 1"] }
+    let common =
+      said.mistakes(["reason": reason]) + place.mistakes(in: said["cause"].literal) + periodMistakes(in: said)
+    guard isUnguarded, !isOpen, wrongOrders.isEmpty, isUncertain(in: said) else {
+      return common + said.mistakes(["step": step]) + effectMistakes(in: said)
+    }
+    return common + said.mistakes(["step": "check", "impact": nil])
+  }
+
+  /// Whether the node says that it cannot tell, for a period that covers the fault.
+  private func isUncertain(in said: JSONTree) -> Bool {
+    let answers = said["wrong_answers"]
+    return answers["uncertain_from_ms"].unsigned ?? .max <= during.upperBound
+      && answers["uncertain_until_ms"].unsigned ?? 0 >= during.lowerBound
+  }
+
+  private func periodMistakes(in said: JSONTree) -> [String] {
+    var mistakes: [String] = []
+    // Only a node that has repaired its memory must know when that was last clean.
+    let mayBeOlder = said["may_be_older"].number == 1 && (isOpen || reason != "memory")
+    // The author of two versions is caught only when they meet.
+    if !mayBeOlder, reason != "equivocation", said["since_ms"].unsigned ?? .max > during.upperBound {
+      mistakes.append("the period begins after the fault")
+    }
+    let until = said["until_ms"].unsigned
+    if isOpen ? until != nil : until ?? 0 < during.lowerBound { mistakes.append("the period has a wrong end") }
+    return mistakes
+  }
+
+  private func effectMistakes(in said: JSONTree) -> [String] {
+    guard reason != "equivocation" else { return said.mistakes(["impact": "void_orders"]) }
+    // A node cannot know what it has lost.
+    guard reason != "lost_data" else { return said.mistakes(["impact": nil]) }
+    let answers = said["wrong_answers"]
+    let total = answers["total"].integer
+    guard !wrongOrders.isEmpty else {
+      // A node that has stopped knows the effect only after its repair.
+      let isUnknown = isOpen && reason == "memory" && said["impact"].text == nil
+      return isUnknown ? [] : said.mistakes(["impact": "none"]) + (total ?? 0 > 0 ? ["it names wrong answers"] : [])
+    }
+    let named = answers["orders"].items.compactMap(\.text)
+    let isCovered = isOpen && total == nil || isUncertain(in: said)
+    let isNamed = wrongOrders.allSatisfy(named.contains) || total ?? 0 > named.count
+    return said.mistakes(["impact": "fills"]) + (isCovered || isNamed ? [] : ["it leaves out a wrong answer"])
+  }
+}
+
+extension JSONTree {
+  fileprivate func mistakes(_ expected: KeyValuePairs<String, String?>) -> [String] {
+    expected.filter { self[$0.key].text != $0.value }.map {
+      "\($0.key) \(self[$0.key].text ?? "null") instead of \($0.value ?? "null")"
+    }
   }
 }

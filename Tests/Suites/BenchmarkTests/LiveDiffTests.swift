@@ -26,19 +26,23 @@ struct LiveDiffTests {
   }
 
   /// The right answer about a flipped bit in order 0-7 at n2, with these changes.
-  private static func answer(_ changes: [String: Any] = [:], exitCode: Int32 = 1) throws -> LiveDiffAnswer {
-    let right: [String: Any] = [
-      "kind": "wrong", "nodes": ["n2"], "reason": "memory", "impact": "none", "step": "wait",
+  private static func answer(
+    _ changes: [String: Any] = [:], of verdict: [String: Any] = [:], exitCode: Int32 = 1
+  ) throws -> LiveDiffAnswer {
+    let incident: [String: Any] = [
+      "node": "n2", "reason": "memory", "impact": "none", "step": "wait", "may_be_older": true,
       "cause": "its memory changed: order 0-7 had 3 open instead of 1",
     ]
-    let line = try JSONSerialization.data(withJSONObject: ["cluster_verdict": right.merging(changes) { $1 }])
+    let right: [String: Any] = ["kind": "wrong", "nodes": ["n2"], "incidents": [incident.merging(changes) { $1 }]]
+    let line = try JSONSerialization.data(withJSONObject: ["cluster_verdict": right.merging(verdict) { $1 }])
     return LiveDiffAnswer(output: "{}\n" + String(decoding: line, as: UTF8.self) + "\n", exitCode: exitCode)
   }
 
-  private static func truth(_ kind: CorruptionKind, _ done: String, fillsDiffer: Bool = false) -> LiveDiffTruth {
-    var place = LiveDiffTruth.Place(done)
-    place.isRequired = true
-    return .corruption(kind, of: "n2", at: place, fillsDiffer: fillsDiffer)
+  private static func truth(_ kind: CorruptionKind, _ done: String, wrongOrders: [String] = []) -> LiveDiffTruth {
+    var incident = LiveDiffTruth.Incident(kind, of: "n2", at: LiveDiffTruth.Place(done), during: 10...20)
+    incident.place.isRequired = true
+    incident.wrongOrders = wrongOrders
+    return .wrong([incident])
   }
 
   private static let flip = "bit 1 of the open quantity of order 0-7, sell at 1.00: 0.01 is now 0.03"
@@ -48,21 +52,32 @@ struct LiveDiffTests {
     let truth = Self.truth(.one(.bitflipBook), Self.flip)
     #expect(truth.mistakes(in: try Self.answer()) == [])
     let changes: [(String, Any)] = [
-      ("kind", "good"), ("nodes", ["n1"]), ("nodes", [String]()), ("nodes", ["n1", "n2"]), ("reason", "log"),
-      ("impact", "fills"), ("step", "none"), ("cause", "order 0-77"), ("cause", "its memory changed"),
+      ("reason", "log"), ("impact", "fills"), ("step", "none"), ("cause", "order 0-77"), ("until_ms", 30),
+      ("cause", "its memory changed"), ("may_be_older", false), ("wrong_answers", ["total": 1]),
     ]
     for (key, value) in changes { #expect(truth.mistakes(in: try Self.answer([key: value])).count == 1, "\(key)") }
+    let verdicts: [(String, Any)] = [("kind", "good"), ("nodes", ["n1", "n2"]), ("incidents", [String]())]
+    for (key, value) in verdicts { #expect(truth.mistakes(in: try Self.answer(of: [key: value])).count == 1, "\(key)") }
+    #expect(truth.mistakes(in: try Self.answer(["node": "n1"])).first == "an accusation of n1")
     #expect(truth.mistakes(in: try Self.answer(exitCode: 0)) == ["exit code 0 instead of 1"])
     #expect(truth.mistakes(in: LiveDiffAnswer(output: "", exitCode: 2)) == ["no verdict, exit code 2"])
   }
 
-  @Test("a repair has a period, and wrong fills must be exported again")
+  @Test("the period of a repair covers the fault, and its effect covers each wrong order")
   func repair() throws {
-    let truth = Self.truth(.one(.bitflipBook), Self.flip, fillsDiffer: true).repaired
-    var said: [String: Any] = ["kind": "repaired", "impact": "fills", "step": "export_again", "since_ms": 5]
-    #expect(truth.mistakes(in: try Self.answer(said, exitCode: 0)) == ["the incident has no period"])
-    said["until_ms"] = 6
-    #expect(truth.mistakes(in: try Self.answer(said, exitCode: 0)) == [])
+    let truth = Self.truth(.one(.bitflipBook), Self.flip, wrongOrders: ["0-7", "1-2"]).repaired
+    func mistakes(_ changes: [String: Any]) throws -> [String] {
+      let right: [String: Any] = [
+        "impact": "fills", "step": "export_again", "since_ms": 5, "until_ms": 30,
+        "wrong_answers": ["orders": ["0-7", "1-2"], "total": 2] as [String: Any],
+      ]
+      return truth.mistakes(in: try Self.answer(right.merging(changes) { $1 }, of: ["kind": "repaired"], exitCode: 0))
+    }
+    #expect(try mistakes([:]) == [])
+    #expect(try mistakes(["wrong_answers": ["total": 0, "uncertain_from_ms": 5, "uncertain_until_ms": 25]]) == [])
+    #expect(try mistakes(["since_ms": 21]) == ["n2: the period begins after the fault"])
+    #expect(try mistakes(["until_ms": 9]) == ["n2: the period has a wrong end"])
+    #expect(try mistakes(["wrong_answers": ["total": 0]]) == ["n2: it leaves out a wrong answer"])
   }
 
   @Test(arguments: [
@@ -87,8 +102,9 @@ struct LiveDiffTests {
   @Test("a healthy node may be behind, but not wrong or repaired")
   func accusations() throws {
     for (state, count) in ["good": 0, "behind": 0, "wrong": 1, "repaired": 1] {
-      #expect(try Self.answer(["kind": state]).accusations.count == count, "\(state)")
+      #expect(try Self.answer(of: ["kind": state, "incidents": [String]()]).accusations.count == count, "\(state)")
     }
+    #expect(try Self.answer(of: ["kind": "behind"]).accusations.count == 1)
   }
 
   @Test("a run that is missing or wrong is no good result")
