@@ -124,12 +124,13 @@ extension Replica {
     tallyIfDue()
     guard !health.isStopped else { return }
     applyAndFinalize()
+    guard !health.isStopped else { return }
     if upgrade.adopted < view.rules { noteAdoption() }
     if membership.isApplyingBase, hasAppliedBase { membership.isApplyingBase = false }
     let stamp = viewStamp
     arrivals.recordFinal(stamp, clock.ownMilliseconds)
     clients.endDueOrders(asOf: stamp, in: orderedLog)
-    if health.state.serves { report() }
+    if healthState.serves { report() }
   }
 
   private mutating func updateFrontier() {

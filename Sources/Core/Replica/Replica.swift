@@ -128,6 +128,9 @@ public struct Replica: ~Copyable {
     }
     clock.show(clocks)
     isTurnDue = isTurnDue || input.asksForTurn
+    // The host's reads may have met damage since the last step.
+    stopIfDamaged()
+    defer { stopIfDamaged() }
     switch input {
     case .recover(let batch): recover(batch)
     case .recoverVoid(let batch): recoverVoid(batch)

@@ -29,10 +29,13 @@ import Testing
       var victim = try await node.connect()
       let (buyer, seller) = try await (cluster.connect("n1"), cluster.connect("n1", account: 2))
       try await waitForAdminRows(buyer)
-      let instrument = try await buyer.openMarket(dollars: 201)
+      let instrument = try await buyer.openMarket(dollars: 204)
       // No snapshot knows this order's time, its placed quantity or its last change.
       let old = try await seller.settled(.limit(instrument, .sell, 101, 6, account: 2)).dot
-      try await buyer.settled(.limit(instrument, .buy, 101, 1))
+      let purchase = EngineCommand.limit(instrument, .buy, 101, 1, id: ClientOrderID(7))
+      try await buyer.settled(purchase)
+      let withdrawal = Transfer(.withdrawal, 9, btc, of: 2, id: "w")
+      _ = try await buyer.outcome(of: withdrawal)
       let last = try await seller.settled(
         .amend(Amend(account: AccountID(2), target: .dot(old), priceTicks: nil, quantityLots: 5)))
       if isCompacted {
@@ -48,10 +51,11 @@ import Testing
       _ = try await [buyer, victim].quiet()
 
       try await victim.inject(.pause(milliseconds: 600_000))
-      // Together they add several units to each balance.
-      for seed: UInt64 in 1...40 { try await victim.inject(.corrupt(.bitflipBalance, seed: seed)) }
-      let uncovered = try await buyer.settled(.limit(instrument, .buy, 101, 1)).dot
-      _ = try await buyer.outcome(of: Transfer(.withdrawal, 996, btc, of: 2, id: "w"))
+      // No parity guards an id, so the victim takes both repeats for new.
+      _ = try await victim.flip(.id, seed: 1)
+      try await victim.flipID(ofTransfer: 3)
+      let repeated = try await buyer.settled(purchase).dot
+      _ = try await buyer.outcome(of: withdrawal)
       try #require(try await [buyer, victim].quiet().map(\.fills) == [1, 2])
 
       if kill == .never {
@@ -68,7 +72,7 @@ import Testing
         victim = try await node.connect()
       }
       let finding = try await eventually("the repair") { try await victim.findings().first { $0.state == "repaired" } }
-      let rows = "fills 2 removed, orders \(uncovered) changed, transfers w changed, admin "
+      let rows = "fills 2 removed, orders \(repeated) changed, transfers w removed, admin "
       #expect(finding.correctedRowsTotal == 4 && finding.text.contains(rows), "\(finding.text)")
       #expect(Set(try await [buyer, victim].quiet().map(\.tradesHash)).count == 1)
       try await expectEqualHistory(cluster, node.address())
@@ -159,13 +163,16 @@ import Testing
     try await withCluster(3) { cluster in
       try await cluster.startAll()
       let (buyer, victim) = try await (cluster.connect("n1"), cluster.connect("n2"))
-      let instrument = try await buyer.openMarket(dollars: 100)
+      let instrument = try await buyer.openMarket()
+      let purchase = EngineCommand.limit(
+        instrument, .buy, 101, 1, id: ClientOrderID(7), timeInForce: .immediateOrCancel)
+      try await buyer.settled(purchase)
       try await cluster.connect("n1", account: 2).settled(.limit(instrument, .sell, 101, 6, account: 2))
       _ = try await [buyer, victim].quiet()
       try await cluster.withGateway(at: "n2") { http in
         try await victim.inject(.pause(milliseconds: 600_000))
-        for seed: UInt64 in 1...20 { try await victim.inject(.corrupt(.bitflipBalance, seed: seed)) }
-        try await buyer.settled(.limit(instrument, .buy, 101, 1))
+        _ = try await victim.flip(.id, seed: 1)
+        try await buyer.settled(purchase)
         try await eventually("the false trade") { try await http.get("trades").rows.count == 1 }
         try await victim.inject(.pause(milliseconds: 0))
         try await eventually("no trade") { try await http.get("trades").description == "[]" }

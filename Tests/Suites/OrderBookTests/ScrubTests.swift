@@ -100,7 +100,7 @@ import Testing
     case 3: engine.orders[slot].account ^= UInt64(bit)
     case 4: engine.orders[slot].terms ^= bit
     case 5: engine.orders[slot].clientRecord ^= bit
-    case 6: engine.ladder.pages[page: engine.orders[slot].level / LevelPages.width].marked ^= bit
+    case 6: engine.ladder.pages[page: engine.orders[slot].level / LevelPages.width].marked ^= parityShort(UInt64(bit))
     default: engine.ladder.pages[engine.orders[slot].level].head ^= bit
     }
     let found = Self.pass(&engine)

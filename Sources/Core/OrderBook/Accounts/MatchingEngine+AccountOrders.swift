@@ -8,7 +8,9 @@ extension MatchingEngine {
     guard !accounts.isKept else { return }
     accounts.isKept = true
     // A free slot still holds its last order.
-    for slot in 1..<orders.slotsEnd where index.slot(of: orders[slot].dot) == slot { indexByAccount(slot) }
+    for slot in 1..<orders.slotsEnd where check(order: slot) && index.slot(of: orders[slot].dot) == slot {
+      indexByAccount(slot)
+    }
   }
 
   mutating func indexByAccount(_ slot: UInt32) {
@@ -22,7 +24,7 @@ extension MatchingEngine {
   mutating func slots(of account: UInt64, in book: UInt32?) -> [(dot: Dot, slot: UInt32)] {
     keepAccountIndex()
     var found: [(dot: Dot, slot: UInt32)] = []
-    accounts.forEachSlot(of: account, in: book) { found.append((orders[$0].dot, $0)) }
+    accounts.forEachSlot(of: account, in: book) { if check(order: $0) { found.append((orders[$0].dot, $0)) } }
     found.sort { $0.dot < $1.dot }
     return found
   }

@@ -1,90 +1,15 @@
-/// A price level: the queue of orders at one price. It takes 32 bytes, which are all zero if it has no orders.
-struct Level {
-  private var sum: UInt128 = 0
-  /// The first order in the low half, the last one in the high half: one word.
-  private var ends: UInt64 = 0
-  var count: UInt32 = 0
-
-  /// Sum of the open quantities, hidden parts included, in 96 bits: 2^32 orders of 2^62 lots fit. Higher bits could
-  /// only be corruption; omitting them keeps callers' sums from overflowing.
-  var total: UInt128 {
-    @inline(__always) get { sum & (1 << 96 - 1) }
-    set { sum = newValue }
-  }
-
-  var head: UInt32 {
-    @inline(__always) get { UInt32(truncatingIfNeeded: ends) }
-    set { ends = ends & ~0xFFFF_FFFF | UInt64(newValue) }
-  }
-  var tail: UInt32 {
-    @inline(__always) get { UInt32(truncatingIfNeeded: ends &>> 32) }
-    set { ends = ends & 0xFFFF_FFFF | UInt64(newValue) &<< 32 }
-  }
-
-  @inline(__always) mutating func add(_ lots: Int64) { sum &+= UInt128(UInt64(bitPattern: lots)) }
-  @inline(__always) mutating func subtract(_ lots: Int64) { sum &-= UInt128(UInt64(bitPattern: lots)) }
-
-  /// An order of `lots` joins the others at the tail.
-  /// - Returns: the order that was the tail before.
-  @inline(__always) mutating func append(_ slot: UInt32, _ lots: Int64) -> UInt32 {
-    let before = tail
-    tail = slot
-    add(lots)
-    count &+= 1
-    return before
-  }
-
-  /// The order leaves that had these neighbours, of which there is one at least.
-  @inline(__always) mutating func remove(_ slot: UInt32, _ lots: Int64, previous: UInt32, next: UInt32) {
-    // Computed, not branched on: nobody can predict where in its queue the next order is that leaves.
-    let headChange = UInt64(slot ^ next) & Self.ones(ifNone: previous)
-    let tailChange = UInt64(slot ^ previous) & Self.ones(ifNone: next)
-    ends ^= headChange | tailChange &<< 32
-    subtract(lots)
-    count &-= 1
-  }
-
-  /// All bits if a link names nobody, else none. Compilers make a branch of anything that looks like a condition.
-  @inline(__always) private static func ones(ifNone link: UInt32) -> UInt64 {
-    UInt64(bitPattern: (Int64(link) &- 1) &>> 63)
-  }
-
-  // A level that gets its first order, or loses its last, is written and not read: no cache may hold it.
-
-  @inline(__always) mutating func start(_ slot: UInt32, _ lots: Int64) {
-    sum = UInt128(UInt64(bitPattern: lots))
-    ends = UInt64(slot) &<< 32 | UInt64(slot)
-    count = 1
-  }
-
-  @inline(__always) mutating func clear() {
-    sum = 0
-    ends = 0
-    count = 0
-  }
-}
-
-/// A price level's flags for each side. These are the bits for bids; each bit for asks is one position higher.
-enum LevelMark {
-  /// Its hash is out of date.
-  static let dirty: UInt32 = 1
-  /// It changed since the last `takeChangedLevels`.
-  static let changed: UInt32 = 4
-  /// Orders of this side rest in it.
-  static let occupied: UInt32 = 16
-
-  @inline(__always) static func of(_ mark: UInt32, _ side: Side) -> UInt32 { mark &<< UInt32(side.rawValue) }
-  @inline(__always) static func ofBoth(_ mark: UInt32) -> UInt32 { mark | mark &<< 1 }
-}
-
 /// The levels of sixteen adjacent prices in one row of a `PriceLadder`.
 struct LevelPage {
   /// Price in ticks, divided by 16.
   var number: UInt64 = 0
   var row: UInt32 = 0
   /// Levels with marks, and one more while the page is in use.
-  var marked: UInt32 = 0
+  var marked: UInt16 = 0
+  /// Of `number`, which never changes.
+  var parity: UInt16 = 0
+
   var isUsed: Bool { marked != 0 }
+  @inline(__always) var isSound: Bool { parity == parityShort(number) }
 }
 
 /// A page whose last `LevelMark` has been cleared, and the end of the undo log at that time.
@@ -111,7 +36,7 @@ struct LevelPages: ~Copyable {
   private(set) var idleStart = 0
   private var idleSince = Slab<UInt64>(capacity: 64)
   /// By level, how much of its total icebergs hide; empty until the first iceberg.
-  private var hidden = Slab<UInt128>(capacity: 1)
+  private(set) var hidden = Slab<UInt128>(capacity: 1)
   /// By level, the first of the blocks whose hashes are kept, or none; empty until the first hash.
   private var blocks = Slab<UInt32>(capacity: 1)
   /// Levels that are dirty, once each; there is always room for all.
@@ -119,6 +44,9 @@ struct LevelPages: ~Copyable {
   private(set) var changed = SlabList<UInt32>(capacity: 64 * 16)
   /// The marks that a level gets when it changes.
   private var changeMarks = LevelMark.dirty
+  let latch: DamageLatch
+
+  init(latch: DamageLatch) { self.latch = latch }
 
   var tracksChanges: Bool {
     get { changeMarks & LevelMark.changed != 0 }
@@ -147,14 +75,26 @@ struct LevelPages: ~Copyable {
 
   @inline(__always) func prefetch(_ level: UInt32) { levels.prefetch(Int(level)) }
   @inline(__always) func prefetchMarks(of level: UInt32) { marks.prefetch(Int(level)) }
-  @inline(__always) func prefetchHeader(of level: UInt32) { headers.prefetch(Int(level / Self.width)) }
 
   /// Pages from here on have never been used.
   var end: UInt32 { used }
 
+  /// Sets the latch if the price is damaged.
   @inline(__always) func price(of level: UInt32) -> Int64 {
-    Int64(bitPattern: header(of: level).pointee.number &* 16 &+ UInt64(level % Self.width))
+    let header = header(of: level)
+    let ticks = Int64(bitPattern: header.pointee.number &* 16 &+ UInt64(level % Self.width))
+    return header.pointee.isSound ? ticks : latch.notePrice(ticks)
   }
+
+  /// - Returns: false if the price is damaged. The latch is then set.
+  @inline(__always) func checkPrice(of level: UInt32) -> Bool {
+    if header(of: level).pointee.isSound { return true }
+    latch.notePrice(0)
+    return false
+  }
+
+  /// Whether the level's sum, count and hidden lots have their checksum.
+  func areTotalsSound(_ level: UInt32) -> Bool { levels[level].isSound(hiddenLots: hiddenLots(level)) }
 
   @inline(__always) func row(of level: UInt32) -> UInt32 { header(of: level).pointee.row }
 
@@ -226,7 +166,7 @@ struct LevelPages: ~Copyable {
       changed.reserve(levels.capacity + 1)
       prefetchLevels(of: used)
     }
-    headers[page] = LevelPage(number: number, row: row, marked: 1)
+    headers[page] = LevelPage(number: number, row: row, marked: 1, parity: parityShort(number))
     return page
   }
 
@@ -334,12 +274,17 @@ struct LevelPages: ~Copyable {
 
   @inline(never) mutating func hide(_ level: UInt32, _ lots: Int64) {
     hidden.reserve(Int(used) * Int(Self.width))
-    hidden[level] += UInt128(lots)
+    setHiddenLots(level, to: hidden[level] &+ UInt128(lots))
   }
 
   @inline(never) mutating func unhide(_ level: UInt32, _ lots: Int64) {
-    precondition(hidden[level] >= UInt128(lots), "more is shown than was hidden")
-    hidden[level] -= UInt128(lots)
+    precondition(hidden[level] >= UInt128(lots) || !areTotalsSound(level), "more is shown than was hidden")
+    setHiddenLots(level, to: hidden[level] &- UInt128(lots))
+  }
+
+  private mutating func setHiddenLots(_ level: UInt32, to lots: UInt128) {
+    levels[level].noteHiddenLots(from: hidden[level], to: lots)
+    hidden[level] = lots
   }
 
   /// First of the level's blocks whose hashes are kept, or none.

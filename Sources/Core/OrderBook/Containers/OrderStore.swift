@@ -6,12 +6,14 @@ let noSlot: UInt32 = 0
 @inline(__always) var noDot: Dot { Dot(origin: OriginIndex(0), sequence: 0) }
 
 /// An open order: 64 bytes, one cache line.
+///
+/// A parity covers all fields but `previous`, `next` and `block`. So the others change only through the methods here.
 struct OrderSlot {
   var openLots: Int64 = 0
   var filledLots: Int64 = 0
   var sequence: UInt64 = 0
   var account: UInt64 = 0
-  /// Origin in the low 20 bits; `OrderFlags` above.
+  /// Origin in the low 16 bits, then four bits of parity, then `OrderFlags`.
   var packed: UInt32 = 0
   /// Level in the pages of the price ladder; of the stop ladder while it waits.
   var level: UInt32 = noSlot
@@ -27,14 +29,45 @@ struct OrderSlot {
   /// The balance in which it locks money, or none.
   var balance: UInt32 = noSlot
 
-  @inline(__always) var dot: Dot { Dot(origin: OriginIndex(packed & 0xF_FFFF), sequence: sequence) }
+  @inline(__always) var dot: Dot { Dot(origin: OriginIndex(packed & 0xFFFF), sequence: sequence) }
   @inline(__always) var flags: OrderFlags { OrderFlags(bits: packed &>> 20) }
   @inline(__always) var side: Side { packed & 1 << 20 == 0 ? .buy : .sell }
   @inline(__always) var isWaiting: Bool { packed & OrderFlags.waits &<< 20 != 0 }
 
-  @inline(__always) static func pack(_ origin: OriginIndex, _ flags: OrderFlags) -> UInt32 {
-    precondition(origin.value < 1 << 20, "origin index out of range")
-    return origin.value | flags.bits &<< 20
+  @inline(__always) var isSound: Bool { parityNibble(content) == 0 }
+
+  @inline(__always) private var content: UInt64 {
+    UInt64(bitPattern: openLots ^ filledLots) ^ sequence ^ account
+      ^ UInt64(packed ^ level ^ clientRecord ^ terms ^ balance)
+  }
+
+  /// The parity follows each change by its difference, so damage stays visible however busy the order is.
+  @inline(__always) private mutating func noteChange(of bits: UInt64) { packed ^= parityNibble(bits) &<< 16 }
+
+  /// Lowers the open quantity by `lots`, of which `filled` have traded. Negative values undo that.
+  @inline(__always) mutating func lower(by lots: Int64, filled: Int64) {
+    let before = openLots ^ filledLots
+    openLots &-= lots
+    filledLots &+= filled
+    noteChange(of: UInt64(bitPattern: before ^ openLots ^ filledLots))
+  }
+
+  mutating func link(terms index: UInt32) {
+    noteChange(of: UInt64(terms ^ index))
+    terms = index
+  }
+}
+
+extension OrderSlot {
+  @inline(__always) init(
+    _ dot: Dot, account: UInt64, openLots: Int64, filledLots: Int64, flags: OrderFlags, level: UInt32,
+    clientRecord: UInt32, balance: UInt32
+  ) {
+    precondition(dot.origin.value < 1 << 16, "origin index out of range")
+    self.init(
+      openLots: openLots, filledLots: filledLots, sequence: dot.sequence, account: account,
+      packed: dot.origin.value | flags.bits &<< 20, level: level, clientRecord: clientRecord, balance: balance)
+    noteChange(of: content)
   }
 }
 
@@ -71,13 +104,17 @@ struct OrderFlags {
   }
   @inline(__always) var timeInForce: TimeInForce { Self.known(TimeInForce(rawValue: UInt8(bits &>> 2 & 3))) }
   @inline(__always) var type: OrderType { Self.known(OrderType(rawValue: UInt8(bits &>> 4 & 3))) }
+  /// Only damage gives these three bits an unknown value, and `diff` must still be able to copy such an order.
   @inline(__always) var selfTradePrevention: SelfTradePrevention {
-    Self.known(SelfTradePrevention(rawValue: UInt8(bits &>> 6 & 7)))
+    SelfTradePrevention(rawValue: UInt8(bits &>> 6 & 7)) ?? .none
   }
 }
 
 /// The extra fields that only icebergs, stops, good-till-date orders, orders in lists, and orders with a changed client
 /// order id need.
+///
+/// A parity covers all bytes but those of `expiryIndex`. So the struct MUST have no padding, and stored terms change
+/// only through `OrderStore.changeTerms`.
 struct OrderTerms {
   /// Largest visible quantity; 0 for an order that shows everything.
   var displayLots: Int64 = 0
@@ -104,11 +141,8 @@ struct OrderTerms {
   var isQueued = false
   /// It has entered the book before, and now waits in `Queue.triggered` or `Queue.stalled`.
   var hasEntered = false
-  /// `contentParity` after the last change.
-  var parity: UInt8 = 0
+  var parity: UInt16 = 0
 
-  /// Covers the fields that the hash of the order lacks.
-  var contentParity: UInt8 { parityByte(UInt64(group)) ^ (sharesLock ? 0xFF : 0) }
   var waitsAfterTrigger: Bool { isQueued || hasEntered }
   var isRenamed: Bool { secondRecord != noSlot && protection.role == nil }
   var since: OrderKey { OrderKey(stamp: Stamp(sinceStamp), origin: OriginIndex(sinceOrigin)) }
@@ -196,6 +230,38 @@ struct OrderStore: ~Copyable {
   @inline(__always) mutating func release(to end: UnsafeMutablePointer<UInt32>) { free.extend(to: end) }
 
   var count: Int { Int(used) - free.count }
+
+  // MARK: Terms
+
+  /// Gives terms to an order that has none.
+  mutating func addTerms(_ value: OrderTerms, to slot: UInt32) {
+    let index = terms.insert(value)
+    terms[index].parity ^= parityError(ofTerms: index)
+    slots[slot].link(terms: index)
+  }
+
+  @inline(__always) mutating func changeTerms(of slot: UInt32, _ body: (inout OrderTerms) -> Void) {
+    let index = slots[slot].terms
+    let before = parityError(ofTerms: index)
+    body(&terms[index])
+    terms[index].parity ^= before ^ parityError(ofTerms: index)
+  }
+
+  /// Zero for sound terms. It reads raw words, since a `Bool` would hide seven of its bits.
+  @inline(__always) private func parityError(ofTerms index: UInt32) -> UInt16 {
+    let address = terms.address(index)
+    var word = UInt64(address.pointee.expiryIndex)
+    for offset in stride(from: 0, to: MemoryLayout<OrderTerms>.stride, by: 8) {
+      word ^= UnsafeRawPointer(address).load(fromByteOffset: offset, as: UInt64.self)
+    }
+    return parityShort(word)
+  }
+
+  /// The part of an order that fails its parity; nil if none does.
+  @inline(__always) func damage(of slot: UInt32) -> BookDamage.Kind? {
+    guard slots[slot].isSound else { return .orders }
+    return slots[slot].terms == noSlot || parityError(ofTerms: slots[slot].terms) == 0 ? nil : .terms
+  }
 
   /// Lets the terms of a slot's order go, if it has any.
   mutating func releaseTerms(of slot: UInt32) {

@@ -36,6 +36,7 @@ extension PriceLadder {
     let bestBefore = place.pointee.bestKey
     place.pointee.best ^= key > bestBefore ? level ^ place.pointee.best : 0
     place.pointee.bestKey = max(key, bestBefore)
+    place.pointee.bestKeyCopy = max(key, place.pointee.bestKeyCopy)
   }
 
   /// The level has lost its last order, and its mark.
@@ -50,9 +51,8 @@ extension PriceLadder {
     if place.pointee.best != level { return false }
     if row.pointee.farPages != 0 || place.pointee.top == 0 { return true }
     let position = highest(Int(place.pointee.words), place.pointee.top)
-    place.pointee.best = self.level(row, position, side)
     let ticks = row.pointee.base &+ Self.position(position, side)
-    place.pointee.bestKey = Self.key(Int64(bitPattern: ticks), side)
+    place.pointee.setBest(self.level(row, position, side), key: Self.key(Int64(bitPattern: ticks), side))
     return false
   }
 
@@ -63,13 +63,13 @@ extension PriceLadder {
     let place = address(row, side)
     if place.pointee.best != level { return }
     let best = worse(row, side, than: nil)
-    place.pointee.best = best
-    place.pointee.bestKey = best == noSlot ? Self.noKey : Self.key(pages.price(of: best), side)
+    place.pointee.setBest(best, key: best == noSlot ? Self.noKey : Self.key(pages.price(of: best), side))
   }
 
   // MARK: Outside the window
 
   @inline(never) private mutating func farOccupied(_ level: UInt32, _ side: Side) {
+    guard pages.checkPrice(of: level) else { return }
     let page = level / LevelPages.width
     let header = pages[page: page]
     far[Int(header.row)][side].insert(page, at: header.number)

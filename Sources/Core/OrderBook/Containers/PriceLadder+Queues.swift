@@ -100,8 +100,7 @@ extension PriceLadder {
     let queue = pages.address(level)
     if previous != noSlot { orders.address(previous).pointee.next = slot } else { queue.pointee.head = slot }
     if next != noSlot { orders.address(next).pointee.previous = slot } else { queue.pointee.tail = slot }
-    queue.pointee.add(order.pointee.openLots)
-    queue.pointee.count += 1
+    queue.pointee.add(order.pointee.openLots, orders: 1)
     if previous | next == noSlot { occupy(level, side) } else { pages.mark(level, side) }
   }
 

@@ -45,7 +45,8 @@ extension PriceLadder {
     let place = rows.address(row)
     let first = place.pointee.cells
     for cell in first..<first + Self.cellsInWindow where cells[cell] != noSlot {
-      let (page, number) = (cells[cell], pages[page: cells[cell]].number)
+      let page = cells[cell]
+      let number = UInt64(pages.price(of: page * LevelPages.width)) / 16
       far[Int(row)].all.insert(page, at: number)
       for side in Side.allCases where pages.occupied(page, side) != 0 { far[Int(row)][side].insert(page, at: number) }
       place.pointee.farPages += 1

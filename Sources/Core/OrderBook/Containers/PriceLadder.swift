@@ -26,8 +26,16 @@ struct PriceLadder: ~Copyable {
     var top: UInt64 = 0
     var best = noSlot
     var words: UInt32 = 0
-    /// A side is found by a shift.
-    private var filling: UInt64 = 0
+    /// Changes as `bestKey` does, but never from it. So the two differ if either is damaged.
+    var bestKeyCopy = noKey
+
+    @inline(__always) var isSound: Bool { bestKey == bestKeyCopy }
+
+    @inline(__always) mutating func setBest(_ level: UInt32, key: Int64) {
+      best = level
+      bestKey = key
+      bestKeyCopy = key
+    }
   }
 
   /// The ladder's state for one book. It takes two cache lines, so a row's address is computed with a shift.
@@ -61,12 +69,14 @@ struct PriceLadder: ~Copyable {
     }
   }
 
-  var pages = LevelPages()
+  var pages: LevelPages
   var rows = Slab<Row>(capacity: 4)
   var cells = Slab<UInt32>(capacity: 1)
   var bits = Slab<UInt64>(capacity: 1)
   var far: ContiguousArray<FarPages> = []
   var windows = 0
+
+  init(latch: DamageLatch = DamageLatch()) { pages = LevelPages(latch: latch) }
 
   mutating func append() {
     far.append(FarPages())
@@ -113,7 +123,17 @@ struct PriceLadder: ~Copyable {
       .assumingMemoryBound(to: SideRow.self)
   }
 
-  @inline(__always) func best(_ row: UInt32, _ side: Side) -> UInt32 { address(row, side).pointee.best }
+  /// The side's best level. If its price is damaged, this sets the latch and finds none; so does `bestKey`.
+  @inline(__always) func best(_ row: UInt32, _ side: Side) -> UInt32 {
+    bestKey(row, side) == Self.noKey ? noSlot : address(row, side).pointee.best
+  }
+
+  @inline(__always) func bestKey(_ row: UInt32, _ side: Side) -> Int64 {
+    let place = address(row, side)
+    if place.pointee.isSound { return place.pointee.bestKey }
+    pages.latch.noteBestPrice()
+    return Self.noKey
+  }
 
   /// The next worse level, or none. A walk ends even if a damaged price leads back.
   func following(_ level: UInt32, _ row: UInt32, _ side: Side) -> UInt32 {
@@ -130,6 +150,7 @@ struct PriceLadder: ~Copyable {
   /// Whether the side's best level has orders, and the price that is kept beside it.
   func isBestSound(_ row: UInt32, _ side: Side) -> Bool {
     let kept = address(row, side).pointee
+    guard kept.isSound else { return false }
     guard kept.best != noSlot else { return kept.bestKey == Self.noKey }
     return kept.best / LevelPages.width < pages.end && pages.isOccupied(kept.best, side)
       && kept.bestKey == Self.key(pages.price(of: kept.best), side)
@@ -137,11 +158,7 @@ struct PriceLadder: ~Copyable {
 
   /// Is the side's best price at least as good as `ticks`?
   @inline(__always) func reaches(_ row: UInt32, _ side: Side, _ ticks: Int64) -> Bool {
-    Self.reaches(rows.address(row), side, ticks)
-  }
-
-  @inline(__always) static func reaches(_ row: UnsafeMutablePointer<Row>, _ side: Side, _ ticks: Int64) -> Bool {
-    address(row, side).pointee.bestKey >= key(ticks, side)
+    bestKey(row, side) >= Self.key(ticks, side)
   }
 
   // MARK: Find
@@ -225,6 +242,8 @@ struct PriceLadder: ~Copyable {
   }
 
   private mutating func release(_ page: UInt32) {
+    // A damaged number would name the cell of another page.
+    guard pages.checkPrice(of: page * LevelPages.width) else { return }
     let header = pages[page: page]
     if header.row != LevelPages.noRow {
       let place = rows.address(header.row)

@@ -3,7 +3,7 @@ import Primitives
 /// Corruption in a book's memory: data that differs from what was hashed, or that is inconsistent with related data.
 package struct BookDamage: Hashable, Sendable {
   package enum Kind: UInt8, Hashable, Sendable, CaseIterable {
-    /// Orders are not those whose hash is kept.
+    /// An order fails its parity, or orders are not those whose hash is kept.
     case orders = 1
     /// A level's count or sum is not that of its orders.
     case sum = 2
@@ -40,6 +40,8 @@ package struct BookDamage: Hashable, Sendable {
   package var orders: [Dot]
   /// Names the item if `kind` does not, since that enum cannot grow.
   package var item = ""
+  /// The item fails the check that precedes each use, so the damage cannot have reached any answer.
+  package var isGuarded = false
 
   init(_ kind: Kind, of item: String) {
     self.init(kind)

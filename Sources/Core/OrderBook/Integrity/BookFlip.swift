@@ -66,8 +66,7 @@ extension MatchingEngine {
   /// Flips one bit of one resting order's open or filled quantity, or of its level's sum, and marks nothing: as memory
   /// does that fails. For demonstrations and the simulator.
   ///
-  /// Quantities stay positive and what is a whole stays larger than its part, so that it is the scrubber that finds it
-  /// and not a check of the book's.
+  /// Quantities stay positive, and a sum stays larger than its parts.
   /// - Parameter seed: decides which.
   /// - Returns: what was done; nil if no order rests.
   /// - Complexity: O(slots) at worst.

@@ -47,9 +47,19 @@ extension Hash256: Checksummed {}
 extension Optional: Checksummed where Wrapped: Hashable {}
 extension ContiguousArray: Checksummed where Element: Hashable {}
 
-/// A checksum for records that have only one byte to spare. Any single flipped bit changes it.
-@inline(__always) func parityByte(_ word: UInt64) -> UInt8 {
+// Checksums for records that have only a few bits to spare. Any single flipped bit changes them.
+
+@inline(__always) func parityShort(_ word: UInt64) -> UInt16 {
   let half = word ^ word &>> 32
-  let quarter = half ^ half &>> 16
-  return UInt8(truncatingIfNeeded: quarter ^ quarter &>> 8)
+  return UInt16(truncatingIfNeeded: half ^ half &>> 16)
+}
+
+@inline(__always) func parityByte(_ word: UInt64) -> UInt8 {
+  let short = parityShort(word)
+  return UInt8(truncatingIfNeeded: short ^ short &>> 8)
+}
+
+@inline(__always) func parityNibble(_ word: UInt64) -> UInt32 {
+  let byte = UInt32(parityByte(word))
+  return (byte ^ byte &>> 4) & 15
 }

@@ -20,7 +20,7 @@ extension MatchingEngine {
     else { return false }
     guard order.terms != noSlot else { return true }
     let terms = orders.terms[order.terms]
-    guard terms.parity == terms.contentParity, (terms.displayLots != 0) == order.flags.isIceberg,
+    guard (terms.displayLots != 0) == order.flags.isIceberg,
       terms.protection.role == nil || hasSeenLists,
       terms.expiry == 0 || expiries.item(at: terms.expiryIndex)?.dot == order.dot
     else { return false }

@@ -102,10 +102,8 @@ extension MatchingEngine {
       order.level / LevelPages.width < self[ofStops: order.isWaiting].pages.end, order.terms < orders.terms.end,
       order.clientRecord < ids.recordsEnd,
       SelfTradePrevention(rawValue: UInt8(order.flags.bits >> 6 & 7)) != nil,
-      TimeInForce(rawValue: UInt8(order.flags.bits >> 2 & 3)) != nil,
-      OrderType(rawValue: UInt8(order.flags.bits >> 4 & 3)) != nil,
       book(of: slot) < books.count, areLinksOfTermsSound(slot)
     else { return nil }
-    return self.order(dot)
+    return resting(slot)
   }
 }

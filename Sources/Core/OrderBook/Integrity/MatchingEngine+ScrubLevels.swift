@@ -47,6 +47,9 @@ extension MatchingEngine {
           cursor.place += Int(LevelPages.width)
           continue
         }
+        if !read(isStops, { $0[page: level / LevelPages.width].isSound }) {
+          damages.append(BookDamage(.level, of: "the price of a level").guarded(true))
+        }
       }
       scrubLevel(level, isStops, walk, &cursor, &left, &damages)
       if cursor.inner == 0, cursor.walk == nil { cursor.place += 1 }
@@ -55,13 +58,14 @@ extension MatchingEngine {
   }
 
   /// As the subscript, which would allocate for every level that is checked.
-  @inline(__always) private func read<Value>(_ isStops: Bool, _ body: (borrowing LevelPages) -> Value) -> Value {
+  @inline(__always) func read<Value>(_ isStops: Bool, _ body: (borrowing LevelPages) -> Value) -> Value {
     isStops ? body(stops.pages) : body(ladder.pages)
   }
 
   private func isEmpty(_ level: UInt32, _ isStops: Bool) -> Bool {
     read(isStops) {
       $0[level].count == 0 && $0[level].head == noSlot && $0[level].total == 0 && $0.hiddenLots(level) == 0
+        && $0.areTotalsSound(level)
     }
   }
 
@@ -74,7 +78,7 @@ extension MatchingEngine {
   }
 
   /// Describes damage to a level for a report.
-  private func damage(
+  func damage(
     _ kind: BookDamage.Kind, _ level: UInt32, _ isStops: Bool, _ named: [Dot] = []
   ) -> BookDamage {
     let isOccupied = marks(level, isStops) & LevelMark.ofBoth(LevelMark.occupied) != 0
@@ -104,7 +108,8 @@ extension MatchingEngine {
       var walk = begun ?? LevelWalk(countMax: read(isStops) { $0[level].count })
       if let (kind, slot) = walkSome(level, isStops, &walk, &left) {
         let named = slot != noSlot && slot < orders.slotsEnd ? [orders[slot].dot] : []
-        return damages.append(damage(kind, level, isStops, named))
+        let isGuarded = !named.isEmpty && orders.damage(of: slot) != nil || !read(isStops) { $0.areTotalsSound(level) }
+        return damages.append(damage(kind, level, isStops, named).guarded(isGuarded))
       }
       guard walk.isDone else { return cursor.walk = walk }
       block = read(isStops) { $0.firstBlock(level) }
@@ -289,6 +294,7 @@ extension MatchingEngine {
         side == (isStops ? queue(ofWaiting: slot).ladderSide : order.side), areExtrasSound(slot)
       else { return (.links, slot) }
       guard index.soundSlot(of: order.dot) == slot else { return (.index, slot) }
+      if let kind = orders.damage(of: slot) { return (kind, slot) }
       guard order.openLots > 0, order.filledLots >= 0 else { return (.orders, slot) }
       guard areTermsSound(slot, order, ticks) else { return (.terms, slot) }
       walk.total &+= UInt128(truncatingIfNeeded: order.openLots)
@@ -300,6 +306,7 @@ extension MatchingEngine {
     }
     walk.isDone = true
     guard slot != noSlot || walk.slot == value.tail else { return (.links, walk.slot) }
+    guard read(isStops, { $0.areTotalsSound(level) }) else { return (.sum, noSlot) }
     guard walk.isExact else { return nil }
     guard walk.count == value.count, walk.total == value.total,
       walk.hidden == read(isStops, { $0.hiddenLots(level) }),

@@ -32,7 +32,7 @@ extension MatchingEngine {
       let original = role.order(of: first.dot)
       tape.refuse(part.dot, .repeated, original)
       isCancelled = liftTombstone(part.order.firstDot, account) || isCancelled
-      let slot = index.slot(of: original)
+      let slot = checkedSlot(of: original)
       // Only an order that has a name can get more of them.
       guard slot != noSlot, orders[slot].account == account, orders[slot].clientRecord != noSlot else { continue }
       let named = NamedOrder(dot: original, fingerprint: ids[orders[slot].clientRecord].fingerprint)

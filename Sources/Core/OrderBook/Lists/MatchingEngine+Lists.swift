@@ -11,7 +11,7 @@ extension MatchingEngine {
   /// The slot of a list's first open order; none if it has none, or if the id is not that of a list.
   @inline(never) func firstOrder(ofList list: Dot) -> UInt32 {
     for distance in stride(from: 3 as UInt64, to: 0, by: -1) where list.sequence > distance {
-      let slot = index.slot(of: Dot(origin: list.origin, sequence: list.sequence - distance))
+      let slot = checkedSlot(of: Dot(origin: list.origin, sequence: list.sequence - distance))
       if slot != noSlot, protection(of: slot).role?.distance == distance { return slot }
     }
     return noSlot
@@ -20,7 +20,7 @@ extension MatchingEngine {
   /// The slot of an order's other leg; none if it has none that is open.
   func otherLeg(of slot: UInt32) -> UInt32 {
     guard let role = protection(of: slot).role, role.isLeg else { return noSlot }
-    return index.slot(of: role.otherLeg(of: orders[slot].dot))
+    return checkedSlot(of: role.otherLeg(of: orders[slot].dot))
   }
 
   /// Cancels an order and the other open orders of its list, sorted by order id.
@@ -59,7 +59,7 @@ extension MatchingEngine {
       triggered[position] = noSlot
       if !orders.terms[orders[loser].terms].sharesLock { reserve(forTriggered: loser, false) }
       tape.append(.cancelled(order: other, reason: .otherLeg, openLots: orders[loser].openLots))
-    } else if case let open = index.slot(of: other), open != noSlot {
+    } else if case let open = checkedSlot(of: other), open != noSlot {
       cancel(open, .otherLeg, &tape)
     }
     if orders.terms[orders[slot].terms].sharesLock, index.slot(of: dot) == slot, seam(.legLock, true) {
@@ -103,8 +103,7 @@ extension MatchingEngine {
   mutating func setSharesLock(_ slot: UInt32, _ shares: Bool) {
     let order = orders.address(slot)
     let units = need(of: order, lots: order.pointee.openLots)
-    orders.terms[order.pointee.terms].sharesLock = shares
-    orders.terms[order.pointee.terms].parity = orders.terms[order.pointee.terms].contentParity
+    orders.changeTerms(of: slot) { $0.sharesLock = shares }
     lock(order, units: shares ? 0 &- units : units)
   }
 

@@ -102,7 +102,7 @@ extension MatchingEngine {
 
   /// - Parameter lots: negative if a reduction is undone.
   mutating func count(reduction lots: Int64, of slot: UInt32) {
-    if keepsReductions(slot) { orders.terms[orders[slot].terms].reducedLots &+= lots }
+    if keepsReductions(slot) { orders.changeTerms(of: slot) { $0.reducedLots &+= lots } }
   }
 
   /// Before protocol version 5, held orders are validated like new ones on release. If one is refused, all are

@@ -12,7 +12,7 @@ extension MatchingEngine {
   @inline(__always) mutating func resolve(_ reference: OrderReference, _ account: UInt64) -> Target {
     switch reference {
     case .dot(let dot):
-      let slot = index.slot(of: dot)
+      let slot = checkedSlot(of: dot)
       if slot != noSlot {
         return orders[slot].account == account ? .resting(slot) : .refused(.notOwner, dot)
       }
@@ -20,7 +20,7 @@ extension MatchingEngine {
     case .client(let id):
       guard !id.isNone, let record = remembered(account, id) else { return .unknown(noDot) }
       let dot = record.dot
-      let slot = index.slot(of: dot)
+      let slot = checkedSlot(of: dot)
       return slot != noSlot ? .resting(slot) : .refused(.notOpen, dot)
     }
   }
@@ -28,7 +28,7 @@ extension MatchingEngine {
   @inline(never) private mutating func resolveOther(_ dot: Dot, _ account: UInt64) -> Target {
     if let record = remembered(account, dot) {
       let order = record.dot
-      let slot = index.slot(of: order)
+      let slot = checkedSlot(of: order)
       return slot != noSlot ? .resting(slot) : .refused(.notOpen, order)
     }
     return dot.sequence <= index.applied(dot.origin) ? .refused(.notOpen, dot) : .unknown(dot)

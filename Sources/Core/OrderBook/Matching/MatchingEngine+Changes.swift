@@ -27,8 +27,8 @@ extension MatchingEngine {
     let level = ladder.open(book, ticks)
     let order = orders.address(slot)
     order.pointee = OrderSlot(
-      openLots: openLots, filledLots: filledLots, sequence: dot.sequence, account: account,
-      packed: OrderSlot.pack(dot.origin, flags), level: level, clientRecord: clientRecord, balance: balance)
+      dot, account: account, openLots: openLots, filledLots: filledLots, flags: flags, level: level,
+      clientRecord: clientRecord, balance: balance)
     ladder.append(slot, order, flags.side, orders, row: book, ticks: ticks)
     if clientRecord != noSlot { ids.retain(clientRecord) }
     if accounts.isKept { accounts.add(slot, account, book: book) }
@@ -41,7 +41,7 @@ extension MatchingEngine {
     var terms = OrderTerms(incoming)
     terms.visibleLots = min(incoming.displayLots, incoming.openLots)
     if terms.secondRecord != noSlot { ids.retain(terms.secondRecord) }
-    orders[slot].terms = orders.terms.insert(terms)
+    orders.addTerms(terms, to: slot)
     enterTerms(slot)
   }
 
@@ -132,7 +132,7 @@ extension MatchingEngine {
   /// Lowers an order's open quantity without a trade; it keeps its place.
   /// - Precondition: it shows no more than what is left; `show` first.
   mutating func reduce(_ slot: UInt32, by lots: Int64) {
-    orders[slot].openLots -= lots
+    orders[slot].lower(by: lots, filled: 0)
     count(reduction: lots, of: slot)
     lower(slot, lots)
     undoLog.push(UndoRecord(.reduced, slot: slot, old: UInt64(bitPattern: lots)))
@@ -148,7 +148,7 @@ extension MatchingEngine {
   mutating func setVisible(_ slot: UInt32, _ lots: Int64) {
     let (level, terms) = (orders[slot].level, orders[slot].terms)
     let before = orders.terms[terms].visibleLots
-    orders.terms[terms].visibleLots = lots
+    orders.changeTerms(of: slot) { $0.visibleLots = lots }
     if lots < before { ladder.pages.hide(level, before - lots) } else { ladder.pages.unhide(level, lots - before) }
   }
 
@@ -221,8 +221,7 @@ extension MatchingEngine {
   /// The order got `lots` back, of which `filled` had been traded.
   mutating func undoLower(_ slot: UInt32, _ lots: Int64, filled: Int64) {
     let order = orders[slot]
-    orders[slot].openLots += lots
-    orders[slot].filledLots -= filled
+    orders[slot].lower(by: -lots, filled: -filled)
     if filled == 0 { count(reduction: -lots, of: slot) }
     if order.balance != noSlot { lock(orders.address(slot), lots: lots) }
     if order.block != noSlot { hasher.blocks.touch(order.block) }

@@ -29,7 +29,7 @@ extension MatchingEngine {
     var level = ladder.best(incoming.book, makers)
     var dryRun = DryRun(wantedLots: incoming.openLots)
     let (band, best) = (fillBand(of: incoming), ladder.pages.price(of: level))
-    while level != noSlot, !dryRun.isOver {
+    while level != noSlot, !dryRun.isOver, !isDamaged {
       dryRun.ticks = ladder.pages.price(of: level)
       if PriceLadder.key(dryRun.ticks, makers) < PriceLadder.key(incoming.limitTicks, makers) { break }
       tryLevel(level, incoming, &dryRun)
@@ -56,14 +56,14 @@ extension MatchingEngine {
     if level == noSlot || progress.mustYield { return true }
     let free = freeValue(incoming)
     // Most orders stay within the best level, and need no dry run.
-    if incoming.flags.selfTradePrevention != .cancelOldest, ladder.pages[level].total >= incoming.openLots,
+    if incoming.flags.selfTradePrevention != .cancelOldest, checkedLevel(level).total >= incoming.openLots,
       notional(ladder.pages.price(of: level), incoming.openLots) <= free
     {
       return true
     }
     let (band, isFillOrKill) = (fillBand(of: incoming), incoming.flags.timeInForce == .fillOrKill)
     var dryRun = DryRun(wantedLots: incoming.openLots, mayDecrement: !isFillOrKill)
-    while level != noSlot, !dryRun.isOver {
+    while level != noSlot, !dryRun.isOver, !isDamaged {
       dryRun.ticks = ladder.pages.price(of: level)
       if !band.contains(dryRun.ticks) { break }
       tryLevel(level, incoming, &dryRun)
@@ -78,13 +78,14 @@ extension MatchingEngine {
     // Before protocol version 5, no budget limits a dry run, so it consumes a whole level at once where it can.
     if !hasBudgets, !incoming.flags.preventsSelfTrade {
       dryRun.steps &+= 1
-      return dryRun.fill(min(Int64(clamping: ladder.pages[level].total), dryRun.wantedLots))
+      return dryRun.fill(min(Int64(clamping: checkedLevel(level).total), dryRun.wantedLots))
     }
     refreshed.removeAll()
     var (next, metAgain) = (ladder.pages[level].head, 0)
     while !dryRun.isOver {
       let (slot, open, visible): (UInt32, Int64, Int64)
       if next != noSlot {
+        guard check(order: next) else { return }
         (slot, open, visible) = (next, orders[next].openLots, orders.visibleLots(next))
         next = orders[next].next
       } else if metAgain < refreshed.count {
@@ -129,10 +130,11 @@ extension MatchingEngine {
       let ticks = ladder.pages.price(of: level)
       var slot = ladder.pages[level].head
       while slot != noSlot, met < budget.stepsMax {
+        guard check(order: slot) else { return nil }
         let maker = orders[slot]
         (slot, met) = (byOrder ? maker.next : noSlot, met + 1)
         if skipsOwn, maker.account == incoming.account { continue }
-        let available = byOrder ? maker.openLots : Int64(clamping: ladder.pages[level].total)
+        let available = byOrder ? maker.openLots : Int64(clamping: checkedLevel(level).total)
         let taken = min(available, left / ticks)
         (lots, left, last) = (lots &+ taken, left &- taken &* ticks, ticks)
         if taken < available { return lots == 0 ? nil : lots }

@@ -49,7 +49,7 @@ extension MatchingEngine {
     tape.append(.done(entry: dot))
     guard listing.tradingStatus == .delisted else { return }
     var open: [(dot: Dot, slot: UInt32)] = []
-    forEachOrder(of: book) { open.append((orders[$0].dot, $0)) }
+    forEachOrder(of: book) { if check(order: $0) { open.append((orders[$0].dot, $0)) } }
     for (_, slot) in open.sorted(by: { $0.dot < $1.dot }) { cancel(slot, .delisted, &tape) }
   }
 

@@ -58,6 +58,8 @@ extension MatchingEngine {
     } else if timeInForce == .fillOrKill {
       return kill(incoming, .fillOrKill, &tape)
     }
+    // Damage may have ended the match early, and the order would then rest across the book.
+    if isDamaged { return }
     if timeInForce == .immediateOrCancel || timeInForce == .fillOrKill || incoming.isMarket {
       let reason: CancelCause = incoming.isMarket ? .market : .immediateOrCancel
       tape.append(.cancelled(order: incoming.dot, reason: reason, openLots: incoming.openLots))

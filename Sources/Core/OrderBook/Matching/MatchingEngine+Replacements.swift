@@ -23,6 +23,8 @@ extension MatchingEngine {
       tape.refuse(entry, cause, other)
       return tape.refuse(dot, cause)
     }
+    // The rollback of the dry run may be incomplete.
+    if isDamaged { return }
     tape.append(.done(entry: entry))
     cancel(withList: old, .requested, &tape)
     place(order, dot, lastKey.stamp, isEntombed, &tape)

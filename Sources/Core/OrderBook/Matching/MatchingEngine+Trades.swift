@@ -18,16 +18,15 @@ extension MatchingEngine {
     let makers = incoming.side.opposite
     let limit = PriceLadder.key(incoming.limitTicks, makers)
     while incoming.openLots > 0 {
-      let best = ladder.address(incoming.book, makers)
-      let key = best.pointee.bestKey
-      if key < limit { break }
+      let key = ladder.bestKey(incoming.book, makers)
+      if key < limit || isDamaged { break }
       let ticks = PriceLadder.key(key, makers)
       guard band.contains(ticks), progress.steps < stepsEnd else {
         result = band.contains(ticks) ? .outOfSteps : .outsideBand
         break
       }
       let filledBefore = incoming.filledLots
-      sweep(best.pointee.best, ticks, stepsEnd, &incoming, &tape)
+      sweep(ladder.address(incoming.book, makers).pointee.best, ticks, stepsEnd, &incoming, &tape)
       if incoming.filledLots == filledBefore { continue }
       last = ticks
       if waitingStops != 0 { counting(asForeign: true) { $0.trigger(incoming.book, ticks, &tape) } }
@@ -55,7 +54,7 @@ extension MatchingEngine {
     let isSpecial = incoming.flags.preventsSelfTrade || books[incoming.book].hasRules
     while progress.steps < stepsEnd {
       let slot = ladder.pages.address(level).pointee.head
-      if slot == noSlot { return }
+      guard slot != noSlot, check(order: slot) else { return }
       let maker = orders.address(slot)
       orders.prefetch(maker.pointee.next)
       if isSpecial || maker.pointee.terms != noSlot {
@@ -81,9 +80,7 @@ extension MatchingEngine {
   }
 
   @inline(__always) private mutating func fill(_ slot: UInt32, _ lots: Int64) {
-    let order = orders.address(slot)
-    order.pointee.openLots &-= lots
-    order.pointee.filledLots &+= lots
+    orders[slot].lower(by: lots, filled: lots)
     lower(slot, lots)
     undoLog.push(UndoRecord(.filled, slot: slot, old: UInt64(bitPattern: lots)))
   }

@@ -1,8 +1,12 @@
 import Primitives
 
 extension MatchingEngine {
+  /// Whether no change is left that could be rolled back.
+  package var isSettled: Bool { undoLog.start == undoLog.end }
+
   /// Rolls back everything after `mark`, restoring the earlier state exactly.
   ///
+  /// It stops early at a change to a damaged order. The engine then `isDamaged`.
   /// - Precondition: `mark` is a `undoMark` between two entries, not settled away and not ahead.
   /// - Complexity: O(undo records after `mark`).
   public mutating func rollback(to mark: UInt64) {
@@ -10,8 +14,22 @@ extension MatchingEngine {
     // `work` counts from the end of the log, which falls now.
     lookedAt &+= 2 &* (undoLog.end - mark)
     foreignWork &+= undoLog.end - mark
-    while undoLog.end > mark { undo(undoLog.pop()) }
+    while undoLog.end > mark, checkOrder(of: undoLog[undoLog.end - 1]) { undo(undoLog.pop()) }
     finish()
+  }
+
+  /// Checks the order that a record has changed, if it has changed one.
+  @inline(__always) private func checkOrder(of record: UndoRecord) -> Bool {
+    switch record.kind {
+    case .placed, .cancelled, .inserted, .removed, .filled, .reduced, .shown, .requeued, .lockShared:
+      check(order: record.slot)
+    case .replaced: check(order: record.slot) && checkedSlot(of: orders[record.slot].dot) != noSlot
+    case .renamed: check(order: UInt32(record.old))
+    case .applied, .lastTrade, .clock, .identified, .laid, .lifted, .defined, .freeLow, .freeHigh, .transferred,
+      .assetAdded, .relisted, .armed, .disarmed, .limited, .lost, .adopted, .budgeted, .version6, .version7, .incident,
+      .forgot, .retention, .turned, .extremeMoved, .merged, .pending, .termsChanged:
+      true
+    }
   }
 
   /// Everything before `mark` stays: its undo records go, and the slots of orders that it removed.

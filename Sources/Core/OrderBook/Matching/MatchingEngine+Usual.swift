@@ -29,11 +29,13 @@ extension MatchingEngine {
     let place = ladder.pages.address(level)
     ladder.pages.prefetch(level)
     ladder.pages.prefetchMarks(of: level)
-    guard isQuiet(entry, tape), isPlausible(ticks, lots), flags.bits & OrderFlags.uncommon == 0,
+    let makers = PriceLadder.address(book, flags.side.opposite)
+    guard isQuiet(entry, tape), isPlausible(ticks, lots), flags.bits & OrderFlags.uncommon == 0, makers.pointee.isSound,
       let row = index.rowInPlace(for: entry.pointee.dot)
     else { return applyUnusual(entry, &tape) }
     let mayRest =
-      flags.bits & OrderFlags.immediateOrCancel == 0 && !PriceLadder.reaches(book, flags.side.opposite, ticks)
+      flags.bits & OrderFlags.immediateOrCancel == 0
+      && makers.pointee.bestKey < PriceLadder.key(ticks, flags.side.opposite)
     if flags.isPostOnly, !mayRest { return applyUnusual(entry, &tape) }
     var (balance, units): (UInt32, UInt128) = (noSlot, 0)
     if books.recentHasRules {
@@ -62,9 +64,8 @@ extension MatchingEngine {
     index.setInPlace(row, entry.pointee.sequence, to: slot)
     let order = orders.allocate(inPlace: slot)
     order.pointee = OrderSlot(
-      openLots: lots, sequence: entry.pointee.sequence, account: entry.pointee.account,
-      packed: OrderSlot.pack(OriginIndex(entry.pointee.origin), flags), level: level, clientRecord: record,
-      balance: balance)
+      entry.pointee.dot, account: entry.pointee.account, openLots: lots, filledLots: 0, flags: flags, level: level,
+      clientRecord: record, balance: balance)
     if record != noSlot { ids.retain(record) }
     if balance != noSlot { lock(order, units: units) }
     if accounts.isKept { accounts.add(slot, entry.pointee.account, book: books.recentBook) }
@@ -137,7 +138,6 @@ extension MatchingEngine {
     let slot = index.slot(in: cell)
     if slot == noSlot { return refuse(entry, target, &tape) }
     let order = orders.address(slot)
-    ladder.pages.prefetchHeader(of: order.pointee.level)
     guard isPlain(order, of: entry.pointee.account), let row = index.rowInPlace(for: entry.pointee.dot) else {
       return applyUnusual(entry, &tape)
     }
@@ -188,7 +188,7 @@ extension MatchingEngine {
     let movesOn =
       entry.pointee.forfeits || open > openBefore || ticks != ladder.pages.price(of: order.pointee.level)
     let book = ladder.pages.row(of: order.pointee.level)
-    guard open > 0, movesOn, !crosses(book, order.pointee.side, ticks),
+    guard open > 0, movesOn, !crosses(book, order.pointee.side, ticks), !isDamaged,
       !books[book].hasTerms || meetsTerms(book, order.pointee.side, ticks, entry.pointee.lots),
       !books[book].hasRules || refusal(ofReplacing: slot, ticks: ticks, open: open) == nil,
       let row = index.rowInPlace(for: entry.pointee.dot)
@@ -229,9 +229,9 @@ extension MatchingEngine {
       && UInt64(bitPattern: lots &- 1) < Self.lotsMax
   }
 
-  /// Is it the account's own, and has it none of the terms that only some orders have?
+  /// Is it sound and the account's own, and has it none of the terms that only some orders have?
   @inline(__always) private func isPlain(_ order: UnsafeMutablePointer<OrderSlot>, of account: UInt64) -> Bool {
-    order.pointee.account == account && order.pointee.terms == noSlot
+    order.pointee.account == account && isSoundWithoutTerms(order)
   }
 
   @inline(__always) private mutating func finishUsually(

@@ -14,9 +14,9 @@ import Primitives
 /// - Source: Docs, "Orders and matching".
 @usableFromInline package struct MatchingEngine: ~Copyable {
   var books = BookTable()
-  var ladder = PriceLadder()
+  var ladder: PriceLadder
   /// Orders that wait for a trigger or a release: a row for each such `Queue` of each book.
-  var stops = PriceLadder()
+  var stops: PriceLadder
   var orders: OrderStore
   var index: DotIndex
   var accounts = AccountIndex()
@@ -28,6 +28,7 @@ import Primitives
   var expiries = ExpiryQueue()
   var undoLog = UndoLog()
   var hasher = BookHasher()
+  let latch: DamageLatch
 
   var lastKey = OrderKey.zero
   /// The second of the newest command's timestamp: the clock by which client order ids expire.
@@ -81,7 +82,7 @@ import Primitives
   @Checked var stalledStops = 0
   /// Turns from before the changes that may still be undone.
   var formerTurns = Pool<Turns>(capacity: 1)
-  var ledger = Ledger()
+  var ledger: Ledger
   var transfers = TransferLog()
   @Checked var retention = TransferRetention()
   /// Retentions from before the changes that may still be undone, oldest first.
@@ -120,6 +121,11 @@ import Primitives
   ///   - clientOrderIDsMax: how many client order ids are remembered for the window, until an entry sets that. Every
   ///     replica must use the same.
   public init(origins: Int = 16, clientOrderIDsMax: Int = Limits.clientOrderIDsMax) {
+    let latch = DamageLatch()
+    self.latch = latch
+    ladder = PriceLadder(latch: latch)
+    stops = PriceLadder(latch: latch)
+    ledger = Ledger(latch: latch)
     orders = OrderStore(capacity: 1024)
     index = DotIndex(origins: origins)
     ids = ClientIDIndex(recordsMax: clientOrderIDsMax)
@@ -296,7 +302,7 @@ import Primitives
 
   /// Removes the expired orders, sorted by (expiry, order id).
   @inline(never) private mutating func expire(through stamp: UInt64, _ tape: inout EventTape) {
-    while expiries.next <= stamp {
+    while expiries.next <= stamp, check(order: expiries.first) {
       let slot = expiries.first
       let (dot, open) = (orders[slot].dot, orders[slot].openLots)
       remove(slot)

@@ -54,8 +54,10 @@ package final class FundsScan {
     for slot in orderSlots.prefix(count) { add(order: slot, book) }
     orderSlots = orderSlots.dropFirst(count)
     guard orderSlots.isEmpty else { return false }
-    for slot in balanceSlots.prefix(unitsMax) where book.ledger[slot].asset < audits.count {
+    for slot in balanceSlots.prefix(unitsMax) {
+      book.ledger.check(slot)
       let balance = book.ledger[slot]
+      guard balance.asset < audits.count else { continue }
       add(balance, in: slot)
       if shortfalls[Int(slot)] != 0 || marks[Int(slot)] == .overdrawn { audits[Int(balance.asset)].wrongAccounts += 1 }
     }
@@ -68,7 +70,7 @@ package final class FundsScan {
   private func add(order slot: UInt32, _ book: borrowing MatchingEngine) {
     let order = book.orders.address(slot)
     // A free slot still holds its last order.
-    guard book.index.slot(of: order.pointee.dot) == slot else { return }
+    guard book.check(order: slot), book.index.slot(of: order.pointee.dot) == slot else { return }
     let row = book.book(of: slot)
     guard book.books[row].money.isFunded else { return }
     let asset = book.books.tender(row, order.pointee.side).asset

@@ -17,9 +17,11 @@ struct BalanceSlot {
   var total: UInt128 { free &+ locked }
   var isEmpty: Bool { free | locked == 0 }
 
+  @inline(__always) var isSound: Bool { parity == contentParity }
+
   @inline(__always) var contentParity: UInt32 {
-    let word = UInt64(truncatingIfNeeded: free ^ locked) ^ UInt64(truncatingIfNeeded: (free ^ locked) &>> 64)
-    return UInt32(truncatingIfNeeded: word ^ word &>> 32)
+    let word = UInt64(truncatingIfNeeded: free ^ locked) ^ UInt64(truncatingIfNeeded: (free ^ locked) &>> 64) ^ account
+    return UInt32(truncatingIfNeeded: word ^ word &>> 32) ^ asset
   }
 
   /// Used by the self-check, and part of the book hash in protocol version 4.
@@ -50,8 +52,8 @@ struct AssetSlot {
 /// A balance keeps its slot for ever, so orders can link to it. Hashes and snapshots omit empty balances, so it makes
 /// no difference whether an empty balance has a slot. The balance at `noSlot` always stays empty.
 ///
-/// Arithmetic wraps on overflow, so that corrupted memory does not crash the process before the self-check finds it.
-/// Valid sums stay below `Amount.max`.
+/// A balance is checked wherever it decides or is reported. A change needs no check, since it keeps damage visible. Its
+/// arithmetic wraps on overflow, so that damage does not crash the process. Valid sums stay below `Amount.max`.
 struct Ledger: ~Copyable {
   private var slots = Slab<BalanceSlot>(capacity: 2)
   /// Slots from here on have never been used.
@@ -71,6 +73,9 @@ struct Ledger: ~Copyable {
   private var places: [Asset: UInt32] = [:]
   /// The audit in progress. It sees each balance before the balance changes.
   var scan: FundsScan?
+  private let latch: DamageLatch
+
+  init(latch: DamageLatch) { self.latch = latch }
 
   @inline(__always) subscript(slot: UInt32) -> BalanceSlot {
     unsafeAddress { UnsafePointer(slots.address(slot)) }
@@ -96,9 +101,25 @@ struct Ledger: ~Copyable {
 
   // MARK: Balances
 
+  /// - Returns: false if the balance is damaged. The latch is then set.
+  @inline(__always) @discardableResult func check(_ slot: UInt32) -> Bool {
+    if slots[slot].isSound { return true }
+    latch.noteBalance()
+    return false
+  }
+
+  /// The free units of a balance; none if it fails its check.
+  @inline(__always) func free(_ slot: UInt32) -> UInt128 { check(slot) ? slots[slot].free : 0 }
+
   /// - Returns: `noSlot` if the account has never held the asset.
   @inline(__always) func find(_ account: UInt64, _ asset: UInt32) -> UInt32 {
-    table[table.place(of: hash(account, asset)) { slots[$0].account == account && slots[$0].asset == asset }].record
+    let place = table.place(of: hash(account, asset)) { slot in
+      if slots[slot].account == account && slots[slot].asset == asset { return true }
+      // It has the same hash, so it may be the wanted balance with a damaged account or asset.
+      check(slot)
+      return false
+    }
+    return table[place].record
   }
 
   /// As `find`, but gives the balance a slot if it has none.
@@ -118,6 +139,7 @@ struct Ledger: ~Copyable {
   @inline(never) private mutating func insert(_ account: UInt64, _ asset: UInt32) -> UInt32 {
     slots.reserve(Int(end) + 1)
     slots[end] = BalanceSlot(account: account, asset: asset)
+    slots[end].parity = slots[end].contentParity
     table.add(end, hash: hash(account, asset))
     end += 1
     return end - 1

@@ -35,7 +35,7 @@ extension MatchingEngine {
     let tender = books.tender(book, side)
     let balance = ledger.find(account, tender.asset)
     let (units, overflow) = tender.cost(ticks, lots)
-    guard !overflow, units <= ledger[balance].free || !checksFunds else { return .refused(.insufficientFunds) }
+    guard !overflow, units <= ledger.free(balance) || !checksFunds else { return .refused(.insufficientFunds) }
     return .granted(balance: balance, units: units)
   }
 
@@ -43,7 +43,7 @@ extension MatchingEngine {
   /// - Precondition: the book is funded, and a buy has a price.
   func coveredLots(_ book: UInt32, _ account: UInt64, _ side: Side, _ ticks: Int64) -> Int64 {
     let tender = books.tender(book, side)
-    return Int64(clamping: ledger[ledger.find(account, tender.asset)].free / tender.stepUnits / tender.steps(ticks, 1))
+    return Int64(clamping: ledger.free(ledger.find(account, tender.asset)) / tender.stepUnits / tender.steps(ticks, 1))
   }
 
   /// Judges an order by the book and the ledger as they are. Sets its balance, and its quantity if it names a value.
@@ -128,7 +128,7 @@ extension MatchingEngine {
     let value = notional(ticks, open &+ order.pointee.filledLots)
     guard ticks == 0 || value >= books[book].money.valueMin else { return .belowMinimum }
     let (units, overflow) = books.tender(book, order.pointee.side).cost(ticks, open)
-    let available = ledger[order.pointee.balance].free &+ cost(of: order, lots: order.pointee.openLots)
+    let available = ledger.free(order.pointee.balance) &+ cost(of: order, lots: order.pointee.openLots)
     return overflow || units > available ? .insufficientFunds : nil
   }
 
@@ -147,7 +147,7 @@ extension MatchingEngine {
   /// The free balance of a market buy's account, in ticks × lots.
   @inline(never) func freeValue(_ incoming: borrowing Incoming) -> UInt128 {
     let tender = books.tender(incoming.book, .buy)
-    return ledger[ledger.find(incoming.account, tender.asset)].free / tender.stepUnits
+    return ledger.free(ledger.find(incoming.account, tender.asset)) / tender.stepUnits
   }
 
   // MARK: Locks

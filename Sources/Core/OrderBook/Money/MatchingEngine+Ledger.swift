@@ -42,7 +42,7 @@ extension MatchingEngine {
     guard let from = transfer.from else {
       return ledger.assets[Int(asset)].supply <= Amount.max.units - transfer.amount.units ? nil : .invalidAmount
     }
-    let isCovered = transfer.amount.units <= ledger[ledger.find(from.value, asset)].free
+    let isCovered = transfer.amount.units <= ledger.free(ledger.find(from.value, asset))
     return isCovered || !checksFunds ? nil : .insufficientFunds
   }
 
@@ -69,11 +69,13 @@ extension MatchingEngine {
   /// - Complexity: O(assets).
   public func balances(of account: AccountID) -> [Balance] {
     let slots = ledger.assets.indices.map { ledger.find(account.value, UInt32($0)) }
-    return slots.filter { !ledger[$0].isEmpty }.map { ledger.balance($0) }.sorted { $0.asset < $1.asset }
+    return slots.filter { ledger.check($0) && !ledger[$0].isEmpty }.map { ledger.balance($0) }.sorted {
+      $0.asset < $1.asset
+    }
   }
 
   package func free(_ asset: Asset, of account: AccountID) -> Amount {
-    ledger.place(of: asset).map { Amount(units: ledger[ledger.find(account.value, $0)].free) } ?? .zero
+    ledger.place(of: asset).map { Amount(units: ledger.free(ledger.find(account.value, $0))) } ?? .zero
   }
 
   /// All balances that are not empty, by asset and then account.

@@ -133,7 +133,7 @@ extension MatchingEngine {
   /// No record may shadow a remembered one, or an open order would lose that id.
   private mutating func alias(_ dot: Dot, _ order: NamedOrder, _ account: UInt64) {
     if remembered(account, dot) != nil { return }
-    let slot = index.slot(of: order.dot)
+    let slot = checkedSlot(of: order.dot)
     // An open order keeps its ids. Those of a closed order are forgotten one by one.
     let head = slot == noSlot ? noSlot : orders[slot].clientRecord
     if head != noSlot, ids.names(of: head) >= Limits.namesPerOrderMax { return }
@@ -145,7 +145,7 @@ extension MatchingEngine {
 
   /// Records that a hashed field of an open order has changed, though none of its quantities has.
   mutating func touch(_ dot: Dot) {
-    let slot = index.slot(of: dot)
+    let slot = checkedSlot(of: dot)
     if slot == noSlot { return }
     let order = orders[slot]
     if order.block != noSlot { hasher.blocks.touch(order.block) }
@@ -157,7 +157,7 @@ extension MatchingEngine {
   }
 
   private mutating func cancelEntombed(_ dot: Dot, _ account: UInt64, _ tape: inout EventTape) {
-    let slot = index.slot(of: dot)
+    let slot = checkedSlot(of: dot)
     guard slot != noSlot, orders[slot].account == account else { return }
     cancel(withList: slot, .tombstone, &tape)
   }

@@ -34,9 +34,9 @@ extension MatchingEngine {
     let order = orders[slot]
     let record = addName(amend.newClientOrderID, order.dot, order.account, amend.fingerprint, of: noSlot)
     ids.retain(record)
-    let terms = order.terms == noSlot ? orders.terms.insert(OrderTerms()) : order.terms
-    orders[slot].terms = terms
-    let former = exchange(&orders.terms[terms].secondRecord, with: record)
+    if order.terms == noSlot { orders.addTerms(OrderTerms(), to: slot) }
+    let former = orders.terms[orders[slot].terms].secondRecord
+    orders.changeTerms(of: slot) { $0.secondRecord = record }
     undoLog.push(UndoRecord(.renamed, slot: former, old: UInt64(slot), payload: order.terms == noSlot ? 1 : 0))
     touch(order.dot)
     let stone = lists.tombstone(order.account, amend.newClientOrderID)
@@ -47,12 +47,11 @@ extension MatchingEngine {
   /// `undoName` follows, and marks the order as changed.
   @inline(never) mutating func undoRename(_ record: UndoRecord) {
     let slot = UInt32(record.old)
-    let terms = orders[slot].terms
-    let newest = exchange(&orders.terms[terms].secondRecord, with: record.slot)
-    ids.forget(newest)
+    ids.forget(orders.terms[orders[slot].terms].secondRecord)
+    orders.changeTerms(of: slot) { $0.secondRecord = record.slot }
     guard record.payload == 1 else { return }
     orders.releaseTerms(of: slot)
-    orders[slot].terms = noSlot
+    orders[slot].link(terms: noSlot)
   }
 
   @inline(__always) func isRenamed(_ slot: UInt32) -> Bool {
@@ -61,7 +60,7 @@ extension MatchingEngine {
 
   /// Whether an open order keeps a record beyond its window.
   @inline(__always) func namesOpenOrder(_ record: UInt32) -> Bool {
-    let slot = index.slot(of: ids[record].dot)
+    let slot = checkedSlot(of: ids[record].dot)
     if slot == noSlot { return false }
     return orders[slot].clientRecord == record || !mayBeReplacedID(ids[record].id, of: slot)
       || orders.terms[orders[slot].terms].secondRecord == record
@@ -75,7 +74,7 @@ extension MatchingEngine {
   /// The client order id with which an open order was placed, which may be none.
   /// - Returns: nil unless an amend has given it another one.
   package func placedID(ofRenamed order: Dot) -> ClientOrderID? {
-    let slot = index.slot(of: order)
+    let slot = checkedSlot(of: order)
     return slot != noSlot && isRenamed(slot) ? placedID(of: slot) : nil
   }
 

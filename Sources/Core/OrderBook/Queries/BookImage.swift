@@ -69,6 +69,9 @@ package struct BookImage: Sendable {
     /// - Parameter unitsMax: `SliceUnits`.
     /// - Returns: nil if it needs another slice.
     package mutating func build(_ engine: inout MatchingEngine, unitsMax: Int) -> BookImage? {
+      // A copy shows the book as it is. It must not stop the node that it examines.
+      let known = engine.latch.damage
+      defer { engine.latch.damage = known }
       var left = unitsMax
       // This brings the cached hashes up to date.
       if !isRaw { _ = engine.bookHash() }

@@ -37,23 +37,23 @@ extension MatchingEngine {
   /// which they will expire.
   /// - Complexity: O(k + m log m) for m orders returned.
   public func dueOrders(after start: Stamp = .zero, asOf stamp: Stamp) -> [(dot: Dot, openLots: Int64)] {
-    expiries.slots(after: start.value, through: stamp.value)
+    dueSlots(after: start, asOf: stamp)
       .map { (expiry: orders.terms[orders[$0].terms].expiry, dot: orders[$0].dot, openLots: orders[$0].openLots) }
       .sorted { ($0.expiry, $0.dot) < ($1.expiry, $1.dot) }
       .map { ($0.dot, $0.openLots) }
   }
 
   public func restingOrders(asOf stamp: Stamp) -> Int {
-    restingOrders - expiries.slots(after: 0, through: stamp.value).count { !orders[$0].isWaiting }
+    restingOrders - dueSlots(asOf: stamp).count { !orders[$0].isWaiting }
   }
 
   package mutating func openOrderCount(of account: AccountID, asOf stamp: Stamp) -> Int {
-    let due = expiries.slots(after: 0, through: stamp.value).count { orders[$0].account == account.value }
+    let due = dueSlots(asOf: stamp).count { orders[$0].account == account.value }
     return openOrderCount(of: account) - due
   }
 
   public func waitingStops(asOf stamp: Stamp) -> Int {
-    waitingStops - expiries.slots(after: 0, through: stamp.value).count { orders[$0].isWaiting }
+    waitingStops - dueSlots(asOf: stamp).count { orders[$0].isWaiting }
   }
 
   /// As `takeChangedLevels`, for a caller whose previous call reported the levels as of `before`. It also returns the
@@ -66,7 +66,7 @@ extension MatchingEngine {
     precondition(before <= stamp, "what has expired does not come back")
     var changes = takeChangedLevels()
     guard tracksChangedLevels, hasDueOrders(asOf: stamp) else { return changes }
-    for slot in expiries.slots(after: before.value, through: stamp.value) where !orders[slot].isWaiting {
+    for slot in dueSlots(after: before, asOf: stamp) where !orders[slot].isWaiting {
       let level = orders[slot].level
       changes.append(
         LevelChange(
@@ -86,6 +86,10 @@ extension MatchingEngine {
     return out
   }
 
+  private func dueSlots(after start: Stamp = .zero, asOf stamp: Stamp) -> [UInt32] {
+    expiries.slots(after: start.value, through: stamp.value).filter { check(order: $0) }
+  }
+
   struct DueLots {
     /// Counts only the visible quantity.
     var lots: UInt128 = 0
@@ -95,7 +99,7 @@ extension MatchingEngine {
   /// The quantities due to expire, by level. Looked up, never iterated.
   func dueByLevel(_ stamp: Stamp) -> [UInt32: DueLots] {
     var due: [UInt32: DueLots] = [:]
-    for slot in expiries.slots(after: 0, through: stamp.value) where !orders[slot].isWaiting {
+    for slot in dueSlots(asOf: stamp) where !orders[slot].isWaiting {
       due[orders[slot].level, default: DueLots()].lots += UInt128(orders.visibleLots(slot))
       due[orders[slot].level, default: DueLots()].orders += 1
     }

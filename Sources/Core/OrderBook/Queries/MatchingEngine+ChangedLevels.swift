@@ -45,8 +45,9 @@ extension MatchingEngine {
       var change = LevelChange(
         instrument: books[row].dot, side: side, priceTicks: ladder.pages.price(of: level), quantityLots: 0, orders: 0)
       if ladder.pages.isOccupied(level, side) {
-        change.quantityLots = ladder.pages[level].total - ladder.pages.hiddenLots(level)
-        change.orders = Int(ladder.pages[level].count)
+        let queue = checkedLevel(level)
+        change.quantityLots = queue.total &- ladder.pages.hiddenLots(level)
+        change.orders = Int(queue.count)
       }
       changes.append(change)
     }

@@ -72,7 +72,7 @@ extension MatchingEngine {
     undoLog.push(UndoRecord(.clock, slot: 0, old: second))
     setClock(stamp.second)
     for _ in 0..<Self.previewStepsMax {
-      guard expiries.next <= stamp.value else { break }
+      guard expiries.next <= stamp.value, check(order: expiries.first) else { break }
       remove(expiries.first)
     }
     let stone = order.clientOrderID.isNone ? noSlot : lists.tombstone(order.account.value, order.clientOrderID)

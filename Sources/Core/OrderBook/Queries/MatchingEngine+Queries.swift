@@ -126,7 +126,7 @@ extension MatchingEngine {
     while level != noSlot && out.count < limit {
       let summary = summary(level, without: due)
       if summary.orders > 0 { out.append(summary) }
-      level = ladder.worse(book, side, than: summary.priceTicks)
+      level = ladder.following(level, book, side)
     }
     return out
   }
@@ -146,15 +146,15 @@ extension MatchingEngine {
 
   private func summary(_ level: UInt32, without due: [UInt32: DueLots]) -> LevelSummary {
     let gone = due[level] ?? DueLots()
-    let queue = ladder.pages[level]
+    let queue = checkedLevel(level)
     return LevelSummary(
       priceTicks: ladder.pages.price(of: level),
-      quantityLots: queue.total - ladder.pages.hiddenLots(level) - gone.lots, orders: Int(queue.count) - gone.orders)
+      quantityLots: queue.total &- ladder.pages.hiddenLots(level) &- gone.lots, orders: Int(queue.count) - gone.orders)
   }
 
   /// The open order `dot`, also a stop that waits; nil if it is not open.
   public func order(_ dot: Dot, asOf stamp: Stamp = .zero) -> RestingOrder? {
-    let slot = index.slot(of: dot)
+    let slot = checkedSlot(of: dot)
     if slot == noSlot { return nil }
     let order = resting(slot)
     return order.isDue(asOf: stamp) ? nil : order
@@ -210,7 +210,7 @@ extension MatchingEngine {
     var page = LowestSlots(count: count)
     accounts.forEachSlot(of: account.value, in: nil) { slot in
       let dot = orders[slot].dot
-      guard after < dot, page.wants(dot.slotKey) else { return }
+      guard check(order: slot), after < dot, page.wants(dot.slotKey) else { return }
       if !hasDueOrders(asOf: stamp) || !resting(slot).isDue(asOf: stamp) { page.add(Int(slot), key: dot.slotKey) }
     }
     return page.slots().map { resting(UInt32($0)) }
@@ -231,7 +231,9 @@ extension MatchingEngine {
     return found
   }
 
+  /// It also shows an order that fails its check, since `diff` compares those.
   func resting(_ slot: UInt32) -> RestingOrder {
+    check(order: slot)
     let order = orders[slot]
     let terms = order.terms == noSlot ? OrderTerms() : orders.terms[order.terms]
     var found = RestingOrder(

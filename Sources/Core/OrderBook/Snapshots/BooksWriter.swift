@@ -24,9 +24,9 @@ package struct BooksWriter {
       guard left > 0 else { return false }
       if slot != noSlot {
         let order = engine.orders.address(slot)
+        engine.orders.prefetch(order.pointee.next)
+        if engine.check(order: slot) { engine.write(order.pointee, windowStart, &out.open) }
         slot = order.pointee.next
-        engine.orders.prefetch(slot)
-        engine.write(order.pointee, windowStart, &out.open)
         left -= SliceUnits.order
       } else if let queue = queuesLeft.first {
         beginLevel(of: queue, engine)
@@ -48,7 +48,7 @@ package struct BooksWriter {
 
   /// Ends the queue if it has no further level, and with its last queue the book.
   private mutating func beginLevel(of queue: Queue, _ engine: borrowing MatchingEngine) {
-    let level = engine[ofStops: queue.waits].worse(queue.row(of: book), queue.ladderSide, than: ticks)
+    let level = engine[ofStops: queue.waits].following(price: ticks, queue.row(of: book), queue.ladderSide)
     guard level != noSlot else {
       out.open.writeVarint(0)
       (ticks, queuesLeft) = (nil, queuesLeft.dropFirst())
@@ -56,7 +56,7 @@ package struct BooksWriter {
       engine.writeTail(of: book, to: &out.open)
       return book += 1
     }
-    let value = engine[ofStops: queue.waits].pages[level]
+    let value = engine.checkedLevel(level, ofStops: queue.waits)
     let price = engine[ofStops: queue.waits].pages.price(of: level)
     engine.orders.prefetch(value.head)
     out.open.writeVarint(UInt64(value.count))

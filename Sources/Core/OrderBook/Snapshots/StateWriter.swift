@@ -141,6 +141,7 @@ package struct StateWriter {
     var rows: [BalanceSorter.Row] = []
     rows.reserveCapacity(slots.count)
     for slot in slots {
+      ledger.check(slot)
       let balance = ledger[slot]
       let units = isFrozen ? ledger.frozenTotal(slot) : balance.total
       guard units != 0, Int(balance.asset) < balanceCounts.count else { continue }

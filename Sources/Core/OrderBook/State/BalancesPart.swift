@@ -51,7 +51,8 @@ enum BalancesPart: StatePart {
   }
 
   static func check(_ engine: inout MatchingEngine, _ scrub: inout Scrub) -> Bool {
-    scrub.expect(engine.ledger[noSlot].isEmpty, .balances, "the balance of accounts without money")
+    let nobody = engine.ledger[noSlot]
+    scrub.expect(nobody.isEmpty && nobody.isSound, .balances, "the balance of accounts without money")
     let areAssetsDone = scrub.each(stage: 0, engine.ledger.assets.indices) { index in
       let asset = engine.ledger.assets[index]
       let isSound = asset.$supply.isSound && engine.ledger.place(of: asset.name) == UInt32(index)
@@ -61,15 +62,14 @@ enum BalancesPart: StatePart {
     return scrub.each(stage: 1, 1..<Int(engine.ledger.end)) { index in
       let later = engine.ledger[min(UInt32(index) + 8, engine.ledger.end - 1)]
       engine.ledger.table.prefetch(engine.ledger.hash(later.account, later.asset))
-      return isSound(UInt32(index), engine.ledger) ? nil : BookDamage(.balances)
+      let slot = UInt32(index)
+      return isSound(slot, engine.ledger) ? nil : BookDamage(.balances).guarded(!engine.ledger[slot].isSound)
     }
   }
 
   private static func isSound(_ slot: UInt32, _ ledger: borrowing Ledger) -> Bool {
     let balance = ledger[slot]
-    guard ledger.find(balance.account, balance.asset) == slot, balance.parity == balance.contentParity else {
-      return false
-    }
+    guard balance.isSound, ledger.find(balance.account, balance.asset) == slot else { return false }
     guard balance.asset < ledger.assets.count else { return balance.isEmpty }
     return balance.isDirty || balance.mix == balance.contentMix
   }

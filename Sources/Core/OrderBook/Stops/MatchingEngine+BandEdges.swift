@@ -64,7 +64,7 @@ extension MatchingEngine {
 
   private func oldestStalled(in book: UInt32) -> UInt32? {
     let level = stops.best(Queue.stalled.row(of: book), Queue.stalled.ladderSide)
-    return level == noSlot ? nil : stops.pages[level].head
+    return level != noSlot && check(order: stops.pages[level].head) ? stops.pages[level].head : nil
   }
 
   private mutating func wake(_ slot: UInt32) {

@@ -71,10 +71,10 @@ extension MatchingEngine {
     terms.isQueued = queue == .triggered
     terms.hasEntered = incoming.hasEntered
     orders[slot] = OrderSlot(
-      openLots: incoming.openLots, filledLots: incoming.filledLots, sequence: incoming.dot.sequence,
-      account: incoming.account,
-      packed: OrderSlot.pack(incoming.dot.origin, OrderFlags(bits: incoming.flags.bits | OrderFlags.waits)),
-      level: level, clientRecord: incoming.clientRecord, terms: orders.terms.insert(terms), balance: incoming.balance)
+      incoming.dot, account: incoming.account, openLots: incoming.openLots, filledLots: incoming.filledLots,
+      flags: OrderFlags(bits: incoming.flags.bits | OrderFlags.waits), level: level,
+      clientRecord: incoming.clientRecord, balance: incoming.balance)
+    orders.addTerms(terms, to: slot)
     if incoming.balance != noSlot { lock(orders.address(slot), lots: incoming.openLots) }
     if incoming.clientRecord != noSlot { ids.retain(incoming.clientRecord) }
     if incoming.secondRecord != noSlot { ids.retain(incoming.secondRecord) }
@@ -97,16 +97,17 @@ extension MatchingEngine {
     if !progress.isEstimate, books[book].trails[.buy].newest != noSlot { follow(book, .buy, ticks) }
     if !progress.isEstimate, books[book].trails[.sell].newest != noSlot { follow(book, .sell, ticks) }
     let (rising, falling) = (Queue.rising.row(of: book), Queue.falling.row(of: book))
-    while progress.reachedStops < countMax, stops.reaches(rising, .sell, ticks) {
+    while progress.reachedStops < countMax, stops.reaches(rising, .sell, ticks), !isDamaged {
       takeReached(stops.pages[stops.best(rising, .sell)].head)
     }
-    while progress.reachedStops < countMax, stops.reaches(falling, .buy, ticks) {
+    while progress.reachedStops < countMax, stops.reaches(falling, .buy, ticks), !isDamaged {
       takeReached(stops.pages[stops.best(falling, .buy)].head)
     }
     if triggered.count > first { queueReached(from: first, at: ticks, &tape) }
   }
 
   mutating func takeReached(_ slot: UInt32) {
+    guard check(order: slot) else { return }
     remove(slot)
     triggered.append(slot)
     progress.reachedStops &+= 1

@@ -24,14 +24,15 @@ extension MatchingEngine {
   /// - Parameter ticks: of the last trade; 0 if there was none.
   mutating func track(_ incoming: borrowing Incoming, _ trigger: Trigger, from ticks: Int64) {
     let distance = Int64(incoming.protection.trailingBasisPoints)
-    setExtreme(of: wait(incoming, trigger, in: Queue(trailing: incoming.side), at: distance), to: ticks)
+    let slot = wait(incoming, trigger, in: Queue(trailing: incoming.side), at: distance)
+    if stops.pages.checkPrice(of: orders[slot].level) { setExtreme(of: slot, to: ticks) }
   }
 
   /// Completes a stop that has just joined a trailing queue. Undoing that also undoes this.
   mutating func setExtreme(of slot: UInt32, to ticks: Int64) {
-    let (book, side, terms) = (book(of: slot), orders[slot].side, orders.terms.address(orders[slot].terms))
-    terms.pointee.group = extremes.retainGroup(at: ticks, in: books[book].trails[side], of: book, side)
-    terms.pointee.parity = terms.pointee.contentParity
+    let (book, side) = (book(of: slot), orders[slot].side)
+    let group = extremes.retainGroup(at: ticks, in: books[book].trails[side], of: book, side)
+    orders.changeTerms(of: slot) { $0.group = group }
     enterTrail(slot)
   }
 
@@ -109,7 +110,7 @@ extension MatchingEngine {
     let moved = exchange(&books[book].trails[side].movedTicks, with: 0)
     var next = PriceLadder.noKey
     var level = stops.best(row, .sell)
-    while level != noSlot {
+    while level != noSlot, stops.pages.checkPrice(of: level) {
       let distance = stops.pages.price(of: level)
       var bound = max(extremes.bands[book, side, distance], Self.triggerKey(side, moved, distance))
       if bound >= key { bound = takeBand(from: level, side, triggeredAt: key, furthest: furthest) }
@@ -126,11 +127,11 @@ extension MatchingEngine {
     let (row, last) = (stops.pages.row(of: first), stops.pages.price(of: first) | (TrailBands.width - 1))
     var next = PriceLadder.noKey
     var level = first
-    while level != noSlot, case let distance = stops.pages.price(of: level), distance <= last {
+    while level != noSlot, case let distance = stops.pages.price(of: level), distance <= last, !isDamaged {
       lookedAt += 1
       // No stop of this distance or a greater one would trigger before one that stays.
       if Self.triggerKey(side, furthest, distance) <= next { break }
-      while case let slot = stops.pages[level].head, slot != noSlot {
+      while case let slot = stops.pages[level].head, slot != noSlot, check(order: slot) {
         let own = Self.triggerKey(side, extreme(of: slot), distance)
         guard own >= key else {
           next = max(next, own)

@@ -74,7 +74,7 @@ extension MatchingEngine {
     keepAccountIndex()
     let ticket = accounts.ticket(of: account, in: book)
     let level = stops.find(Queue.triggered.row(of: book), ticket)
-    let first = level == noSlot ? noSlot : stops.pages[level].head
+    let first = level == noSlot ? noSlot : firstQueued(level)
     return first != noSlot && orders[first].account == account ? ticket : nil
   }
 
@@ -120,12 +120,13 @@ extension MatchingEngine {
     // A turn begins only if the budget has room for all of it. Otherwise the account before it could shorten it.
     while progress.steps &+ turnSteps <= budget.stepsMax, !isEmpty(.triggered, of: book) {
       let (first, turns) = nextTurn(in: book)
+      if isDamaged { break }
       let (owner, ticket) = (orders[first].account, stops.pages.price(of: orders[first].level))
       let turnEnd = progress.steps &+ turnSteps
       hadTurn = hadTurn || owner == account
       counting(for: owner, in: account) { $0.set(turns, of: book) }
       var next: UInt32? = first
-      while let slot = next {
+      while let slot = next, !isDamaged {
         counting(for: owner, in: account) { engine in
           engine.remove(slot)
           engine.enter(removed: slot, &tape)
@@ -142,7 +143,7 @@ extension MatchingEngine {
   private func nextOrder(inTurnOf account: UInt64, _ ticket: Int64, in book: UInt32) -> UInt32? {
     let row = Queue.triggered.row(of: book)
     let level = stops.find(row, ticket)
-    guard level != noSlot, case let slot = stops.pages[level].head, slot != noSlot, orders[slot].account == account
+    guard level != noSlot, case let slot = firstQueued(level), slot != noSlot, orders[slot].account == account
     else { return nil }
     let newcomer = stops.worse(row, .sell, than: books[book].turns.reached)
     return newcomer != noSlot && waitingSince(newcomer) < waitingSince(level) ? nil : slot
@@ -153,7 +154,7 @@ extension MatchingEngine {
     let row = Queue.triggered.row(of: book)
     var (turns, level) = (books[book].turns, stops.best(row, .sell))
     turns.served = lastKey.stamp.value
-    if stops.pages.price(of: level) == Turns.interrupted { return (stops.pages[level].head, turns) }
+    if stops.pages.price(of: level) == Turns.interrupted { return (firstQueued(level), turns) }
     let next = stops.worse(row, .sell, than: turns.current)
     let isInRound = next != noSlot && stops.pages.price(of: next) <= turns.roundEnd && seam(.queueTurns, true)
     if isInRound { level = next }
@@ -168,18 +169,23 @@ extension MatchingEngine {
       turns.current = stops.pages.price(of: level)
       if !isInRound { turns.roundEnd = turns.newest }
     }
-    return (stops.pages[level].head, turns)
+    return (firstQueued(level), turns)
+  }
+
+  /// The first order of a level of the queue; none if the level is empty, or the order fails its check.
+  private func firstQueued(_ level: UInt32) -> UInt32 {
+    check(order: stops.pages[level].head) ? stops.pages[level].head : noSlot
   }
 
   /// The entry by which the first order of a level has joined the queue.
-  private func waitingSince(_ level: UInt32) -> OrderKey { orders.terms[orders[stops.pages[level].head].terms].since }
+  private func waitingSince(_ level: UInt32) -> OrderKey { orders.terms[orders[firstQueued(level)].terms].since }
 
   /// - Complexity: O(1), since an account has at most two levels.
   private func hasQueuedOrder(notOf account: UInt64, in book: UInt32) -> Bool {
     let row = Queue.triggered.row(of: book)
     var level = stops.best(row, .sell)
-    while level != noSlot, orders[stops.pages[level].head].account == account {
-      level = stops.worse(row, .sell, than: stops.pages.price(of: level))
+    while level != noSlot, orders[firstQueued(level)].account == account {
+      level = stops.following(level, row, .sell)
     }
     return level != noSlot
   }

@@ -87,6 +87,7 @@ extension Replica {
     var snapshot: (writer: StateWriter, out: PieceWriter)?
     var isDue = false
     let bookHash = orderedLog.withFinalBook { engine -> Hash256? in
+      if engine.isDamaged { return nil }
       isDue = isSnapshotDue(engine.savedRecords)
       let withSnapshot = isDue && causeToSkip == nil
       guard closing.prepare(&engine, withSnapshot: withSnapshot, units: units) else { return nil }
@@ -97,6 +98,7 @@ extension Replica {
       }
       return Self.bookHash(at: boundary, of: &engine)
     }
+    if stopIfDamaged() { return false }
     guard let bookHash else {
       audit.closing = closing
       budget.applying -= Effort.perTurnMax

@@ -77,6 +77,7 @@ extension Replica {
   /// Encodes a slice of the snapshot that is being made.
   mutating func encodeSnapshot() {
     if let oversized = snapshots.encodeSome(of: &orderedLog.engine) { noteDroppedSnapshot(oversized, .size) }
+    stopIfDamaged()
   }
 
   /// While it is open who is wrong, older snapshots must stay: a replay from a new one would repeat what is wrong here.

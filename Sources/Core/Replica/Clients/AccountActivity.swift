@@ -78,7 +78,9 @@ extension Replica {
     var tape = EventTape()
     for command in runs.joined() {
       count += 1
-      guard isWorthTrying(command), !clock.isTooFarAhead(command.targetStamp) else { continue }
+      guard isWorthTrying(command), !orderedLog.engine.isDamaged, !clock.isTooFarAhead(command.targetStamp) else {
+        continue
+      }
       (stamp, sequence) = (Stamp(max(stamp, command.targetStamp).value + 1), sequence + 1)
       orderedLog.engine.estimate(command.canonical, at: Dot(origin: me, sequence: sequence), stamp: stamp, into: &tape)
       effort = Effort.of(work: orderedLog.engine.work - work, words: tape.end)

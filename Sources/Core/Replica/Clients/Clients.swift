@@ -104,6 +104,7 @@ extension Replica {
       let stamp = clock.next()
       if case .transfer(let transfer) = command {
         refusal = clients.payments.admit(transfer, at: stamp, orderedLog.engine)
+        if refusal != nil, orderedLog.engine.isDamaged { refusal = .rebuilding }
         if refusal != nil { break }
       }
       if author != nil, command.takesAuthor != isAuthored {

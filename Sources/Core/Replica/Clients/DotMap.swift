@@ -38,6 +38,11 @@ struct DotMap<Value>: ~Copyable {
     return take(slot)
   }
 
+  /// Visits the values in the order of their slots, which is the same in every process.
+  func forEach(_ visit: (Value) -> Void) {
+    for case let value? in pages.joined() { visit(value) }
+  }
+
   private mutating func take(_ slot: Int) -> Value? { pages[slot / Self.pageSize][slot % Self.pageSize].take() }
 
   private mutating func makeSlot() -> Int {

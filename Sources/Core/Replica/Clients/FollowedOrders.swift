@@ -70,6 +70,8 @@ struct FollowedOrders: ~Copyable {
     let kind: Kind
     /// The quantity with which an order was placed.
     let lots: Int64
+    /// The entry under which it is followed: its own, or its copy.
+    var dot = Dot.none
     /// The sum of the events before `now`, under the order id that the client was given.
     var settled: OrderReport
     var now: [Happening] = []
@@ -141,7 +143,8 @@ struct FollowedOrders: ~Copyable {
     track(dot, Tracked(session: session, kind: kind, lots: lots, settled: OrderReport(entry: dot, state: .pending)))
   }
 
-  private mutating func track(_ dot: Dot, _ entry: Tracked) {
+  private mutating func track(_ dot: Dot, _ entry: consuming Tracked) {
+    entry.dot = dot
     sessions.add(entry.session)
     drop(dot)
     tracked.set(dot, to: entry)
@@ -231,10 +234,26 @@ struct FollowedOrders: ~Copyable {
       edit(second) { $0.undoEvent(at: stamp) }
       edit(first) { $0.undoEvent(at: stamp) }
     }
-    if let entry = tracked[dot], entry.kind != .other, entry.name != dot {
-      rename(dot, to: entry.name)
-      awaitCopy(of: entry.name)
+    undoCopy(dot)
+  }
+
+  /// All tentative entries were rolled back. It needs none of their events, which a damaged book may have lost.
+  /// - Parameter stamp: none of those entries is later.
+  /// - Complexity: O(followed entries).
+  mutating func undoAll(through stamp: Stamp) {
+    var undone: [Dot] = []
+    tracked.forEach { if $0.finalCount < $0.now.count { undone.append($0.dot) } }
+    for dot in undone {
+      edit(dot) { entry in while entry.finalCount < entry.now.count { entry.undoEvent(at: stamp) } }
+      if tracked[dot]?.isApplied == false { undoCopy(dot) }
     }
+  }
+
+  /// A void entry whose copy was rolled back waits for a copy again.
+  private mutating func undoCopy(_ dot: Dot) {
+    guard let entry = tracked[dot], entry.kind != .other, entry.name != dot else { return }
+    rename(dot, to: entry.name)
+    awaitCopy(of: entry.name)
   }
 
   /// The events of an entry became final: what they ended need not be followed after the next reports.

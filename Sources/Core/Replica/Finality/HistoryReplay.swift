@@ -132,6 +132,7 @@ package struct HistoryReplay: ~Copyable {
       if command.takesAuthor, entry.isOfAdmin(after: engine.quotasSince) { adminEntries += 1 }
     case .fill, .checkpoint: engine.apply(nil, at: dot, stamp: entry.stamp, into: &tape)
     }
+    precondition(!engine.isDamaged, "memory has failed during a replay")
     entries += 1
     lastKey = key
     if let batch = item.ended { bases.advance(past: batch) }

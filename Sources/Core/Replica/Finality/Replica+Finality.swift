@@ -7,9 +7,8 @@ extension Replica {
   /// Applies entries within the turn's budget.
   mutating func apply(through stamp: Stamp, atMost count: Int = Replica.applicationsPerStepMax, effortMax: Int = .max) {
     let (first, start) = (orderedLog.tail.count, orderedLog.tape.end)
-    guard orderedLog.apply(through: stamp, atMost: count, effortMax: min(effortMax, budget.applying)) > 0 else {
-      return
-    }
+    let applied = orderedLog.apply(through: stamp, atMost: count, effortMax: min(effortMax, budget.applying))
+    guard !stopIfDamaged(), applied > 0 else { return }
     budget.applying -= Effort.charge(orderedLog.effort(fromTailIndex: first), entries: orderedLog.tail.count - first)
     writers.lag.expectStall(forWords: orderedLog.tape.end - start)
     guard clients.orders.count > 0 else { return }

@@ -10,7 +10,8 @@ import Primitives
 extension Replica {
   // MARK: Reading
 
-  public var healthState: Health { health.state }
+  /// A read that meets damage stops the service at once, although only the next step records it.
+  public var healthState: Health { health.state.serves && orderedLog.engine.isDamaged ? .rebuilding : health.state }
   public var findings: FindingLog { health.findings }
 
   /// How far the scrubber is with its present pass, of 1,000; whole passes; and when the last one ended, in wall-clock
@@ -213,11 +214,32 @@ extension Replica {
 
   // MARK: Stopping
 
+  /// Stops the book if an entry or a read has met damaged memory, before anything derived from it leaves the replica.
+  /// - Returns: whether the book is damaged.
+  @discardableResult @inline(__always) mutating func stopIfDamaged() -> Bool {
+    guard orderedLog.engine.isDamaged else { return false }
+    if !health.isStopped { stopForDamage() }
+    return true
+  }
+
+  private mutating func stopForDamage() {
+    precondition(orderedLog.hasRecovered, "memory has failed while the node read its log")
+    guard health.state.serves, let damage = orderedLog.engine.damage else { return failAttempt { _ in } }
+    becomeUnsound(for: damage)
+  }
+
+  mutating func becomeUnsound(for damage: BookDamage) {
+    becomeUnsound(.bookDamage) { $0.record(damage) }
+    health.bookRepair.inquiry?.damage = damage
+  }
+
   /// Stops serving anything that depends on this book. The log is sound, so heartbeats and acks continue.
   mutating func becomeUnsound(_ cause: Finding.Cause, _ describe: (inout Finding) -> Void) {
     guard health.state.serves else { return }
-    let isComparable = cause != .bookDamage || areLinksSound
-    rollBackTail(undoing: isComparable)
+    let mayUndo = cause != .bookDamage || areLinksSound
+    rollBackTail(undoing: mayUndo)
+    // A rollback stops at a damaged order.
+    let isComparable = mayUndo && orderedLog.engine.isSettled
     health.state = .rebuilding
     health.bookRepair.begin(isComparable: isComparable, lastGood: newestAttestedByMajority)
     health.disputes.wereRight()
@@ -245,7 +267,7 @@ extension Replica {
   }
 
   mutating func rollBackTail(undoing: Bool) {
-    undoReports(fromTailIndex: 0)
+    clients.orders.undoAll(through: clock.last)
     orderedLog.discardTail(undoing: undoing)
     health.books.forget()
   }

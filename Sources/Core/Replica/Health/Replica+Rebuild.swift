@@ -39,7 +39,12 @@ extension Replica {
     }
     let made = health.bookRepair.made.take() ?? makeRebuild(piece.base)
     if !made.isAtTarget || !made.isEnd { made.load(piece) }
-    if !made.advance(audit.checkpoints.list, clients.orders) {
+    let hasAdvanced = made.advance(audit.checkpoints.list, clients.orders)
+    if made.orderedLog.engine.isDamaged {
+      health.bookRepair.isReading = false
+      return made.purpose == .check ? endCheck(hasPassed: false) : failAttempt { _ in }
+    }
+    if !hasAdvanced {
       health.bookRepair.made = made
       return read(0)
     }
@@ -283,16 +288,17 @@ extension Replica {
 
 extension Replica {
   mutating func inject(_ damage: DamageKind) {
-    guard health.state.serves else { return }
     switch damage {
+    // A book that a check has stopped must still be able to end its pause.
+    case .pause(let milliseconds):
+      health.damage.pausedUntilMicroseconds =
+        now.monotonicMicroseconds + min(milliseconds, InjectedDamage.pauseMillisecondsMax) * 1_000
+    case _ where !health.state.serves: break
     case .flipBookBit(let seed):
       if let flip = orderedLog.engine.flipBit(seed: seed) { notify(.injected(flip)) }
     case .skipFill: health.damage.skipsNextFill = true
     case .equivocate: equivocations.equivocatesNext = true
     case .lieInAttestation: health.damage.liesNext = true
-    case .pause(let milliseconds):
-      health.damage.pausedUntilMicroseconds =
-        now.monotonicMicroseconds + min(milliseconds, InjectedDamage.pauseMillisecondsMax) * 1_000
     }
   }
 

@@ -126,7 +126,7 @@ extension Replica {
     orderedLog.engine.scrub(&health.scrubbing.cursor, unitsMax: units, &damages)
     if let damage = damages.first {
       reportMismatch(passed: false)
-      return becomeUnsound(.bookDamage) { $0.record(damage) }
+      return becomeUnsound(for: damage)
     }
     if health.scrubbing.cursor.passes > passes { endPass() }
   }

@@ -73,9 +73,12 @@ struct AnswerComparison {
   }
 
   /// - Parameter period: in which the book may have been wrong.
-  /// - Parameter hasUncheckedReads: a client may have read the damage itself, which leaves no trace in any outcome.
-  func result(in period: ClosedRange<UInt64>, hasUncheckedReads: Bool) -> WrongAnswers {
+  /// - Parameter hasReads: a client may have read the damage itself, which leaves no trace in any outcome.
+  /// - Parameter isGuarded: a check has stopped every use of the damage that was found.
+  func result(in period: ClosedRange<UInt64>, hasReads: Bool, isGuarded: Bool) -> WrongAnswers {
     var result = answers
+    // A wrong outcome proves further damage.
+    let hasUncheckedReads = hasReads && (!isGuarded || answers.total > 0)
     let isListWhole = answers.total == answers.orders.count + answers.transfers.count
     if unproven != nil || !isListWhole || hasUncheckedReads { result.uncertain = period }
     return result
@@ -152,20 +155,6 @@ extension Finding {
   mutating func doubtAnswers() { wrongAnswers = WrongAnswers(uncertain: doubtfulPeriod) }
 }
 
-extension BookDifference {
-  /// Whether the books differ in one bit of one quantity or balance. Its parity has then stopped every read of it.
-  var isOneGuardedBit: Bool {
-    guard total + balancesTotal == 1 else { return false }
-    if let balance = balances.first {
-      let (here, other) = (balance.here, balance.other)
-      return (here.free.units ^ other.free.units).nonzeroBitCount
-        + (here.locked.units ^ other.locked.units).nonzeroBitCount == 1
-    }
-    guard let here = orders.first?.here, let other = orders.first?.other else { return false }
-    return (here.openLots ^ other.openLots).nonzeroBitCount + (here.filledLots ^ other.filledLots).nonzeroBitCount == 1
-  }
-}
-
 /// Dates a wrong book, and judges the answers that it has given.
 extension Replica {
   /// A host MUST call this when it answers a client from the book, other than with the outcome of an entry.
@@ -183,15 +172,16 @@ extension Replica {
 
   /// Records what a rebuild has found out about the answers.
   mutating func closeInquiry(with rebuilt: Rebuild) {
-    guard let comparison = rebuilt.answers, let scrubbing = health.bookRepair.inquiry?.scrubbing else { return }
+    guard let comparison = rebuilt.answers, let inquiry = health.bookRepair.inquiry else { return }
     // An only member attests its own checkpoints, even the wrong ones.
     let agreed = min(health.bookRepair.lastGood, comparison.hasCheckpointDiffered ? comparison.sharedThrough : .max)
-    let check = scrubbing.newestCheck(agreedThrough: agreed)
+    let check = inquiry.scrubbing.newestCheck(agreedThrough: agreed)
     let clean = check?.milliseconds ?? estimatedCleanMilliseconds(agreedThrough: agreed)
-    let hasUncheckedReads = scrubbing.reads > check?.reads ?? 0 && !rebuilt.difference.isOneGuardedBit
+    let hasReads = inquiry.scrubbing.reads > check?.reads ?? 0
+    let isGuarded = (inquiry.damage ?? rebuilt.bookDamage)?.isGuarded == true
     changeCurrent {
       $0.cleanMilliseconds = clean
-      $0.wrongAnswers = comparison.result(in: $0.doubtfulPeriod, hasUncheckedReads: hasUncheckedReads)
+      $0.wrongAnswers = comparison.result(in: $0.doubtfulPeriod, hasReads: hasReads, isGuarded: isGuarded)
     }
   }
 
@@ -215,6 +205,8 @@ extension Replica {
 final class Inquiry {
   let comparison: AnswerComparison
   let scrubbing: Scrubbing
+  /// Nil if only a hash has shown that the book is wrong.
+  var damage: BookDamage?
 
   init(comparison: AnswerComparison, scrubbing: Scrubbing) {
     self.comparison = comparison

@@ -188,13 +188,13 @@ struct OrderedLog: ~Copyable {
   }
 
   /// Applies, in sort-key order, at most `count` pending entries with timestamps up to `limit`. Stops early once the
-  /// entries have cost `effortMax`.
+  /// entries have cost `effortMax`, and after an entry that has met damaged memory.
   /// - Precondition: no pending entry sorts before an applied entry. If one does, call `rollBack` first.
   /// - Returns: the number of entries applied.
   mutating func apply(through limit: Stamp, atMost count: Int, effortMax: Int = .max) -> Int {
     let effortEnd = effort + min(effortMax, .max - effort)
     var done = 0
-    while done < count, effort < effortEnd {
+    while done < count, effort < effortEnd, !engine.isDamaged {
       // Find the log whose next entry has the smallest key. Its entries can be applied up to `bound`, the smallest next
       // key of any other log.
       var lowest = OrderKey(stamp: limit, origin: OriginIndex(UInt32.max))
@@ -225,7 +225,7 @@ struct OrderedLog: ~Copyable {
       let end = first + min(count, available)
       var mark = engine.undoMark
       var (work, foreignWork) = (engine.work, engine.foreignWork)
-      while position < end, entries[position].key < bound, effort < effortEnd {
+      while position < end, entries[position].key < bound, effort < effortEnd, !engine.isDamaged {
         let entry = entries + position
         let sequence = entry.pointee.entryDot.sequence
         if sequence > preparedThrough[index] {
@@ -357,7 +357,8 @@ struct OrderedLog: ~Copyable {
   }
 
   /// Runs `body` on the book as of the last final entry: rolls back the tentative entries, calls `body`, and applies
-  /// them again. The only lasting change is to the statistics `checkpointRollbacks` and `checkpointUndone`.
+  /// them again. The only lasting change is to the statistics `checkpointRollbacks` and `checkpointUndone`, unless the
+  /// book turns out to be damaged: the entries then stay unapplied.
   /// - Complexity: O(tail), plus the cost of `body`.
   mutating func withFinalBook<Result>(_ body: (inout MatchingEngine) -> Result) -> Result {
     let depth = tail.count
@@ -368,6 +369,7 @@ struct OrderedLog: ~Copyable {
     // All other unapplied entries sort after the entries that were just undone, so this reapplies exactly the undone
     // ones.
     let reapplied = apply(through: Stamp(UInt64.max), atMost: depth)
+    if engine.isDamaged { return result }
     precondition(reapplied == depth, "the tail is visible")
     (counters, version) = before
     counters.checkpointRollbacks += 1

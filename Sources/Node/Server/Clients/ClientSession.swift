@@ -162,11 +162,17 @@ final class ClientSession {
 struct ClientCall {
   let session: ClientSession
   let number: UInt64
+  /// Set if the answer depends on the book. A read can itself meet damage, so the book must still serve after it.
+  var bookOwner: ReplicaDriver?
 
   var isOpen: Bool { !session.isClosed }
+  private var isBookWrong: Bool { bookOwner?.runtime.replica.healthState.serves == false }
 
-  func answer(_ answer: QueryAnswer) { session.send(.answer(request: number, answer)) }
-  func refuse(_ refusal: RequestRefusal) { session.refuse(number, refusal) }
+  func answer(_ answer: QueryAnswer) {
+    if isBookWrong { refuse(.rebuilding) } else { session.send(.answer(request: number, answer)) }
+  }
+
+  func refuse(_ refusal: RequestRefusal) { session.refuse(number, isBookWrong ? .rebuilding : refusal) }
   func refuse(_ code: RefusalCause, _ text: String) { refuse(RequestRefusal(code, text)) }
 
   /// - Parameter answer: nil if it is too long for a frame.

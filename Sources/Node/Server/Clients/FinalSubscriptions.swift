@@ -197,6 +197,8 @@ final class FinalSubscriptions {
   func look(at book: borrowing MatchingEngine, stamp: Stamp, unstoredFrom: Stamp?) {
     for subscription in exchange(&stale, with: [:]).values {
       let funds = subscription.funds?.look(at: book, stamp: stamp, unstoredFrom: unstoredFrom)
+      // The next turn drops all subscribers.
+      if book.isDamaged { return }
       let catalog = subscription.catalog?.look(at: book)
       noteIfStale(subscription)
       for update in funds ?? [] { turn(of: subscription)?.queue(update, for: subscription) }

@@ -86,6 +86,8 @@ final class SubscriptionHandler: NodePart {
   private func publish(_ round: MarketRound, to subscription: MarketSubscription) {
     for listing in round.listings {
       let messages = subscription.messages(of: round, listing, &replica)
+      // The round may have met damage. The next turn then drops all subscribers.
+      guard replica.healthState.serves else { return }
       for message in messages { subscription.call.session.send(message) }
     }
   }

@@ -133,6 +133,7 @@ final class PayoutLock: NodePart {
         + "this booking with `rialto account set`. The id stays unused"
     }
     let balances = withdrawal.from.map { account in replica.withBook { $0.balances(of: account) } } ?? []
+    guard replica.healthState.serves else { return RequestRefusal.rebuilding.text }
     let balance = balances.first { $0.asset == withdrawal.asset }
     guard balance?.free ?? .zero < withdrawal.amount else { return nil }
     return "only \(balance?.free ?? .zero) is free, and \(balance?.locked ?? .zero) locked; first repeat the account's "

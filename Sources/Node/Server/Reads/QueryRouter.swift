@@ -49,10 +49,12 @@ final class QueryRouter: NodePart {
   }
 
   func receive(_ query: Query, _ call: ClientCall) {
+    let needs = quorum.needs(of: query, for: call.session)
+    let call = ClientCall(session: call.session, number: call.number, bookOwner: needs.book > .wrong ? driver : nil)
     let read = ClientRead(query: query, call: call) { [self] in
       answer(ClientRead(query: query, call: call, answerConfirmed: nil), $0)
     }
-    reads.admit(quorum.needs(of: query, for: call.session), call) { [self] in answer(read, $0) }
+    reads.admit(needs, call) { [self] in answer(read, $0) }
   }
 
   /// - Precondition: the node meets the query's `needs`.

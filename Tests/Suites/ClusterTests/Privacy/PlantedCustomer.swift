@@ -48,11 +48,13 @@ struct PlantedCustomer: Sendable {
     }
     try await client.done(.transfer(Transfer(.deposit, Self.dollars, of: Self.number, id: Self.depositName)))
     _ = try await [client, damaged].quiet()
+    try await damaged.repairing { try await damaged.inject(.corrupt(.bitflipBalance, seed: 1)) }
+    let withdrawal = Transfer(.withdrawal, 1, of: Self.number, id: Self.withdrawalName)
+    _ = try await client.outcome(of: withdrawal)
+    _ = try await [client, damaged].quiet()
     try await damaged.repairing {
-      try await damaged.inject(.corrupt(.bitflipBalance, seed: 1))
-      // Only the damaged book has this much.
-      var withdrawal = Transfer(.withdrawal, 0, of: Self.number, id: Self.withdrawalName)
-      withdrawal.amount = Amount(units: Amount(whole: Self.dollars).units + 1)
+      // Only the damaged book pays it out again.
+      try await damaged.flipID(ofTransfer: 2)
       _ = try await client.outcome(of: withdrawal)
       _ = try await [client, damaged].quiet()
     }
@@ -75,6 +77,17 @@ struct PlantedCustomer: Sendable {
 }
 
 extension RialtoClient {
+  /// Damages the id under which the node remembers a transfer, and no other.
+  /// - Parameter number: from 1, in the order of the log.
+  func flipID(ofTransfer number: Int) async throws {
+    for seed in UInt64(0)..<100 {
+      if try await flip(.transfer, seed: seed).hasSuffix("transfer \(number)") { return }
+      // The same flip again mends it.
+      _ = try await flip(.transfer, seed: seed)
+    }
+    Issue.record("the node has no transfer \(number)")
+  }
+
   /// Damages the node, and waits until it has repaired that.
   func repairing(_ damage: () async throws -> Void) async throws {
     let before = try await briefStatus().findingsTotal

@@ -81,9 +81,10 @@ struct FieldDamage: Sendable, CustomStringConvertible {
       Self("OrderSlot.sequence", isKey: true) { flip(&$0[.plain].sequence, bit: 20) },
       Self("OrderSlot.packed origin", isKey: true) { flip(&$0[.plain].packed, bit: 5) },
       Self("OrderSlot.packed flags") { flip(&$0[.plain].packed, bit: 21) },
-      Self("Level.sum") { flip(&$0.ladder.pages[$0[.plain].level].total) },
+      Self("Level.sumLow") { flip(&$0.ladder.pages[$0[.plain].level].total) },
+      Self("Level.sumHigh") { flip(&$0.ladder.pages[$0[.plain].level].total, bit: 64) },
       Self("Level.count") { flip(&$0.ladder.pages[$0[.plain].level].count, bit: 1) },
-      Self("LevelPages.hidden") { $0.ladder.pages.hide($0[.iceberg].level, 1) },
+      Self("LevelPages.hidden") { flip(&$0.ladder.pages.hidden.address($0[.iceberg].level).pointee) },
       Self("LevelPage.number", isKey: true) {
         flip(&$0.ladder.pages[page: $0[.plain].level / LevelPages.width].number, bit: 1)
       },

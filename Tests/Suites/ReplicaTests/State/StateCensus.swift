@@ -29,7 +29,7 @@ enum StateCensus {
   private static let structure = [
     "MatchingEngine": "index", "BookTable": "count byDot mask recentDot", "Trail": "oldest newest movedTicks",
     "PriceLadder": "cells bits far windows", "PriceLadder.Row": "base reach cells farPages farHits spareWindow filling",
-    "PriceLadder.SideRow": "top best words filling", "LevelPages": "marks free used idle idleStart idleSince",
+    "PriceLadder.SideRow": "top best words", "LevelPages": "marks free used idle idleStart idleSince",
     "Level": "ends", "LevelPage": "row marked", "OrderStore": "free used",
     "OrderSlot": "level previous next clientRecord terms", "OrderTerms": "expiryIndex secondRecord",
     "AccountIndex": "links table mixer", "AccountIndex.Group": "first orders link",
@@ -45,7 +45,7 @@ enum StateCensus {
   /// Kept hashes and checksums. No outcome depends on them, and a wrong hash shows in a digest or a checkpoint.
   private static let hashes = [
     "MatchingEngine": "hasher", "Book": "tries hash isDirty listingChecksum", "Trail": "checksum trie",
-    "LevelPages": "blocks dirty",
+    "LevelPages": "blocks dirty", "LevelPage": "parity", "Level": "checksum", "PriceLadder.SideRow": "bestKeyCopy",
     "OrderSlot": "block", "OrderTerms": "parity", "ClientIDIndex": "unchangedBelow", "ClientIDRecord": "parity",
     "NameLists": "isDirty hasBlocks changed", "NameLists.Ends": "checksum", "ListRecord": "mix parity",
     "Ledger": "dirty checksum", "BalanceSlot": "mix isDirty parity", "AssetSlot": "trie",
@@ -59,10 +59,10 @@ enum StateCensus {
     "MatchingEngine": """
     undoLog lastKey settledSecond settledRecords triggered seam passedByAddress vanishedLevels awaited progress lookedAt
     foreignWork formerTurns formerListings formerLimits formerTerms formerPending undecidedLegs dueExitLots
-    triggerKeys refreshed ownersWork formerRetentions
+    triggerKeys refreshed ownersWork formerRetentions latch
     """,
-    "LevelPages": "changed changeMarks", "ClientIDIndex": "pinnedFrom", "NameLists": "formerNexts withheld",
-    "ListRecord": "formerPlace", "Ledger": "formerTotals scan", "BalanceSlot": "formerPlace",
+    "LevelPages": "changed changeMarks latch", "ClientIDIndex": "pinnedFrom", "NameLists": "formerNexts withheld",
+    "ListRecord": "formerPlace", "Ledger": "formerTotals scan latch", "BalanceSlot": "formerPlace",
   ]
 
   /// Every `Type.field` below the engine that is in none of the tables above.
