@@ -52,7 +52,7 @@ extension MatrixItems {
 }
 
 extension MatrixRead {
-  /// - Parameter line: `NODE` and `HEALTHY` stand for addresses, and `FILE` for a new file. Without `NODE` it gets
+  /// - Parameter line: `NODE` and `HEALTHY` stand for two nodes, and `FILE` for a new file. Without `NODE` it gets
   ///   `--to`.
   static func command(
     _ line: String, _ denial: Denial = .needsMajority, only: Set<String>? = nil, without: Set<String> = []
@@ -60,7 +60,7 @@ extension MatrixRead {
     MatrixRead(.command, line, denial) { node in
       let words = try (line.contains("NODE") ? line : line + " --to NODE").split(separator: " ").map {
         try $0.replacingOccurrences(of: "NODE", with: "\(node.cluster.address(node.name))")
-          .replacingOccurrences(of: "HEALTHY", with: "\(node.cluster.address("n1"))")
+          .replacingOccurrences(of: "HEALTHY", with: "\(node.cluster.address(node.name == "n1" ? "n2" : "n1"))")
           .replacingOccurrences(of: "FILE", with: node.cluster.directory(UUID().uuidString))
       }
       let process = try RialtoProcess(words)
