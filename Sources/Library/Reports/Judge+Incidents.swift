@@ -27,7 +27,8 @@ extension Judge {
     let advice = majorityAdvice
     for index in all.indices {
       all[index].summary = heading(all[index], of: [all[index].node])
-      guard let advice, all[index].isOpen, all[index].isOfBook else { continue }
+      // A node's own scrubber finds damaged memory, whatever the majority says.
+      guard let advice, all[index].isOpen, all[index].isOfBook, all[index].reason != .memory else { continue }
       all[index].step = advice.step
       all[index].next = advice.next
     }
@@ -146,6 +147,11 @@ extension Judge {
   private var majorityAdvice: (step: ClusterVerdict.Step, next: String)? {
     if let advice = inspection.restoreAdvice { return (.restore, advice) }
     guard let right = outvoted.first else { return nil }
+    if right.finding.state == "unreconciled", outvoting.isEmpty,
+      up.contains(where: { $0.status.serves && $0.node.repair(after: right.finding)?.endedAt != nil })
+    {
+      return (.restart, "the other nodes have repaired their books since; restart \(label(right.node))")
+    }
     return (.compare, "keep the directory of \(label(right.node)), and run `rialto diff`, which replays the log")
   }
 

@@ -70,6 +70,24 @@ import Testing
     #expect(finding.text().contains("; wrong final answers for order \(orders[1]), order \(maker); repaired"))
   }
 
+  /// The log keeps the majority's wrong attestations, but their authors have agreed since.
+  @Test func theRightNodeReturnsOnceTheMajorityHasRepairedItself() throws {
+    let market = try Market()
+    let cluster = market.cluster
+    for index in 1...2 {
+      cluster.give(.inject(.pause(milliseconds: 60_000)), to: index)
+      #expect(cluster.nodes[index].replica.flip(.instrument, seed: 1) != nil)
+    }
+    market.send([market.order(.buy, lots: 2)])
+    cluster.run(milliseconds: 12_000)
+    try #require(cluster.nodes[0].replica.healthState == .unreconciled)
+    for index in 1...2 { cluster.give(.inject(.pause(milliseconds: 0)), to: index) }
+    cluster.run(milliseconds: 12_000)
+    cluster.restart(0)
+    cluster.run(milliseconds: 12_000)
+    #expect(cluster.nodes.map { $0.replica.healthState } == [.sound, .sound, .sound])
+  }
+
   @Test func namesTransfersByTheirIDs() throws {
     let market = try Market()
     let (asset, id) = try (#require(Asset("USD")), #require(TransferID("d-1")))

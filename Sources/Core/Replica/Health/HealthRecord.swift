@@ -110,10 +110,12 @@ struct Disputes: Sendable {
   }
 
   /// An attestation of one checkpoint that more than half of the members share and that contradicts this node.
-  func majority(in view: View) -> Contrary? {
+  /// A member does not count if it has agreed with that checkpoint or a later one since.
+  func majority(in view: View, _ checkpoints: borrowing CheckpointKeeper) -> Contrary? {
     for (index, one) in contraries.enumerated().reversed() {
       var members: [OriginIndex] = []
       for other in contraries[...index] where other.number == one.number && other.theirs == one.theirs {
+        guard checkpoints.attested(by: other.origin) < other.number else { continue }
         if view.contains(other.origin), !members.contains(other.origin) { members.append(other.origin) }
       }
       if members.count >= view.majority { return one }

@@ -115,8 +115,10 @@ extension Replica {
   /// agrees with it, the others are wrong. Otherwise it must check itself.
   private mutating func judge() {
     guard !health.disputes.contraries.isEmpty, !health.isStopped else { return }
+    // A rebuilt book catches up first, since the members that contradicted it may have repaired their own books since.
+    guard health.state.serves || viewStamp >= gossip.frontier.final else { return }
     let micros = now.monotonicMicroseconds
-    if let contrary = health.disputes.majority(in: view) {
+    if let contrary = health.disputes.majority(in: view, audit.checkpoints) {
       health.disputes.contraries.removeAll()
       if health.state.serves {
         return becomeUnsound(.contradicted) {
