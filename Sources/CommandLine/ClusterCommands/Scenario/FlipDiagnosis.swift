@@ -23,26 +23,15 @@ struct FlipDiagnosis: Sendable {
   var isGood: Bool { repaired != nil }
 
   init(flipping victim: RialtoClient, comparedWith sound: RialtoClient) async throws {
-    let waitMilliseconds = UInt64(Self.secondsMax) * 1_000
     // The node would repair itself before `diff` has looked.
-    try await victim.inject(.pause(milliseconds: waitMilliseconds))
+    try await victim.inject(.pause(milliseconds: UInt64(Self.secondsMax) * 1_000))
     flip = try await victim.inject(Self.fault)
     let comparison = Comparison(
       NodeSource(client: sound, address: sound.address), NodeSource(client: victim, address: victim.address))
-    if let order = try await comparison.report().divergence.book?.orders.left?.resting {
-      // A node keeps the hash of an order until the order changes.
-      let amend = Amend(
-        account: order.account, target: .dot(order.dot), priceTicks: order.priceTicks, quantityLots: nil,
-        forfeitsPriority: true)
-      let owner = try await NodeConnector.connect(to: sound.address, account: order.account)
-      if case .accepted(let entry) = try await owner.submit([Command.amend(amend)])[0] {
-        for node in [sound, victim] { try await node.waitUntilFinal(entry, timeoutMilliseconds: waitMilliseconds) }
-      }
-      await owner.close()
-    } else {
+    diff = try await comparison.report()
+    if diff.divergence.order == nil {
       Output.note("diff has not found the order: a huge book hides it until the node has scrubbed that part")
     }
-    diff = try await comparison.report()
     request = ClusterDiff.Request(places: [.node(sound.address)], isWhole: true)
     try await victim.inject(.pause(milliseconds: 0))
   }

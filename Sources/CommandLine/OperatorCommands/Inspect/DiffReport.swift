@@ -239,6 +239,9 @@ package struct DiffReport: Sendable {
     if let other = difference.other { return lines + section("differs in", other) }
     guard let level = difference.level else { return lines }
     lines += section("level", text.text(level))
+    if let hashes = difference.levelHashes, hashes.left != hashes.right {
+      lines += section("its hash", "") + pair(hashes.left?.prefix(16), hashes.right?.prefix(16))
+    }
     if difference.orders.left != nil || difference.orders.right != nil {
       let dot = (difference.orders.left ?? difference.orders.right)?.resting.dot
       lines += section("order", "\(dot.map { "\($0)" } ?? "")")

@@ -126,6 +126,8 @@ package struct Divergence: Sendable {
     package var level: LevelName?
     package var levels = Pair<HashedLevel>(nil, nil)
     package var orders = Pair<ComparedOrder>(nil, nil)
+    /// The level's hashes, computed from its orders. Only if the cached book hashes hide the difference.
+    package var levelHashes: Pair<Hash256>?
     /// Levels and orders that differ besides the first.
     package var otherLevels = 0
     package var otherOrders = 0

@@ -97,6 +97,11 @@ extension DivergenceSearch {
       divergence.book?.level = level
       divergence.book?.orders = order
       divergence.book?.otherOrders = differing.count - 1
+      if divergence.book?.roots.left == divergence.book?.roots.right,
+        case (.level(let one?), .level(let other?)) = try await ask(pair, { .level(book: $0, level) })
+      {
+        divergence.book?.levelHashes = Divergence.Pair(one.hash, other.hash)
+      }
       return true
     }
     if divergence.book?.state.isEmpty != false {
