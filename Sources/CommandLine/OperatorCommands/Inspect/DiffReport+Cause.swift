@@ -27,7 +27,10 @@ extension DiffReport {
     /// - Parameter canRepair: false if the end of a log may be lost. The file cannot say what was acknowledged.
     func adviceToFetch(for name: String, canRepair: Bool = true) -> (ClusterVerdict.Step, String) {
       if let home {
-        return (.restart, "run `rialto cluster up\(home.option)`: \(name) then fetches what it lacks from its peers")
+        return (
+          .restart,
+          "run `rialto cluster up\(home.option)`: \(name) then fetches what it lacks from its peers, if it has any"
+        )
       }
       guard canRepair, let peer else {
         return (.repair, "start its node and the other members: it then fetches what it lacks from them")

@@ -72,7 +72,9 @@ struct FindingFormatter {
         quantityLots: fill.quantityLots)
     }
     report.fillText = missedFill(of: finding)
-    report.item = finding.balances.first.map { balance in
+    // After other damage, such as a wrong fee, a balance that differs is an effect and not the cause.
+    let balance = finding.damage == nil || finding.damage == .balances ? finding.balances.first : nil
+    report.item = balance.map { balance in
       let (here, rebuilt) = (balance.here, balance.other)
       return "\(here.asset) of account \(here.account) had \(here.free) free and \(here.locked) locked instead of "
         + "\(rebuilt.free) and \(rebuilt.locked)"
