@@ -120,7 +120,10 @@ import Testing
       }
       try await start(cluster, "n3")
       let found = try await repaired(cluster, "n3")
-      #expect(found.allSatisfy { $0.cause == "log_damage" && $0.text.contains("fetched again from peers") })
+      // Entries after the newest snapshot make the node rejoin under a new origin, which is a finding of its own.
+      let damage = found.filter { $0.cause != "lost_data" || place == .begin || place == .middle }
+      #expect(
+        damage.allSatisfy { $0.cause == "log_damage" && $0.text.contains("fetched again from peers") }, "\(found)")
       try await expectSound(cluster, "n3")
     }
   }

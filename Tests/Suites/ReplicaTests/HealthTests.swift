@@ -193,7 +193,7 @@ import Testing
     #expect(finding.mine != finding.theirs && finding.mine != .zero, "\(finding)")
     #expect(finding.theirs == right.hash || finding.theirs == right.bookHash, "\(finding)")
     #expect(finding.text().contains("cannot be reconciled after \(BookRepair.attemptsMax) attempts"))
-    #expect(finding.text().contains("does not lead to the majority's hash; stop this node"))
+    #expect(finding.text().contains("the majority may be wrong; keep this node's directory"))
     // It tries no more, serves nothing, and the others do not mind.
     let attempts = victim.replica.findings.findings.last?.attempts
     cluster.run(milliseconds: 30_000)

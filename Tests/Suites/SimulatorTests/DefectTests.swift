@@ -161,7 +161,7 @@ import Testing
       checkers: ["damage"]),
     Known(
       testDescription: "a book that is called rebuilt as it is", defect: .rebuildsNothing, profile: .damage, first: 2,
-      checkers: ["damage", "convergence", "checkpoint", "shadow", "conservation", "fills"]),
+      checkers: ["damage", "convergence", "checkpoint", "shadow", "conservation", "fills", "liveness"]),
     Known(
       testDescription: "a repair of one damaged batch, not of its neighbours", defect: .believesNextBatch,
       profile: .damage, first: 9, checkers: ["damage", "liveness"]),

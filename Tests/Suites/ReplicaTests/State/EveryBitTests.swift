@@ -45,13 +45,14 @@ import Testing
   /// An engine with the market, none of whose entries is settled.
   private final class Venue {
     var engine = MatchingEngine()
-    private(set) var market: FlipMarket!
+    private var placed: FlipMarket?
     private var requests: [[EngineCommand]] = []
     private var setUp: [EngineCommand] = []
     private var tape = EventTape()
     private var stamp = Stamp(milliseconds: 1_700_000_000_000)
     private var start: UInt64 = 0
 
+    var market: FlipMarket { placed! }
     var useCount: Int { requests.count + FlipMarket.readCount + 3 }
 
     /// - Parameter original: its commands spare the time of making them again.
@@ -61,9 +62,9 @@ import Testing
       engine.tracksChangedLevels = true
       if let original {
         _ = apply(original.setUp)
-        market = original.market
+        placed = original.market
       } else {
-        market = FlipMarket(milliseconds: stamp.milliseconds) { commands in
+        placed = FlipMarket(milliseconds: stamp.milliseconds) { commands in
           setUp += commands
           return apply(commands)
         }
