@@ -265,7 +265,7 @@ def corrupt(screen):
     verdict.expect_verdict(screen, "repaired", "n2")
     verdict.expect_differing_order(screen, "n2")
     expect(screen("[data-name=n2] .damage")).to_be_visible()
-    expect(screen("#damage")).to_contain_text(re.compile("Corruption at n2: repaired.*(BTC|ETH)-USD", re.DOTALL))
+    expect(screen("#damage")).to_contain_text(re.compile(r"Corruption at n2: repaired.*order \d+-\d+ had"))
     screen.until("one hash", lambda: len(set(screen(".hash").all_text_contents())) == 1)
 
 
