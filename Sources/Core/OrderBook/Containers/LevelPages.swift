@@ -5,7 +5,7 @@ struct LevelPage {
   var row: UInt32 = 0
   /// Levels with marks, and one more while the page is in use.
   var marked: UInt16 = 0
-  /// Of `number`, which never changes.
+  /// The parity of `number`, which never changes.
   var parity: UInt16 = 0
 
   var isUsed: Bool { marked != 0 }

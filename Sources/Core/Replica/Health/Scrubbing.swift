@@ -45,7 +45,7 @@ struct Scrubbing: Sendable {
     min(whole, unitsPerIntervalMax) * microseconds * 9 / 8 / pass + 1
   }
 
-  /// The units of work to do now: the budget, and at least so many that a pass takes `passMicroseconds`.
+  /// The units of work to do now: the budget, or more if a pass would otherwise take longer than `passMicroseconds`.
   ///
   /// Each applied entry costs the budget one unit. So a busy node spends no more than its interval demands.
   /// - Parameter applications: how many entries the replica has applied so far.
