@@ -72,9 +72,13 @@ def only_the_wrong_node(first: Screen) -> None:
             screen.page.set_viewport_size({"width": width, "height": height})
             expect(screen("#strip b")).to_have_text(["n1", "n2", "n3", "n4", "n5"])
             expect(screen("#strip")).to_be_in_viewport(ratio=1)
-        for node, kind in ("n2", "skip-fill"), ("n4", "alter-entry"):
-            rialto("cluster", "corrupt", node, "--kind", kind, "--dir", start["directory"])
+        corrupt = ["cluster", "corrupt", "--dir", start["directory"]]
+        # A node that first hears the right hash from a majority repairs its book, and never publishes the wrong one.
+        rialto(*corrupt, "n2", "--kind", "skip-fill", "--keep", "10m")
         expect(screen("#findings")).to_contain_text("published a wrong hash")
+        # This only ends the delay, since the demo has no cancel-after to corrupt.
+        rialto(*corrupt, "n2", "--kind", "bitflip-deadline", "--keep", "1ms", check=False)
+        rialto(*corrupt, "n4", "--kind", "alter-entry")
         expect(screen("#damage h3")).to_have_text(["◆ Corruption at n2: repaired", "◆ Corruption at n4: repaired"])
         expect(screen("#strip [data-damaged=true] b")).to_have_text(["n2", "n4"])
         expect(screen("#nodes [data-damaged=true]")).to_have_count(2)
