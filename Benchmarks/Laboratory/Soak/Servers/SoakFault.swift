@@ -35,6 +35,5 @@ enum SoakFault: String, CaseIterable, Sendable {
   var needsMachine: Bool { delaysDisk || cutsPower || isOneWay }
   /// Whether it cannot spare the first node and the gateway.
   var endsMeasuredProcess: Bool { [.blackout, .gatewayKill, .rollingRestart].contains(self) }
-  var needsUpgrade: Bool { self == .flip || delaysDisk || cutsPower }
   var leastTime: Duration { .seconds(self == .absence ? SoakServers.keepSeconds + 15 : 0) }
 }

@@ -45,7 +45,8 @@ struct SoakFaults: Sendable {
   }
 
   private func isPossible(_ kind: SoakFault) -> Bool {
-    .now + kind.leastTime < start + .seconds(seconds) && (servers.isUpgraded || !kind.needsUpgrade)
+    // The previous release gives false answers after a flip.
+    .now + kind.leastTime < start + .seconds(seconds) && (servers.isUpgraded || kind != .flip)
       && (servers.nodes[0].machine != nil || !kind.needsMachine) && !(isMeasuring && kind.endsMeasuredProcess)
   }
 
