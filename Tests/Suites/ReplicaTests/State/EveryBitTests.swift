@@ -42,6 +42,18 @@ import Testing
     #expect(noticed > 0)
   }
 
+  /// `diff` copies the book as it is, and must end no node.
+  @Test(arguments: FlipMarket.mainTargets + FlipMarket.otherTargets)
+  func aDamagedBookCanBeCopied(target: FlipMarket.Target) {
+    let original = Venue()
+    for bit in target.bits {
+      let venue = Venue(like: original)
+      target.flip(bit, of: venue.market, in: &venue.engine)
+      for isRaw in [true, false] { _ = BookImage(&venue.engine, isRaw: isRaw) }
+      #expect(venue.engine.damage == nil, "bit \(bit)")
+    }
+  }
+
   /// An engine with the market, none of whose entries is settled.
   private final class Venue {
     var engine = MatchingEngine()
