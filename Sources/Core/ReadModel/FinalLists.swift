@@ -4,7 +4,7 @@ import Primitives
 /// The order lists of the orders in the read model. A list is found through its orders, and is kept as long as any of
 /// them.
 struct FinalLists: ~Copyable {
-  private var rows = Rows<(list: ListState, orders: Int)>()
+  private(set) var rows = MendedRows<(list: ListState, orders: Int)>()
   private var free = FreeSlots()
 
   /// Its `changedStamp` and `isDone` lack the orders that are still in memory.
@@ -27,6 +27,8 @@ struct FinalLists: ~Copyable {
     rows[slot].orders -= 1
     if rows[slot].orders == 0 { free.insert(slot) }
   }
+
+  mutating func seal() { rows.seal() }
 
   /// As in `Rows`.
   mutating func continueCopy(bytes: inout Int) -> Bool { rows.continueCopy(bytes: &bytes) }

@@ -54,7 +54,7 @@ struct FinalOrders: ~Copyable {
   private static var lookahead: Int { 8 }
 
   /// By slot, as is `links`.
-  var records = Rows<FinalOrder>()
+  var records = MendedRows<FinalOrder>()
   private(set) var links = Rows<Link>()
   var owners = Rows<Owner>()
   var lists = FinalLists()
@@ -121,6 +121,7 @@ struct FinalOrders: ~Copyable {
 
   @inline(__always) private mutating func makeSlot(for dot: Dot, owner: Int, changedEntry: UInt64) -> Int {
     let slot = free.takeLowest() ?? grow()
+    records.reuse(slot)
     records.prefetch(slot &+ Self.lookahead / 2)
     byDot.set(dot.slotKey, to: slot)
     links[slot] = Link(key: dot.slotKey, changedEntry: changedEntry, owner: UInt32(truncatingIfNeeded: owner))

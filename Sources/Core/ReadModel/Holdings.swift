@@ -12,7 +12,7 @@ package struct Holding: Equatable, Sendable {
 
 /// The holdings of all accounts, indexed by account slot and instrument slot.
 struct Holdings: ~Copyable {
-  private var all = Rows<Holding>()
+  private(set) var all = MendedRows<Holding>()
   private var index = SlotIndex()
   /// An account's holdings form a list. By account, its newest one; by holding, the one before.
   private var newest = Rows<UInt32>()
@@ -50,6 +50,8 @@ struct Holdings: ~Copyable {
     index.set(Self.key(owner, market), to: slot)
     return slot
   }
+
+  mutating func seal() { all.seal() }
 
   /// As in `Rows`.
   mutating func continueCopy(bytes: inout Int) -> Bool {

@@ -38,7 +38,7 @@ struct MarketRecord: Sendable {
   }
 
   @inline(__always) mutating func add(_ trade: OwnedFill) {
-    recent.fills.append(trade)
+    recent.add(trade)
     let candle = Candle(trade.fill, period: trade.fill.stamp.milliseconds / 1_000)
     if second?.period == candle.period { second?.add(candle) } else { begin(candle, at: trade.fill.stamp) }
   }

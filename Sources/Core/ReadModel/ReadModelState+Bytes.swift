@@ -45,6 +45,7 @@ extension ReadModelState {
       }
       try reader.expectEnd()
     }
+    seal()
   }
 
   private func read(_ reader: inout ByteReader) throws(CodecError) {
@@ -91,7 +92,7 @@ extension ReadModelState {
     for _ in 0..<(try reader.readCount("trades", max: bounds.fillsOfInstrument)) {
       var trade = try reader.readTrade(of: dot)
       if flags & 2 != 0 { trade.fill.fees = try FillFees(maker: reader.readField(), taker: reader.readField()) }
-      markets[slot].recent.fills.append(trade)
+      markets[slot].recent.add(trade)
       fillsKept += 1
     }
     for length in CandleLength.allCases {

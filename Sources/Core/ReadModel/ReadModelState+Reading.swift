@@ -111,7 +111,8 @@ extension ReadModelState {
       found += fills.suffix(count)
     }
     let first = all.forgotten.number
-    all.fills.append(contentsOf: found.filter { $0.fill.number > first }.sorted { $0.fill.number < $1.fill.number })
+    found = found.filter { $0.fill.number > first }.sorted { $0.fill.number < $1.fill.number }
+    for trade in found { all.add(trade) }
     return all
   }
 

@@ -28,6 +28,7 @@ extension ReadModelState {
       _ = orders.add(FinalOrder(state), owner: owner, changedEntry: entries)
     }
     for list in lists { add(list) }
+    seal()
   }
 
   /// An account placed orders through `position`, the first one at `stamp`.
@@ -36,7 +37,7 @@ extension ReadModelState {
     orders.owners[owner].firstStamp = stamp
   }
 
-  /// Counts a trade through `position`. Trades come in order, and before any `apply`.
+  /// Counts a trade through `position`. Trades come in order, before any `apply`, and `seal` follows them.
   package func replay(_ trade: OwnedFill) {
     record(trade, maker: orders.makeOwner(trade.maker.account), taker: orders.makeOwner(trade.taker.account))
     for dot in [trade.fill.maker, trade.fill.taker] {

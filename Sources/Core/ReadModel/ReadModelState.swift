@@ -131,12 +131,24 @@ package final class ReadModelState {
           let events = rest.take(words: item.pointee.eventsEnd - start)
           start = item.pointee.eventsEnd
           if item.pointee.packed.key > position { applyEntry(item, events, &news) }
-          if (index + 1).isMultiple(of: Self.entriesPerTrim) { orders.trim(to: bounds) }
+          if (index + 1).isMultiple(of: Self.entriesPerTrim) { trimAndSeal() }
         }
       }
     }
-    orders.trim(to: bounds)
+    trimAndSeal()
     return news
+  }
+
+  private func trimAndSeal() {
+    orders.trim(to: bounds)
+    seal()
+  }
+
+  /// Guards the rows that have changed against flipped bits.
+  package func seal() {
+    orders.records.seal()
+    orders.lists.seal()
+    holdings.seal()
   }
 
   /// Prepares for a run with very many events, most of whose cost would be fresh memory.
@@ -294,6 +306,8 @@ package final class ReadModelState {
     news.fills.append(stored)
     // Only tables that have lost rows give a read model without an order that trades.
     guard let maker = orders.slot(of: fill.maker), let taker = orders.slot(of: fill.taker) else { return distrust() }
+    orders.records.open(maker)
+    orders.records.open(taker)
     let trade = OwnedFill(stored, maker: owner(of: maker), taker: owner(of: taker))
     record(trade, maker: Int(orders.links[maker].owner), taker: Int(orders.links[taker].owner))
     orders.records[maker].count(stored)
@@ -306,6 +320,7 @@ package final class ReadModelState {
   @inline(__always) private func update(
     _ slot: Int, by event: EngineEvent, _ cause: OrderState.Cause, _ room: Int
   ) -> Bool {
+    orders.records.open(slot)
     guard !orders.records[slot].state.status.isTerminal else { return false }
     orders.records[slot].state.apply(event, by: cause)
     orders.touch(slot, entry: entries)
@@ -371,8 +386,8 @@ package final class ReadModelState {
     }
     markets[market].add(trade)
     fillsKept += 1
-    while markets[market].recent.fills.count > bounds.fillsOfInstrument,
-      fillsKept > bounds.fillsNow || markets[market].recent.fills[0].fill.number <= bounds.stored.fills
+    while markets[market].recent.kept.count > bounds.fillsOfInstrument,
+      fillsKept > bounds.fillsNow || markets[market].recent.kept[0].value.fill.number <= bounds.stored.fills
     {
       markets[market].recent.forgetOldest()
       fillsKept -= 1

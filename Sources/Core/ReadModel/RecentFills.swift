@@ -13,14 +13,18 @@ package struct TradeMark: Equatable, Sendable {
 
 /// The newest trades of an instrument or of an account, oldest first, without a gap.
 package struct RecentFills: Sendable {
-  package internal(set) var fills: Deque<OwnedFill> = []
+  package typealias Kept = Mended<18, OwnedFill>
+
+  var kept: Deque<Kept> = []
   /// All trades after this one are here. Zero if no trade is missing.
   package internal(set) var forgotten = TradeMark()
 
-  mutating func add(_ trade: OwnedFill, keeping count: Int) {
-    fills.append(trade)
-    if fills.count > count { forgetOldest() }
+  package var fills: LazyMapCollection<Deque<Kept>, OwnedFill> { kept.lazy.map { $0.value } }
+
+  mutating func add(_ trade: OwnedFill, keeping count: Int = .max) {
+    kept.append(Kept(trade))
+    if kept.count > count { forgetOldest() }
   }
 
-  @inline(__always) mutating func forgetOldest() { forgotten = TradeMark(fills.removeFirst().fill) }
+  @inline(__always) mutating func forgetOldest() { forgotten = TradeMark(kept.removeFirst().value.fill) }
 }

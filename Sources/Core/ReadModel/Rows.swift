@@ -45,13 +45,14 @@ struct Rows<Row>: ~Copyable {
   subscript(slot: Int) -> Row {
     @inline(__always) unsafeAddress { UnsafePointer(address(slot)) }
     @inline(__always) _modify {
-      defer { if _slowPath(slot < copied.count) { Self.repeatWrite(own.base + slot, at: copied.base + slot) } }
+      defer { if _slowPath(slot < copied.count) { Self.copy(1, from: own.base + slot, to: copied.base + slot) } }
       let row = address(slot)
       yield &row.pointee
     }
   }
 
-  @inline(__always) private func address(_ slot: Int) -> UnsafeMutablePointer<Row> {
+  /// A write through it does not reach the copy.
+  @inline(__always) func address(_ slot: Int) -> UnsafeMutablePointer<Row> {
     precondition(UInt(bitPattern: slot) < UInt(bitPattern: own.count), "no such row")
     return own.base + slot
   }
@@ -76,7 +77,7 @@ struct Rows<Row>: ~Copyable {
     let stride = MemoryLayout<Row>.stride
     let more = min(own.count - copied.count, bytes > 0 ? (bytes - 1) / stride + 1 : 0)
     if copied.capacity < own.capacity { copied.grow(to: own.capacity) }
-    (copied.base + copied.count).initialize(from: own.base + copied.count, count: more)
+    Self.copy(more, from: own.base + copied.count, to: copied.base + copied.count)
     copied.count += more
     bytes -= more * stride
     return copied.count == own.count
@@ -85,8 +86,11 @@ struct Rows<Row>: ~Copyable {
   /// Ends the copying, and hands over the rows that were copied.
   mutating func takeCopy() -> Rows { Rows(exchange(&copied, with: Memory())) }
 
-  @inline(never) private static func repeatWrite(_ row: UnsafePointer<Row>, at place: UnsafeMutablePointer<Row>) {
-    place.update(from: row, count: 1)
+  /// Copies padding too, which an `ErrorCode` covers.
+  @inline(never) private static func copy(
+    _ count: Int, from rows: UnsafePointer<Row>, to place: UnsafeMutablePointer<Row>
+  ) {
+    UnsafeMutableRawPointer(place).copyMemory(from: rows, byteCount: count * MemoryLayout<Row>.stride)
   }
 }
 

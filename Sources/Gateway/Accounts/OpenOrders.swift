@@ -1,10 +1,21 @@
 /// An account's open orders. Each is stored once, under its order id; the indexes hold only order ids.
 struct OpenOrders: Sendable {
   /// A boxed state of an order. Orders are large, so growing hash tables and queued lists copy only references.
-  final class Row: Sendable {
-    let order: AccountOrder
+  ///
+  /// Only the mending of a flipped bit changes it, on the gateway's event loop.
+  final class Row: @unchecked Sendable {
+    var stored: AccountOrder
+    private var code: ErrorCode?
 
-    init(_ order: AccountOrder) { self.order = order }
+    init(_ order: AccountOrder) {
+      stored = order
+      code = withUnsafeMutablePointer(to: &stored) { ErrorCode(of: $0) }
+    }
+
+    var order: AccountOrder {
+      withUnsafeMutablePointer(to: &stored) { [code] in code?.mend($0) }
+      return stored
+    }
   }
 
   private var rows: [Dot: Row] = [:]
@@ -23,21 +34,21 @@ struct OpenOrders: Sendable {
   /// - Returns: its previous state.
   mutating func update(_ order: AccountOrder) -> AccountOrder? {
     let (dot, id, isOpen) = (order.dot, order.detail.clientOrderID, !order.detail.status.isTerminal)
-    let before = isOpen ? rows.updateValue(Row(order), forKey: dot) : rows.removeValue(forKey: dot)
+    let before = (isOpen ? rows.updateValue(Row(order), forKey: dot) : rows.removeValue(forKey: dot))?.order
     guard isOpen || before != nil else { return nil }
-    if !isOpen, let instrument = before?.order.instrument {
+    if !isOpen, let instrument = before?.instrument {
       byInstrument[instrument]?.remove(dot)
       // A set never shrinks, and a pass over it costs its capacity.
       if byInstrument[instrument]?.isEmpty == true { byInstrument[instrument] = nil }
     }
     // An amend may have given it another id.
-    if let former = before?.order.detail.clientOrderID, !isOpen || former != id, byClientID[former] == dot {
+    if let former = before?.detail.clientOrderID, !isOpen || former != id, byClientID[former] == dot {
       byClientID[former] = nil
     }
     if isOpen { byInstrument[order.instrument, default: []].insert(dot) }
     if isOpen, !id.isNone { byClientID[id] = dot }
     if order.detail.expiry != .zero { byExpiry[dot] = isOpen ? order.detail.expiry : nil }
-    return before?.order
+    return before
   }
 
   /// In no order.

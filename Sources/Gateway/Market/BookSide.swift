@@ -7,18 +7,21 @@ struct BookSide: Sendable {
     /// Number of the update that changed it last.
     var update: UInt64
   }
+  typealias Kept = Mended<5, Level>
+
   /// Beyond this many open levels, the side keeps the better half and reports the others to clients as removed.
   static let openMax = 2 * ClientLimits.levelsPerSideMax
 
   private let isBid: Bool
-  private(set) var levels: [Level] = []
+  var kept: [Kept] = []
   private(set) var openCount = 0
   /// The node has sent only some of the levels that rank below this, so the side keeps none of them.
   private var rankMin = Int64.min
 
   init(isBid: Bool) { self.isBid = isBid }
 
-  var goneCount: Int { levels.count - openCount }
+  var levels: LazyMapCollection<[Kept], Level> { kept.lazy.map { $0.value } }
+  var goneCount: Int { kept.count - openCount }
   /// The node has more levels than it sent, and few of the sent levels are left.
   var needsMore: Bool { rankMin > .min && openCount < ClientLimits.levelsPerSideMax / 2 }
   var best: Level? { levels.last { $0.quantityLots > 0 } }
@@ -35,15 +38,15 @@ struct BookSide: Sendable {
     var new: [Level] = []
     for change in changes where rank(change.priceTicks) >= rankMin {
       let place = place(of: change.priceTicks)
-      if place < levels.count, levels[place].priceTicks == change.priceTicks {
-        guard levels[place].quantityLots != change.quantityLots else { continue }
-        if levels[place].quantityLots == 0 { openCount += 1 }
+      let level = Level(priceTicks: change.priceTicks, quantityLots: change.quantityLots, update: update)
+      if place < kept.count, case let old = kept[place].value, old.priceTicks == change.priceTicks {
+        guard old.quantityLots != change.quantityLots else { continue }
+        if old.quantityLots == 0 { openCount += 1 }
         if change.quantityLots == 0 { openCount -= 1 }
-        levels[place].quantityLots = change.quantityLots
-        levels[place].update = update
+        kept[place].value = level
         isChanged = true
       } else if change.quantityLots > 0 {
-        new.append(Level(priceTicks: change.priceTicks, quantityLots: change.quantityLots, update: update))
+        new.append(level)
       }
     }
     if new.isEmpty { return isChanged }
@@ -55,8 +58,9 @@ struct BookSide: Sendable {
   /// - Parameter received: all levels, or the best `ClientLimits.levelsPerSideMax`.
   mutating func replace(with received: [MarketLevel], update: UInt64) -> Bool {
     let prices = Set(received.map(\.priceTicks))
-    let gone = levels.filter { $0.quantityLots > 0 && !prices.contains($0.priceTicks) }
-      .map { MarketLevel(priceTicks: $0.priceTicks, quantityLots: 0, orders: 0) }
+    let gone: [MarketLevel] = open.filter { !prices.contains($0.priceTicks) }.map {
+      MarketLevel(priceTicks: $0.priceTicks, quantityLots: 0, orders: 0)
+    }
     rankMin = .min
     let isChanged = change(gone + received, update: update)
     if received.count == ClientLimits.levelsPerSideMax, let last = received.last { rankMin = rank(last.priceTicks) }
@@ -65,40 +69,35 @@ struct BookSide: Sendable {
 
   /// Every client has heard of the levels that went up to this update.
   mutating func forgetGone(through update: UInt64) {
-    levels.removeAll { $0.quantityLots == 0 && $0.update <= update }
+    kept.removeAll { $0.value.quantityLots == 0 && $0.value.update <= update }
   }
 
   private func place(of priceTicks: Int64) -> Int {
-    var (low, high) = (0, levels.count)
-    while low < high {
-      let middle = (low + high) / 2
-      if rank(levels[middle].priceTicks) < rank(priceTicks) { low = middle + 1 } else { high = middle }
-    }
-    return low
+    kept.leadingCount { rank($0.value.priceTicks) < rank(priceTicks) }
   }
 
   /// Merges from the best level on. Levels below all new ones do not move.
   private mutating func insert(_ unsorted: [Level]) {
     let new = unsorted.sorted { rank($0.priceTicks) < rank($1.priceTicks) }
-    var (old, next) = (levels.count, new.count)
-    levels += new
+    var (old, next) = (kept.count, new.count)
+    kept += new.map(Kept.init)
     openCount += new.count
     while next > 0 {
-      let isOld = old > 0 && rank(levels[old - 1].priceTicks) > rank(new[next - 1].priceTicks)
-      levels[old + next - 1] = isOld ? levels[old - 1] : new[next - 1]
+      let isOld = old > 0 && rank(kept[old - 1].value.priceTicks) > rank(new[next - 1].priceTicks)
+      kept[old + next - 1] = isOld ? kept[old - 1] : Kept(new[next - 1])
       if isOld { old -= 1 } else { next -= 1 }
     }
   }
 
   private mutating func keepBest(_ count: Int, _ update: UInt64) {
-    var kept = 0
-    for index in levels.indices.reversed() where levels[index].quantityLots > 0 {
-      kept += 1
-      if kept <= count {
-        rankMin = rank(levels[index].priceTicks)
+    var seen = 0
+    for index in kept.indices.reversed() where kept[index].value.quantityLots > 0 {
+      seen += 1
+      let price = kept[index].value.priceTicks
+      if seen <= count {
+        rankMin = rank(price)
       } else {
-        levels[index].quantityLots = 0
-        levels[index].update = update
+        kept[index].value = Level(priceTicks: price, quantityLots: 0, update: update)
       }
     }
     openCount = count

@@ -46,7 +46,7 @@ extension MarketData {
   /// Trades of a window, from memory if all of them are there.
   /// - Throws: -1001 if no node answers, or it lacks some of them.
   func trades(of asked: Market, _ window: HistoryWindow) async throws(APIError) -> [StoredFill] {
-    if let known = recentTrades[asked.dot]?.answer(window) { return Array(known) }
+    if let known = recentTrades[asked.dot]?.answer(window) { return known }
     guard let client else { throw unreachable }
     do throws(ClientError) {
       guard window.isFromEnd, window.until == HistoryWindow.timeMax else {

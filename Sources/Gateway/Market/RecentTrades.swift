@@ -1,17 +1,21 @@
 /// The newest trades of one instrument, oldest first, without a gap.
 struct RecentTrades: Sendable {
+  typealias Kept = Mended<12, StoredFill>
+
   /// Memory keeps at least this many trades, and at most twice as many.
   static let countMin = HistoryWindow.countMax
 
-  private(set) var trades: [StoredFill] = []
+  var kept: [Kept] = []
   /// All trades of the instrument from this number on are here.
   private var first = UInt64.max
 
+  var trades: LazyMapCollection<[Kept], StoredFill> { kept.lazy.map { $0.value } }
+
   mutating func add(_ newer: some Collection<StoredFill>) {
-    trades += newer
+    kept += newer.lazy.map(Kept.init)
     first = min(first, trades.first?.number ?? .max)
     if trades.count > 2 * Self.countMin {
-      trades.removeFirst(trades.count - Self.countMin)
+      kept.removeFirst(kept.count - Self.countMin)
       first = trades[0].number
     }
   }
@@ -20,23 +24,22 @@ struct RecentTrades: Sendable {
   mutating func fill(from newest: [StoredFill], asked: Int = countMin) {
     // A full memory has more than that, and may have dropped the trades in between.
     guard trades.count < Self.countMin else { return }
-    trades.insert(contentsOf: newest.prefix { $0.number < first }, at: 0)
+    kept.insert(contentsOf: newest.prefix { $0.number < first }.map(Kept.init), at: 0)
     first = newest.count < asked ? 1 : trades[0].number
   }
 
   /// - Returns: nil if some of the window may be missing here.
-  func answer(_ window: HistoryWindow) -> ArraySlice<StoredFill>? {
-    let known = trades.prefix { $0.stamp.milliseconds <= window.until }
-    if window.first > 0 {
-      guard first <= window.first else { return nil }
-      return known.drop { $0.number < window.first }.prefix(window.count)
+  func answer(_ window: HistoryWindow) -> [StoredFill]? {
+    let known = 0..<kept.leadingCount { $0.value.stamp.milliseconds <= window.until }
+    func beginning(where isIn: (StoredFill) -> Bool) -> [StoredFill] {
+      known[known.firstInOrder { isIn(kept[$0].value) }...].prefix(window.count).map { kept[$0].value }
     }
+    if window.first > 0 { return first <= window.first ? beginning { $0.number >= window.first } : nil }
     let oldest = trades.first?.stamp.milliseconds ?? .max
     if window.since > 0 {
-      guard first <= 1 || oldest < window.since else { return nil }
-      return known.drop { $0.stamp.milliseconds < window.since }.prefix(window.count)
+      return first <= 1 || oldest < window.since ? beginning { $0.stamp.milliseconds >= window.since } : nil
     }
     guard first <= 1 || known.count >= window.count else { return nil }
-    return known.suffix(window.count)
+    return known.suffix(window.count).map { kept[$0].value }
   }
 }

@@ -43,8 +43,8 @@ import Testing
     for length in CandleLength.allCases {
       #expect(one.candles(of: Self.instrument, length) == other.candles(of: Self.instrument, length))
     }
-    #expect(
-      one.recentFills(of: Self.instrument).fills.suffix(8) == other.recentFills(of: Self.instrument).fills.suffix(8))
+    let newest = [one, other].map { Array($0.recentFills(of: Self.instrument).fills.suffix(8)) }
+    #expect(newest[0] == newest[1])
   }
 
   @Test(arguments: 1...8 as ClosedRange<UInt64>) func followersHearWhatTheTablesHave(seed: UInt64) throws {

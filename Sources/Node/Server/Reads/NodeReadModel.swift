@@ -181,6 +181,7 @@ extension ReadModelState {
       beginning: beginning.map { TradeMark(number: $0.fills, stamp: $0.stamp) })
     for (account, since) in try store.accounts() { note(account, since: since) }
     try store.forEachFill(after: beginning?.fills ?? 0) { replay($0) }
+    seal()
   }
 
   func candlePage(of instrument: Dot, _ length: CandleLength, before period: UInt64) -> CandlePage {

@@ -288,7 +288,7 @@ struct OrderLookup {
     guard order.fillCount > 0 else { return ([], nil) }
     let (dot, terms) = (order.state.dot, order.state.order)
     let recent = readModel.state.recentFills(of: terms.instrument, for: terms.account)
-    let newest = recent.fills.filter { $0.fill.maker == dot || $0.fill.taker == dot }
+    let newest: [OwnedFill] = recent.fills.filter { $0.fill.maker == dot || $0.fill.taker == dot }
     if newest.count >= order.fillCount { return (newest.suffix(Int(order.fillCount)), nil) }
     // More fills may have been evicted from memory while the history tables were searched.
     let stored = try storedFills(of: dot, through: min(order.state.changedStamp, recent.forgotten.stamp))

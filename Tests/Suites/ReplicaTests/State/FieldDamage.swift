@@ -1,4 +1,5 @@
 import Primitives
+import TestSupport
 
 @testable import OrderBook
 
@@ -27,10 +28,6 @@ struct FieldDamage: Sendable, CustomStringConvertible {
       let offset = MemoryLayout<Value>.offset(of: path)!
       return FieldDamage("\(type).\(name)", isKey: isKey) { reach(&$0) { flip(&$0, bit: 8 * offset + bit) } }
     }
-  }
-
-  private static func flip<Value>(_ value: inout Value, bit: Int = 0) {
-    withUnsafeMutableBytes(of: &value) { $0[bit / 8] ^= 1 << (bit % 8) }
   }
 
   private static var rules: [FieldDamage] {
