@@ -250,6 +250,24 @@ import Testing
     #expect(source["fills"] as? Int ?? 0 > 0)
   }
 
+  @Test func aDirectoryThatHasLostItsDatabaseFoundsNoEmptyCluster() async throws {
+    let key = try await succeed("key @n1").output.trimmingCharacters(in: .newlines)
+    try await succeed("genesis --out @n1/genesis.json --member n1=\(key)")
+    var (node, address) = try await start("n1")
+    try await waitUntilReady(address)
+    try await succeed("funds deposit 1000 USD --account 7 --id d1", to: address)
+    node.signal(SIGTERM)
+    _ = try await node.outcome()
+    for file in try FileManager.default.contentsOfDirectory(atPath: path("n1")) where file.hasPrefix("node.sqlite") {
+      try FileManager.default.removeItem(atPath: path("n1/" + file))
+    }
+    (node, address) = try await start("n1")
+    node.signal(SIGTERM)
+    _ = try await node.outcome()
+    let refused = try await run("restore @n1 --data @new")
+    #expect(refused.code == 2 && refused.errors.contains("holds no entry"), "\(refused)")
+  }
+
   @Test func aRestoreRefusesTheMemberListOfAnEarlierOrLaterCluster() async throws {
     _ = try await unpack("0d73651")
     try await succeed("restore @n1 --data @new")

@@ -51,6 +51,12 @@ package struct Refounding {
     }
     let final = try file.finalStamp()
     let ends = try LogEnds(file, final: final, through: max(final, now))
+    // Even an unused cluster has an entry, which sets its protocol version.
+    guard !ends.heads.isEmpty else {
+      throw Inconclusive(
+        "the copy holds no entry: its node has lost its database, or never had the cluster's data; restore from a "
+          + "backup or from another node's directory")
+    }
     (heads, laterEntries, newestStamp) = (ends.heads, ends.laterEntries, ends.newestStamp)
     // No later entry may fall into a second that a checkpoint has closed.
     let floor = Checkpoint.lastStamp(Checkpoint.number(closing: max(ends.newestStamp, final, last.floor)))
