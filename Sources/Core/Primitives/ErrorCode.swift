@@ -1,6 +1,6 @@
 /// Two parities of a run of words. Together they say which word is damaged, and how.
 ///
-/// It guards the copies that answer reads. Unlike a book, such a copy has no hash and no scrubber, so it mends itself.
+/// It guards long-lived values outside the book. They have no hash and no scrubber, so they mend themselves.
 /// - Source: `docs/internals/protocol.md#corruption`.
 @usableFromInline package struct ErrorCode: Equatable, Sendable {
   private var plain: UInt64 = 0
@@ -38,12 +38,12 @@
     if found == self { return }
     let (error, moved) = (found.plain ^ plain, found.rotated ^ rotated)
     let places = words.indices.filter { Self.rotate(error, by: words.count - 1 - $0) == moved }
-    let isCodeFlipped = error.nonzeroBitCount + moved.nonzeroBitCount == 1
     if places.count == 1 {
       words[places[0]] ^= error
-    } else if !isCodeFlipped {
-      fatalError("this machine's memory has failed; start the program again, and test the memory")
+      return
     }
+    let isCodeFlipped = error.nonzeroBitCount + moved.nonzeroBitCount == 1
+    precondition(isCodeFlipped, "memory has failed beyond repair")
   }
 
   private static func rotate(_ word: UInt64, by bits: Int) -> UInt64 { word &<< bits | word &>> (64 - bits) }
@@ -73,4 +73,12 @@
     }
     set { self = Self(newValue) }
   }
+}
+
+extension Mended: Equatable where Value: Equatable {
+  @inlinable package static func == (one: Self, other: Self) -> Bool { one.value == other.value }
+}
+
+extension Mended: Hashable where Value: Hashable {
+  @inlinable package func hash(into hasher: inout Hasher) { hasher.combine(value) }
 }

@@ -56,7 +56,7 @@ struct FinalOrders: ~Copyable {
   /// By slot, as is `links`.
   var records = MendedRows<FinalOrder>()
   private(set) var links = Rows<Link>()
-  var owners = Rows<Owner>()
+  var owners = MendedRows<Owner>()
   var lists = FinalLists()
   private var byDot = SlotIndex()
   private var byAccount = SlotIndex()

@@ -147,6 +147,7 @@ package final class ReadModelState {
   /// Guards the rows that have changed against flipped bits.
   package func seal() {
     orders.records.seal()
+    orders.owners.seal()
     orders.lists.seal()
     holdings.seal()
   }

@@ -1,6 +1,6 @@
 /// An instrument, with the names and units that the gateway's API uses for it.
 struct Market: Hashable, Sendable {
-  let dot: Dot
+  private(set) var dot: Dot
   private(set) var instrument: Instrument
   /// `BTCUSD` for `BTC-USD`.
   let name: String
@@ -14,7 +14,7 @@ struct Market: Hashable, Sendable {
 
   /// Takes a newer listing of the same instrument.
   mutating func update(_ listing: Listing) {
-    (instrument, status, terms) = (listing.instrument, listing.tradingStatus, listing.terms)
+    (dot, instrument, status, terms) = (listing.dot, listing.instrument, listing.tradingStatus, listing.terms)
   }
 
   /// Changes of prices may be below zero.
@@ -48,8 +48,12 @@ extension AccountOrder {
 /// All instruments, indexed by the names that clients may use. A delisted instrument keeps its names until a new
 /// definition reuses them.
 struct Markets: Sendable {
+  private typealias Kept = Mended<24, Listing>
+
   /// Ascending by entry id.
-  private(set) var includingDelisted: [Market] = []
+  var includingDelisted: [Market] = []
+  /// Their listings. A flipped tick, lot or id would change an order, so each lookup takes those from here.
+  private var listings: [Kept] = []
   /// The same without the delisted ones.
   private(set) var all: [Market] = []
   private var byName: [String: Int] = [:]
@@ -73,6 +77,7 @@ struct Markets: Sendable {
       for key in freeNames { byName[key] = index }
       if self[instrument.symbol]?.status ?? .delisted == .delisted { bySymbol[instrument.symbol] = index }
       byDot[listing.dot] = index
+      self.listings.append(Kept(listing))
       places[instrument.symbol, default: []].append(index)
       // A symbol that is no pair is quoted in ISO 4217's code for no currency.
       includingDelisted.append(
@@ -86,15 +91,21 @@ struct Markets: Sendable {
   }
 
   /// By either form of the name.
-  subscript(_ name: String) -> Market? { byName[name].map { includingDelisted[$0] } }
-  subscript(_ dot: Dot) -> Market? { byDot[dot].map { includingDelisted[$0] } }
-  subscript(_ symbol: Symbol) -> Market? { bySymbol[symbol].map { includingDelisted[$0] } }
+  subscript(_ name: String) -> Market? { byName[name].map(market) }
+  subscript(_ dot: Dot) -> Market? { byDot[dot].map(market) }
+  subscript(_ symbol: Symbol) -> Market? { bySymbol[symbol].map(market) }
   /// As streams call it: in lower case.
   func stream(_ name: some StringProtocol) -> Market? { self[name.uppercased()] }
 
+  private func market(at index: Int) -> Market {
+    var market = includingDelisted[index]
+    market.update(listings[index].value)
+    return market
+  }
+
   /// The other instruments that have had its symbol.
   func namesakes(of market: Market) -> [Market] {
-    places[market.instrument.symbol, default: []].map { includingDelisted[$0] }.filter { $0.dot != market.dot }
+    places[market.instrument.symbol, default: []].map(self.market).filter { $0.dot != market.dot }
   }
 
   /// The order's own instrument if that has had the symbol of `market`; else `market`.

@@ -6,7 +6,7 @@ import Testing
 
 @testable import ReadModel
 
-/// Flips every bit of the read model's orders, lists, holdings and trades in turn, and compares it with a sound twin.
+/// Flips every bit of the read model's accounts, orders, lists, holdings and trades, and compares it with a twin.
 @Suite(.takesTurns) struct FlippedReadModelTests {
   private static let accounts = (1...4).map { AccountID($0) }
 
@@ -27,6 +27,7 @@ import Testing
     try #require(sound.orders.lists.rows.count > 0 && sound.holdings.all.count > 0 && sound.fills > 8)
     for bit in 0..<8 * MemoryLayout<FinalOrder>.size {
       flipEachRow(bit, of: damaged.orders.records)
+      flipEachRow(bit, of: damaged.orders.owners)
       flipEachRow(bit, of: damaged.orders.lists.rows)
       flipEachRow(bit, of: damaged.holdings.all)
       let trade = damaged.markets[0].recent.kept[7]
@@ -51,6 +52,7 @@ import Testing
   private func isSame(_ one: ReadModelState, _ other: ReadModelState) -> Bool {
     (0..<one.orders.records.count).allSatisfy { one.order(at: $0) == other.order(at: $0) }
       && (0..<UInt32(one.orders.lists.rows.count)).allSatisfy { one.orders.lists[$0] == other.orders.lists[$0] }
+      && (0..<one.orders.owners.count).allSatisfy { one.orders.owners[$0].account == other.orders.owners[$0].account }
       && Self.accounts.allSatisfy { one.holdings(of: $0) == other.holdings(of: $0) }
       && one.recentFills(count: 8).fills.elementsEqual(other.recentFills(count: 8).fills)
   }

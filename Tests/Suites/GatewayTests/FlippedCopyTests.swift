@@ -1,10 +1,10 @@
-import RialtoClient
 import TestSupport
 import Testing
 
 @testable import Gateway
+@testable import RialtoClient
 
-/// Flips every bit of a gateway's copy of an order, a level or a trade in turn, and then reads and changes the copy.
+/// Flips every bit of a gateway's copy of an order, a level, a trade, a key or an instrument, and then uses the copy.
 @Suite(.takesTurns) struct FlippedCopyTests {
   @Test func anOpenOrderStaysAsItWas() throws {
     let order = AccountOrder.limit("1-5", .buy, priceTicks: 100, lots: 6, name: "mine")
@@ -38,6 +38,24 @@ import Testing
         side.open.map { [UInt128($0.priceTicks), $0.quantityLots] } == [[20, 2], [15, 7], [10, 1]], "bit \(bit)")
       _ = side.change(levels([20: 0]), update: 3)
       #expect(side.best?.priceTicks == 15 && side.openCount == 2, "bit \(bit)")
+    }
+  }
+
+  @Test func aKeyKeepsItsAccountAndScopes() {
+    let original = AccountKey(key: "bot", secret: [1], account: AccountID(7), scopes: .read)
+    for bit in 0..<8 * MemoryLayout.size(ofValue: original.grant) {
+      var key = original
+      flip(&key.grant, bit: bit)
+      #expect(key.account == AccountID(7) && key.scopes == .read && key == original, "bit \(bit)")
+    }
+  }
+
+  @Test func anInstrumentKeepsItsIDAndItsSteps() {
+    let original = Markets([Listing(dot: Market.bitcoin.dot, instrument: Market.bitcoin.instrument)])
+    for bit in 0..<8 * MemoryLayout<Market>.offset(of: \.name)! {
+      var markets = original
+      flip(&markets.includingDelisted[0], bit: bit)
+      #expect(markets["BTCUSD"] == .bitcoin && markets[Market.bitcoin.dot] == .bitcoin, "bit \(bit)")
     }
   }
 

@@ -15,6 +15,11 @@ public struct AccountKey: Hashable, Sendable {
     public static let orders = Scopes(rawValue: 8)
   }
 
+  struct Grant: Hashable {
+    var account: AccountID
+    var scopes: Scopes
+  }
+
   public static let nameBytesMax = 128
 
   public var key: String
@@ -26,16 +31,23 @@ public struct AccountKey: Hashable, Sendable {
   package private(set) var hmac: HMAC
   /// If this is set, the key can sign only HTTP and WebSocket requests.
   public private(set) var publicKey: AccountPublicKey?
-  public var account: AccountID
-  public var scopes: Scopes
+  public var account: AccountID {
+    get { grant.value.account }
+    set { grant.value.account = newValue }
+  }
+  public var scopes: Scopes {
+    get { grant.value.scopes }
+    set { grant.value.scopes = newValue }
+  }
+  /// A flipped bit here would let the key act for another account.
+  var grant: Mended<2, Grant>
   /// The account's limits. They apply to the account as a whole, whichever of its keys is used.
   public var limits: AccountLimits
 
   public init(key: String, secret: [UInt8], account: AccountID, scopes: Scopes, limits: AccountLimits = .init()) {
     self.key = key
     hmac = HMAC(secret: secret)
-    self.account = account
-    self.scopes = scopes
+    grant = Mended(Grant(account: account, scopes: scopes))
     self.limits = limits
   }
 
