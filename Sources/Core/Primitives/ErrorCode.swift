@@ -1,6 +1,6 @@
 /// Two parities of a run of words. Together they say which word is damaged, and how.
 ///
-/// It guards long-lived values outside the book. They have no hash and no scrubber, so they mend themselves.
+/// It guards long-lived values outside the book. They have no hash and no scrubber, so they repair themselves.
 /// - Source: `docs/internals/protocol.md#corruption`.
 @usableFromInline package struct ErrorCode: Equatable, Sendable {
   private var plain: UInt64 = 0
@@ -12,7 +12,7 @@
   @inlinable package init<Value>(of value: UnsafeMutablePointer<Value>) { self.init(of: Self.words(of: value)) }
 
   /// Undoes a flipped bit, and nearly any other damage to one word. Damage that it cannot locate ends the process.
-  @inlinable package func mend<Value>(_ value: UnsafeMutablePointer<Value>) { mend(words: Self.words(of: value)) }
+  @inlinable package func repair<Value>(_ value: UnsafeMutablePointer<Value>) { repair(words: Self.words(of: value)) }
 
   @inlinable static func words<Value>(of value: UnsafeMutablePointer<Value>) -> UnsafeMutableBufferPointer<UInt64> {
     let count = (MemoryLayout<Value>.size + 7) / 8
@@ -33,7 +33,7 @@
     self.init(of: words)
   }
 
-  @usableFromInline @inline(never) func mend(words: UnsafeMutableBufferPointer<UInt64>) {
+  @usableFromInline @inline(never) func repair(words: UnsafeMutableBufferPointer<UInt64>) {
     let found = ErrorCode(of: words)
     if found == self { return }
     let (error, moved) = (found.plain ^ plain, found.rotated ^ rotated)
@@ -50,7 +50,7 @@
 }
 
 /// A plain value of at most `count` words, which reads as it was written even after a bit has flipped.
-@usableFromInline package struct Mended<let count: Int, Value>: Sendable {
+@usableFromInline package struct SelfRepairing<let count: Int, Value>: Sendable {
   @usableFromInline var words: InlineArray<count, UInt64>
   @usableFromInline var code: ErrorCode
 
@@ -67,7 +67,7 @@
     get {
       var words = words
       return withUnsafeMutablePointer(to: &words) {
-        code.mend($0)
+        code.repair($0)
         return UnsafeRawPointer($0).loadUnaligned(as: Value.self)
       }
     }
@@ -75,10 +75,10 @@
   }
 }
 
-extension Mended: Equatable where Value: Equatable {
+extension SelfRepairing: Equatable where Value: Equatable {
   @inlinable package static func == (one: Self, other: Self) -> Bool { one.value == other.value }
 }
 
-extension Mended: Hashable where Value: Hashable {
+extension SelfRepairing: Hashable where Value: Hashable {
   @inlinable package func hash(into hasher: inout Hasher) { hasher.combine(value) }
 }

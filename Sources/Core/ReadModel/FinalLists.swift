@@ -4,7 +4,7 @@ import Primitives
 /// The order lists of the orders in the read model. A list is found through its orders, and is kept as long as any of
 /// them.
 struct FinalLists: ~Copyable {
-  private(set) var rows = MendedRows<(list: ListState, orders: Int)>()
+  private(set) var rows = SelfRepairingRows<(list: ListState, orders: Int)>()
   private var free = FreeSlots()
 
   /// Its `changedStamp` and `isDone` lack the orders that are still in memory.

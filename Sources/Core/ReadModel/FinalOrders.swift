@@ -54,9 +54,9 @@ struct FinalOrders: ~Copyable {
   private static var lookahead: Int { 8 }
 
   /// By slot, as is `links`.
-  var records = MendedRows<FinalOrder>()
+  var records = SelfRepairingRows<FinalOrder>()
   private(set) var links = Rows<Link>()
-  var owners = MendedRows<Owner>()
+  var owners = SelfRepairingRows<Owner>()
   var lists = FinalLists()
   private var byDot = SlotIndex()
   private var byAccount = SlotIndex()

@@ -12,7 +12,7 @@ package struct Holding: Equatable, Sendable {
 
 /// The holdings of all accounts, indexed by account slot and instrument slot.
 struct Holdings: ~Copyable {
-  private(set) var all = MendedRows<Holding>()
+  private(set) var all = SelfRepairingRows<Holding>()
   private var index = SlotIndex()
   /// An account's holdings form a list. By account, its newest one; by holding, the one before.
   private var newest = Rows<UInt32>()

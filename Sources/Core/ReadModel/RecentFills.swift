@@ -13,7 +13,7 @@ package struct TradeMark: Equatable, Sendable {
 
 /// The newest trades of an instrument or of an account, oldest first, without a gap.
 package struct RecentFills: Sendable {
-  package typealias Kept = Mended<18, OwnedFill>
+  package typealias Kept = SelfRepairing<18, OwnedFill>
 
   var kept: Deque<Kept> = []
   /// All trades after this one are here. Zero if no trade is missing.

@@ -2,7 +2,7 @@
 struct OpenOrders: Sendable {
   /// A boxed state of an order. Orders are large, so growing hash tables and queued lists copy only references.
   ///
-  /// Only the mending of a flipped bit changes it, on the gateway's event loop.
+  /// Only the repair of a flipped bit changes it, on the gateway's event loop.
   final class Row: @unchecked Sendable {
     var stored: AccountOrder
     private var code: ErrorCode?
@@ -13,7 +13,7 @@ struct OpenOrders: Sendable {
     }
 
     var order: AccountOrder {
-      withUnsafeMutablePointer(to: &stored) { [code] in code?.mend($0) }
+      withUnsafeMutablePointer(to: &stored) { [code] in code?.repair($0) }
       return stored
     }
   }

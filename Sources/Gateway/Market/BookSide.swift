@@ -7,7 +7,7 @@ struct BookSide: Sendable {
     /// Number of the update that changed it last.
     var update: UInt64
   }
-  typealias Kept = Mended<5, Level>
+  typealias Kept = SelfRepairing<5, Level>
 
   /// Beyond this many open levels, the side keeps the better half and reports the others to clients as removed.
   static let openMax = 2 * ClientLimits.levelsPerSideMax

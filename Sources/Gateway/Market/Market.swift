@@ -48,7 +48,7 @@ extension AccountOrder {
 /// All instruments, indexed by the names that clients may use. A delisted instrument keeps its names until a new
 /// definition reuses them.
 struct Markets: Sendable {
-  private typealias Kept = Mended<24, Listing>
+  private typealias Kept = SelfRepairing<24, Listing>
 
   /// Ascending by entry id.
   var includingDelisted: [Market] = []

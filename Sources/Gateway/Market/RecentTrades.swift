@@ -1,6 +1,6 @@
 /// The newest trades of one instrument, oldest first, without a gap.
 struct RecentTrades: Sendable {
-  typealias Kept = Mended<12, StoredFill>
+  typealias Kept = SelfRepairing<12, StoredFill>
 
   /// Memory keeps at least this many trades, and at most twice as many.
   static let countMin = HistoryWindow.countMax

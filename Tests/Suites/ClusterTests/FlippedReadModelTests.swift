@@ -38,13 +38,13 @@ import Testing
       case .copy: try #require(damaged.continueImage(bytes: .max)?.bytes == sound.bytes, "bit \(bit)")
       }
       try #require(isSame(damaged, sound), "bit \(bit)")
-      // A trade is mended in each reader's copy. A second flip in it would be too many.
+      // A trade is repaired in each reader's copy. A second flip in it would be too many.
       let place = damaged.markets[0].recent.kept.firstIndex { $0.value.fill.number == trade.value.fill.number }
       if let place { damaged.markets[0].recent.kept[place] = trade }
     }
   }
 
-  private func flipEachRow<Row>(_ bit: Int, of rows: borrowing MendedRows<Row>) {
+  private func flipEachRow<Row>(_ bit: Int, of rows: borrowing SelfRepairingRows<Row>) {
     for slot in 0..<rows.count { flip(&rows.coded.address(slot).pointee, bit: bit % (8 * MemoryLayout<Row>.size)) }
   }
 

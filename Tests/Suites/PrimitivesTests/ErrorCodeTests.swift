@@ -13,8 +13,8 @@ import Testing
 
   @Test func everyBitOfAValueOrOfItsCodeMayFlip() {
     let value = Padded(first: 1, wide: 1 << 100 + 7, last: 255)
-    for bit in 0..<8 * MemoryLayout<Mended<5, Padded>>.size {
-      var kept = Mended<5, Padded>(value)
+    for bit in 0..<8 * MemoryLayout<SelfRepairing<5, Padded>>.size {
+      var kept = SelfRepairing<5, Padded>(value)
       flip(&kept, bit: bit)
       #expect(kept.value == value, "bit \(bit)")
     }
@@ -27,7 +27,7 @@ import Testing
     let code = ErrorCode(of: &words)
     for place in words.indices {
       words[place] = random.next()
-      code.mend(&words)
+      code.repair(&words)
       #expect(words.indices.allSatisfy { words[$0] == original[$0] }, "word \(place)")
     }
   }
@@ -35,7 +35,7 @@ import Testing
   /// The same bit of two words leaves the plain parity as it is.
   @Test func damageToTwoWordsEndsTheProcess() async {
     await #expect(processExitsWith: .failure) {
-      var kept = Mended<2, (Int64, Int64)>((5, 5))
+      var kept = SelfRepairing<2, (Int64, Int64)>((5, 5))
       for word in 0..<2 { flip(&kept, bit: 64 * word + 3) }
       _ = kept.value
     }

@@ -40,14 +40,14 @@ public struct AccountKey: Hashable, Sendable {
     set { grant.value.scopes = newValue }
   }
   /// A flipped bit here would let the key act for another account.
-  var grant: Mended<2, Grant>
+  var grant: SelfRepairing<2, Grant>
   /// The account's limits. They apply to the account as a whole, whichever of its keys is used.
   public var limits: AccountLimits
 
   public init(key: String, secret: [UInt8], account: AccountID, scopes: Scopes, limits: AccountLimits = .init()) {
     self.key = key
     hmac = HMAC(secret: secret)
-    grant = Mended(Grant(account: account, scopes: scopes))
+    grant = SelfRepairing(Grant(account: account, scopes: scopes))
     self.limits = limits
   }
 

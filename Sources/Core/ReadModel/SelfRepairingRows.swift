@@ -3,7 +3,7 @@ import Primitives
 /// Rows that read as they were written even after a bit has flipped.
 ///
 /// An entry changes an order several times. So a write only opens its row, and `seal` computes each code once.
-struct MendedRows<Row>: ~Copyable {
+struct SelfRepairingRows<Row>: ~Copyable {
   struct Coded {
     var row: Row
     /// Nil while the row is open.
@@ -16,16 +16,16 @@ struct MendedRows<Row>: ~Copyable {
   @inline(__always) var count: Int { coded.count }
 
   subscript(slot: Int) -> Row {
-    @inline(__always) unsafeAddress { UnsafePointer(mended(slot)) }
+    @inline(__always) unsafeAddress { UnsafePointer(repaired(slot)) }
     @inline(__always) _modify {
       open(slot)
       yield &coded[slot].row
     }
   }
 
-  @inline(__always) private func mended(_ slot: Int) -> UnsafeMutablePointer<Row> {
+  @inline(__always) private func repaired(_ slot: Int) -> UnsafeMutablePointer<Row> {
     let row = address(slot)
-    coded[slot].code?.mend(row)
+    coded[slot].code?.repair(row)
     return row
   }
 
@@ -36,7 +36,7 @@ struct MendedRows<Row>: ~Copyable {
 
   /// Checks a row once, for any number of reads and writes before the next `seal`.
   @inline(__always) mutating func open(_ slot: Int) {
-    _ = mended(slot)
+    _ = repaired(slot)
     reuse(slot)
   }
 
@@ -65,8 +65,8 @@ struct MendedRows<Row>: ~Copyable {
   /// As in `Rows`.
   mutating func continueCopy(bytes: inout Int) -> Bool { coded.continueCopy(bytes: &bytes) }
 
-  mutating func takeCopy() -> MendedRows {
-    var copy = MendedRows()
+  mutating func takeCopy() -> SelfRepairingRows {
+    var copy = SelfRepairingRows()
     copy.coded = coded.takeCopy()
     return copy
   }
