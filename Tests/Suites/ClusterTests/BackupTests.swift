@@ -133,6 +133,8 @@ import Testing
       let (directory, file) = (cluster.directory("n1"), cluster.directory("backup"))
       let accounts = URL(fileURLWithPath: directory + "/accounts")
       try await eventually("the node has written its keys") { FileManager.default.fileExists(atPath: accounts.path) }
+      // A copy without any entry is not restored.
+      try await cluster.administrator().done(.rememberTransfers(seconds: 1_800))
       try Data(contentsOf: accounts).dropLast().write(to: accounts)
       #expect(try await refusalCode { _ = try await cluster.administrator().backup { _ in } } == .storage)
       try await cluster.stop("n1")

@@ -21,6 +21,7 @@ import Testing
         "gateway", "--insecure", "--http", "127.0.0.1:0", "--metrics", "127.0.0.1:0", "--to", address, "--json",
       ])
       try await eventually("it is ready") { try await get("/rialto/v1/ready", at: gateway).hasPrefix("200") }
+      try #require(try await rialto("instrument", "define", "BTC-USD", "--to", address).code == 0)
       let (file, data) = (cluster.path + "/backup", cluster.path + "/new")
       try #require(try await rialto("backup", file, "--to", address).code == 0)
       try #require(try await rialto("restore", file, "--data", data, "--name", "n1").code == 0)

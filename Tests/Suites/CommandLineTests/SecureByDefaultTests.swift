@@ -122,7 +122,11 @@ import Testing
 
   @Test func otherUsersGetNothingOfTheLedger() async throws {
     #expect(try await mode(of: "n1") == "700")
-    try await start().node.interrupt()
+    let (node, _) = try await start()
+    try await eventually("it has an entry to restore") {
+      try await terminals.start("env RIALTO_DATA=n1 rialto instrument define BTC-USD").exitCode() == 0
+    }
+    try await node.interrupt()
     let ledger = "n1 n1/journal n1/node.sqlite n1/node.sqlite-wal"
     #expect(try await mode(of: ledger) == "700\n700\n600\n600")
     try await terminals.run("chmod go+rX \(ledger)")
