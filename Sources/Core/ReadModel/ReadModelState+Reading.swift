@@ -96,7 +96,7 @@ extension ReadModelState {
   /// Trades among which are the account's newest ones in an instrument.
   package func recentFills(of instrument: Dot, for account: AccountID) -> RecentFills {
     let all = recentFills(of: instrument)
-    let own = followedFills[account] ?? RecentFills(forgotten: lastFill(of: account))
+    let own = followedFills[SelfRepairing(account)] ?? RecentFills(forgotten: lastFill(of: account))
     return own.forgotten.number <= all.forgotten.number ? own : all
   }
 

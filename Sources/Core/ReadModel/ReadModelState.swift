@@ -52,7 +52,7 @@ package final class ReadModelState {
   /// Trades that all markets hold.
   @exclusivity(unchecked) var fillsKept = 0
   /// By followed account; it has every one.
-  @exclusivity(unchecked) var followedFills: [AccountID: RecentFills] = [:]
+  @exclusivity(unchecked) var followedFills: [SelfRepairing<1, AccountID>: RecentFills] = [:]
 
   /// Before the first entry.
   package init() {}
@@ -401,7 +401,7 @@ package final class ReadModelState {
     orders.owners[owner].lastFill = TradeMark(trade.fill)
     guard orders.owners[owner].isFollowed else { return }
     let account = orders.owners[owner].account
-    followedFills[account, default: RecentFills()].add(trade, keeping: bounds.ofFollowedNow)
+    followedFills[SelfRepairing(account), default: RecentFills()].add(trade, keeping: bounds.ofFollowedNow)
   }
 
   // MARK: Following
@@ -411,13 +411,13 @@ package final class ReadModelState {
     let owner = orders.makeOwner(account)
     guard !orders.owners[owner].isFollowed else { return }
     orders.owners[owner].isFollowed = true
-    followedFills[account] = RecentFills(forgotten: lastFill(of: account))
+    followedFills[SelfRepairing(account)] = RecentFills(forgotten: lastFill(of: account))
   }
 
   package func unfollow(_ account: AccountID) {
     guard let owner = orders.owner(account) else { return }
     orders.unfollow(owner)
-    followedFills[account] = nil
+    followedFills[SelfRepairing(account)] = nil
   }
 
   /// The account has no trade after this one.

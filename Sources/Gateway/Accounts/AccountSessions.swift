@@ -18,7 +18,7 @@ final class AccountSessions: @unchecked Sendable {
   private let upstream: Upstream
   private let reporter: AccountReporter
   private let listsVoidOrders: Bool
-  private(set) var all: [AccountID: AccountSession] = [:]
+  private(set) var all = AccountTable<AccountSession>()
   private var outgoing = 0
   /// The last generated client order id. Its upper half distinguishes gateways, its lower half counts.
   private var lastID = UInt64.random(in: 1 << 31..<1 << 32) << 32

@@ -25,6 +25,16 @@ import Testing
     }
   }
 
+  @Test func anAccountFindsOnlyItsOwnSession() {
+    let (own, other) = (AccountID(7), AccountID(6))
+    for bit in 0..<8 * MemoryLayout<SelfRepairing<1, AccountID>>.size {
+      var (table, key) = (AccountTable<String>(), SelfRepairing<1, AccountID>(own))
+      flip(&key, bit: bit)
+      table.stored[key] = "own"
+      #expect(table[own] == "own" && table[other] == nil && table.keys == [own], "bit \(bit)")
+    }
+  }
+
   @Test func aLevelStaysAsItWas() {
     func levels(_ pairs: KeyValuePairs<Int64, UInt128>) -> [MarketLevel] {
       pairs.map { MarketLevel(priceTicks: $0, quantityLots: $1, orders: 1) }

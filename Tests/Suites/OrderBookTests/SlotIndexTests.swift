@@ -1,7 +1,8 @@
-import OrderBook
 import Primitives
 import TestSupport
 import Testing
+
+@testable import OrderBook
 
 @Suite(.takesTurns) struct SlotIndexTests {
   /// Keys also leave and change while the table grows.
@@ -17,6 +18,22 @@ import Testing
       if expected[key] == nil { index.remove(key) } else { index.set(key, to: step) }
     }
     for (key, slot) in expected where index.slot(of: key) != slot { wrong += 1 }
+    #expect(wrong == 0)
+  }
+
+  /// The table grows past the flipped cell, and loses keys beside it.
+  @Test func everyBitOfEveryCellMayFlip() {
+    let keys = (0..<12 as Range<UInt64>).map { $0 * 4 | $0 % 3 << 48 }
+    var wrong = 0
+    for (place, bit) in (0..<16 * 128).map({ ($0 / 128, $0 % 128) }) {
+      var index = SlotIndex()
+      for slot in 0..<4 { index.set(keys[slot], to: slot) }
+      flip(&index.cells.base[place], bit: bit)
+      index.remove(keys[0])
+      for slot in 4..<keys.count { index.set(keys[slot], to: slot) }
+      for slot in keys.indices where index.slot(of: keys[slot]) != (slot == 0 ? nil : slot) { wrong += 1 }
+      if index.slot(of: keys[1] ^ 1 << (bit % 64)).map({ keys[$0] != keys[1] ^ 1 << (bit % 64) }) == true { wrong += 1 }
+    }
     #expect(wrong == 0)
   }
 

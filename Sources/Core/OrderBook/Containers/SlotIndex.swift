@@ -5,11 +5,32 @@ import Primitives
 ///
 /// A `Dictionary` would spend most of its time hashing, and would move all keys at once when it grows. This index uses
 /// linear probing, and resizes incrementally: each insertion moves a few cells. It is never iterated.
+///
+/// A cell repairs a flipped bit when a search reads it. A lost key would otherwise look like one that was never there.
 @usableFromInline package struct SlotIndex: ~Copyable {
   @usableFromInline struct Cell {
     @usableFromInline var key: UInt64 = 0
     /// The slot plus one, so that untouched memory consists of free cells.
-    @usableFromInline var number = 0
+    @usableFromInline var number: UInt32 = 0
+    @usableFromInline var code: UInt32 = 0
+
+    /// Zero for a free cell.
+    @inlinable @inline(__always) var rightCode: UInt32 {
+      let product = (key ^ UInt64(number) &* 0xD6E8_FEB8_6659_FD93).multipliedFullWidth(by: 0xA076_1D64_78BD_642F)
+      let folded = product.high ^ product.low
+      return UInt32(truncatingIfNeeded: folded ^ folded &>> 32)
+    }
+
+    /// Finds the one bit whose flip explains the code. Other damage ends the process.
+    @usableFromInline @inline(never) mutating func repair() {
+      let originals = (0..<128).map { (bit: Int) in
+        var cell = self
+        withUnsafeMutableBytes(of: &cell) { $0[bit / 8] ^= 1 << (bit % 8) }
+        return cell
+      }.filter { $0.code == $0.rightCode }
+      precondition(originals.count == 1, "memory has failed beyond repair")
+      self = originals[0]
+    }
   }
 
   /// The cells of one hash table. The enclosing `SlotIndex` owns their memory.
@@ -32,17 +53,22 @@ import Primitives
       Int(truncatingIfNeeded: (((key &>> 3) &* 0x9E37_79B9_7F4A_7C15) &>> shift) &+ (key & 7)) & mask
     }
 
+    @inlinable @inline(__always) func isUsed(_ place: Int) -> Bool {
+      if _slowPath(base[place].code != base[place].rightCode) { base[place].repair() }
+      return base[place].number != 0
+    }
+
     /// The cell of a key, or the free one where it belongs.
     @inlinable @inline(__always) func cell(of key: UInt64) -> UnsafeMutablePointer<Cell> {
       var place = home(key)
-      while base[place].number != 0, base[place].key != key { place = (place &+ 1) & mask }
+      while isUsed(place), base[place].key != key { place = (place &+ 1) & mask }
       return base + place
     }
 
     /// Moves later cells up, so that no search ends early at the hole.
     @inline(__always) func remove(at place: Int) {
       var (hole, next) = (place, (place &+ 1) & mask)
-      while base[next].number != 0 {
+      while isUsed(next) {
         if (next &- home(base[next].key)) & mask >= (next &- hole) & mask {
           base[hole] = base[next]
           hole = next
@@ -83,7 +109,7 @@ import Primitives
 
   @inlinable @inline(__always) package func slot(of key: UInt64) -> Int? {
     let number = table(of: key).cell(of: key).pointee.number
-    return number == 0 ? nil : number &- 1
+    return number == 0 ? nil : Int(number) &- 1
   }
 
   /// Clients may send any id, but the id of every real entry fits a key.
@@ -100,14 +126,15 @@ import Primitives
   @inlinable @inline(__always) package func likelySlot(_ key: UInt64) -> Int {
     let table = table(of: key)
     let cell = table.base[table.home(key)]
-    return (cell.number &- 1) & (cell.key == key ? -1 : 0)
+    return (Int(cell.number) &- 1) & (cell.key == key ? -1 : 0)
   }
 
   package mutating func set(_ key: UInt64, to slot: Int) {
     if moved > 0 || (cells.mask &+ 1 < Self.sparseCellsMax ? 4 : 2) &* used > cells.mask { grow() }
     let cell = table(of: key).cell(of: key)
     if cell.pointee.number == 0 { used &+= 1 }
-    cell.pointee = Cell(key: key, number: slot &+ 1)
+    cell.pointee = Cell(key: key, number: UInt32(slot + 1))
+    cell.pointee.code = cell.pointee.rightCode
   }
 
   package mutating func remove(_ key: UInt64) {
@@ -124,7 +151,7 @@ import Primitives
     let (from, to) = (cells, wider)
     for home in moved..<moved + Self.homesPerStep {
       var index = home
-      while from.base[index].number != 0 {
+      while from.isUsed(index) {
         let cell = from.base[index]
         if from.home(cell.key) == home {
           to.cell(of: cell.key).pointee = cell

@@ -15,7 +15,7 @@ final class FinalSubscriptions {
   private var recent = RecentEntries<EncodedEntry>()
   private var followers: [SessionID: Follower] = [:]
   /// The subscriptions to orders and funds, and those to the tape and the catalog.
-  private var ofAccount: [AccountID: [Subscription]] = [:]
+  private var ofAccount = AccountTable<[Subscription]>()
   private var ofMarket: [Subscription] = []
   /// The subscriptions that need a read of the final book.
   private var stale: [ObjectIdentifier: Subscription] = [:]
@@ -66,7 +66,7 @@ final class FinalSubscriptions {
     follower.subscriptions.append(subscription)
     if subscription.isOfAccount {
       readModel.follow(session.account)
-      ofAccount[session.account, default: []].append(subscription)
+      ofAccount[session.account] = (ofAccount[session.account] ?? []) + [subscription]
     } else {
       ofMarket.append(subscription)
     }
@@ -119,7 +119,7 @@ final class FinalSubscriptions {
   /// Another read model has replaced `before`. A client whose open orders differ in it must subscribe again.
   func resubscribe(after before: ReadModelState) {
     recent.forget()
-    for (account, subscriptions) in ofAccount {
+    for (account, subscriptions) in zip(ofAccount.keys, ofAccount.values) {
       readModel.follow(account)
       guard readModel.state.openOrders(of: account) != before.openOrders(of: account) else { continue }
       for session in subscriptions.filter({ $0.content == .accountOrders }).map(\.call.session) {
