@@ -75,7 +75,8 @@ package actor Gateway {
       queries: queries, history: HistoryRoutes(sessions, freshness, marketData),
       accounts: AccountRoutes(sessions, freshness, credit, marketData),
       customers: CustomerRoutes(sessions, freshness, access, catalog),
-      keys: KeyRoutes(freshness, listener, marketData, access), transfers: TransferRoutes(sessions, marketData),
+      keys: KeyRoutes(freshness, listener, marketData, access),
+      transfers: TransferRoutes(sessions, marketData, access),
       movements: MovementRoutes(sessions), instruments: InstrumentRoutes(sessions, marketData, access),
       health: HealthRoutes(configuration, upstream, marketData, cluster, access, listener, fixLogons, fixPort))
 

@@ -2,11 +2,13 @@
 package struct GatewayKeyTable: Sendable {
   fileprivate let keys: [String: AccountKey]
   fileprivate let hasPublicKeys: Bool
+  fileprivate let accounts: KeyedAccounts
   let limits: [AccountID: AccountLimits]
 
   package init(_ keys: [AccountKey]) {
     self.keys = Dictionary(keys.map { ($0.key, $0) }, uniquingKeysWith: { first, _ in first })
     hasPublicKeys = keys.contains { $0.publicKey != nil }
+    accounts = KeyedAccounts(Array(self.keys.values))
     limits = AccountLimits.of(keys)
   }
 }
@@ -33,19 +35,25 @@ struct KeyRing {
   private var keys: [String: AccountKey]?
   /// While false, requests need not look for one.
   private(set) var mayHavePublicKeys = false
+  private(set) var accounts = KeyedAccounts()
   private let demoKeys = DemoKeys()
 
   /// - Parameter keys: nil takes the keys `demo-N`, each its own secret, for account N. `demo-0` is the admin.
   init(_ keys: [AccountKey]?) { self.init(table: keys.map(GatewayKeyTable.init)) }
 
-  init(table: GatewayKeyTable?) { (keys, mayHavePublicKeys) = (table?.keys, table?.hasPublicKeys == true) }
+  init(table: GatewayKeyTable?) {
+    (keys, mayHavePublicKeys) = (table?.keys, table?.hasPublicKeys == true)
+    if let table { accounts = table.accounts }
+  }
 
   /// - Parameter changes: by name; nil removes a key.
   /// - Returns: the keys that are no longer valid.
   mutating func apply(_ changes: [String: AccountKey?]) -> [AccountKey] {
     if takesDemoKeys { keys = [:] }
     let held = changes.keys.compactMap { keys?[$0] }
+    for key in held { accounts.remove(key) }
     for (name, key) in changes {
+      if let key { accounts.add(key) }
       keys?[name] = key
       if key?.publicKey != nil { mayHavePublicKeys = true }
     }

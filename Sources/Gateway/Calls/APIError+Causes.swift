@@ -38,6 +38,8 @@ extension APIError {
     // Unlike a limit on orders, a quota of transfer ids does not recover over time.
     case .requestRefused(let refusal) where refusal.cause == .tooMany && refusal.isOfAccountLimit:
       self = APIError(400, -2010, "Refused: \(refusal.text).")
+    case .requestRefused(let refusal) where refusal.cause == .notFound:
+      self = APIError(400, -2010, "Refused: \(refusal.text).")
     case .requestRefused(let refusal): self = .refused(refusal)
     case .void: self = .unavailable("The node was cut off before it had replicated the request.")
     case .tooManyWaiting, .connectFailed, .connectTimedOut, .refused: self = .unavailable("\(error)")

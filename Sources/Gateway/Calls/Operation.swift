@@ -151,7 +151,7 @@ enum Operation: Int, CaseIterable, Sendable {
     case .transfer:
       Route(
         "POST /rialto/v1/transfers", "rialto.transfer", .trade,
-        ["type", "id", "asset", "amount", "account", "toAccount"])
+        ["type", "id", "asset", "amount", "account", "toAccount", "force"])
     case .transfers:
       Route("GET /rialto/v1/transfers", "rialto.transfers", .read, ["type", "id", "account", "before", "limit"])
     case .audit: Route("GET /rialto/v1/audit", "rialto.audit", .admin)

@@ -199,6 +199,7 @@ def keys(screen: Screen) -> None:
         cluster.default_key = "n1/key"
         admin = cluster.rialto("account", "add", "root", "--account", 0, "--scopes", "admin", "--json", at="n1")
         cluster.rialto("instrument", "define", "BTC-USD", "--unfunded", at="n1")
+        cluster.rialto("funds", "deposit", 2, "USD", "--account", 9, "--id", "first", "--force", at="n1")
         manage_keys(other, json.loads(admin))
         # Nodes answer a trace only to an admin, so the gateway asks for the customer.
         view(other, "Trade")
@@ -250,7 +251,7 @@ def private_findings(screen: Screen) -> None:
         cluster.default_key = "rialto-cluster/n1/key"
         cluster.wait_for_members(["n1"])
         admin = cluster.rialto("account", "add", "root", "--account", 0, "--scopes", "admin", "--json", at="n1")
-        cluster.rialto("funds", "deposit", "123456.78", "USD", "--account", 4711, "--id", "first", at="n1")
+        cluster.rialto("funds", "deposit", "123456.78", "USD", "--account", 4711, "--id", "first", "--force", at="n1")
         cluster.rialto("cluster", "corrupt", "n1", "--kind", "bitflip-balance")
         other = Screen(screen.page.context.browser, http=node["http"])
         expect(other("#findings")).to_contain_text("repaired; details need an admin key")

@@ -22,7 +22,8 @@ def who_changed_what(cluster):
         return ask("POST", "transfers", key, type=kind, id=name, asset="USD", amount=amount, account=70, **more)[0]
 
     wait_for("the separate gateway serves", lambda: ask("GET", "changes", bob, at="apart")[0] == 200)
-    cluster.rialto("funds", "deposit", "9", "USD", "--account", "70", "--id", "native", *first, key="alice.key")
+    deposit = ("funds", "deposit", "9", "USD", "--account", "70", "--id", "native", "--force")
+    cluster.rialto(*deposit, *first, key="alice.key")
     assert transfer(alice, "DEPOSIT", "near") == 200
     assert transfer(bob, "PAYMENT", "far", toAccount=71, at="apart") == 200
     assert transfer(payer, "PAYMENT", "own", toAccount=71, at="apart") == 200

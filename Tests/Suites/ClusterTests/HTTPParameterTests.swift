@@ -89,7 +89,11 @@ import Testing
       return ["label=b&account=7&scopes=read&publicKey=p&comment=c&ordersPerSecond=1&openOrders=1&sockets=1"]
     case .removeKey: return ["key=k"]
     case .renewListenKey, .endListenKey: return ["listenKey=KEY"]
-    case .transfer: return ["type=PAYMENT&id=p&asset=B&amount=1&account=0&toAccount=8"]
+    case .transfer:
+      return [
+        "type=PAYMENT&id=p&asset=B&amount=1&account=0&toAccount=8",
+        "type=DEPOSIT&id=forced&asset=B&amount=1&account=8&force=true",
+      ]
     case .transfers: return ["type=DEPOSIT&id=A&account=0", "account=0&before=2&limit=5"]
     case .defineInstrument: return ["symbol=C-D&tick=1&lot=1&funded=true&base=C&quote=D&" + fees]
     case .changeInstrument:

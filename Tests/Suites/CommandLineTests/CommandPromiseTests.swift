@@ -17,7 +17,7 @@ import Testing
     let node = try terminals.start("rialto node --data n1 \(options)")
     let address = try await node.listening()
     try await eventually("the venue takes a deposit") {
-      try await terminals.start(Self.owner + "funds deposit 100 USD --account 1 --id first").exitCode() == 0
+      try await terminals.start(Self.owner + "funds deposit 100 USD --account 1 --id first --force").exitCode() == 0
     }
     return (node, address)
   }
@@ -102,6 +102,8 @@ import Testing
     }
     let payment = "rialto funds transfer 1 USD --to-account 8 --id p --to \(address)"
     try await expectRefusal(of: "env RIALTO_KEY_FILE=admin.key " + payment, saying: "Name the account")
+    try await terminals.run("env RIALTO_KEY_FILE=customer.key " + payment, code: 1)
+    try await terminals.run(Self.owner + "account add payee --account 8 --out payee.key")
     try await terminals.run("env RIALTO_KEY_FILE=customer.key " + payment)
     try await terminals.run("env RIALTO_KEY_FILE=customer.key rialto flow flow.csv --symbol A-B --to \(address)")
     try await node.interrupt()

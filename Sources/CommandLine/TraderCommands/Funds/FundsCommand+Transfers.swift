@@ -28,10 +28,12 @@ extension FundsCommand {
         \(exitCodes)
         """)
     @OptionGroup var options: TransferOptions
+    @Flag(help: "Deposit an asset that no funded instrument trades and nobody holds. A secure cluster requires this.")
+    var force = false
 
     func validate() throws { try options.requireAccount() }
 
-    func run() async throws { try await options.send(.deposit) }
+    func run() async throws { try await options.send(.deposit, force: force) }
   }
 
   struct Withdraw: AsyncParsableCommand {
@@ -92,19 +94,19 @@ struct TransferOptions: ParsableArguments {
     guard nodes.givenAccount != nil else { throw ValidationError("Name the account with --account.") }
   }
 
-  func send(_ kind: Transfer.Kind, isPaidOut: Bool = false) async throws {
+  func send(_ kind: Transfer.Kind, isPaidOut: Bool = false, force: Bool = false) async throws {
     let transfer = Transfer(
       kind, try parseAmount(amount, "amount", mayBeZero: false), try parseAsset(asset),
       account: AccountID(nodes.account), id: try parseTransferID(id))
     let client = try await nodes.connectToAny()
-    await Instruments.warnOfUntradedAssets(in: [transfer], at: client)
+    if !force { await Instruments.warnOfUntradedAssets(in: [transfer], at: client) }
     let outcome: TransferOutcome
     do throws(ClientError) {
       let wait = final.timeout.milliseconds
       outcome =
         isPaidOut
         ? try await client.record(paidOut: transfer, timeoutMilliseconds: wait)
-        : try await client.transfer(transfer, timeoutMilliseconds: wait)
+        : try await client.transfer(transfer, force: force, timeoutMilliseconds: wait)
     } catch {
       if final.json { Output.result(json(transfer, nil, state: error.isRefusal ? "refused" : "unknown").text) }
       throw final.failure(

@@ -114,10 +114,13 @@ package enum Instruments {
     try await clients.mapAtOnce { try await $0.instruments().first { $0.instrument.symbol == symbol } }
   }
 
-  /// Warns of deposits whose asset may be misspelt. If the node does not answer, the deposit itself will say so.
+  /// Warns of deposits whose asset may be misspelt, in an open cluster. If the node does not answer, the deposit itself
+  /// will say so.
   static func warnOfUntradedAssets(in transfers: some Sequence<Transfer>, at client: RialtoClient) async {
     let assets = Set(transfers.lazy.filter { $0.kind == .deposit }.map(\.asset))
-    guard !assets.isEmpty, let listings = try? await client.listings(level: .tentative) else { return }
+    guard !assets.isEmpty, (try? await client.isOfSecureCluster()) == false,
+      let listings = try? await client.listings(level: .tentative)
+    else { return }
     assets.sorted().compactMap(listings.warning(depositing:)).forEach(Output.warning)
   }
 

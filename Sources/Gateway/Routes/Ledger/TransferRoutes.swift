@@ -4,18 +4,22 @@
 actor TransferRoutes: LoopActor {
   private let sessions: AccountSessions
   private let marketData: MarketData
+  private let access: Access
   nonisolated var executor: LoopExecutor { sessions.executor }
 
-  init(_ sessions: AccountSessions, _ marketData: MarketData) {
-    (self.sessions, self.marketData) = (sessions, marketData)
+  init(_ sessions: AccountSessions, _ marketData: MarketData, _ access: Access) {
+    (self.sessions, self.marketData, self.access) = (sessions, marketData, access)
   }
 
   func transfer(_ call: Call) async throws(APIError) -> JSON {
     let transfer = try Transfer(call)
+    let force = try isForced(transfer, call.parameters)
     let outcome = try await sessions.execute(as: try call.signer()) {
-      try await $0.transfer(transfer, for: call.caller)
+      try await $0.transfer(transfer, for: call.caller, force: force)
     }
-    if transfer.kind == .deposit, outcome.rejectCause == nil, let text = await warning(depositing: transfer.asset) {
+    if transfer.kind == .deposit, !force, outcome.rejectCause == nil,
+      let text = await warning(depositing: transfer.asset)
+    {
       call.parameters.warn(text)
     }
     let json = outcome.record.map { record in
@@ -32,8 +36,16 @@ actor TransferRoutes: LoopActor {
     throw error
   }
 
+  private func isForced(_ transfer: Transfer, _ parameters: Parameters) throws(APIError) -> Bool {
+    if transfer.kind == .deposit { return try parameters.flag("force") ?? false }
+    guard parameters["force"] == nil else { throw .superfluous("force") }
+    // The node does not know the keys of this gateway's file.
+    return transfer.to.map(access.keys.accounts.contains) ?? false
+  }
+
   private func warning(depositing asset: Asset) async -> String? {
     if let known = marketData.catalog.finalListings, known.warning(depositing: asset) == nil { return nil }
+    if (try? await marketData.client?.briefStatus().isSecure) == true { return nil }
     // Its instrument may have been defined a moment ago.
     let listings = (try? await marketData.client?.listings(level: .tentative)) ?? marketData.catalog.finalListings
     return listings?.warning(depositing: asset).map { "The deposit is booked, but \($0)." }

@@ -20,6 +20,7 @@ package struct SharedKeys: Sendable {
   /// The number of the latest change.
   package private(set) var serial: UInt64 = 0
   package private(set) var validKeyCount = 0
+  package private(set) var keyedAccounts = KeyedAccounts()
 
   package init() {}
 
@@ -53,6 +54,7 @@ package struct SharedKeys: Sendable {
         let index = history.leadingCount { $0.serial < old.serial }
         history[index].record = nil
         if old.record.isKey { validKeyCount -= 1 }
+        if case .key(let key, _, _) = old.record { keyedAccounts.remove(key) }
       }
       if case .removal(let name) = record {
         removedKeys.insert(name)
@@ -61,6 +63,7 @@ package struct SharedKeys: Sendable {
         records[record.subject] = (record, serial)
         history.append((serial, record))
         if record.isKey { validKeyCount += 1 }
+        if case .key(let key, _, _) = record { keyedAccounts.add(key) }
       }
       news.append(record)
     }

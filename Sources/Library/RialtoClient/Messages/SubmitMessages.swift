@@ -199,7 +199,7 @@ public struct RefusalCause: OpenEnum {
   public static let busy = Self(rawValue: 5)
   public static let shuttingDown = Self(rawValue: 6)
   public static let unknownSymbol = Self(rawValue: 7)
-  /// The order does not exist, or belongs to another account.
+  /// The order does not exist, or belongs to another account. Or a transfer's asset or payee does not exist.
   public static let notFound = Self(rawValue: 8)
   /// The request asks for more than one answer can hold, or for more subscriptions than a connection may have.
   public static let tooMany = Self(rawValue: 9)

@@ -14,6 +14,7 @@
 /// | 12 | `OrderConditions` | [account] · instrument, or none · `ReadLevel` |
 /// | 13 | `RetentionReport` | |
 /// | 14 | as 3, but only a transfer of this account; needs protocol version 6 | id · [owner] · account |
+/// | 15 | no bytes. This lane may then send the transfer although its asset or payee is unknown | `Transfer` |
 package enum MoneyQuery: Equatable, Sendable, ByteMessage {
   case listings(after: Dot, ReadLevel)
   case funds(AccountID, after: Asset?, ReadLevel)
@@ -26,11 +27,12 @@ package enum MoneyQuery: Equatable, Sendable, ByteMessage {
   case movements(MovementRange)
   case externalTransfers(ExternalTransferSearch)
   case retention
+  case force(Transfer)
 
   var level: ReadLevel {
     switch self {
     case .listings(_, let level), .funds(_, _, let level), .conditions(_, _, let level): level
-    case .transfer, .transfers, .audit, .usage, .totals, .movements, .externalTransfers, .retention: .final
+    case .transfer, .transfers, .audit, .usage, .totals, .movements, .externalTransfers, .retention, .force: .final
     }
   }
 
@@ -48,6 +50,7 @@ package enum MoneyQuery: Equatable, Sendable, ByteMessage {
     case .movements(let range): writer.writeKind(8, range)
     case .externalTransfers(let search): writer.writeKind(9, search)
     case .retention: writer.write(UInt8(13))
+    case .force(let transfer): writer.writeKind(15, transfer)
     }
   }
 
@@ -68,6 +71,7 @@ package enum MoneyQuery: Equatable, Sendable, ByteMessage {
     case 12: self = try .conditions(reader.readField(), instrument: reader.readEntry("instrument"), reader.readField())
     case 13: self = .retention
     case 14: self = try .transfer(reader.readField(), owner: reader.readField(), of: reader.readField() as AccountID)
+    case 15: self = .force(try reader.readField())
     case let kind: throw .unknown(field: "money query", value: UInt64(kind))
     }
   }

@@ -57,19 +57,41 @@ extension RialtoClient {
   /// effect only once. That holds for ever, or for the retention that an admin has set (`rialto funds retention`).
   /// Deposits and withdrawals require the scope `admin`. A payment requires the permission to trade for the paying
   /// account.
-  /// - Throws: the same errors as `execute`.
+  /// - Throws: the same errors as `execute`. A secure cluster refuses as `notFound` a deposit of an asset that no
+  ///   funded instrument names and nobody holds, and a customer's payment to an account without a key, a balance or a
+  ///   setting.
   public func transfer(
     _ transfer: Transfer, timeoutMilliseconds: UInt64 = 10_000
   ) async throws(ClientError) -> TransferOutcome {
     try await self.transfer(transfer, for: nil, timeoutMilliseconds: timeoutMilliseconds)
   }
 
+  /// As above, but with `force` an admin may deposit an asset that no funded instrument names and nobody holds.
+  public func transfer(
+    _ transfer: Transfer, force: Bool, timeoutMilliseconds: UInt64 = 10_000
+  ) async throws(ClientError) -> TransferOutcome {
+    try await self.transfer(transfer, for: nil, force: force, timeoutMilliseconds: timeoutMilliseconds)
+  }
+
   /// - Parameter caller: the admin for whom a gateway sends it.
   package func transfer(
-    _ transfer: Transfer, for caller: KeyName?, timeoutMilliseconds: UInt64 = 10_000
+    _ transfer: Transfer, for caller: KeyName?, force: Bool = false, timeoutMilliseconds: UInt64 = 10_000
   ) async throws(ClientError) -> TransferOutcome {
-    try await settle(transfer, for: caller, timeoutMilliseconds: timeoutMilliseconds).transfer
+    // The client may fail over between the permission and the transfer.
+    var permissionsLeft = force ? 2 : 0
+    while true {
+      do throws(ClientError) {
+        return try await settle(transfer, for: caller, timeoutMilliseconds: timeoutMilliseconds).transfer
+      } catch {
+        guard error.refusalCode == .notFound, permissionsLeft > 0 else { throw error }
+      }
+      permissionsLeft -= 1
+      try await self.force(transfer)
+    }
   }
+
+  /// Lets this connection send a transfer whose asset or payee the node does not know. Requires the scope `admin`.
+  package func force(_ transfer: Transfer) async throws(ClientError) { _ = try await record(.money(.force(transfer))) }
 
   /// - Returns: the outcome of the command's own entry, and that of the first transfer with its id.
   func settle(

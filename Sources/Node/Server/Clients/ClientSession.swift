@@ -27,13 +27,17 @@ final class ClientSession {
   private(set) var features: Features
   /// Its withdrawals were paid out already, in a history that the cluster has lost.
   var booksPaidOut = false
+  /// The newest transfers that it may send although their asset or payee is unknown.
+  private(set) var forced: [Transfer] = []
+  /// The assets of the funded instruments that it has sent. The book may not have those yet.
+  var definedAssets: Set<Asset> = []
   private(set) var wantsReports = true
   /// Whether the client gets final rejections even while reports are off.
   private(set) var wantsRejections = false
   /// Whether the node has said goodbye.
   private(set) var isDropped = false
   private(set) var isClosed = false
-  private var lastRequest: UInt64 = 0
+  private(set) var lastRequest: UInt64 = 0
   /// The subscriptions that hold a place in the `TimeSlicer`, and whether the client still wants each.
   private var waitingSubscriptions: [UInt64: Bool] = [:]
   private var arrivals = Arrivals()
@@ -60,6 +64,7 @@ final class ClientSession {
   var holder: AccountID { confinement ?? account }
 
   func close() { (isClosed, readModel) = (true, []) }
+  func force(_ transfer: Transfer) { forced = forced.suffix(Limits.requestsPerFrameMax - 1) + [transfer] }
   func setReports(_ isOn: Bool) { wantsReports = isOn }
   func subscribeToRejections() { wantsRejections = true }
 

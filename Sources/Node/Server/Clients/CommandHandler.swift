@@ -16,6 +16,7 @@ final class CommandHandler: NodePart {
   private let payouts: PayoutLock
   private let lostDisks: LostDisks
   private let readiness: Readiness
+  private let transfers: TransferCheck
   private(set) var memory = MemoryGuard()
   private var tentativeAnswers: UInt64 = 0
   private var correctionDelays = DurationCounts()
@@ -23,11 +24,11 @@ final class CommandHandler: NodePart {
   init(
     _ driver: ReplicaDriver, _ life: Lifecycle, _ disk: NodeDisk, _ outbox: Outbox, _ sessions: ClientSessions,
     _ orders: OrderIntake, _ access: AccessControl, _ payouts: PayoutLock, _ lostDisks: LostDisks,
-    _ readiness: Readiness
+    _ readiness: Readiness, _ transfers: TransferCheck
   ) {
     (self.driver, self.life, self.disk, self.outbox, self.sessions) = (driver, life, disk, outbox, sessions)
     (self.orders, self.access, self.payouts, self.lostDisks) = (orders, access, payouts, lostDisks)
-    self.readiness = readiness
+    (self.readiness, self.transfers) = (readiness, transfers)
   }
 
   func receive(_ sent: SubmitRequest, _ session: ClientSession) {
@@ -60,6 +61,9 @@ final class CommandHandler: NodePart {
       runs = refuseGroups(in: runs ?? [all], of: submit, session, with: refusal, where: growsBook)
     }
     let author = access.author(of: submit, session)
+    if transfers.applies(to: submit) {
+      return transfers.queue(runs ?? [all], of: submit, from: session, author: author)
+    }
     guard let runs else { return orders.add(all, of: submit, from: session, author: author) }
     for run in runs { orders.add(run, of: submit, from: session, author: author) }
   }

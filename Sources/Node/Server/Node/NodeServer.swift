@@ -107,7 +107,9 @@ public final class NodeServer: NodePart, @unchecked Sendable {
     comparisons = Comparisons(driver, disk, history, readModel, reads, hashReads)
     let faults = FaultInjection(driver, disk, health, links)
 
-    commands = CommandHandler(driver, life, disk, outbox, sessions, orders, access, payouts, lostDisks, readiness)
+    commands = CommandHandler(
+      driver, life, disk, outbox, sessions, orders, access, payouts, lostDisks, readiness,
+      TransferCheck(driver, orders, access, reads))
     batcher = Batcher(driver, life, disk, outbox, orders, commands)
     keys = KeySharing(driver, links, access, batcher)
     backups = BackupService(driver, disk, history, reads, keys)

@@ -38,6 +38,7 @@ struct LedgerReader {
       return .success(.totals(LedgerTotals(point: point, finalThrough: stamp, totals: totals)))
     case .audit: preconditionFailure("FundsAuditor answers audits")
     case .movements, .externalTransfers: preconditionFailure("the tables answer these")
+    case .force: preconditionFailure("QueryRouter answers it")
     }
   }
 

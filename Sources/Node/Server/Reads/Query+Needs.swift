@@ -10,6 +10,7 @@ extension Query {
   /// again.
   var needs: ReadNeeds {
     switch self {
+    case .money(.force): return ReadNeeds(book: .wrong)
     // Even a sole member waits: while it is idle, its final timestamp is far behind the current time.
     case .money(.totals): return .majority(book: .whole)
     case .book, .order, .openOrders, .trades, .finality, .money:
@@ -48,6 +49,7 @@ extension Query {
     case .history(.accountTrades(_, let order, _)): order.isNone ? nil : .order
     case .lists(.one): session.confirmsDenials ? nil : .list
     case .money(.transfer): .transfer
+    case .money(.force): nil
     case .money(.externalTransfers(let search)): search.id == nil ? nil : .transfer
     case .history(.orders), .history(.trades), .history(.holdings), .history(.checkpoints), .lists(.open), .lists(.all),
       .money(.listings), .money(.funds), .money(.conditions), .money(.transfers), .money(.audit), .money(.usage),

@@ -105,6 +105,9 @@ final class QueryRouter: NodePart {
         call.answer(.record(replica.preview(query.order, replacing: query.replaced, driver.now()).bytes))
       case .money(.movements(let range)): statementReads.answer(range, read)
       case .money(.externalTransfers(let search)): statementReads.answer(search, read)
+      case .money(.force(let transfer)):
+        call.session.force(transfer)
+        call.answer(.record([]))
       case .money(let query): ledgerReads.answer(query, read, isFinal: isFinal)
       case .readModel(let query): readModelReads.answer(query, call, admission)
       case .leave: members.leave(call)

@@ -85,6 +85,12 @@ final class AccessControl: NodePart {
     for case .limit(let account, _, _) in keys.inForce { renewLimits(of: account) }
   }
 
+  /// Whether the account has a key or a limit.
+  func knows(_ account: AccountID) -> Bool {
+    policy.shared.keyedAccounts.contains(account) || policy.accountsOfFile.contains(account)
+      || allowances[account] != nil
+  }
+
   func noteKeysAreCurrent() { policy.awaitsKeys = false }
 
   /// Takes changes of the cluster's keys.

@@ -35,6 +35,7 @@ struct AccessPolicy {
   private(set) var evidence: [UInt8]
   /// By name; nil without a file of them.
   private(set) var keys: [String: AccountKey]?
+  private(set) var accountsOfFile = KeyedAccounts()
   /// The keys of the cluster; empty unless `sharesKeys`.
   var shared = SharedKeys()
   var sharesKeys = false
@@ -69,6 +70,7 @@ struct AccessPolicy {
 
   mutating func setKeys(_ keys: [AccountKey]) {
     self.keys = Dictionary(keys.map { ($0.key, $0) }) { first, _ in first }
+    accountsOfFile = KeyedAccounts(keys)
   }
 
   func key(_ name: String) -> AccountKey? { shared.key(name, orOfFile: keys) }

@@ -62,6 +62,7 @@ extension Query {
       owner ?? acting != acting || named ?? acting != acting ? .admin : key.scopes == .trade ? .trade : .read
     case .history(.order), .history(.orders), .history(.accountTrades), .history(.holdings), .lists: .read
     case .money(.conditions(nil, _, _)): []
+    case .money(.force): .admin
     case .backup, .export, .keys, .money(.audit), .money(.retention), .paidOut, .olderHistory, .readModel(.piece),
       .candidate:
       .admin

@@ -170,7 +170,7 @@ import Testing
     expectEveryKind(in: items.queries + [.peers, .findings, fault, .flip(StateFlip.allCases[0], seed: 0)])
     expectEveryKind(in: items.historyQueries, after: [HistoryQuery.mark])
     expectEveryKind(in: items.listQueries)
-    expectEveryKind(in: items.moneyQueries)
+    expectEveryKind(in: items.moneyQueries + [.force(Transfer(.deposit, 1, of: 1, id: "d"))])
     expectEveryKind(in: items.readModelQueries)
     expectEveryKind(in: items.comparisons + [.derivedFills(from: 1, count: 1)])
 

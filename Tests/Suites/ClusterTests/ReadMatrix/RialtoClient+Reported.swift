@@ -85,7 +85,7 @@ extension RialtoClient {
     var asked = asked
     switch asked {
     case .listings, .funds, .conditions, .transfer, .transfers, .audit, .usage, .totals, .externalTransfers: break
-    case .retention: break
+    case .retention, .force: break
     case .movements(var range):
       guard case .totals(let totals) = try await ask(.totals(range.account)) else { break }
       (range.point, range.before) = (totals.point, totals.finalThrough)
