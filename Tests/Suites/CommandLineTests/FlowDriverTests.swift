@@ -26,8 +26,8 @@ struct FlowDriverTests {
     settings.lookUpRejections = lookUp
     var flowNodes: [FlowNode] = []
     for (name, node) in nodes {
-      var flowNode = FlowNode(name: name, client: try await node.connect())
-      if comesBack { flowNode.reconnect = { try await node.connect() } }
+      var flowNode = FlowNode(name: name, client: try await node.connect(hangs: name == "hung"))
+      if comesBack, name != "hung" { flowNode.reconnect = { try await node.connect() } }
       flowNodes.append(flowNode)
     }
     return FlowDriver(nodes: flowNodes, settings: settings)
@@ -211,6 +211,18 @@ struct FlowDriverTests {
     await node.stop()
   }
 
+  /// Nil stands for a flow that has no other node to ask.
+  @Test(arguments: [true, false, nil]) func othersTellWhetherRowsOfASilentNodeAreVoid(isVoid: Bool?) async throws {
+    let hung = try await ScriptedNode.trading { _ in .acceptAndHang }
+    let node = try await ScriptedNode.trading(voidOrigin: isVoid == true ? 2 : nil) { _ in .accept }
+    let nodes = [("hung", hung)] + (isVoid == nil ? [] : [("here", node)])
+    let driver = try await Self.driver(nodes, isOrdered: true) { _, _ in [] }
+    let report = await driver.verdicts(on: await driver.run(Self.bids(3)))
+    #expect(report.total.accepted == 3 && report.isInOrder == (isVoid == false))
+    #expect(report.hasVerdicts == (isVoid == false))
+    for node in [hung, node] { await node.stop() }
+  }
+
   @Test func aRowThatPassesAnotherPutsTheOrderInDoubt() {
     func accepted(_ stamp: UInt64) -> Outcome { .accepted(Acceptance(dot: .none, stamp: Stamp(stamp))) }
     func doubt(_ outcomes: [Outcome], wasSent: Bool = true) -> String? {
@@ -321,15 +333,58 @@ struct FlowDriverTests {
     await node.stop()
   }
 
-  /// Outside a block, a rate limit may refuse the payment alone, and the withdrawal would then be rejected for ever.
-  @Test(arguments: [true, false]) func aTransferDoesNotOvertakeAPaymentThatALimitMayRefuse(isBlock: Bool) async throws {
+  /// Outside a block, a node may refuse the payment alone, and the withdrawal would then be rejected for ever.
+  @Test(arguments: [true, false]) func transfersAlwaysTravelAsABlock(isOrdered: Bool) async throws {
     let node = try await ScriptedNode.trading { _ in .accept }
-    let driver = try await Self.driver([("a", node)], isOrdered: isBlock)
+    let driver = try await Self.driver([("a", node)], isOrdered: isOrdered)
     let rows = Self.header + "Y,a,,,,1,EUR,1,2\nY,b,,,,1,EUR,1,2\nW,c,,,,2,EUR,2,\n"
     let report = await driver.verdicts(on: await driver.run(FlowSource(try FlowFile.parse(Array(rows.utf8)))))
-    #expect(report.isGood && node.frameSizes == (isBlock ? [3] : [2, 1]))
-    #expect(node.submits.allSatisfy { $0.isBlock == isBlock })
+    #expect(report.isGood && node.frameSizes == [3] && node.submits.allSatisfy { $0.isBlock })
     await node.stop()
+  }
+
+  /// The patience is over long before the first attempt has failed.
+  @Test(arguments: [true, false]) func transfersPassANodeThatHangs(hasAccepted: Bool) async throws {
+    let hung = try await ScriptedNode.trading { _ in hasAccepted ? .acceptAndHang : .hang }
+    let node = try await ScriptedNode.trading { _ in .accept }
+    let driver = try await Self.driver([("hung", hung), ("here", node)], patience: .milliseconds(1), isOrdered: true)
+    let report = await driver.verdicts(on: await driver.run(try Self.fundedFlow(deposits: 2_500)))
+    #expect(report.isGood && report.failures == 0 && report.hasVerdicts && report.isInOrder)
+    #expect(node.commands.count == 2_502 && hung.frameSizes == [1_000])
+    for node in [hung, node] { await node.stop() }
+  }
+
+  /// A second copy could undo a later change, so another node must tell what became of the first.
+  @Test(arguments: [true, false]) func aFreezeAtANodeThatHangsIsSentAgainOnlyIfVoid(isVoid: Bool) async throws {
+    let hung = try await ScriptedNode.trading { _ in .acceptAndHang }
+    let node = try await ScriptedNode.trading(voidOrigin: isVoid ? 2 : nil) { _ in .accept }
+    let driver = try await Self.driver([("hung", hung), ("here", node)], isOrdered: true) { _, _ in [] }
+    let freeze = FlowOperation(
+      .accountChange, id: 0, account: AccountID(7),
+      terms: .account(AccountChange(account: AccountID(7), isFrozen: true)))
+    let report = await driver.verdicts(on: await driver.run(FlowSource([freeze])))
+    #expect(report.isGood && report.hasVerdicts && report.total.accepted == 1)
+    #expect(node.commands.count == (isVoid ? 1 : 0))
+    for node in [hung, node] { await node.stop() }
+  }
+
+  @Test(arguments: [true, false]) func aSealedEntryCountsUnlessItsRowWasSentAgain(isTransfer: Bool) async throws {
+    let cut = try await ScriptedNode.trading(voidOrigin: 2) { $0 == 0 ? .acceptAndSeal : .accept }
+    let driver = try await Self.driver([("cut", cut)])
+    let source = isTransfer ? try Self.fundedFlow(deposits: 9) : Self.bids(3)
+    let report = await driver.verdicts(on: await driver.run(source))
+    #expect(report.total.accepted == (isTransfer ? 11 : 3) && report.failures == (isTransfer ? 0 : 3))
+    await cut.stop()
+  }
+
+  @Test func aRefusalOfTheSecondCopySaysNothingAboutTheFirst() async throws {
+    let lost = try await ScriptedNode.trading { _ in .hangUp }
+    let node = try await ScriptedNode.trading { _ in .refuse(RequestRefusal(.wrongAccount, "this needs admin")) }
+    let driver = try await Self.driver([("lost", lost), ("here", node)], comesBack: false)
+    let report = await driver.verdicts(on: await driver.run(try Self.fundedFlow(deposits: 9)))
+    #expect(report.total.unknown == 10 && report.total.refused == 0)
+    #expect(report.lineNotes.last?.hasSuffix("may still do so") == true)
+    for node in [lost, node] { await node.stop() }
   }
 
   @Test func aRefusedWindowStopsTheFlowAtItsFirstLine() async throws {
@@ -374,18 +429,27 @@ extension ScriptedNode {
     case acceptLate
     case refuse(RequestRefusal)
     case hangUp
+    /// Answers nothing from now on.
+    case hang
+    /// These two accept under the origin 2.
+    case acceptAndHang
+    case acceptAndSeal
   }
 
   /// A node that takes part in a flow.
   /// - Parameters:
   ///   - orders: the only ones that it knows.
   ///   - keepsLog: if not, all its entries turn out to be void.
+  ///   - voidOrigin: only the entries of this origin turn out to be void.
   ///   - deed: what to do with the commands of a frame, given how many frames came before.
   fileprivate static func trading(
-    orders: [OrderDetail] = [], keepsLog: Bool = true, _ deed: @escaping @Sendable (_ frame: Int) -> Deed
+    orders: [OrderDetail] = [], keepsLog: Bool = true, voidOrigin: Int? = nil,
+    _ deed: @escaping @Sendable (_ frame: Int) -> Deed
   ) async throws -> ScriptedNode {
     let frames = Atomic<Int>(0)
+    let hangs = Atomic(false)
     let script: Script = { request, connection in
+      if hangs.load(ordering: .relaxed) { return }
       switch request {
       case .query(let number, .status), .query(let number, .briefStatus):
         var status = NodeStatus(
@@ -395,7 +459,8 @@ extension ScriptedNode {
         status.clockMilliseconds = NodeClock.machineMilliseconds
         if let answer = QueryAnswer.status(status) { connection.send(.answer(request: number, answer)) }
       case .query(let number, .finality): connection.send(.answer(request: number, .finality(Stamp(.max))))
-      case .query(let number, .log): connection.send(.answer(request: number, .log([], held: keepsLog ? 1 << 40 : 0)))
+      case .query(let number, .log(let origin, _, _)):
+        connection.send(.answer(request: number, .log([], held: keepsLog && origin.int != voidOrigin ? 1 << 40 : 0)))
       case .query(let number, .money):
         connection.send(.answer(request: number, .record(MoneyAnswer.transfer(nil).bytes)))
       case .query(let number, .order(.client(let id), _)):
@@ -407,7 +472,18 @@ extension ScriptedNode {
         }
       case .subscribe(let subscribe): connection.send(.answer(request: subscribe.request, .subscribed))
       case .submit(let submit):
-        switch deed(frames.add(1, ordering: .relaxed).oldValue) {
+        let deed = deed(frames.add(1, ordering: .relaxed).oldValue)
+        switch deed {
+        case .hang: hangs.store(true, ordering: .relaxed)
+        case .acceptAndHang, .acceptAndSeal:
+          let numbers = submit.engineCommands.indices.map { submit.firstRequest + UInt64($0) }
+          let dots = numbers.map { Dot(origin: OriginIndex(2), sequence: $0) }
+          let run = AcceptedRun(firstRequest: submit.firstRequest, firstDot: dots[0], stamps: numbers.map { Stamp($0) })
+          connection.send(.accepted([run]))
+          guard case .acceptAndSeal = deed else { return hangs.store(true, ordering: .relaxed) }
+          let reason = RejectCause.sealed.rawValue
+          connection.send(
+            .updates(dots.map { OrderUpdate(entry: $0, state: .rejected, reason: reason, flags: .final) }))
         case .accept: connection.accept(submit)
         case .acceptInOrder(let start):
           let dot = Dot(origin: OriginIndex(1), sequence: submit.firstRequest)
@@ -430,8 +506,9 @@ extension ScriptedNode {
     return try await start(script: script)
   }
 
-  fileprivate func connect() async throws -> RialtoClient {
-    try await RialtoClient.connect(to: address, account: AccountID(1))
+  fileprivate func connect(hangs: Bool = false) async throws -> RialtoClient {
+    try await RialtoClient.connect(
+      to: address, account: AccountID(1), requestTimeoutMilliseconds: hangs ? 4_000 : 60_000)
   }
 
   fileprivate var submits: [SubmitRequest] {

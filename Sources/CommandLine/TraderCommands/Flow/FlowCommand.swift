@@ -27,7 +27,7 @@ package struct FlowCommand: AsyncParsableCommand, ReviewsOptions {
 
       A transfer, or a change to the settings of an instrument or account, waits for the rows above it, and must be \
       final before the flow continues. Consecutive transfers are sent together, in their order. If a node refuses one, \
-      or it does not become final, the flow stops. A secure cluster requires an admin key.
+      or it becomes final through no node, the flow stops. A secure cluster requires an admin key.
 
       A file keeps its order, and gives the trades of 'rialto replay': its rows go to the nodes in turn, in blocks of \
       up to 1,000. A random flow, or a file with --concurrent, goes to all nodes at once, with up to 1,000 operations \
@@ -94,6 +94,7 @@ package struct FlowCommand: AsyncParsableCommand, ReviewsOptions {
   var firstID: UInt64?
   @Option(help: ArgumentHelp("Write the flow to this CSV file (- for stdout) and do not send it.", valueName: "file"))
   var out: String?
+  @Flag(help: "Let the file deposit assets that no funded instrument trades and nobody holds.") var force = false
   @OptionGroup var wait: WaitOptions
   @OptionGroup(title: "Flow files") var flowFile: FlowFileOptions
   @Flag(help: "Print the result as one JSON object on one line.") var json = false
@@ -117,6 +118,7 @@ package struct FlowCommand: AsyncParsableCommand, ReviewsOptions {
     }
     if isRandom { try flowFile.checkUnused() }
     if mix != .basic, !isRandom { throw ValidationError("--mix is for a random flow; a file brings its own orders.") }
+    if force, isRandom || out != nil { throw ValidationError("--force is for a file that is sent to nodes.") }
     if funded, !isRandom { throw ValidationError("--funded is for a random flow; a file has its assets in its row T.") }
   }
 
@@ -230,7 +232,8 @@ package struct FlowCommand: AsyncParsableCommand, ReviewsOptions {
     if !isRandom, givenAccount != nil, !rows.contains(where: \.takesDefaultAccount) {
       Output.warning("--account has no effect on rows that name their account, as all of these do")
     }
-    await Instruments.warnOfUntradedAssets(in: rows.lazy.compactMap(\.transfer), at: clients[0])
+    if !force { await Instruments.warnOfUntradedAssets(in: rows.lazy.compactMap(\.transfer), at: clients[0]) }
+    settings.forcesDeposits = force
     settings.ratePerSecond = rate
     settings.isPacedByHistory = pace == .tables
     settings.isOrdered = order.keepsOrder(isRandom: isRandom)

@@ -247,13 +247,11 @@ extension FlowDriver {
     }
   }
 
-  var sendsBlocks: Bool { settings.isOrdered || settings.accounts > 1 }
-
-  func submit(
+  private func submit(
     _ commands: [EngineCommand], after: Stamp, at client: RialtoClient,
     onOutcome: @escaping @Sendable (Int, Outcome) -> Void
   ) {
-    if sendsBlocks {
+    if settings.isOrdered || settings.accounts > 1 {
       client.submit(block: commands, after: after, onOutcome: onOutcome)
     } else {
       client.submit(commands, after: after, onOutcome: onOutcome)

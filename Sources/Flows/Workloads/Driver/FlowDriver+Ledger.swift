@@ -11,8 +11,8 @@ extension FlowOperation.Kind {
 
 /// Transfers and changes go out in windows, and each window is final before the flow continues.
 ///
-/// The book rejects an uncovered transfer for ever, so none may overtake another. A window is therefore one frame,
-/// which a node logs in order. The lanes learn the outcomes from their streams of rejections.
+/// The book rejects an uncovered transfer for ever, so none may overtake another. A window is therefore one block,
+/// of which a node logs a prefix, in order. The lanes learn the outcomes from their streams of rejections.
 extension FlowDriver {
   /// The outcomes of the operations that must be final.
   struct LedgerResults {
@@ -34,24 +34,14 @@ extension FlowDriver {
   ) -> [FlowPending] {
     var window = [first]
     let now = Self.microseconds
-    let limited = sendsBlocks ? nil : lanes.first?.client.account
-    while window.count < Self.windowMax {
+    while window.count < Self.windowMax, first.operation.kind.isTransfer {
       let due = dueTime(of: issued, start) ?? now
-      let last = window[window.count - 1].operation
-      guard due <= now, let operation = source.next(if: { mayShareWindow(last, $0, limited) }) else { break }
+      guard due <= now, let operation = source.next(if: { $0.kind.isTransfer }) else { break }
       window.append(
         FlowPending(operation: operation, dueMicroseconds: due, clientTimeMilliseconds: first.clientTimeMilliseconds))
       issued += 1
     }
     return window
-  }
-
-  /// A node must always take a prefix of a window. A block ends at its first refusal. In any other frame, the rate
-  /// limit of the connection's account refuses only that account's payments, so only more of them may follow one.
-  /// - Parameter limited: that account; nil if the window is a block.
-  private func mayShareWindow(_ earlier: FlowOperation, _ later: FlowOperation, _ limited: AccountID?) -> Bool {
-    guard let earlier = earlier.transfer, let later = later.transfer else { return false }
-    return limited == nil || earlier.idOwner != limited || later.idOwner == limited
   }
 
   /// Sends a window, after all that was accepted before, and waits until it is final.
@@ -62,10 +52,14 @@ extension FlowDriver {
     var window = window
     var deadline = Self.clock.now + settings.patience
     var refused: FlowPending?
+    // One failing node can use up the patience, so every other node gets an attempt too.
+    var untried = lanes
     while refused == nil, let lane = await nextLane(&turn) {
       let sent = Array(window.prefix(max(1, lane.capacity(of: Self.windowMax))))
       let client = lane.begin(sent.count)
-      let outcomes = await finalOutcomes(of: sent, after: newest(since: start), on: lane, client, before: deadline)
+      let isSent = client.isConnected
+      let outcomes = await finalOutcomes(of: sent, after: newest(since: start), on: lane, client)
+      untried.removeAll { $0 === lane }
       let now = Self.clock.now
       var again: [FlowPending] = []
       let verdict = lane.settle(outcomes, sent, of: client) { again.append($0) }
@@ -73,22 +67,21 @@ extension FlowDriver {
       for (pending, outcome) in zip(sent, outcomes) {
         if case .accepted(let acceptance) = outcome {
           settings.onAccepted?(pending.operation, acceptance)
-          deadline = now + settings.patience
+          (deadline, untried) = (now + settings.patience, lanes)
         } else if case .refused(let refusal) = outcome, refusal.cause == .tooMany, refusal.isOfAccountLimit {
           // A payment beyond its account's share counts as refused. Like a rejected one, it does not end the flow.
-          deadline = now + settings.patience
+          (deadline, untried) = (now + settings.patience, lanes)
         } else if case .refused(let refusal) = outcome, !refusal.cause.isPassing, refused == nil {
           refused = pending
-          refused?.isUncertain = false
         }
       }
       window.replaceSubrange(sent.indices, with: again)
       if window.isEmpty, refused == nil { return nil }
       // The first copy may still arrive, and would then undo a later row or another admin's change.
-      if sent[0].operation.setsControls, case .unknown(let error)? = outcomes.first {
+      if sent[0].operation.setsControls, isSent, case .unknown(let error)? = outcomes.first {
         guard case .void = error else { break }
       }
-      if now > deadline { break }
+      if now > deadline, !untried.contains(where: { $0.capacity(of: 1) > 0 }) { break }
     }
     if let failure = refused ?? window.first, failure.isUncertain || !mustStop {
       ledgerResults.withLock { $0.failure = failure }
@@ -100,15 +93,16 @@ extension FlowDriver {
 
   /// Submits operations in one frame. An accepted one that does not become final has an unknown outcome.
   private func finalOutcomes(
-    of sent: [FlowPending], after: Stamp, on lane: FlowLane, _ client: RialtoClient, before deadline: AwakeClock.Instant
+    of sent: [FlowPending], after: Stamp, on lane: FlowLane, _ client: RialtoClient
   ) async -> [Outcome] {
+    if settings.forcesDeposits { await forceDeposits(among: sent, at: client) }
     let outcomes = await answers(to: sent, after: after, on: lane, client)
     var accepted: [(pending: FlowPending, entry: Acceptance)] = []
     for case (let pending, .accepted(let entry)) in zip(sent, outcomes) { accepted.append((pending, entry)) }
     guard let last = accepted.last?.entry else { return outcomes }
     do throws(ClientError) {
       // A log loses only its tail, so the last entry stands for all.
-      try await waitUntilFinal(last, at: client, before: deadline)
+      try await waitUntilFinal(last, of: sent[0].operation, on: lane, client)
       for (pending, entry) in accepted where pending.isUncertain {
         try await recordFirstCopy(of: pending.operation, besides: entry.dot, on: lane, client)
       }
@@ -122,12 +116,21 @@ extension FlowDriver {
     return outcomes
   }
 
+  /// The first deposit of an asset in a block lets the others pass. After an error, the block's answer tells the cause.
+  private func forceDeposits(among sent: [FlowPending], at client: RialtoClient) async {
+    var assets = Set<Asset>()
+    for transfer in sent.compactMap(\.operation.transfer) where transfer.kind == .deposit {
+      guard assets.insert(transfer.asset).inserted else { continue }
+      do { try await client.force(transfer) } catch { return }
+    }
+  }
+
   private func answers(
     to sent: [FlowPending], after: Stamp, on lane: FlowLane, _ client: RialtoClient
   ) async -> [Outcome] {
     let (commands, answers) = (sent.map { command($0, targetStamp: after) }, BatchAnswers(count: sent.count))
     return await withCheckedContinuation { (continuation: CheckedContinuation<[Outcome], Never>) in
-      submit(commands, after: after, at: client) { position, outcome in
+      client.submit(block: commands, after: after) { position, outcome in
         if case .accepted(let entry) = outcome, sent[position].operation.kind.isTransfer {
           lane.noteAccepted(transfer: sent[position].operation, as: entry.dot)
         }
@@ -137,14 +140,21 @@ extension FlowDriver {
   }
 
   private func waitUntilFinal(
-    _ entry: Acceptance, at client: RialtoClient, before deadline: AwakeClock.Instant
+    _ entry: Acceptance, of operation: FlowOperation, on lane: FlowLane, _ client: RialtoClient
   ) async throws(ClientError) {
+    let deadline = Self.clock.now + settings.patience
     while true {
       do throws(ClientError) {
         try await client.waitUntilFinal(entry, timeoutMilliseconds: Self.finalStepMilliseconds)
         return
       } catch {
-        guard error.refusalCode == .timedOut, !mustStop, Self.clock.now < deadline else { throw error }
+        if error.refusalCode == .timedOut, !mustStop, Self.clock.now < deadline { continue }
+        // Such a row is sent again only if it is void, and any node can tell that.
+        guard operation.setsControls, !mustStop, error != .void(entry.dot),
+          let isLost = await isVoid(entry, waitMilliseconds: Self.finalMillisecondsMax)
+        else { throw error }
+        if isLost { throw .void(entry.dot) }
+        return lane.add(unconfirmed: entry, of: client)
       }
     }
   }

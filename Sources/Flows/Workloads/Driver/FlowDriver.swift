@@ -31,6 +31,8 @@ package final class FlowDriver: Sendable {
     package var namesOwnOrders = false
     /// Takes all updates of its orders, as a trader does, and not only the rejections. That costs the nodes throughput.
     package var takesUpdates = false
+    /// A secure cluster then takes deposits of assets that it does not know.
+    package var forcesDeposits = false
     /// When no node has taken anything for this long, the flow ends.
     var patience = Duration.seconds(10)
     /// Called for each acceptance, on the event loop; must not block.
@@ -135,18 +137,26 @@ package final class FlowDriver: Sendable {
 
   /// Waits until all accepted operations are final, adds their rejections, and closes the connections.
   package func verdicts(on report: FlowReport, waitMilliseconds: UInt64 = finalMillisecondsMax) async -> FlowReport {
-    var isConfirmed = true
-    if waitMilliseconds > 0 { isConfirmed = await areWithdrawalsConfirmed() }
-    let isComplete = await withTaskGroup(of: Bool.self) { group in
-      for lane in lanes { group.addTask { await self.finish(lane, waitMilliseconds: waitMilliseconds) } }
+    var (report, isConfirmed, wait) = (report, true, waitMilliseconds)
+    if wait > 0 { isConfirmed = await areWithdrawalsConfirmed() }
+    for lane in lanes where settings.isOrdered {
+      for entry in lane.lastEntries where report.orderDoubt == nil {
+        switch await isVoid(entry, waitMilliseconds: wait) {
+        case true?:
+          report.orderDoubt = "rows that \(lane.name) had accepted became void, and took effect later or never"
+        case nil where wait > 0:
+          report.orderDoubt = "no node could tell whether rows that \(lane.name) had accepted became void"
+          wait = 0
+        default: break
+        }
+      }
+    }
+    let isComplete = await withTaskGroup(of: Bool.self) { [wait] group in
+      for lane in lanes { group.addTask { await self.finish(lane, waitMilliseconds: wait) } }
       return await group.reduce(true) { $0 && $1 }
     }
-    var report = report
     report.hasVerdicts = isComplete && isConfirmed
     explainRejectedTransfers(in: &report)
-    if report.orderDoubt == nil, let lane = lanes.first(where: { $0.hasVoidEntries }) {
-      report.orderDoubt = "rows that \(lane.name) had accepted became void, and took effect later or never"
-    }
     report.total.rejections = FlowRejections()
     report.total.finality = LatencyHistogram()
     for (index, node) in counts().enumerated() {
@@ -157,10 +167,31 @@ package final class FlowDriver: Sendable {
     return report
   }
 
+  /// Asks all nodes at once, because the one that accepted the entry may be down, hung or cut off.
+  /// - Returns: nil if the entry is neither final nor void at any of them in time.
+  func isVoid(_ entry: Acceptance, waitMilliseconds: UInt64) async -> Bool? {
+    await withTaskGroup(of: Bool?.self) { group in
+      for lane in lanes {
+        group.addTask {
+          do {
+            var client = lane.client
+            if !client.isConnected, let connect = lane.reconnect { client = try await connect() }
+            try await client.waitUntilFinal(entry, timeoutMilliseconds: waitMilliseconds)
+            return false
+          } catch {
+            return error as? ClientError == .void(entry.dot) ? true : nil
+          }
+        }
+      }
+      defer { group.cancelAll() }
+      for await answer in group where answer != nil { return answer }
+      return nil
+    }
+  }
+
   /// - Returns: whether all outcomes of the lane are known.
   private func finish(_ lane: FlowLane, waitMilliseconds: UInt64) async -> Bool {
-    let found = await lane.finish(waitMilliseconds: waitMilliseconds, findsVoids: settings.isOrdered)
-    guard let missing = found else { return false }
+    guard let missing = await lane.finish(waitMilliseconds: waitMilliseconds) else { return false }
     if missing.isEmpty { return true }
     guard let lookUp = settings.lookUpRejections, waitMilliseconds > 0 else { return false }
     // A log loses only its tail, so the last entry of each origin stands for all.
@@ -243,8 +274,17 @@ package final class FlowDriver: Sendable {
           lane.resume()
           signal.notify()
         }
+      case .ping: Task { await resumeOnceItAnswers(lane) }
       case .reconnect: Task { await reconnect(lane) }
       }
+    }
+  }
+
+  private func resumeOnceItAnswers(_ lane: FlowLane) async {
+    while !isFinished.load(ordering: .acquiring) {
+      do throws(ClientError) { try await lane.client.ping() } catch { if error.isSilence { continue } }
+      lane.resume()
+      return signal.notify()
     }
   }
 

@@ -58,6 +58,8 @@ final class FlowLane: Sendable {
   enum Reaction: Sendable {
     /// Send nothing on the lane for this long.
     case pause(Duration)
+    /// Send nothing on the lane until the node answers a ping. Any other attempt would hold up rows until it times out.
+    case ping
     case reconnect
   }
 
@@ -92,7 +94,10 @@ final class FlowLane: Sendable {
     /// The accepted transfers, in the order of their entries. A file has them in memory too, and a random flow has few.
     var transfers: [(entry: Dot, operation: FlowOperation)] = []
     var rejectedTransfers: [(reason: RejectCause, operation: FlowOperation)] = []
-    var hasVoidEntries = false
+    /// The last accepted entry of each origin. A log loses only its tail, so it stands for all.
+    var lastEntries: [Acceptance] = []
+    /// The entries that were rejected as `sealed`. Which of them count is known only at the end.
+    var sealed: [Dot] = []
     /// Operations that are being timed until they are final, and when the next may begin.
     var samples = 0
     var nextSampleMicroseconds: Int64 = 0
@@ -119,9 +124,9 @@ final class FlowLane: Sendable {
   var accepted: Int { state.withLock { $0.counts.accepted } }
   var newest: Stamp { state.withLock { $0.newest } }
   var backoff: Backoff? { state.withLock { $0.backoff } }
-  /// These two are complete after `finish`.
+  var lastEntries: [Acceptance] { state.withLock { $0.lastEntries } }
+  /// Complete after `finish`.
   var rejectedTransfers: [(reason: RejectCause, operation: FlowOperation)] { state.withLock { $0.rejectedTransfers } }
-  var hasVoidEntries: Bool { state.withLock { $0.hasVoidEntries } }
 
   /// Whether the node is down for good, or has failed for too long to wait for it.
   func isGivenUp(failingSince limit: AwakeClock.Instant) -> Bool {
@@ -251,6 +256,13 @@ final class FlowLane: Sendable {
     }
   }
 
+  /// Records a final entry whose outcome this connection may never report.
+  func add(unconfirmed entry: Acceptance, of client: RialtoClient) {
+    state.withLock { state in
+      if let index = state.index(of: client) { state.connections[index].unconfirmed.add(entry) }
+    }
+  }
+
   /// Asks the node which entries are final, if many are unconfirmed. It does not wait for the answer.
   func confirmIfDue() {
     let client = state.withLock { state -> RialtoClient? in
@@ -262,29 +274,30 @@ final class FlowLane: Sendable {
     }
     guard let client else { return }
     Task {
-      await confirm(.final, at: client)
+      try? await confirm(.final, at: client)
       state.withLock { $0.isConfirming = false }
     }
   }
 
-  /// - Returns: whether the node has answered.
-  @discardableResult private func confirm(_ level: ReadLevel, at client: RialtoClient) async -> Bool {
-    guard let final = try? await client.finalStamp(level: level) else { return false }
+  private func confirm(_ level: ReadLevel, at client: RialtoClient) async throws(ClientError) {
+    let final = try await client.finalStamp(level: level)
     state.withLock { state in
       if let index = state.index(of: client) { state.connections[index].unconfirmed.confirm(through: final) }
     }
-    return true
   }
 
   /// Waits until all accepted operations are final and their outcomes have arrived, and closes the connections.
-  /// - Returns: the entries of lost connections, whose outcomes are missing; nil if more than those is missing.
-  func finish(waitMilliseconds: UInt64, findsVoids: Bool) async -> [Acceptance]? {
-    let (client, newest) = state.withLock { ($0.client, $0.newest) }
+  /// - Returns: the entries of lost or silent connections, whose outcomes are missing; nil if more is missing.
+  func finish(waitMilliseconds: UInt64) async -> [Acceptance]? {
+    let (client, newest, connections) = state.withLock { ($0.client, $0.newest, $0.connections) }
     var isComplete = true
-    if newest != .zero, await !confirm(.atLeast(newest, waitMilliseconds: waitMilliseconds), at: client) {
-      isComplete = !client.isConnected
+    do throws(ClientError) {
+      if newest != .zero, connections.contains(where: { !$0.unconfirmed.isEmpty }) {
+        try await confirm(.atLeast(newest, waitMilliseconds: waitMilliseconds), at: client)
+      }
+    } catch {
+      isComplete = error.isSilence || !client.isConnected
     }
-    if findsVoids, isComplete { await findVoidEntries(at: client) }
     var missing: [Acceptance] = []
     for var connection in state.withLock({ $0.connections }) {
       await connection.client.close()
@@ -292,15 +305,8 @@ final class FlowLane: Sendable {
       isComplete = isComplete && connection.unconfirmed.isComplete && connection.client.updatesDropped == 0
       missing += connection.unconfirmed.entries
     }
+    state.withLock { $0.countSealed() }
     return isComplete ? missing : nil
-  }
-
-  /// A log loses only its tail, so the last entry of each origin stands for all.
-  private func findVoidEntries(at client: RialtoClient) async {
-    for last in counts.acknowledged {
-      let end = try? await client.log(of: last.origin, from: Query.endOfLog, through: Query.endOfLog)
-      if let end, end.held < last.sequence { state.withLock { $0.hasVoidEntries = true } }
-    }
   }
 
   func add(rejections: [RejectCause]) {
@@ -314,7 +320,11 @@ extension FlowLane.State {
     counts.accept(entry.dot, rows: pending.operation.rowCount, microseconds: UInt64(max(0, waited)))
     if pending.operation.kind.isCancel { counts.cancels += 1 }
     if pending.operation.kind.isAmend { counts.amends += 1 }
-    if pending.isUncertain { counts.perhapsTwice += pending.operation.rowCount }
+    if let index = lastEntries.lastIndex(where: { $0.dot.origin == entry.dot.origin }) {
+      if lastEntries[index].dot < entry.dot { lastEntries[index] = entry }
+    } else {
+      lastEntries.append(entry)
+    }
     guard client === sender else { return }
     if backoff != nil { backoff = nil }
     newest = max(newest, entry.stamp)
@@ -322,11 +332,19 @@ extension FlowLane.State {
 
   fileprivate mutating func count(_ reason: RejectCause, of entry: Dot) {
     guard late.remove(entry) == nil else { return }
+    guard reason != .sealed else { return sealed.append(entry) }
     counts.rejections.add(reason)
     let index = transfers.indices.firstInOrder { entry <= transfers[$0].entry }
-    // The flow sends a void transfer again.
-    guard index < transfers.count, transfers[index].entry == entry, reason != .sealed else { return }
+    guard index < transfers.count, transfers[index].entry == entry else { return }
     rejectedTransfers.append((reason, transfers[index].operation))
+  }
+
+  /// A void entry that does not count as accepted is a copy of a row that was sent again: that row has its own outcome.
+  fileprivate mutating func countSealed() {
+    for entry in exchange(&sealed, with: []) {
+      let isAccepted = lastEntries.contains { $0.dot.origin == entry.origin && entry <= $0.dot }
+      if isAccepted || counts.perhapsTwice == 0 { counts.rejections.add(.sealed) }
+    }
   }
 
   fileprivate func index(of client: RialtoClient) -> Int? { connections.lastIndex { $0.client === client } }
@@ -346,10 +364,12 @@ extension FlowLane.State {
       pending.refusal = refusal
       if client === sender { reactions += pause(for: refusal.text, now) }
     case .refused(let refusal):
-      counts.refuse(refusal)
+      // The refusal says nothing about an earlier copy.
+      if pending.isUncertain { counts.unknown += 1 } else { counts.refuse(refusal) }
       return nil
     case .unknown(let error):
       pending.isUncertain = true
+      counts.perhapsTwice += pending.operation.rowCount
       // Answers of an older connection may still trickle in.
       guard isUp, client === sender else { break }
       if error.endsConnection {
@@ -358,7 +378,7 @@ extension FlowLane.State {
         backoff?.reason = error.cause
         reactions.append(.reconnect)
       } else {
-        reactions += pause(for: error.cause, now)
+        reactions += pause(for: error.cause, now).map { error.isSilence ? .ping : $0 }
       }
     }
     return pending
@@ -377,4 +397,9 @@ extension FlowLane.State {
     defer { backoff = next }
     return next.nextPause()
   }
+}
+
+extension ClientError {
+  /// The connection is open, but the node has not answered.
+  var isSilence: Bool { if case .timedOut = self { true } else { false } }
 }

@@ -34,7 +34,7 @@ package struct FlowCounts: Sendable {
   var cancels = 0
   var amends = 0
   package var rejections = FlowRejections()
-  /// Accepted rows that had been sent before without an answer: the book may have them twice.
+  /// Copies of rows that were sent without a known outcome: the book may have those rows twice.
   var perhapsTwice = 0
   /// Had no effect, and were not retried.
   package var refused = 0

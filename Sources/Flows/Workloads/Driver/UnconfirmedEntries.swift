@@ -14,6 +14,7 @@ struct UnconfirmedEntries: Sendable {
   private var omitted = Stamp.zero
 
   var isComplete: Bool { omitted == .zero }
+  var isEmpty: Bool { entries.isEmpty && isComplete }
   var needsConfirmation: Bool { entries.count >= Self.countUsual || !isComplete }
 
   mutating func add(_ entry: Acceptance) {
