@@ -101,6 +101,12 @@ extension APIError {
     APIError(400, -1102, "Mandatory parameter '\(name)' was not sent, was empty/null, or malformed.")
   }
   static func empty(_ name: String) -> APIError { APIError(400, -1105, "Parameter '\(name)' was empty.") }
+  static let tooManyParameters = APIError(400, -1101, "Too many parameters sent for this endpoint.")
+  static func repeated(_ name: String) -> APIError {
+    var error = APIError(400, -1101, "Duplicate values for a parameter detected.")
+    error.hint = "Send '\(name)' once."
+    return error
+  }
   static func neither(_ one: String, _ other: String) -> APIError {
     APIError(400, -1102, "Param '\(one)' or '\(other)' must be sent, but both were empty/null!")
   }

@@ -130,6 +130,20 @@ struct Form {
     return others
   }
 
+  /// The names that come again with another value, in their order. Its time grows with the square of the fields.
+  var contradictedNames: [String] {
+    var names: [String] = []
+    text.withUnsafeBufferPointer { text in
+      for (index, field) in fields.enumerated() {
+        let first = fields[..<index].first {
+          $0.nameCount == field.nameCount && text[$0.name].elementsEqual(text[field.name])
+        }
+        if let first, !text[first.value].elementsEqual(text[field.value]) { names.append(string(field.name)) }
+      }
+    }
+    return names
+  }
+
   private func string(_ range: Range<Int>) -> String {
     text.withUnsafeBufferPointer { String(decoding: UnsafeBufferPointer(rebasing: $0[range]), as: UTF8.self) }
   }

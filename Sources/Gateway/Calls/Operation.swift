@@ -171,7 +171,10 @@ enum Operation: Int, CaseIterable, Sendable {
 
   private static let routes = allCases.map(\.route)
   private static let parameterNames = routes.map { Form.Names($0.parameters) }
-  private static let apiParameters = Set(routes.filter { $0.request.contains(" /api/") }.flatMap(\.parameters))
+  private static let apiParameters = Set(
+    routes.filter { $0.request.contains(" /api/") }.flatMap(\.parameters) + ["account"])
+  /// A cache buster, and what Binance's clients add to a list of transfers without narrowing it.
+  private static let harmlessInLists: Set = ["_", "fiat", "includeSource"]
   static let commonParameters = Route.common
 
   /// The operations of one path, by HTTP method.
@@ -198,21 +201,29 @@ enum Operation: Int, CaseIterable, Sendable {
   /// Whether it only asks about accounts. The order count is the gateway's own, and so always current.
   var readsAccounts: Bool { permission == .read && self != .orderLimit || self == .audit || self == .changes }
 
-  /// Refuses parameters that the operation does not take, before it has any effect.
+  /// Whether it writes, or a payout may depend on its answer.
+  var isStrict: Bool { permission == .orders || Self.routes[rawValue].isOwn || listsTransfers }
+  private var listsTransfers: Bool { self == .deposits || self == .withdrawals || self == .fiatOrders }
+
+  /// Whether it refuses a name that is none of its parameters. Other reads only warn of names that the API lacks
+  /// altogether: clients add them to bypass caches.
+  func refuses(unknown name: String) -> Bool {
+    listsTransfers ? !Self.harmlessInLists.contains(name) : isStrict || Self.apiParameters.contains(name)
+  }
+
+  /// Refuses parameters that the operation would ignore, before it has any effect.
   ///
-  /// A read of the trading API only warns of names that the API lacks altogether: clients add them to bypass caches.
-  /// Rialto's own operations refuse empty values too, over HTTP only some: see `forgiveEmptyValues`.
-  /// - Throws: -1106 or -1105 with the name of the first such parameter.
+  /// Rialto's own operations refuse all empty values, but over HTTP `forgiveEmptyValues` has removed some.
+  /// - Throws: -1106, -1105 or -1101 with the name of the first such parameter.
   func check(_ parameters: Parameters) throws(APIError) {
-    if let name = parameters.emptyNames.first(where: { !$0.isEmpty && !Route.common.contains($0) }),
-      Self.routes[rawValue].isOwn
-    {
-      throw .empty(name)
+    for name in parameters.emptyNames where !name.isEmpty && !Route.common.contains(name) {
+      guard Self.routes[rawValue].isOwn || needsValue(of: name) else { continue }
+      throw self.parameters.contains(name) ? APIError.empty(name) : APIError.superfluous(name)
     }
-    for name in parameters.form.names(otherThan: Self.parameterNames[rawValue])
-    where permission == .orders || Self.routes[rawValue].isOwn || Self.apiParameters.contains(name) {
+    for name in parameters.form.names(otherThan: Self.parameterNames[rawValue]) where refuses(unknown: name) {
       throw .superfluous(name)
     }
+    if permission != .anybody { try parameters.refuseContradictions() }
   }
 
   var cancels: Bool { self == .cancelOrder || self == .cancelOpenOrders || self == .cancelList }

@@ -15,18 +15,20 @@ extension Parameters {
 
 extension Operation {
   /// An empty value is usually a script's unset variable, and half a change must not pass for the whole.
-  fileprivate func needsValue(of name: String) -> Bool {
+  func needsValue(of name: String) -> Bool {
     if self == .changeCustomer { return true }
-    guard parameters.contains(name), !Self.commonParameters.contains(name) else { return false }
+    if Self.commonParameters.contains(name) { return false }
+    guard parameters.contains(name) else {
+      // A bare name may be a switch, such as `dryRun`. Binance's strategy and peg parameters are none.
+      let lowered = name.lowercased()
+      return isStrict && refuses(unknown: name) && !lowered.contains("strategy") && !lowered.contains("peg")
+    }
     if self == .defineInstrument { return assumption(without: name) == nil }
-    return name == "account" || self == .changeInstrument
+    if self == .transfers, name == "id" { return true }
+    return ["account", "txId", "withdrawOrderId"].contains(name) || self == .changeInstrument
   }
 
   fileprivate func assumption(without name: String) -> String? {
-    switch (self, name) {
-    case (.defineInstrument, "base"), (.defineInstrument, "quote"): "it was taken from the symbol"
-    case (.transfers, "id"): "the account's transfers are listed"
-    default: nil
-    }
+    self == .defineInstrument && (name == "base" || name == "quote") ? "it was taken from the symbol" : nil
   }
 }

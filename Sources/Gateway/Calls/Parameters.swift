@@ -114,6 +114,15 @@ final class Parameters: @unchecked Sendable {
     for place in form.places where isRefused(form.name(at: place)) { throw .superfluous(form.name(at: place)) }
   }
 
+  /// Far more than any request has.
+  private static let countMax = 128
+
+  /// - Throws: -1101 if a parameter has two values. Those that libraries add to every request may.
+  func refuseContradictions() throws(APIError) {
+    guard form.places.count <= Self.countMax else { throw .tooManyParameters }
+    for name in form.contradictedNames where !Operation.commonParameters.contains(name) { throw .repeated(name) }
+  }
+
   /// A value from a fixed set.
   /// - Throws: `error` for any other value; -1130 by default.
   func word<Value>(

@@ -22,15 +22,9 @@ struct Warnings: Sendable {
   }
 
   /// Names the members of a socket's message that nobody reads.
-  mutating func add(strayMembersOf message: JSONValue) {
-    guard case .object(let members) = message.content else { return }
-    var expected = ["id", "method", "params"]
-    for member in members {
-      if let index = expected.firstIndex(of: member.name) {
-        expected.remove(at: index)
-      } else {
-        add(ignoring: member.name, because: "a message has one 'id', one 'method' and one 'params'")
-      }
+  mutating func add(strayMembers names: [String]) {
+    for name in names {
+      add(ignoring: name, because: "a message has one 'id', one 'method' and one 'params'")
     }
   }
 
@@ -41,4 +35,20 @@ struct Warnings: Sendable {
 
   /// For the header `X-Rialto-Warning`; nil if there are none.
   var header: String? { texts.isEmpty ? nil : texts.joined(separator: " ") }
+}
+
+extension JSONValue {
+  /// The names in a socket's message besides its first `id`, `method` and `params`.
+  var strayMembers: [String] {
+    guard case .object(let members) = content else { return [] }
+    var (expected, stray) = (["id", "method", "params"], [String]())
+    for member in members {
+      if let index = expected.firstIndex(of: member.name) {
+        expected.remove(at: index)
+      } else {
+        stray.append(member.name)
+      }
+    }
+    return stray
+  }
 }

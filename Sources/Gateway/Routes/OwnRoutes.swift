@@ -194,6 +194,8 @@ actor OwnRoutes: LoopActor {
       case "add": .add
       default: throw .unknownPath
       }
+    try parameters.refuseOthers(than: Operation.commonParameters.union(["heal", "add"].contains(name) ? [] : ["node"]))
+    try parameters.refuseContradictions()
     return try await cluster.perform(action, in: demo)
   }
 }

@@ -75,7 +75,7 @@ final class CallSession: SocketSession, @unchecked Sendable {
   private func answer(_ request: JSONValue, isolation: isolated (any Actor)? = #isolation) async {
     var (status, result) = (200, JSON())
     var (showsLimits, outcome) = (returnsLimits, Outcome())
-    let signed = SignedParameters(request["params"])
+    let (signed, stray) = (SignedParameters(request["params"]), request.strayMembers)
     let method = (request["method"]?.text).map { $0.hasPrefix("v3/") ? String($0.dropFirst(3)) : $0 }
     let operation = method.flatMap { Operation.byName[$0] }
     if held != nil || access.keys.mayHavePublicKeys || mayNeedLookup(operation, signed.parameters) {
@@ -96,6 +96,7 @@ final class CallSession: SocketSession, @unchecked Sendable {
       case .array, .string, .number, .boolean: throw .invalid("params")
       }
       guard let method else { throw .missing("method") }
+      if operation?.isStrict == true, let name = stray.first(where: { $0 != "jsonrpc" }) { throw .superfluous(name) }
       result = try await answer(method, signed, &outcome)
     } catch {
       access.note(error, from: address)
@@ -103,7 +104,7 @@ final class CallSession: SocketSession, @unchecked Sendable {
     }
     endLookup(of: signed.parameters)
     var warnings = signed.parameters.warnings(isRefused: status >= 400)
-    warnings.add(strayMembersOf: request)
+    warnings.add(strayMembers: stray)
     answer(
       request["id"].map { JSON(Array($0.source)) } ?? .raw("null"), status, result,
       limits: showsLimits ? access.limits.json(of: outcome.trader, address) : nil, warnings)

@@ -155,7 +155,7 @@ final class StreamSession: SocketSession, EventSink, @unchecked Sendable {
       var result = JSON.raw("null")
       var names: [String] = []
       var warnings = Warnings()
-      warnings.add(strayMembersOf: request)
+      warnings.add(strayMembers: request.strayMembers)
       switch request["method"]?.text {
       case "SUBSCRIBE":
         names = try Self.names(in: request, catalog, &warnings)

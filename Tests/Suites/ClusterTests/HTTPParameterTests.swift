@@ -1,10 +1,10 @@
-import RialtoClient
 import TestSupport
 import Testing
 
 @testable import Gateway
+@testable import RialtoClient
 
-/// Every HTTP parameter has an effect, or the response warns that it had none.
+/// Every HTTP parameter has an effect, or is refused. Only reads that no payout depends on may just warn.
 @Suite(.takesTurns, .endsIfItHangs) struct HTTPParameterTests {
   private static let transfers = "/rialto/v1/transfers"
   private static let instruments = "/rialto/v1/instruments"
@@ -169,6 +169,64 @@ import Testing
     }
   }
 
+  @Test func noWriteAndNoLookupOfMoneyIgnoresAParameter() async throws {
+    try await withMarket { http in
+      // A listen key moves no money, and an open cluster has no keys to manage.
+      for operation in Operation.allCases where operation.permission != .key && !operation.managesKeys {
+        let request = operation.request.split(separator: " ").map(String.init)
+        let isOfMoney = ["/rialto/", "/capital/", "/fiat/"].contains { request[1].contains($0) }
+        #expect(operation.isStrict == (request[0] != "GET" || isOfMoney), "\(operation)")
+        guard operation.permission != .anybody else { continue }
+        let socket = try await SocketTrader(http.address, account: 0)
+        let method = Operation.byName.first { $0.value == operation }?.key
+        var refused = operation.parameters.subtracting(Operation.commonParameters).map { ("\($0)=1&\($0)=2", "-1101") }
+        if !operation.parameters.contains("account") { refused.append(("account=7", "-1106")) }
+        if operation.isStrict { refused += [("dryRun=1", "-1106"), ("dryRun=", "-1106")] }
+        for (query, code) in refused {
+          #expect(try await http.ask(request[0], request[1], query, as: 0)["code"] == code, "\(operation) \(query)")
+          guard let method, code == "-1106" else { continue }
+          _ = try await socket.ask((method, query))
+          let error = try socket.messages().last?["error"] as? [String: Any]
+          #expect(error?["code"] as? Int == -1106, "\(method) \(query)")
+        }
+      }
+    }
+  }
+
+  @Test func whatClientLibrariesAddIsHarmless() async throws {
+    try await withMarket { http in
+      for (method, path, query) in [
+        ("GET", "/sapi/v1/fiat/orders", "transactionType=0&fiat=true"),
+        ("GET", "/sapi/v1/capital/deposit/hisrec", "includeSource=true&_=17"),
+        ("POST", "order", Self.limit + "&side=BUY&price=6&quantity=1&price=6&recvWindow=59000"),
+      ] {
+        let reply = try await http.ask(method, path, query, as: 0)
+        #expect(reply.status == 200, "\(query): \(reply)")
+      }
+    }
+  }
+
+  @Test func theLibraryRefusesTermsThatAnOrderWouldLose() async throws {
+    try await withCluster(1) { cluster in
+      try await cluster.start("n1")
+      let client = try await cluster.connect("n1")
+      let plain = Order(
+        instrument: .none, account: client.account, side: .buy, timeInForce: .goodTillCancel, priceTicks: 5,
+        quantityLots: 1)
+      var (expiring, stopping) = (plain, plain)
+      (expiring.expiry, stopping.stopPriceTicks) = (Stamp(milliseconds: 1), 6)
+      for order in [expiring, stopping] {
+        let refusal = try #require(order.refusalOfUnusedTerms)
+        let list = OrderList.oto(plain, then: order)
+        #expect(try await client.submit([Command.order(order)]) == [.refused(refusal)])
+        #expect(try await client.submit(list) == .refused(refusal))
+        #expect(try await refusalCode { _ = try await client.execute(list) } == .malformed)
+        let cancel = Cancel(account: client.account, target: .dot(.none), targetStamp: .zero)
+        #expect(try await refusalCode { _ = try await client.replace(cancel, with: order) } == .malformed)
+      }
+    }
+  }
+
   @Test func everyOperationSaysHowItHasReadAnUnlikelyTime() async throws {
     try await withMarket { http in
       for operation in Operation.allCases {
@@ -187,7 +245,7 @@ import Testing
     }
   }
 
-  @Test func aTransferSaysWhatItHasAssumed() async throws {
+  @Test func aTransferAndItsLookupObeyTheirParameters() async throws {
     try await withMarket { http in
       func deposit(_ terms: String) async throws -> HTTPTrader.Reply {
         try await http.ask("POST", Self.transfers, "type=DEPOSIT&amount=1&" + terms, as: 0)
@@ -198,9 +256,13 @@ import Testing
       #expect(try await deposit("id=c&asset=B&account=7&toAccount=")["warnings"].contains("toAccount"))
       #expect(
         try await deposit("account=7&asset=B&id=" + String(repeating: "f", count: 68))["msg"].contains("36 bytes"))
-      let other = try #require(
-        try await http.ask("GET", Self.transfers, "type=WITHDRAWAL&id=b&account=8", as: 0).warning)
-      #expect(other.contains("to a DEPOSIT") && other.contains("of account 7"))
+      for (query, status) in [
+        ("DEPOSIT", 200), ("DEPOSIT&account=7", 200), ("DEPOSIT&account=8", 404), ("WITHDRAWAL", 404),
+        ("WITHDRAWAL&account=7", 404), ("PAYMENT&account=7", 404),
+      ] {
+        let reply = try await http.ask("GET", Self.transfers, "id=b&type=" + query, as: 0)
+        #expect(reply.status == status, "\(query): \(reply)")
+      }
     }
   }
 
@@ -220,7 +282,7 @@ import Testing
     try await withMarket { http in
       for (method, path, query, words) in [
         ("POST", Self.instruments, "symbol=C-D&tick=1&lot=1&funded=true&base=", "taken from the symbol"),
-        ("GET", Self.transfers, "type=&id=", "are listed"),
+        ("POST", "order", Self.limit + "&side=BUY&price=6&quantity=1&stopPrice=&strategyId=", "'strategyId'"),
       ] {
         let reply = try await http.ask(method, path, query, as: 0)
         #expect(reply.status == 200 && reply.warning?.contains(words) == true, "\(query): \(reply)")
@@ -233,6 +295,7 @@ import Testing
       for (method, path, query) in [
         ("POST", Self.transfers, "type=WITHDRAWAL&id=w&asset=B&amount=1&account="),
         ("POST", Self.transfers, "type=PAYMENT&id=p&asset=B&amount=1&toAccount=7&account="),
+        ("GET", Self.transfers, "id="), ("GET", "/sapi/v1/capital/withdraw/history", "withdrawOrderId="),
         ("GET", Self.transfers, "account="), ("PUT", "/rialto/v1/account", "frozen=true&account="),
         ("POST", Self.instruments, "symbol=C-D&tick=1&lot=1&funded="),
         ("POST", Self.instruments, "symbol=C-D&tick=1&lot=1&funded=true&makerFee="),

@@ -92,15 +92,16 @@ import Testing
       try await client.done(.rememberTransfers(seconds: 0))
       let newest = try await client.outcome(of: Transfer(.deposit, 1, of: 3, id: "d0")).record
       func find(for account: UInt64?) async throws -> TransferRecord? {
-        try await client.transfer(id: oldest, owner: nil, preferring: account.map { AccountID($0) }).record
+        guard let account else { return try await client.transfer(id: oldest, owner: nil) }
+        return try await client.transfer(id: oldest, owner: nil, of: AccountID(account))
       }
       #expect(own != nil && rejected?.rejectCause == .insufficientFunds)
       #expect(try await [find(for: 1), find(for: 2), find(for: 3)] == [own, rejected, newest])
-      #expect(try await [find(for: 4), find(for: nil)] == [newest, newest])
+      #expect(try await [find(for: 4), find(for: nil)] == [nil, newest])
     }
   }
 
-  @Test func aLookupOfAReusedIDSaysThatTheAccountsOwnRowMayBeLost() async throws {
+  @Test func aLookupOfAReusedIDIsRefusedIfTheAccountsOwnRowMayBeLost() async throws {
     try await withCluster(1) { cluster in
       try await cluster.start("n1", snapshotSeconds: 1, retainedEntries: 0)
       var client = try await cluster.connect("n1")
@@ -119,10 +120,9 @@ import Testing
       let reuse = Transfer(.deposit, 1, of: 3, id: "d99")
       let newest = try await client.outcome(of: reuse).record
       try await cluster.stop("n1")
-      let lost = try await client.transfer(id: reuse.id, owner: nil, preferring: AccountID(1))
-      #expect(lost.record == newest && lost.doubt?.cause == .notReady)
-      let own = try await client.transfer(id: reuse.id, owner: nil, preferring: AccountID(3))
-      #expect(own.record == newest && own.doubt == nil)
+      let lost = try await refusalCode { _ = try await client.transfer(id: reuse.id, owner: nil, of: AccountID(1)) }
+      #expect(lost == .notReady)
+      #expect(try await client.transfer(id: reuse.id, owner: nil, of: AccountID(3)) == newest)
     }
   }
 

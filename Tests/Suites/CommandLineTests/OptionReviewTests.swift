@@ -10,23 +10,97 @@ import Testing
 @Suite(.takesTurns, .endsIfItHangs) struct OptionReviewTests {
   private func words(_ line: String) -> [String] { line.split(separator: " ").map(String.init) }
 
-  private func warnings(_ line: String) throws -> [String] {
-    OptionReview(of: try Rialto.parseAsRoot(words(line)), words(line)).warnings
+  private func review(_ line: String) throws -> OptionReview {
+    OptionReview(of: try Rialto.parseAsRoot(words(line)), words(line))
   }
 
+  private func warnings(_ line: String) throws -> [String] { try review(line).warnings }
+
   private func refusal(_ line: String) -> String {
-    do { _ = try Rialto.parseAsRoot(words(line)) } catch { return Rialto.message(for: error) }
-    return ""
+    do { return try review(line).refusal?.message ?? "" } catch { return Rialto.message(for: error) }
+  }
+
+  /// The commands that write, or look up what a payout depends on, each with the arguments that it needs.
+  private static let strict = [
+    "flow": "random", "order place": "buy 1 --price 1", "order oco": "sell 1 --price 3 --stop 1",
+    "order bracket": "buy 1 --price 2 --exit-price 3 --stop 1", "order cancel": "1-1", "order amend": "1-1 --price 1",
+    "order cancel-all": "", "order cancel-after": "1s", "order show": "", "instrument define": "A-B",
+    "instrument set": "A-B --status cancel-only", "funds deposit": "1 A --id a --account 7",
+    "funds withdraw": "1 A --id a --account 7", "funds transfer": "1 A --id a --to-account 9", "funds show": "",
+    "funds history": "", "funds statement": "", "funds audit": "", "funds reconcile": "", "funds retention": "365d",
+    "account add": "a --account 7", "account list": "", "account remove": "a",
+    "account limit": "--account 7 --sockets 1", "account set": "--account 7 --frozen yes",
+    "account show": "--account 7", "key": "d", "genesis": "--member a=b", "invite": "--name a", "leave": "",
+    "expel": "a", "backup": "f", "restore": "f --data d", "export": "fills --data d", "client-ids": "--max 100000",
+    "verify": "d",
+  ]
+  private static let lenient = [
+    "node", "gateway", "peer", "demo", "cluster up", "cluster run", "cluster status", "bench", "simulate", "maelstrom",
+    "replay", "book", "trades", "instrument list", "status", "top", "findings", "hash", "diff", "explain", "log",
+  ]
+  private static let faults = [
+    "add": "a", "remove": "a", "pause": "a", "resume": "a", "partition": "a/b", "heal": "",
+    "corrupt": "a --kind bitflip-book", "kill": "a",
+    "restart": "a", "down": "",
+  ]
+
+  private func commands(below root: any ParsableCommand.Type) -> [(path: [String], type: any ParsableCommand.Type)] {
+    root.configuration.subcommands.flatMap { next -> [(path: [String], type: any ParsableCommand.Type)] in
+      let (name, below) = (next._commandName, commands(below: next))
+      return below.isEmpty ? [([name], next)] : below.map { ([name] + $0.path, $0.type) }
+    }
+  }
+
+  @Test func noCommandThatWritesDropsAValueOrAnAccount() throws {
+    for (path, type) in commands(below: Rialto.self)
+    where !Self.lenient.contains(where: { path.starts(with: words($0)) }) {
+      let name = path.joined(separator: " ")
+      guard let needed = path[0] == "cluster" ? Self.faults[path[1]] : Self.strict[name] else {
+        Issue.record("`\(name)` needs a row in `strict` or `lenient`")
+        continue
+      }
+      let line = name + " " + needed
+      guard refusal(line) == "" else {
+        Issue.record("\(line): \(refusal(line))")
+        continue
+      }
+      let (command, options) = (try Rialto.parseAsRoot(words(line)), DeclaredOption.all(of: type))
+      for option in options where !option.isFlag && !option.isRepeating {
+        let twice = OptionReview(of: command, words(line + " --\(option.name) 1 --\(option.name)=2"))
+        #expect(twice.refusal?.message == "--\(option.name) is given more than once", "\(line)")
+      }
+      if !options.contains(where: { $0.name == "account" }) {
+        #expect(refusal(line + " --account 7").contains("--account"), "\(line)")
+      }
+    }
   }
 
   @Test(arguments: [
-    ("trades", "--account 8"), ("funds audit", "--account 8"), ("instrument define A-B", "--account 8"),
-    ("instrument set A-B --maker-fee 0", "--account 0"), ("client-ids", "--account 8 --timeout 1s"),
-    ("flow f.csv --to a", "--seed 1 --mid 900000 --first-id 5"), ("cluster run --flow f.csv", "--seed 1"),
-    ("flow random --out -", "--rate 1 --seconds 1 --causal --symbol A-B --account 2 --json"),
-    ("flow f.csv --out -", "--concurrent"),
-    ("replay /", "--format csv --tick 1 --lot 1 --reuse-ids"), ("restore - --data d", "--genesis g"),
-    ("replay /", "--columns a --time-format s"), ("funds history --id a", "--count 1"), ("explain 1-1", "--account 8"),
+    ("flow f.csv --to a", "--mid 900000"), ("flow f.csv --to a", "--first-id 5"),
+    ("flow random --out -", "--seconds 1"), ("flow random --out -", "--symbol A-B"),
+    ("flow random --out -", "--account 2"), ("restore - --data d", "--genesis g"),
+    ("funds history --id a", "--count 1"), ("funds show --account 7 --account=7", "--account 8"),
+  ])
+  func anOptionThatWouldChangeTheResultIsRefused(line: String, added: String) {
+    #expect(refusal(line) == "" && refusal(line + " " + added).hasPrefix(words(added)[0] + " "))
+  }
+
+  @Test func aShellsAccountStopsOnlyChangesThatCouldBeMeantForIt() {
+    func isRefused(_ line: String) -> Bool {
+      let variables = OptionVariables(of: Rialto.self, words(line))
+      return (try? variables.checkAccount(in: ["RIALTO_ACCOUNT": "7"], beside: words(line))) == nil
+    }
+    #expect(isRefused("funds reconcile") && isRefused("instrument set A-B --taker-fee=0"))
+    for line in ["instrument set A-B --status cancel-only", "instrument define A-B", "funds audit", "status"] {
+      #expect(!isRefused(line), "\(line)")
+    }
+  }
+
+  @Test(arguments: [
+    ("trades", "--account 8"), ("client-ids", "--timeout 1s"), ("flow f.csv --to a", "--seed 1"),
+    ("cluster run --flow f.csv", "--seed 1"), ("flow random --out -", "--rate 1 --causal --json"),
+    ("flow f.csv --out -", "--concurrent"), ("replay /", "--format csv --tick 1 --lot 1 --reuse-ids"),
+    ("replay /", "--columns a --time-format s"), ("explain 1-1", "--account 8"),
     ("log a:1", "--genesis g"), ("diff a:1 b:1", "--genesis g"), ("top --to a:1", "--dir d"),
     ("node --data d --peer a --peer b --keep 30d", "--every 1s --symbol A-B"), ("book --to a", "--to=b"),
     ("node --data d", "--remove-after=3m"), ("order place buy 1 --price 1", "--expire 3m"),
@@ -40,7 +114,7 @@ import Testing
   }
 
   @Test func anInstrumentHasNoTermsForOneAccount() throws {
-    #expect(try warnings("instrument set A-B --status cancel-only --account 7").joined().contains("all accounts"))
+    #expect(refusal("instrument set A-B --status cancel-only --account 7").contains("all accounts"))
     #expect(refusal("instrument set A-B --maker-fee 0 --account 8").contains("for all accounts"))
   }
 
@@ -76,6 +150,22 @@ import Testing
     for name in ["DATA", "ACCOUNT", "KEY_FILE", "DIR"] { #expect(warnings("status", name) == "") }
   }
 
+  @Test func aNamedAccountIsObeyedOrRefused() async throws {
+    try await BackgroundCluster.with(nodes: 1) { cluster in
+      try await cluster.command("funds deposit 1 USD --account 7 --account 8 --id a", code: 2)
+      let path = cluster.path + "/../flow.csv"
+      try "op,id,side,price,qty,account,asset,amount\nD,a,,,,8,USD,1\n".write(
+        toFile: path, atomically: false, encoding: .utf8)
+      let flow = "flow '\(path)' --to \(try cluster.address("n1")) --account"
+      #expect(try await cluster.command(flow + " 7", code: 2).errors.contains("--account selects no rows"))
+      try await cluster.command("funds history --id a", code: 1)
+      try await cluster.command(flow + " 8")
+      for (account, code): (String, Int32) in [("", 0), ("--account 8", 0), ("--account 7", 1)] {
+        try await cluster.command("funds history --id a " + account, code: code)
+      }
+    }
+  }
+
   @Test func newAssetsAndInstrumentsAreNamed() async throws {
     try await BackgroundCluster.with(nodes: 1) { cluster in
       func flow(_ row: String, _ options: String = "") async throws -> String {
@@ -88,8 +178,8 @@ import Testing
       #expect(try await cluster.command("instrument list").output == "")
       try await cluster.command("instrument define ETH-USD --funded")
       #expect(try await cluster.command("funds deposit 1 USD --account 8 --id b").errors == "")
-      let slip = try await cluster.command("funds deposit 1 UDS --account 8 --id c --id d").errors
-      #expect(slip.contains("the asset UDS") && slip.contains("--id is given more than once"), "\(slip)")
+      let slip = try await cluster.command("funds deposit 1 UDS --account 8 --id c").errors
+      #expect(slip.contains("the asset UDS"), "\(slip)")
       let order = try await flow("L,1,B,1,1,,,", "--symbol GOLD")
       #expect(order.contains("defined GOLD"), "\(order)")
     }

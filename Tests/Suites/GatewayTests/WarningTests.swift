@@ -49,6 +49,8 @@ import Testing
     ("/ws-api/v3", #"{"method":"ping","params":{"limt":5}}"#, #""warnings":["Parameter 'limt'"#),
     ("/ws-api/v3", #"{"method":"session.status","params":{"apiKey":"a"}}"#, #""warnings":["Parameter 'apiKey'"#),
     ("/ws-api/v3", #"{"method":"ping","param":{}}"#, #""warnings":["Parameter 'param'"#),
+    ("/ws-api/v3", #"{"method":"order.cancel","params":{},"params":{}}"#, "'params' sent when not required"),
+    ("/ws-api/v3", #"{"jsonrpc":"2.0","method":"order.cancel"}"#, #""warnings":["Parameter 'jsonrpc'"#),
     ("/ws", #"{"method":"SUBSCRIBE","param":["a@trade"]}"#, #""warnings":["Parameter 'param'"#),
     ("/ws", #"{"method":"LIST_SUBSCRIPTIONS","params":["a"]}"#, #""warnings":["Parameter 'params'"#),
     ("/ws", #"{"method":"SUBSCRIBE","params":"a@trade"}"#, "params must be a list"),

@@ -22,7 +22,7 @@ package enum NamedAccount: AccountScope {
   package static var help: ArgumentHelp { ArgumentHelp("The account. (required)", valueName: "account") }
 }
 
-/// The scope of a command that applies to all accounts. It still parses `--account`, to warn that the option has no
+/// The scope of a command that applies to all accounts. It still parses `--account`, to say that the option has no
 /// effect.
 package enum AllAccounts: AccountScope {
   package static var help: ArgumentHelp { .private }

@@ -3,25 +3,40 @@ import Formats
 import Reports
 import RialtoClient
 
-/// A command or option group that warns about options without effect, and about surprising defaults.
+/// A command or option group that reports options without effect, and surprising defaults.
 package protocol ReviewsOptions {
-  /// Runs after `validate`, before the command. An option that it would be harmful to ignore belongs in `validate`.
+  /// Runs after `validate`, before the command.
   func review(_ options: inout OptionReview)
 }
 
-/// Collects the warnings about one command line. Warnings never change the exit code, because scripts rely on exit
-/// codes.
+/// Judges the options of one command line that are repeated or have no effect.
+///
+/// A command that writes, or that looks up money or orders, refuses them. The others only warn.
 package struct OptionReview {
   /// People set their variables once, for all commands.
   private static let ambient = ["account", "cluster-secret", "json", "to"]
+  /// Servers, which must start again after an upgrade, experiments, and reads that no payout depends on.
+  private static let lenientCommands = [
+    "node", "gateway", "peer", "demo", "cluster up", "cluster run", "cluster status", "bench", "simulate", "maelstrom",
+    "replay", "book", "trades", "instrument list", "status", "top", "findings", "hash", "diff", "explain", "log",
+  ]
+  /// Where one of these has no effect, nobody can have meant another result by it.
+  private static let harmlessOptions = [
+    "cluster-secret", "json", "timeout", "wait-final", "tentative", "force", "rate", "pace", "causal", "concurrent",
+    "seed",
+  ]
 
   package private(set) var warnings: [String] = []
+  /// Why the command must not run.
+  package private(set) var refusal: CommandError?
   private let given: [GivenOption]
   private let settings: [VariableSetting]
+  private let isLenient: Bool
 
   /// - Parameter arguments: those that `command` was parsed from, with the `settings` among them.
   package init(of command: any ParsableCommand, _ arguments: [String], settings: [VariableSetting] = []) {
     (given, self.settings) = (GivenOption.all(in: arguments), settings)
+    isLenient = Self.lenientCommands.contains { arguments.starts(with: $0.split(separator: " ").map(String.init)) }
     findRepeats(in: type(of: command))
     visit(command)
   }
@@ -30,13 +45,23 @@ package struct OptionReview {
 
   package mutating func warn(_ text: String) { warnings.append(text) }
 
-  /// Warns of each of these options that was given.
+  /// Refuses each of these options that was given, or warns of it if that is harmless.
   /// - Parameter reason: continues "--name has no effect".
   package mutating func ignores(_ names: String..., if isIgnored: Bool, _ reason: String) {
     for name in names where isIgnored && isGiven(name) {
       let variable = settings.first { $0.option == name }?.variable
-      if variable == nil || !Self.ambient.contains(name) { warn("\(variable ?? "--" + name) has no effect \(reason)") }
+      guard variable == nil || !Self.ambient.contains(name) else { continue }
+      let text = "\(variable ?? "--" + name) has no effect \(reason)"
+      if isLenient || Self.harmlessOptions.contains(name) {
+        warn(text)
+      } else {
+        refuse(text, advice: variable == nil ? "Leave it out." : "Unset it.")
+      }
     }
+  }
+
+  private mutating func refuse(_ text: String, advice: String) {
+    if refusal == nil { refusal = CommandError(text, advice: "Nothing has changed. " + advice) }
   }
 
   /// Warns if a time was given in minutes where months are as likely.
@@ -65,7 +90,12 @@ package struct OptionReview {
     guard !repeated.isEmpty else { return }
     let harmless = DeclaredOption.all(of: command).filter { $0.isFlag || $0.isRepeating }.map(\.name)
     for name in repeated.sorted() where !harmless.contains(name) {
-      warn("--\(name) is given more than once; only the last one counts")
+      let text = "--\(name) is given more than once"
+      if isLenient {
+        warn(text + "; only the last one counts")
+      } else {
+        refuse(text, advice: "Run the command once for each value.")
+      }
     }
   }
 

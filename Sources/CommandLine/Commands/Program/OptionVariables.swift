@@ -141,6 +141,17 @@ struct OptionVariables {
     }
   }
 
+  /// Refuses `RIALTO_ACCOUNT` where a change for all accounts could pass for a change for that one.
+  func checkAccount(in environment: [String: String], beside arguments: [String]) throws {
+    let name = Self.variable(["account"])
+    let setsFees = GivenOption.all(in: arguments).contains { ["maker-fee", "taker-fee"].contains($0.name) }
+    guard environment[name]?.isEmpty == false,
+      path == ["funds", "reconcile"] || path == ["instrument", "set"] && setsFees
+    else { return }
+    throw CommandError(
+      "\(name) names one account, but this command concerns all accounts", advice: "Nothing has changed. Unset it.")
+  }
+
   /// The arguments with the settings as options, right after the words that name the command.
   func adding(_ settings: [VariableSetting], to arguments: [String]) -> [String] {
     let count = zip(path, arguments).prefix { $0 == $1 }.count

@@ -30,9 +30,12 @@ extension AsyncParsableCommand {
         variables.warnings(about: environment).forEach(Output.warning)
         settings = try variables.settings(in: environment, beside: arguments)
         arguments = variables.adding(settings, to: arguments)
+        try variables.checkAccount(in: environment, beside: arguments)
       }
       var command = try parseAsRoot(NegativeNumbers.asValues(arguments))
-      OptionReview(of: command, arguments, settings: settings).warnings.forEach(Output.warning)
+      let review = OptionReview(of: command, arguments, settings: settings)
+      if let refusal = review.refusal { throw refusal }
+      review.warnings.forEach(Output.warning)
       variables?.hideFromChildren(environment)
       if var command = command as? any AsyncParsableCommand { try await command.run() } else { try command.run() }
     } catch {

@@ -219,6 +219,13 @@ package struct FlowCommand: AsyncParsableCommand, ReviewsOptions {
     settings.accounts = accounts.count
     let rows = content?.operations.prefix(count ?? .max) ?? []
     try await checkAccount(for: rows, hasMoney: units.funding != nil, at: clients[0])
+    // RIALTO_ACCOUNT is a shell's default, and selects nothing.
+    if GivenOption.all(in: CommandLine.arguments).contains(where: { $0.name == "account" }),
+      !rows.contains(where: \.takesDefaultAccount), rows.contains(where: { $0.account ?? account != account })
+    {
+      throw CommandError(
+        "--account selects no rows, and all of these name their own account", advice: "Nothing was sent. Leave it out.")
+    }
     let needsNoBook =
       !rows.isEmpty && rows.allSatisfy { $0.kind.isTransfer || [.cancelAfter, .accountChange].contains($0.kind) }
     if !needsNoBook || symbol != nil || units != FlowUnits() {
@@ -228,9 +235,6 @@ package struct FlowCommand: AsyncParsableCommand, ReviewsOptions {
       }
       if funded { source.fund(record.instrument, besides: account) }
       settings.instrument = record.dot
-    }
-    if !isRandom, givenAccount != nil, !rows.contains(where: \.takesDefaultAccount) {
-      Output.warning("--account has no effect on rows that name their account, as all of these do")
     }
     if !force { await Instruments.warnOfUntradedAssets(in: rows.lazy.compactMap(\.transfer), at: clients[0]) }
     settings.forcesDeposits = force

@@ -66,7 +66,7 @@ package struct FundsCommand: AsyncParsableCommand {
 
         Exit codes: 0 shown; 1 no final transfer has this --id; 2 error.
         """)
-    @Option(help: "Show only the deposit or withdrawal with this id, and the account's payment with it.")
+    @Option(help: "Show only the account's transfers with this id; without --account, anybody's deposit or withdrawal.")
     var id: String?
     @Option(help: "Maximum number of transfers to show.") var count = 100
     @Option(
@@ -96,9 +96,13 @@ package struct FundsCommand: AsyncParsableCommand {
         var doubt: RequestRefusal?
         for owner in account == nil ? [nil] : [nil, account] {
           do {
-            let found = try await client.transfer(id: id, owner: owner, preferring: client.account)
-            if let record = found.record { page.records.append(record) }
-            doubt = found.doubt ?? doubt
+            let record =
+              if let named = nodes.givenAccount {
+                try await client.transfer(id: id, owner: owner, of: AccountID(named))
+              } else {
+                try await client.transfer(id: id, owner: owner)
+              }
+            if let record { page.records.append(record) }
           } catch {
             guard case .requestRefused(let refusal) = error, refusal.cause == .notReady else { throw error }
             doubt = refusal
@@ -125,7 +129,7 @@ package struct FundsCommand: AsyncParsableCommand {
       }
       if let id, page.records.isEmpty {
         throw ExitCode.notGood(
-          "no final transfer has the id \(id)",
+          "no final transfer\(nodes.givenAccount.map { " of account \($0)" } ?? "") has the id \(id)",
           advice: "A payment is found with the --account that paid. Sending a transfer again with its id is safe, "
             + "unless it is older than `rialto funds retention`.")
       }

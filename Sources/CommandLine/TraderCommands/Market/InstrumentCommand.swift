@@ -134,8 +134,7 @@ package struct InstrumentCommand: AsyncParsableCommand {
           "Give a new --status, --maker-fee, --taker-fee, --fees or --min-notional, a step or a band.")
       }
       guard terms.makerFee != nil || terms.takerFee != nil else { return }
-      // The admin's own account, or the venue's, may only say who acts.
-      if let account = final.nodes.givenAccount, ![.fees, NodeConnector.ownAccount].contains(AccountID(account)) {
+      if let account = final.nodes.givenAccount {
         throw ValidationError(
           "This would change \(symbol) for all accounts, not only for \(account): leave --account out. "
             + "`rialto account set` gives one account its own fees.")

@@ -70,20 +70,16 @@ actor TransferRoutes: LoopActor {
     try call.parameters.refuse { $0 == "before" || $0 == "limit" }
     let (type, id) = (try call.parameters.transferType(), try call.parameters.clientOrderID("id"))
     if type == .payment { call.warnOfDefaultAccount() }
-    let (payer, named) = (type == .payment ? account : nil, call.parameters["account"] == nil ? nil : account)
-    let (record, doubt) = try await sessions.ask(try call.signer()) {
-      [isAdmin = call.isAdmin] client -> (TransferRecord?, RequestRefusal?) in
-      guard isAdmin else { return (try await client.transfer(id: id, owner: payer, of: account), nil) }
-      return try await client.transfer(id: id, owner: payer, preferring: named)
+    let payer = type == .payment ? account : nil
+    let isOfAnybody = call.isAdmin && call.parameters["account"] == nil
+    let record = try await sessions.ask(try call.signer()) { client -> TransferRecord? in
+      if isOfAnybody { return try await client.transfer(id: id, owner: payer) }
+      return try await client.transfer(id: id, owner: payer, of: account)
     }
     guard let record else { throw .unknownTransfer }
-    if doubt != nil { call.parameters.warn("This node cannot rule out a transfer of account \(account) with this id.") }
-    // Deposits and withdrawals of all accounts share their ids.
-    let (found, owner) = (TransferType(record.transfer.kind), record.transfer.account)
-    if found != type { call.parameters.warn(ignoring: "type", because: "the id belongs to a \(found.rawValue)") }
-    if owner != account, call.parameters["account"] != nil {
-      call.parameters.warn(ignoring: "account", because: "the id belongs to a transfer of account \(owner)")
-    }
+    // Deposits and withdrawals share their ids.
+    let found = TransferType(record.transfer.kind)
+    guard found == type else { throw APIError(404, -1130, "This id belongs to a \(found.rawValue).") }
     return JSON.object { record.write(to: &$0) }
   }
 

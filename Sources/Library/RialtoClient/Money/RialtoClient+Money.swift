@@ -138,6 +138,7 @@ extension RialtoClient {
 
   /// Returns the first transfer with this id; nil if none is final. For a withdrawal, it waits until a majority has
   /// confirmed the withdrawal. It also finds a transfer whose id has expired, unless that id was used again.
+  /// All deposits and withdrawals share their ids, so compare the record's `transfer` with yours before you pay out.
   /// - Parameter owner: the paying account of a payment; nil for a deposit or withdrawal. Without the scope `admin`,
   ///   only this account's transfers are found.
   /// - Throws: `requestRefused` with `notReady` instead of returning nil, unless a majority confirms that the node is
@@ -151,24 +152,6 @@ extension RialtoClient {
     id: TransferID, owner: AccountID?, of account: AccountID
   ) async throws(ClientError) -> TransferRecord? {
     try await transfer(id: id, owner: owner, of: account, until: .now + .seconds(10))
-  }
-
-  /// Returns this account's newest transfer with the id if the node finds one, and otherwise that of any account.
-  /// - Returns: with another account's transfer, `doubt` says why the node cannot rule out one of this account.
-  package func transfer(
-    id: TransferID, owner: AccountID?, preferring account: AccountID?
-  ) async throws(ClientError) -> (record: TransferRecord?, doubt: RequestRefusal?) {
-    let newest = try await transfer(id: id, owner: owner)
-    guard let newest, let account, newest.transfer.account != account else { return (newest, nil) }
-    do {
-      return (try await transfer(id: id, owner: owner, of: account) ?? newest, nil)
-    } catch {
-      // After a set-back, the node refuses as `unsupported` to deny that a withdrawal exists.
-      guard case .requestRefused(let refusal) = error, [.notReady, .unsupported].contains(refusal.cause) else {
-        throw error
-      }
-      return (newest, refusal)
-    }
   }
 
   private func transfer(

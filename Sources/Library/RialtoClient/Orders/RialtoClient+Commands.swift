@@ -14,7 +14,7 @@ extension RialtoClient {
   ///   taken effect; `tooManyWaiting`, after which none has.
   @_disfavoredOverload
   public func submit(_ commands: [Command], after: Stamp = .zero) async throws(ClientError) -> [Outcome] {
-    if let refusal = refusal(ofUnfunded: commands) { return commands.map { _ in .refused(refusal) } }
+    if let refusal = refusal(of: commands) { return commands.map { _ in .refused(refusal) } }
     return try await submit(commands.map(EngineCommand.init), after: after)
   }
 
@@ -26,7 +26,7 @@ extension RialtoClient {
   public func submit(
     _ commands: [Command], after: Stamp = .zero, onOutcome: @escaping @Sendable (Int, Outcome) -> Void
   ) {
-    if let refusal = refusal(ofUnfunded: commands) {
+    if let refusal = refusal(of: commands) {
       return commands.indices.forEach { onOutcome($0, .refused(refusal)) }
     }
     submit(commands.map(EngineCommand.init), after: after, onOutcome: onOutcome)
@@ -42,7 +42,7 @@ extension RialtoClient {
   public func execute(
     _ command: Command, timeoutMilliseconds: UInt64 = 10_000
   ) async throws(ClientError) -> FinalOutcome {
-    if let refusal = refusal(ofUnfunded: [command]) { throw .requestRefused(refusal) }
+    if let refusal = refusal(of: [command]) { throw .requestRefused(refusal) }
     return try await execute(EngineCommand(command), timeoutMilliseconds: timeoutMilliseconds)
   }
 
@@ -50,7 +50,8 @@ extension RialtoClient {
   /// with a credential refuses to do so otherwise.
   public func allowUnfundedInstruments() { allowsUnfunded.store(true, ordering: .relaxed) }
 
-  private func refusal(ofUnfunded commands: [Command]) -> RequestRefusal? {
+  private func refusal(of commands: [Command]) -> RequestRefusal? {
+    for case .order(let order) in commands { if let refusal = order.refusalOfUnusedTerms { return refusal } }
     for case .instrument(let instrument) in commands where instrument.funding == nil {
       guard link.hasKey, !allowsUnfunded.load(ordering: .relaxed) else { return nil }
       return RequestRefusal(
@@ -68,5 +69,16 @@ extension RialtoClient {
     atMost count: UInt64, timeoutMilliseconds: UInt64 = 10_000
   ) async throws(ClientError) -> FinalOutcome {
     try await execute(.rememberIDs(atMost: count), timeoutMilliseconds: timeoutMilliseconds)
+  }
+}
+
+extension Order {
+  /// The encoding has no room for these terms, so the book would place the order without them.
+  var refusalOfUnusedTerms: RequestRefusal? {
+    if stopPriceTicks != 0, !isStop {
+      return RequestRefusal(.malformed, "an order with `stopPriceTicks` needs the type `stop` or `stopLimit`")
+    }
+    guard expiry != .zero, timeInForce != .goodTillDate else { return nil }
+    return RequestRefusal(.malformed, "an order with an `expiry` needs the time in force `goodTillDate`")
   }
 }

@@ -40,13 +40,15 @@ extension RialtoClient {
   ///   order ids.
   /// - Throws: the same errors as `submit` for commands.
   public func submit(_ list: OrderList, after: Stamp = .zero) async throws(ClientError) -> Outcome {
-    try await submit(list.commands, after: after)[list.orders.count]
+    if let refusal = list.orders.compactMap(\.refusalOfUnusedTerms).first { return .refused(refusal) }
+    return try await submit(list.commands, after: after)[list.orders.count]
   }
 
   /// Submits an order list, and waits until the book's decision to accept or reject it is final.
   /// - Throws: the same errors as `execute` for a command.
   public func execute(_ list: OrderList, timeoutMilliseconds: UInt64 = 10_000) async throws(ClientError) -> ListOutcome
   {
+    if let refusal = list.orders.compactMap(\.refusalOfUnusedTerms).first { throw .requestRefused(refusal) }
     let final = try await execute(list.commands, for: nil, timeoutMilliseconds: timeoutMilliseconds)
     var outcome = ListOutcome(final, of: list)
     // The stop of a new OCO always waits.

@@ -36,6 +36,7 @@ extension RialtoClient {
     guard order.account == cancel.account else {
       throw .requestRefused(RequestRefusal(.malformed, "the old and the new order must belong to one account"))
     }
+    if let refusal = order.refusalOfUnusedTerms { throw .requestRefused(refusal) }
     let commands = Replacement(cancel).commands(placing: order)
     return ReplaceOutcome(try await execute(commands, for: nil, timeoutMilliseconds: timeoutMilliseconds))
   }
