@@ -109,7 +109,7 @@ package actor Gateway {
     do {
       (address, fixAddress) = try await ports.open(
         http: configuration.servesHTTP ? configuration.listen : nil, fix: configuration.fix,
-        hasTLS: configuration.tls != nil)
+        hasTLS: configuration.tls != nil, isExposed: configuration.isExposed)
     } catch {
       await ports.close()
       throw error

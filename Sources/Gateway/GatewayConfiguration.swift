@@ -7,6 +7,8 @@ package struct GatewayConfiguration: Sendable {
   package var listen: Address
   /// If false, `listen` is not used.
   package var servesHTTP = true
+  /// Whether it serves HTTP to other hosts without TLS. Otherwise it binds no such address.
+  package var isExposed = false
   /// Where it speaks FIX. Beyond loopback that needs `tls`.
   package var fix: Address?
   /// Nodes to ask; of several, the next one is taken when one is lost.

@@ -34,14 +34,15 @@ final class Ports: @unchecked Sendable {
 
   /// - Returns: where it listens.
   /// - Throws: `GatewayError`.
-  func open(http: Address?, fix: Address?, hasTLS: Bool) async throws -> (http: Address?, fix: Address?) {
+  func open(
+    http: Address?, fix: Address?, hasTLS: Bool, isExposed: Bool
+  ) async throws -> (http: Address?, fix: Address?) {
     var places: [(Port, Address, SocketAddress)] = []
     // All addresses decide about the demo keys, before any takes a connection.
     for case (let port, let address?) in [(Port.http, http), (.fix, fix)] {
-      let place = try Result { try SocketAddress.makeAddressResolvingHost(address.host, port: Int(address.port)) }
-        .mapError { port.failure($0, at: address) }.get()
-      guard port == .http || place.isLoopback || hasTLS else {
-        throw GatewayError("--fix \(address) needs --tls-cert, because a Logon carries its key's secret")
+      let place = try Result { try address.listeningPlace() }.mapError { port.failure($0, at: address) }.get()
+      guard place.isLoopback || hasTLS || port == .http && isExposed else {
+        throw GatewayError("\(port.rawValue) \(address) needs --tls-cert, because other hosts can reach it")
       }
       places.append((port, address, place))
     }
@@ -119,4 +120,12 @@ final class Ports: @unchecked Sendable {
     await listener.close()
     clock.take()?.cancel()
   }
+}
+
+extension Address {
+  /// The address that a gateway's port binds.
+  fileprivate func listeningPlace() throws -> SocketAddress { try .makeAddressResolvingHost(host, port: Int(port)) }
+
+  /// Whether only this host reaches a gateway's port here. A name says nothing: it counts as what it resolves to.
+  package var listensOnLoopback: Bool { (try? listeningPlace())?.isLoopback == true }
 }

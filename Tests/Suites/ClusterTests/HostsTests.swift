@@ -31,6 +31,19 @@ struct HostsTests {
     }
   }
 
+  @Test(arguments: ["--http", "--fix"])
+  func aPortIsJudgedByItsAddressAndNotByItsName(option: String) async throws {
+    let folder = try TemporaryDirectory()
+    let script = """
+      cd "$1" && umask 77 && printf %064d 0 >secret && echo 10.9.9.9 localhost.example.test >hosts &&
+      exec unshare -mn sh -c 'mount --bind hosts /etc/hosts && exec "$@"' sh \\
+        "$0" gateway --to 127.0.0.1:1 --cluster-secret secret \(option) localhost.example.test:0
+      """
+    let refused = try await shell(script, [folder.path])
+    #expect(refused.code == 2 && refused.errors.contains("would serve other hosts without TLS"), "\(refused)")
+    withExtendedLifetime(folder) {}
+  }
+
   @Test func aNodeThatOthersCannotDialDoesNotJoin() async throws {
     try await TwoHosts.with { hosts in
       try await withCluster(1) { cluster in

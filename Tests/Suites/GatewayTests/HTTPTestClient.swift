@@ -148,6 +148,7 @@ func withLonelyGateway(
   var configuration = GatewayConfiguration(
     listen: Address(host: host, port: 0), nodes: [Address(host: "127.0.0.1", port: port)],
     logger: Logger(label: "gateway") { _ in SwiftLogNoOpLogHandler() })
+  configuration.isExposed = host != "127.0.0.1"
   change(&configuration)
   let (gateway, address) = try await Gateway.start(configuration)
   let result = await Result { try await body(gateway, Address(host: "127.0.0.1", port: address.port)) }

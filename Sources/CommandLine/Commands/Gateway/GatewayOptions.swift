@@ -129,6 +129,7 @@ struct GatewayOptions: ParsableArguments, Sendable {
     configuration.keys = try access.keys.map(AccountKeyFile.load) ?? (ports.isLocal && access.insecure ? nil : [])
     configuration.tls = try tls()
     if let tlsKey { SecretFile.warnIfExposed(tlsKey) }
+    configuration.isExposed = configuration.tls == nil && ports.http?.listensOnLoopback == false
     guard access.insecure || !configuration.isExposed else {
       throw CommandError(
         "--http \(listen) would serve other hosts without TLS, which a secure cluster forbids",
@@ -142,11 +143,6 @@ struct GatewayOptions: ParsableArguments, Sendable {
     if let ordersPerTenSeconds { configuration.ordersPerTenSeconds = ordersPerTenSeconds }
     return configuration
   }
-}
-
-extension GatewayConfiguration {
-  /// Whether it serves other hosts without TLS. `GatewayPorts` never lets FIX do so.
-  var isExposed: Bool { servesHTTP && tls == nil && HostReach(host: listen.host) != .sameHost }
 }
 
 /// A started gateway, with its listening addresses and its source of account keys.

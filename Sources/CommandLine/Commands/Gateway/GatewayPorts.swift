@@ -1,5 +1,6 @@
 import ArgumentParser
 import CommandSupport
+import Gateway
 import RialtoClient
 
 /// The addresses on which a gateway listens: `--http`, `--fix`, or both.
@@ -12,7 +13,7 @@ struct GatewayPorts {
     self.http = try http.map { try .listening($0, option: "--http") }
     self.fix = try fix.map { try .listening($0, option: "--fix") }
     guard let fix = self.fix else { return }
-    guard hasTLS || HostReach(host: fix.host) == .sameHost else {
+    guard hasTLS || fix.listensOnLoopback else {
       throw CommandError(
         "--fix \(fix) would serve other hosts without TLS, and a Logon carries the key's secret",
         advice: "Give --tls-cert and --tls-key, or listen on 127.0.0.1 behind a proxy.")
@@ -25,7 +26,7 @@ struct GatewayPorts {
   var isEmpty: Bool { http == nil && fix == nil }
 
   /// Whether only this host can connect.
-  var isLocal: Bool { [http, fix].compactMap(\.self).allSatisfy { HostReach(host: $0.host) == .sameHost } }
+  var isLocal: Bool { [http, fix].compactMap(\.self).allSatisfy(\.listensOnLoopback) }
 }
 
 extension ArgumentHelp {
