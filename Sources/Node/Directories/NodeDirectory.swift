@@ -72,6 +72,11 @@ package struct NodeDirectory {
         warn("other users may be able to read \(place): \(String(cString: strerror(errno)))")
       }
     }
+    // Kubernetes' `fsGroup` opens a volume's files to their group. What everybody can read stays so, and is refused.
+    for place in [keyPath, path + "/" + TokenFile.name] {
+      var status = stat()
+      if stat(place, &status) == 0, status.st_mode & 0o777 == 0o660 { chmod(place, 0o600) }
+    }
   }
 
   /// The key of the node that runs here, or else the directory's.

@@ -109,7 +109,7 @@ import Testing
       #expect(try await fetch(from: cluster.administrator(), into: copy).0.isSecure)
       #expect(FileManager.default.contents(atPath: copy + "/accounts") == accounts)
       #expect(FileManager.default.contents(atPath: copy + "/secure") == Data())
-      #expect(!SecretFile.isExposed(copy + "/accounts"))
+      try SecretFile.requirePrivate(copy + "/accounts", holding: "the keys")
     }
   }
 

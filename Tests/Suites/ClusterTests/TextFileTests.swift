@@ -16,6 +16,7 @@ struct TextFileTests {
   private func write(_ text: String, _ encoding: String.Encoding) throws -> String {
     let path = folder + "/file"
     try #require(text.data(using: encoding)).write(to: URL(fileURLWithPath: path))
+    chmod(path, 0o600)
     return path
   }
 

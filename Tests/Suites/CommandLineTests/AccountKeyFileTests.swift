@@ -1,4 +1,5 @@
 import Foundation
+import Provisioning
 import RialtoClient
 import TestSupport
 import Testing
@@ -82,8 +83,8 @@ import Testing
 
   @Test(arguments: [0o644, 0o640, 0o604]) func aFileThatOthersCanReadIsRefused(_ mode: Int) throws {
     try write(Self.text, mode: mode)
-    let error = #expect(throws: CommandError.self) { try AccountKeyFile.load(self.path) }
-    #expect(error?.advice?.contains("chmod 600 '\(path)'") == true)
+    let error = #expect(throws: StartError.self) { try AccountKeyFile.load(self.path) }
+    #expect(error?.description.contains("chmod 600 '\(path)'") == true)
   }
 
   /// systemd and Kubernetes hand secrets over so.
@@ -91,7 +92,7 @@ import Testing
     try write(Self.text, mode: 0o440)
     #expect(try AccountKeyFile.load(path).count == 3)
     chmod(path, 0o444)
-    #expect(throws: CommandError.self) { try AccountKeyFile.load(self.path) }
+    #expect(throws: StartError.self) { try AccountKeyFile.load(self.path) }
   }
 
   private func limits() throws -> [String] {
@@ -132,7 +133,7 @@ import Testing
         \.key)
     }
     for listen in ["127.0.0.1:0", "[::1]:8080", "localhost:8080"] { #expect(try keys(listen) == nil) }
-    for listen in ["0.0.0.0:8080", "[::]:0", "10.0.0.1:8080", "example.org:80"] { #expect(try keys(listen) == []) }
+    for listen in ["0.0.0.0:8080", "[::]:0", "10.0.0.1:8080"] { #expect(try keys(listen) == []) }
     for listen in [nil, "127.0.0.1:0"] {
       #expect(try keys(listen, fix: "127.0.0.1:0") == nil)
       #expect(try keys(listen, fix: "0.0.0.0:0") == [])

@@ -6,7 +6,7 @@ import Testing
 @testable import Server
 
 /// Files with keys and tokens are readable only by their owner.
-@Suite(.takesTurns) struct SecretFileTests {
+@Suite(.takesTurns, .endsIfItHangs) struct SecretFileTests {
   private let folder: TemporaryDirectory
   private var root: String { folder.path }
 
@@ -53,13 +53,22 @@ import Testing
     #expect(try !SecretFile.create(path, "another"))
   }
 
-  @Test func othersWhoCanReadItAreMentioned() async throws {
-    let key = try await rialto("key", root + "/n1")
-    #expect(key.code == 0 && key.errors.isEmpty, "\(key.errors)")
-    chmod(root + "/n1/key", 0o644)
-    let again = try await rialto("key", root + "/n1")
-    #expect(again.code == 0 && again.output == key.output)
-    #expect(again.errors.contains("other users can read") && again.errors.contains("chmod 600 '\(root)/n1/key'"))
+  @Test(arguments: [
+    "key n1", "node --data n2 --listen 127.0.0.1:0 --expect 1 --cluster-secret n1/key",
+    "node --data n2 --listen 127.0.0.1:0 --join n1/key", "node --data n2 --genesis g --key n1/key",
+    "node --data n2 --genesis g --keys n1/key", "peer --dir p --join n1/key", "account list --keys n1/key",
+    "gateway --insecure --to 127.0.0.1:1 --http 127.0.0.1:0 --tls-cert g --tls-key n1/key",
+  ])
+  func everyOptionRefusesASecretThatOthersCanRead(line: String) async throws {
+    let prepare = "\"$0\" genesis --member n1=$(\"$0\" key n1) --out g && chmod 644 n1/key"
+    let refused = try await shell("cd \"$1\" && \(prepare) && \"$0\" \(line)", [root])
+    #expect(refused.code == 2 && refused.errors.contains("chmod 600 'n1/key'"), "\(refused)")
+  }
+
+  @Test func aKeyThatAVolumeHasOpenedToItsGroupBecomesPrivateAgain() async throws {
+    let prepare = "\"$0\" key n1 && chmod 660 n1/key n1/token"
+    _ = try await shell("cd \"$1\" && \(prepare) && \"$0\" node --data n1", [root])
+    #expect(mode(root + "/n1/key") == 0o600 && mode(root + "/n1/token") == 0o600)
   }
 
   @Test func whyItCannotBeWrittenIsSaid() throws {

@@ -16,15 +16,11 @@ package enum AccountKeyFile {
     "Each line has a key, its secret, an account, `read`, `orders`, `trade` or `admin`, and limits such as orders=100."
   private static let limitMax = LimitChange.valueMax
 
-  /// - Throws: `CommandError` if the file cannot be read, if other users can read it, or if a line is wrong.
+  /// - Throws: if the file cannot be read, if other users can read it, or if a line is wrong.
   package static func load(_ path: String) throws -> [AccountKey] { try parse(read(path), path: path) }
 
   static func read(_ path: String) throws -> String {
-    guard !SecretFile.isExposed(path) else {
-      throw CommandError(
-        "other users can read the keys in \(path)",
-        advice: "Make the file private: chmod 600 \(path.quotedForShell), or mount the file with the mode 0440")
-    }
+    try SecretFile.requirePrivate(path, holding: "the keys")
     return try Files.readText(path)
   }
 

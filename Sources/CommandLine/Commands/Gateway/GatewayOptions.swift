@@ -103,6 +103,7 @@ struct GatewayOptions: ParsableArguments, Sendable {
 
   func tls() throws -> TLSContext? {
     guard let tlsCert, let tlsKey else { return nil }
+    try SecretFile.requirePrivate(tlsKey, holding: "the TLS key")
     do {
       return try .serving(chain: tlsCert, key: tlsKey)
     } catch {
@@ -128,7 +129,6 @@ struct GatewayOptions: ParsableArguments, Sendable {
     // Any client that can connect could trade with demo keys.
     configuration.keys = try access.keys.map(AccountKeyFile.load) ?? (ports.isLocal && access.insecure ? nil : [])
     configuration.tls = try tls()
-    if let tlsKey { SecretFile.warnIfExposed(tlsKey) }
     configuration.isExposed = configuration.tls == nil && ports.http?.listensOnLoopback == false
     guard access.insecure || !configuration.isExposed else {
       throw CommandError(

@@ -25,7 +25,7 @@ enum InvitationSetup {
   /// - Parameter text: a line, a file with one, or `-`.
   static func read(_ text: String) throws -> Invitation {
     let isLine = text != "-" && !FileManager.default.fileExists(atPath: text)
-    if isLine { hideArgument(text) } else { SecretFile.warnIfExposed(text) }
+    if isLine { hideArgument(text) } else { try SecretFile.requirePrivate(text, holding: "the invitation") }
     // The message does not repeat it: most of it may be right, and a secret.
     guard let invitation = Invitation(line: isLine ? text : try Files.readText(text)) else {
       throw CommandError(

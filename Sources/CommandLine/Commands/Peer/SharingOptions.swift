@@ -32,9 +32,8 @@ struct SharingOptions: ParsableArguments {
       }
       return .join(try JoinLine(join))
     }
-    let line = try JoinLine(Files.readText(join))
-    SecretFile.warnIfExposed(join)
-    return .join(line)
+    try SecretFile.requirePrivate(join, holding: "the cluster secret")
+    return .join(try JoinLine(Files.readText(join)))
   }
 
   /// Prints the line, if `--share` asks for it.

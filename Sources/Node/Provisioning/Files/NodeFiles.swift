@@ -27,7 +27,6 @@ public enum KeyFile {
         throw StartError("the key file \(path) does not exist, and a new one cannot be made: \(error)")
       }
     }
-    SecretFile.warnIfExposed(path)
     return try load(path)
   }
 
@@ -42,6 +41,7 @@ public enum KeyFile {
     guard let data = try TextFile.read(path) else {
       throw StartError("the key file \(path) cannot be read")
     }
+    try SecretFile.requirePrivate(path, holding: "the node's key")
     guard let seed = [UInt8](hex: TextFile.trimmed(data)), let key = Ed25519(seed: seed) else {
       throw StartError(
         "the key file \(path) is damaged: it must hold 64 hexadecimal digits. Restore it from a backup; a new key "

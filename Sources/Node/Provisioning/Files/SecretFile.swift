@@ -105,21 +105,20 @@ public enum SecretFile {
     StartError("cannot write \(path): \(error); choose another directory")
   }
 
-  /// Whether other users can read a file, apart from a group that was deliberately given access.
+  /// Refuses a secret that other users can read, apart from a group that was deliberately given access.
   ///
   /// systemd and Kubernetes hand secrets over with the mode 0440, and administrators as `root:rialto` with 0640. Only a
   /// writable file of this process's own user and group has its mode from a umask.
-  public static func isExposed(_ path: String) -> Bool {
+  /// - Parameter content: what the file holds, such as "the cluster secret".
+  package static func requirePrivate(_ path: String, holding content: String) throws(StartError) {
     var status = stat()
-    guard stat(path, &status) == 0 else { return false }
+    // The mode of a socket or a terminal, as in /dev/stdin, says nothing about its readers.
+    guard stat(path, &status) == 0, [S_IFREG, S_IFIFO].contains(status.st_mode & S_IFMT) else { return }
     let isHandedOver = status.st_mode & S_IWUSR == 0 || status.st_uid != geteuid() || status.st_gid != getegid()
-    return status.st_mode & (isHandedOver ? S_IROTH : S_IRGRP | S_IROTH) != 0
-  }
-
-  /// Warns on stderr if other users can read a secret.
-  public static func warnIfExposed(_ path: String) {
-    guard isExposed(path) else { return }
-    let text = "warning: other users can read the secret \(path); restrict it with: chmod 600 '\(path)'\n"
-    try? FileHandle.standardError.write(contentsOf: Data(text.utf8))
+    guard status.st_mode & (isHandedOver ? S_IROTH : S_IRGRP | S_IROTH) != 0 else { return }
+    let quoted = "'" + path.replacing("'", with: "'\\''") + "'"
+    throw StartError(
+      "other users can read \(content) in \(path); restrict it with chmod 600 \(quoted), or mount it with the mode 0440"
+    )
   }
 }

@@ -18,7 +18,7 @@ public enum TokenFile {
         "\(directory) already has a store: write the member list before the node's first start")
     }
     if let token = try load(directory) {
-      SecretFile.warnIfExposed(path(directory))
+      try SecretFile.requirePrivate(path(directory), holding: "the node's token")
       return token
     }
     let token = StoreToken.random()

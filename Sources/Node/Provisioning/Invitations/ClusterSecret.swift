@@ -26,10 +26,7 @@ package struct ClusterSecret: Equatable, Sendable {
     guard let data = try TextFile.read(path) else {
       throw StartError("the cluster secret \(path) cannot be read; run as a user who may read it")
     }
-    guard !SecretFile.isExposed(path) else {
-      throw StartError(
-        "other users can read the cluster secret \(path); restrict it with chmod 600, or mount it with the mode 0440")
-    }
+    try SecretFile.requirePrivate(path, holding: "the cluster secret")
     try self.init(text: TextFile.trimmed(data), source: path)
   }
 
