@@ -109,6 +109,7 @@ public struct Replica: ~Copyable {
     health = HealthRecord(findings: configuration.findings, outcomeWords: configuration.outcomeWords)
     orderedLog.engine.seam = seam
     orderedLog.retainedBatchesMax = configuration.retainedBatchesMax
+    orderedLog.retainedEntriesMax = configuration.finalEntriesHeldMax
     grow(views.register)
     for index in register.origins.indices { noteTruncation(OriginIndex(UInt32(index)), views.value) }
     if let me { becomeMember(me) }

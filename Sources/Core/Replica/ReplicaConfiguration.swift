@@ -37,6 +37,8 @@ public struct ReplicaConfiguration: Sendable {
   public var resubmittedPerTurnMax = Limits.resubmittedPerTurnMax
   /// Final batches of each origin that stay in memory, so that most requests need no disk.
   public var retainedBatchesMax = OriginLog.retainedBatchesDefault
+  /// The entries in those batches. While the log is read at a start, as many may wait for the host.
+  package var finalEntriesHeldMax = OriginLog.retainedEntriesDefault
   /// Durable promise limit of the last run, if there was one.
   public var clockCeiling = Stamp.zero
   /// The origin that may have signed batches which its log lacks: they left ahead of the disk, or are void.

@@ -5,8 +5,7 @@ import Replica
 
 /// From a disk to a replica.
 extension Runtime {
-  /// Final entries that a replica holds while it reads its log, before they go into the history.
-  private static var finalEntriesHeldMax: Int { 100_000 }
+  /// Words of final events that a replica holds while it reads its log, before they go into the history.
   private static var finalWordsHeldMax: Int { 1 << 18 }
 
   /// A snapshot in one piece. Its book then takes the memory that its pieces had.
@@ -145,9 +144,7 @@ extension Runtime {
     var isDone = false
     while !isDone {
       isDone = replica.applyRecovered(before: next, now: host.now(), &effects)
-      if replica.finalRunCount > Self.finalEntriesHeldMax || replica.finalRunWords > Self.finalWordsHeldMax {
-        publishFinal()
-      }
+      if replica.isFinalRunLong || replica.finalRunWords > Self.finalWordsHeldMax { publishFinal() }
     }
   }
 

@@ -108,6 +108,8 @@ extension Replica {
   /// The size of the run that `takeFinalRun` would give; not 0 if that run rewinds.
   public var finalRunCount: Int { orderedLog.finalRun.items.count + (orderedLog.finalRun.rewind == nil ? 0 : 1) }
 
+  package var isFinalRunLong: Bool { finalRunCount > configuration.finalEntriesHeldMax }
+
   /// The words of that run's events.
   package var finalRunWords: Int { orderedLog.finalRun.items.last?.eventsEnd ?? 0 }
 

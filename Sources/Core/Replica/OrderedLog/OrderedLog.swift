@@ -37,8 +37,9 @@ struct OrderedLog: ~Copyable {
   /// the sum of these numbers.
   private var retired = VersionVector()
   private var retiredEntries: UInt64 = 0
-  /// The maximum number of final batches that stay in memory for each origin.
+  /// The maximum numbers of final batches and entries that stay in memory for each origin.
   var retainedBatchesMax = OriginLog.retainedBatchesDefault
+  var retainedEntriesMax = OriginLog.retainedEntriesDefault
   private(set) var tail = TentativeTail()
   /// The effort that entries of `tail` have spent on the stops of other accounts than their senders, in their order.
   private(set) var ownersEffort: Deque<(key: OrderKey, account: AccountID, effort: Int)> = []
@@ -473,7 +474,7 @@ struct OrderedLog: ~Copyable {
     while let first = ownersEffort.first, first.key <= tail[count - 1].key { ownersEffort.removeFirst() }
     tail.removeFirst(count)
     tape.trim(to: tapeEnd)
-    for index in live { logs[index].evict(beyond: retainedBatchesMax) }
+    for index in live { logs[index].evict(beyond: retainedBatchesMax, entriesMax: retainedEntriesMax) }
     // Replaying history touches every log that ever existed. Remove the finished logs from `live`, so that the loops
     // over that list stay fast.
     if live.count > 2 * Limits.membersMax { pruneLive(keeping: []) }

@@ -15,7 +15,7 @@ struct OriginLog: Sendable {
 
   /// Final batches stay in memory within these two limits, so that most requests from peers need no disk read.
   static let retainedBatchesDefault = 512
-  static let retainedEntriesMax = 65_536
+  static let retainedEntriesDefault = 65_536
 
   let origin: OriginIndex
   let chainStart: Hash256
@@ -364,10 +364,10 @@ struct OriginLog: Sendable {
   }
 
   /// Evicts the oldest batches that are final and that this node has acked, while memory holds more than `batchesMax`
-  /// batches or more than `retainedEntriesMax` entries.
-  mutating func evict(beyond batchesMax: Int) {
+  /// batches or more than `entriesMax` entries.
+  mutating func evict(beyond batchesMax: Int, entriesMax: Int) {
     while let first = batches.first, first.lastSequence <= min(final, acked.sequence),
-      batches.count > batchesMax || entriesInMemory > Self.retainedEntriesMax
+      batches.count > batchesMax || entriesInMemory > entriesMax
     {
       entriesInMemory -= first.entries.count
       memoryStart = LogBase(head: first.head, stamp: first.lastStamp)

@@ -81,7 +81,11 @@ final class FinalFeed: NodePart {
 
   /// - Returns: whether the history tables are under repair. The read model and subscribers then do not get the run.
   private func takeForRepair(_ run: AppliedRun) -> Bool {
-    if let rewind = run.rewind { historyRepair.begin(at: rewind.snapshot) }
+    if let rewind = run.rewind {
+      historyRepair.begin(at: rewind.snapshot)
+      // Its replacement needs the memory.
+      readModel.reset(to: ReadModelState(), needsSaving: false)
+    }
     guard historyRepair.isInFlight else { return false }
     _ = history.append(run)
     historyRepair.keep(run)

@@ -65,6 +65,8 @@ final class HistoryKeeper {
   /// - Returns: whether the backlog shares the run's memory.
   func append(_ run: AppliedRun) -> Bool {
     lastFinal = .now()
+    // A start replays entries that the history tables have, and no limit counts those.
+    guard run.lastKey ?? .zero > disk.history.historyPosition else { return false }
     defer { fallBehind(ifOver: backlogMax) }
     return backlog.append(run)
   }

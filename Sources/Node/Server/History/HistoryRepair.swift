@@ -2,6 +2,7 @@ import EventLog
 import Logging
 import NIOCore
 import ReadModel
+import Resources
 import RialtoClient
 import Storage
 import StoredReplica
@@ -16,7 +17,7 @@ import StoredReplica
 final class HistoryRepair {
   /// With more orders in the history tables, or more new entries meanwhile, another member supplies the read model.
   private static let readOrdersMax: UInt64 = 5_000_000
-  private static let keptEntriesMax = 200_000
+  private static let keptEntriesMax = ControlGroup.own.fit(200_000, unitBytes: 512, parts: 8)
   /// A longer log is not replayed only to replace estimates.
   private static let replayedEntriesMax: UInt64 = 1_000_000
   /// The members' tables may be a moment behind.

@@ -4,6 +4,7 @@ import Membership
 import NIOCore
 import Primitives
 import Replica
+import Resources
 import Runtime
 import Storage
 
@@ -86,6 +87,8 @@ struct DiskLoader {
     settings.snapshotSeconds = configuration.snapshotSeconds
     settings.snapshotBehindEntries = configuration.snapshotBehindEntries
     settings.scrubMicroseconds = configuration.scrubMicroseconds
+    // Each entry takes about 256 bytes, in the log of each of a few writers.
+    settings.finalEntriesHeldMax = ControlGroup.own.fit(settings.finalEntriesHeldMax, unitBytes: 1_024, parts: 16)
     try settings.restore(from: disk)
     return settings
   }
