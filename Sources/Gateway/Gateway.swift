@@ -67,7 +67,7 @@ package actor Gateway {
     let cancels = CancelRoutes(sessions, finder, marketData, access)
     let previews = PreviewRoutes(sessions, freshness, admission, marketData)
     let replacements = ReplaceRoutes(orders, cancels, previews, freshness, admission, repeats, marketData)
-    let queries = OrderQueryRoutes(sessions, freshness, finder, marketData)
+    let queries = OrderQueryRoutes(sessions, freshness, finder, marketData, memoryUse: configuration.memoryUse)
     router = Router(
       access: access, freshness: freshness, window: repeats.window, marketData: marketData, orders: orders,
       lists: ListRoutes(sessions, admission, credit, repeats, marketData), cancels: cancels,

@@ -10,6 +10,9 @@ package struct ReadModelImage: @unchecked Sendable {
 }
 
 extension ReadModelState {
+  /// About the bytes that a copy and its encoding take, apart from the orders.
+  package var accountImageBytes: Int { orders.owners.count * 250 + holdings.all.count * 120 }
+
   /// Begins or continues a copy. The read model may change between calls.
   /// - Parameter bytes: about how much memory this call may copy.
   /// - Returns: nil until the copy is complete. The copy then shows the read model as of this last call.

@@ -1,3 +1,4 @@
+import EventLog
 import Gateway
 import NIOCore
 import OrderBook
@@ -12,6 +13,15 @@ import Testing
 
 /// The limits of CPU and memory that a cgroup sets.
 @Suite(.takesTurns, .endsIfItHangs) struct ResourceLimitTests {
+  private final class Gauge: Sendable {
+    private let stored: Atomic<Int>
+    init(_ value: Int) { stored = Atomic(value) }
+    var value: Int {
+      get { stored.load(ordering: .relaxed) }
+      set { stored.store(newValue, ordering: .relaxed) }
+    }
+  }
+
   private static func use(_ percent: Int, own: Int = 50, after last: MemoryUse.Pressure = .low) -> MemoryUse {
     MemoryUse(limitBytes: 100 << 20, usedBytes: percent << 20, residentBytes: own << 20, after: last)
   }
@@ -58,6 +68,70 @@ import Testing
       return memory.refusal != nil
     }
     #expect(refuses == [false, true, true, false, false, true, false, true, false, false])
+  }
+
+  @Test func claimsShareTheRoomBelowTheCriticalPressure() {
+    var first = MemoryClaim.make(bytes: 6 << 20, Self.use(80))
+    #expect(first != nil && MemoryClaim.make(bytes: 6 << 20, Self.use(80)) == nil)
+    #expect(MemoryClaim.make(bytes: 1 << 40, nil) != nil && MemoryClaim.make(bytes: 1_000, Self.use(99)) != nil)
+    first = nil
+    #expect(MemoryClaim.make(bytes: 6 << 20, Self.use(80)) != nil)
+  }
+
+  @Test func transfersReserveASecondBookAndAStartQueuesNoStoredEntries() async throws {
+    let reserved = Gauge(0)
+    try await withCluster(1) { cluster in
+      let server = try await cluster.start(
+        "n1",
+        configure: {
+          $0.memoryUse = { MemoryUse(limitBytes: 1_000, usedBytes: 0, residentBytes: 0) }
+          $0.reserveMemory = { reserved.value = $0 }
+        })
+      let client = try await cluster.connect("n1")
+      _ = try await client.outcome(of: Transfer(.deposit, 9, of: 1, id: "first"))
+      try await eventually("memory is reserved") { reserved.value > 0 }
+      let before = reserved.value
+      _ = try await client.outcome(of: Transfer(.deposit, 9, of: 1, id: "second"))
+      try await eventually("more is reserved") { reserved.value > before }
+
+      try await eventually("the history tables have both") { try await client.status().auditLag == 0 }
+      let queued = try await server.loop.submit { () -> Int in
+        var run = AppliedRun()
+        let entry = Entry(stamp: Stamp(1), payload: .command(.tick))
+        run.append(dot: Dot(origin: OriginIndex(0), sequence: 1), entry: entry, events: [EngineEvent]())
+        let before = server.history.backlog.count(after: .zero)
+        _ = server.history.append(run)
+        return server.history.backlog.count(after: .zero) - before
+      }.get()
+      #expect(queued == 0)
+    }
+  }
+
+  @Test func aFullNodeRefusesOnlyTheLargeReads() async throws {
+    let percent = Gauge(10)
+    let use: @Sendable () -> MemoryUse? = { Self.use(percent.value) }
+    try await withCluster(2) { cluster in
+      try await cluster.start("n1", configure: { $0.memoryUse = use })
+      try await cluster.start("n2", peers: ["n1"])
+      let instrument = try await cluster.defineInstrument()
+      let clients = [try await cluster.connect("n1"), try await cluster.connect("n2")]
+      try await clients[0].accepted(.limit(instrument, .buy, 7, 1))
+      for _ in 0..<8 {
+        _ = try await clients[0].submit(Array(repeating: EngineCommand.limit(instrument, .buy, 7, 1), count: 500))
+      }
+      _ = try await clients.rested()
+      let diff = ["diff", try cluster.address("n1").description, try cluster.address("n2").description]
+      try await cluster.withGateway(at: "n1", configure: { $0.memoryUse = use }) { trader in
+        #expect(try await trader.ask("GET", "openOrders", "", as: 1).status == 200)
+        percent.value = 95
+        let list = try await trader.ask("GET", "openOrders", "", as: 1)
+        #expect(list.status == 503 && list["msg"].contains("memory limit"), "\(list.status)")
+        #expect(try await trader.ask("GET", "openOrders", "", as: 2).status == 200)
+      }
+      let (quick, deep) = (try await rialto(diff), try await rialto(diff + ["--deep"]))
+      #expect(quick.output.contains("only kept hashes"), "\(quick)")
+      #expect(deep.code != 0 && deep.output.contains("for a copy of"), "\(deep)")
+    }
   }
 
   @Test(arguments: [false, true]) func aProbeForCancelsPassesNearTheLimit(isInNode: Bool) async throws {

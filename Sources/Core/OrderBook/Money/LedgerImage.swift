@@ -37,9 +37,10 @@ package struct LedgerImage: Sendable {
   var supplies: [(asset: Asset, amount: Amount)] = []
   /// The number of the first record.
   package var firstTransfer = 0
-  /// The records' bytes, and the offset after each.
-  var transferBytes: [UInt8] = []
-  var transferEnds: [UInt32] = []
+  /// They share the book's memory.
+  var transferBlocks: [TransferLog.Block] = []
+  /// The positions of the records, counted from the start of the first block.
+  var transferPositions = 0..<0
   /// They are no `Part`, because that enum cannot grow.
   package var accounts: [(account: AccountID, terms: AccountTerms)] = []
   /// By `ItemGroup`, as far as it has them.
@@ -49,7 +50,7 @@ package struct LedgerImage: Sendable {
 
   package var groups: ArraySlice<ItemGroup> { ItemGroup.allCases.prefix(items.count) }
   /// The items of which there may be many.
-  var count: Int { items.reduce(balances.count + transferEnds.count) { $0 + $1.count } }
+  var count: Int { items.reduce(balances.count + transferPositions.count) { $0 + $1.count } }
   var hasNames: Bool { items.count > ItemGroup.clientIDs.rawValue }
 
   /// - Parameter namesMax: if client ids and waiting cancels are more, it leaves them out.
@@ -71,19 +72,20 @@ package struct LedgerImage: Sendable {
   /// - Parameter transfers: in the order of their entries.
   package init(listings: [Listing], balances: [Balance], transfers: [TransferRecord]) {
     (self.listings, self.balances) = (listings, balances)
-    var writer = ByteWriter()
-    var ends: [UInt32] = []
-    for record in transfers {
+    var blocks: [TransferLog.Block] = []
+    for (index, record) in transfers.enumerated() {
+      var writer = ByteWriter()
       record.write(to: &writer)
-      ends.append(UInt32(clamping: writer.count))
+      if index % TransferLog.blockRecords == 0 { blocks.append(TransferLog.Block()) }
+      blocks[blocks.count - 1].append(writer.bytes, at: TransferLog.Place(end: 0, key: 0, earlier: (0, 0)))
     }
-    (transferBytes, transferEnds) = (writer.bytes, ends)
+    (transferBlocks, transferPositions) = (blocks, transfers.indices)
   }
 
   package func count(of part: Part) -> Int {
     switch part {
     case .listings: listings.count
-    case .transfers: transferEnds.count
+    case .transfers: transferPositions.count
     case .balances: balances.count
     case .deadlines: deadlines.count
     case .supplies: supplies.count
@@ -110,7 +112,9 @@ package struct LedgerImage: Sendable {
     case .listings: listings.map { Self.mark(key: $0.dot.mix, record: $0) }
     // The low 24 bits of their numbers tell `Limits.transfersForWithdrawalsMax` transfers apart.
     case .transfers:
-      transferEnds.indices.map { Self.mark(key: UInt64(firstTransfer + $0) &<< 40, bytes: bytes(ofTransfer: $0)) }
+      (0..<transferPositions.count).map {
+        Self.mark(key: UInt64(firstTransfer + $0) &<< 40, bytes: bytes(ofTransfer: $0))
+      }
     case .balances:
       balances.map { balance in
         let key = mixed(balance.asset.mix &+ balance.account.value)
@@ -123,9 +127,16 @@ package struct LedgerImage: Sendable {
 
   package var accountMarks: [Mark] { accounts.map { Self.mark(key: mixed($0.account.value), record: $0.terms) } }
 
-  private func bytes(ofTransfer number: Int) -> ArraySlice<UInt8> {
-    let end = min(Int(transferEnds[number]), transferBytes.count)
-    return transferBytes[min(end, number == 0 ? 0 : Int(transferEnds[number - 1]))..<end]
+  /// Damaged positions and offsets stay inside the blocks.
+  private func bytes(ofTransfer index: Int) -> ArraySlice<UInt8> {
+    let position = transferPositions.lowerBound + index
+    let (number, place) = position.quotientAndRemainder(dividingBy: TransferLog.blockRecords)
+    guard transferBlocks.indices.contains(number), transferBlocks[number].places.indices.contains(place) else {
+      return []
+    }
+    let block = transferBlocks[number]
+    let end = min(Int(block.places[place].end), block.bytes.count)
+    return block.bytes[min(end, place == 0 ? 0 : Int(block.places[place - 1].end))..<end]
   }
 
   private static func mark(key: UInt64, record: some ByteRecord) -> Mark {

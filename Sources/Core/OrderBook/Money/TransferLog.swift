@@ -282,7 +282,7 @@ struct TransferLog: ~Copyable {
 }
 
 extension TransferLog.Block {
-  fileprivate mutating func append(_ record: [UInt8], at place: TransferLog.Place) {
+  mutating func append(_ record: [UInt8], at place: TransferLog.Place) {
     var place = place
     bytes += record
     place.end = UInt32(bytes.count)

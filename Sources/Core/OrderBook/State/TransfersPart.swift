@@ -102,11 +102,10 @@ enum TransfersPart: StatePart {
       listRetention(engine, in: &image)
     }
     guard image.isWhole else { return }
-    image.firstTransfer = engine.transfers.remembered.lowerBound
-    for number in engine.transfers.remembered {
-      engine.transfers.withBytes(of: number) { image.transferBytes += $0 }
-      image.transferEnds.append(UInt32(clamping: image.transferBytes.count))
-    }
+    let (numbers, start) = (engine.transfers.remembered, engine.transfers.firstBlock * TransferLog.blockRecords)
+    image.firstTransfer = numbers.lowerBound
+    image.transferBlocks = Array(engine.transfers.blocks)
+    image.transferPositions = (numbers.lowerBound - start)..<(numbers.upperBound - start)
   }
 
   private static func listRetention(_ engine: borrowing MatchingEngine, in image: inout LedgerImage) {

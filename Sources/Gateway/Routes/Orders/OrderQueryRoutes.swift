@@ -1,3 +1,5 @@
+import Resources
+
 /// Answers queries for one order or list, and for an account's open orders and lists.
 actor OrderQueryRoutes: LoopActor {
   static let ordersPerStep = 128
@@ -8,9 +10,14 @@ actor OrderQueryRoutes: LoopActor {
   private let freshness: Freshness
   private let finder: OrderFinder
   private let marketData: MarketData
+  private let memoryUse: @Sendable () -> MemoryUse?
   nonisolated var executor: LoopExecutor { sessions.executor }
 
-  init(_ sessions: AccountSessions, _ freshness: Freshness, _ finder: OrderFinder, _ marketData: MarketData) {
+  init(
+    _ sessions: AccountSessions, _ freshness: Freshness, _ finder: OrderFinder, _ marketData: MarketData,
+    memoryUse: @escaping @Sendable () -> MemoryUse?
+  ) {
+    self.memoryUse = memoryUse
     (self.sessions, self.freshness, self.finder, self.marketData) = (sessions, freshness, finder, marketData)
   }
 
@@ -110,7 +117,8 @@ actor OrderQueryRoutes: LoopActor {
       // The copy is made in the first step, so lists that wait take no memory.
       var rest: ArraySlice<OpenOrders.Row>?
       var json = JSON()
-      let isTaken = sessions.slicer.run(for: session.account) { [catalog = marketData.catalog] in
+      var claim: MemoryClaim?
+      let isTaken = sessions.slicer.run(for: session.account) { [catalog = marketData.catalog, memoryUse] in
         func end(_ attempt: Attempt) -> Bool {
           waiter.resume(returning: attempt)
           return true
@@ -118,7 +126,12 @@ actor OrderQueryRoutes: LoopActor {
         guard session.phase != .closed else { return end(.done(.failure(.unavailable("No node is reachable.")))) }
         guard rest != nil || session.isBookWhole else { return end(.early) }
         let rows = rest ?? session.openOrders(in: only)[...]
-        if rest == nil { json = .beginArray(reserving: rows.count * Self.orderBytes) }
+        if claim == nil {
+          // The answer is copied once, for the socket.
+          claim = MemoryClaim.make(bytes: 2 * rows.count * Self.orderBytes, memoryUse())
+          if claim == nil { return end(.done(.failure(.listExceedsMemory))) }
+          json = .beginArray(reserving: rows.count * Self.orderBytes)
+        }
         for row in rows.prefix(Self.ordersPerStep) {
           guard let market = catalog.markets[row.order.instrument] else { return end(.lacksMarket) }
           json.element(row.order.json(market, due: due))

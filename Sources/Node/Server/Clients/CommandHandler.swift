@@ -168,11 +168,16 @@ final class CommandHandler: NodePart {
       && replica.withBook { $0.transfer(transfer.id, owner: transfer.idOwner) == nil }
   }
 
-  func checkMemory() {
+  /// - Parameter readModelBytes: of a copy of the read model without its orders.
+  func checkMemory(readModelBytes: Int) {
     let wasRefusing = memory.refusal != nil
     let use = configuration.memoryUse()
     let resting = use == nil ? 0 : replica.status.restingOrders
-    configuration.reserveMemory(resting * MemoryGuard.reservedBytesPerOrder)
+    if let use {
+      let copy = replica.withBook { $0.secondBookBytes } + readModelBytes
+      configuration.reserveMemory(
+        MemoryGuard.reservedBytes(restingOrders: resting, copyBytes: copy, limitBytes: use.limitBytes))
+    }
     memory.update(use, restingOrders: resting)
     if let refusal = memory.refusal, !wasRefusing { logger.error("\(refusal.text)") }
     if memory.refusal == nil, wasRefusing { logger.warning("this node accepts new orders again") }

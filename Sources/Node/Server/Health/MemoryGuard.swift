@@ -9,12 +9,22 @@ struct MemoryGuard {
   /// While memory is short, a client that has this much to read is dropped.
   static let clientQueueBytesMax = 1 << 20
   /// A node cannot refuse a cancel-all or an expiry. Ending a whole book at once takes this much for each order.
-  static let reservedBytesPerOrder = 640
+  /// That also covers an order's share of a copy of the book or of the read model.
+  private static let reservedBytesPerOrder = 640
+  /// One part in this many of the limit lies above the critical pressure, so a copy may use it without a reservation.
+  private static let spareParts = 10
 
   /// The most orders that have rested at once.
   private var peak = 0
   /// Nil while the node takes new orders.
   private(set) var refusal: RequestRefusal?
+
+  /// The memory for the work that a node cannot refuse.
+  /// - Parameter copyBytes: of a second book and read model, without their orders. A start, a snapshot, a repair and
+  ///   history tables that lag each need one.
+  static func reservedBytes(restingOrders: Int, copyBytes: Int, limitBytes: Int) -> Int {
+    restingOrders * reservedBytesPerOrder + max(0, copyBytes - limitBytes / spareParts)
+  }
 
   mutating func update(_ use: MemoryUse?, restingOrders resting: Int) {
     peak = max(peak, resting)

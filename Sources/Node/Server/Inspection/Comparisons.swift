@@ -2,6 +2,7 @@ import Captures
 import Inspect
 import NIOCore
 import Replica
+import Resources
 import RialtoClient
 import Storage
 
@@ -25,7 +26,7 @@ final class Comparisons: NodePart {
   ) {
     (self.driver, self.disk, self.history, self.readModel) = (driver, disk, history, readModel)
     (self.reads, self.hashReads) = (reads, hashReads)
-    inspector = NodeInspector(name: driver.configuration.name)
+    inspector = NodeInspector(name: driver.configuration.name, memoryUse: driver.configuration.memoryUse)
   }
 
   /// Whether a capture of the book is waiting for its timestamp to become final.
@@ -39,7 +40,7 @@ final class Comparisons: NodePart {
       switch inspector.handle(query, call, &replica) {
       case .answer(let answer): call.send(answer)
       case .wait: driver.scheduleTurn()
-      case .index(let book): index(book, call)
+      case .index(let book, let claim): index(book, claim, call)
       case .search(let capture):
         reads.readForClient(
           .bulkRows, call, showsDamage: true, { _ in capture.answer(query) }, then: { call.send($0) })
@@ -62,20 +63,20 @@ final class Comparisons: NodePart {
     inspector.dropExpired()
     guard inspector.isWaiting else { return }
     driver.meter.begin(.comparison)
-    for (call, book) in inspector.takeFinished(&replica) {
+    for (call, book, claim) in inspector.takeFinished(&replica) {
       if let book {
-        index(book, call)
+        index(book, claim, call)
       } else {
         call.send(.unavailable("that stamp did not become final at \(configuration.name) in time"))
       }
     }
   }
 
-  private func index(_ book: Replica.CapturedBook, _ call: ClientCall) {
+  private func index(_ book: Replica.CapturedBook, _ claim: MemoryClaim, _ call: ClientCall) {
     reads.readForClient(.bulkRows, call, showsDamage: true) { _ in
       BookCapture(book.image, id: book.id, stamp: book.stamp, finalVector: book.finalVector)
     } then: { [inspector] in
-      call.send(inspector.hold($0))
+      call.send(inspector.hold($0, claim))
     }
   }
 

@@ -4,6 +4,7 @@ import NIOCore
 import OrderBook
 import Primitives
 import Replica
+import Resources
 
 /// Answers the queries of a comparison between nodes from the replica's memory, and holds the copies of the book that
 /// were captured for these queries.
@@ -21,7 +22,7 @@ final class NodeInspector {
     /// `takeFinished` has the book later.
     case wait
     /// Its `BookCapture` is to be made and held. That takes time that grows with the book.
-    case index(Replica.CapturedBook)
+    case index(Replica.CapturedBook, MemoryClaim)
     /// The same goes for each answer.
     case search(BookCapture)
     case sendOverview
@@ -30,11 +31,14 @@ final class NodeInspector {
   }
 
   private let name: String
-  private var held: [(capture: BookCapture, until: NIODeadline)] = []
-  private var waiting: [(book: UInt64, call: ClientCall, deadline: NIODeadline)] = []
+  private let memoryUse: @Sendable () -> MemoryUse?
+  private var held: [(capture: BookCapture, claim: MemoryClaim, until: NIODeadline)] = []
+  private var waiting: [(book: UInt64, call: ClientCall, claim: MemoryClaim, deadline: NIODeadline)] = []
   private var lastBook: UInt64 = 0
 
-  init(name: String) { self.name = name }
+  init(name: String, memoryUse: @escaping @Sendable () -> MemoryUse?) {
+    (self.name, self.memoryUse) = (name, memoryUse)
+  }
 
   var isWaiting: Bool { !waiting.isEmpty }
 
@@ -109,21 +113,44 @@ final class NodeInspector {
     let isSmall =
       replica.status.restingOrders <= ComparisonQuery.ordersHashedMax
       && replica.withBook { $0.ledgerSize } <= ComparisonQuery.ledgerCopiedMax
-    let isRaw = hashing == .rawIfSmall ? isSmall : hashing != .kept
-    lastBook += 1
+    var isRaw = hashing == .rawIfSmall ? isSmall : hashing != .kept
     // A query for specific price levels needs only their orders.
-    let namesMax = !levels.isEmpty ? 0 : hashing == .rawWithNames ? .max : ComparisonQuery.namesCopiedMax
+    var namesMax = !levels.isEmpty ? 0 : hashing == .rawWithNames ? .max : ComparisonQuery.namesCopiedMax
+    var bytes = replica.withBook { $0.imageBytes(isRaw: isRaw, levels: levels, namesMax: namesMax) }
+    var granted = MemoryClaim.make(bytes: bytes, memoryUse())
+    if granted == nil {
+      // Leave out what was not asked for, and then make room.
+      if hashing == .rawIfSmall { isRaw = false }
+      if hashing != .rawWithNames { namesMax = 0 }
+      bytes = replica.withBook { $0.imageBytes(isRaw: isRaw, levels: levels, namesMax: namesMax) }
+      granted = claimByEvicting(bytes: bytes)
+    }
+    guard let claim = granted else {
+      return .answer(
+        .unavailable(
+          "\(name) is too near its memory limit for a copy of \(bytes >> 20) MiB; raise the limit, or compare backups"))
+    }
+    lastBook += 1
     switch replica.capture(lastBook, at: stamp, isRaw: isRaw, levels: levels, namesMax: namesMax) {
-    case .ready(let captured): return .index(captured)
+    case .ready(let captured): return .index(captured, claim)
     case .pending:
-      waiting.append((lastBook, call, .now() + .milliseconds(Self.waitMilliseconds)))
+      waiting.append((lastBook, call, claim, .now() + .milliseconds(Self.waitMilliseconds)))
       return .wait
     case .passed(let stamp): return .answer(.unavailable("\(name) is already at stamp \(stamp)"))
     case .tooMany: return .answer(.unavailable("\(name) has too many requests for books"))
     }
   }
 
-  func hold(_ capture: BookCapture) -> Answer {
+  /// Drops the oldest books until the claim fits.
+  private func claimByEvicting(bytes: Int) -> MemoryClaim? {
+    while true {
+      if let claim = MemoryClaim.make(bytes: bytes, memoryUse()) { return claim }
+      if held.isEmpty { return nil }
+      held.removeFirst()
+    }
+  }
+
+  func hold(_ capture: BookCapture, _ claim: MemoryClaim) -> Answer {
     let now = NIODeadline.now()
     while !held.isEmpty,
       held.count == Self.booksMax
@@ -131,7 +158,7 @@ final class NodeInspector {
     {
       held.removeFirst()
     }
-    held.append((capture, now + .milliseconds(Self.holdMilliseconds)))
+    held.append((capture, claim, now + .milliseconds(Self.holdMilliseconds)))
     return .book(capture.summary)
   }
 
@@ -141,11 +168,12 @@ final class NodeInspector {
   }
 
   /// The captures that are done, and without a book those that have timed out.
-  func takeFinished(_ replica: inout Replica) -> [(ClientCall, Replica.CapturedBook?)] {
-    var finished: [(ClientCall, Replica.CapturedBook?)] = []
+  func takeFinished(_ replica: inout Replica) -> [(ClientCall, Replica.CapturedBook?, MemoryClaim)] {
+    var finished: [(ClientCall, Replica.CapturedBook?, MemoryClaim)] = []
     for captured in replica.takeCaptures() {
       guard let index = waiting.firstIndex(where: { $0.book == captured.id }) else { continue }
-      finished.append((waiting.remove(at: index).call, captured))
+      let done = waiting.remove(at: index)
+      finished.append((done.call, captured, done.claim))
     }
     let now = NIODeadline.now()
     if replica.isCopyingBook {
@@ -153,7 +181,7 @@ final class NodeInspector {
     }
     for late in waiting where late.deadline <= now || !late.call.isOpen {
       replica.dropCapture(late.book)
-      finished.append((late.call, nil))
+      finished.append((late.call, nil, late.claim))
     }
     waiting.removeAll { $0.deadline <= now || !$0.call.isOpen }
     return finished.filter(\.0.isOpen)

@@ -102,7 +102,7 @@ extension NodeServer {
     health.tick(
       &replica, now: driver.now(), awaitedByReads: backups.stampAwaited(byReads: reads.awaitedStamp),
       refusesOrders: !lostDisks.names.isEmpty)
-    commands.checkMemory()
+    commands.checkMemory(readModelBytes: readModel.state.accountImageBytes)
     runtime.input(.tick)
     driver.turn()
     // Each step can fail, and end the active phase.

@@ -9,6 +9,9 @@ final class ReadModelReads: NodePart {
   private let readModel: NodeReadModel
   private let readiness: Readiness
   private let reads: Gatekeeper
+  /// Lives until a copy for a member is encoded. The `MemoryGuard` reserves the memory of one copy.
+  private final class Copying {}
+  private weak var copying: Copying?
 
   init(_ driver: ReplicaDriver, _ readModel: NodeReadModel, _ readiness: Readiness, _ reads: Gatekeeper) {
     (self.driver, self.readModel, self.readiness, self.reads) = (driver, readModel, readiness, reads)
@@ -22,7 +25,9 @@ final class ReadModelReads: NodePart {
       call.answer(.record(readModel.state.candlePage(of: instrument, length, before: period).bytes))
     case .piece(offset: 0):
       if let imageRefusal { return call.refuse(imageRefusal) }
-      let isWaiting = readModel.awaitImage { [weak self] in self?.send($0, to: call) }
+      let (isFree, token) = (copying == nil || configuration.memoryUse() == nil, copying ?? Copying())
+      copying = token
+      let isWaiting = isFree && readModel.awaitImage { [weak self] in self?.send($0, to: call, token) }
       if !isWaiting { call.refuse(.crowded("for open orders and trades")) }
     case .piece(let offset): call.answer(.record(call.session.readModelPiece(at: offset)))
     }
@@ -32,11 +37,11 @@ final class ReadModelReads: NodePart {
     readModel.state.beginning == nil ? nil : RequestRefusal(.notFound, "this node's read model is incomplete")
   }
 
-  private func send(_ image: ReadModelImage, to call: ClientCall) {
+  private func send(_ image: ReadModelImage, to call: ClientCall, _ token: Copying) {
     guard call.isOpen else { return }
     if let refusal = readiness.readModelRefusal ?? imageRefusal { return call.refuse(refusal) }
     reads.readForClient(.bulkRows, call, { _ in image.bytes }) { bytes in
-      call.session.hold(readModel: bytes)
+      withExtendedLifetime(token) { call.session.hold(readModel: bytes) }
       call.answer(.record(call.session.readModelPiece(at: 0)))
     }
   }

@@ -123,22 +123,25 @@ extension DivergenceSearch {
   private mutating func captureRunning(_ levels: [LevelName]) async throws -> Pair? {
     var point = BookPoint.now
     var lead = options.leadMilliseconds
+    var refusal: String?
     for _ in 0..<(options.awaitsBooks ? options.attemptsMax : 1) {
       let (mine, theirs) = try await ask(.book(point, hashing, levels: levels))
       if case .book(let one) = mine, case .book(let other) = theirs {
         if one.finalVector == other.finalVector {
           return Pair(point: point, left: one, right: other, sources: (left, right))
         }
+        refusal = nil
         point = .at(Stamp(milliseconds: max(one.stamp, other.stamp).milliseconds + lead))
       } else {
-        // One was there already, or was not in time.
+        // One was there already, was not in time, or lacks the memory.
+        if point == .now { refusal = Self.reasons(mine, theirs) }
         let (first, second) = try await ask(.overview)
         guard case .overview(let one) = first, case .overview(let other) = second else { break }
         lead *= 2
         point = .at(Stamp(milliseconds: max(one.finalStamp, other.finalStamp).milliseconds + lead))
       }
     }
-    noteNoPoint()
+    if let refusal { divergence.remarks.append("books cannot be compared: \(refusal)") } else { noteNoPoint() }
     return nil
   }
 
