@@ -5,11 +5,19 @@ import Primitives
 /// An order's state after all final entries, with the totals of its fills.
 package struct FinalOrder: Equatable, Sendable {
   package var state: OrderState
-  /// Price × quantity, in ticks × lots. If the order has no timestamp, both sums lack the fills before the snapshot.
+  /// Price × quantity, in ticks × lots; meaningless if it `lacksFills`.
   package var filledValue: UInt128 = 0
   package var fillCount: UInt64 = 0
 
+  /// A bit of `filledValue` that no sum reaches.
+  private static var incompleteBit: UInt128 { 1 << 127 }
+
   package init(_ state: OrderState) { self.state = state }
+
+  /// Whether both sums lack its first fills. An order from a snapshot has neither those nor a timestamp.
+  package var lacksFills: Bool { filledValue >= Self.incompleteBit || state.stamp == .zero && state.filledLots > 0 }
+
+  package mutating func noteMissingFills() { if !lacksFills { filledValue |= Self.incompleteBit } }
 
   @inline(__always) fileprivate mutating func place(_ entry: borrowing PackedEntry) {
     state.place(entry)

@@ -25,7 +25,9 @@ extension ReadModelState {
     }
     for state in open {
       let owner = orders.makeOwner(state.order.account)
-      _ = orders.add(FinalOrder(state), owner: owner, changedEntry: entries)
+      var order = FinalOrder(state)
+      if state.filledLots > 0, state.stamp <= beginning?.stamp ?? .zero { order.noteMissingFills() }
+      _ = orders.add(order, owner: owner, changedEntry: entries)
     }
     for list in lists { add(list) }
     seal()

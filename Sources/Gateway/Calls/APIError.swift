@@ -154,6 +154,7 @@ extension APIError {
   /// As `unavailable`, without the words that only trading libraries need.
   static func notReady(_ reason: String) -> APIError { APIError(503, -1001, reason) }
 
+  static let lacksTimes = APIError(reading: .requestRefused(.lacksTimes))
   static let listExceedsMemory = notReady(
     "This gateway is too near its memory limit for so many orders. Ask for one symbol, or use another gateway.")
 }

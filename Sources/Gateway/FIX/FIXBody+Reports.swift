@@ -84,7 +84,8 @@ extension FIXBody {
     if detail.displayLots != 0 { add(.maxFloor, market.quantity(detail.displayLots)) }
     if detail.quoteValue != 0 { add(.cashOrderQty, order.originalMoney(market)) }
     if !detail.list.isNone { add(.listID, detail.list.orderNumber) }
-    if order.workingTime < 0, !detail.status.isTerminal { add(.workingIndicator, false) }
+    let isWaiting = detail.stamp == .zero ? detail.isWaiting : order.workingTime < 0
+    if isWaiting, !detail.status.isTerminal { add(.workingIndicator, false) }
     add(.leavesQty, detail.status.isTerminal ? "0" : market.quantity(detail.openLots))
     add(.cumQty, market.quantity(detail.filledLots))
     add(.avgPx, order.averagePrice(market))
@@ -211,7 +212,7 @@ extension AccountOrder {
 
   /// 0 without fills, and if the node lacks the first ones.
   fileprivate func averagePrice(_ market: Market) -> String {
-    guard detail.filledLots > 0, detail.stamp != .zero else { return "0" }
+    guard detail.filledLots > 0, !lacksFills else { return "0" }
     let (lots, tick) = (UInt128(detail.filledLots), market.instrument.tick)
     let (ticks, rest) = filledValue.quotientAndRemainder(dividingBy: lots)
     if rest == 0 { return market.price(Int64(clamping: ticks)) }

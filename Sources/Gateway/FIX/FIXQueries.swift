@@ -23,6 +23,7 @@ actor FIXQueries: LoopActor {
         try await finder.awaitOrder(references, of: account)
       }
       guard let order = found else { throw .unknownOrder }
+      guard order.detail.stamp != .zero else { throw .lacksTimes }
       let market = try await marketData.market(order.instrument)
       report = FIXBody(
         status: try await finder.reported(order), market, askedAs: request.message.text(.clOrdID),
@@ -57,6 +58,10 @@ actor FIXQueries: LoopActor {
       var rows = session.book.orders.rows { (only == nil || only?.dot == $0) && markets[$0] != nil }
       if let side { rows.removeAll { $0.order.detail.side != side } }
       let known = rows.oldestFirst(by: \.order.age)
+      if known.first?.order.detail.stamp == .zero {
+        client.refuse(request, .lacksTimes)
+        return true
+      }
       client.connection.send(known, bytesEach: MemoryLayout<AccountOrder>.stride) { row, isLast in
         numbered(FIXBody(status: row.order, markets[row.order.instrument]!), of: known.count, isLast: isLast)
       }

@@ -168,6 +168,13 @@ actor OrderFinder: LoopActor {
   }
 }
 
+extension ClientError {
+  /// The node cannot describe an item. The account's session has every open one.
+  fileprivate var lacksHistory: Bool {
+    if case .requestRefused(let refusal) = self { refusal.cause == .busy || refusal == .lacksTimes } else { false }
+  }
+}
+
 extension RialtoClient {
   /// - Returns: without an order, what history the node lacks, if any.
   func find(
@@ -182,7 +189,7 @@ extension RialtoClient {
     do throws(ClientError) {
       return (AccountOrder(try await order(reference)), nil)
     } catch {
-      guard error.refusalCode == .notFound || isOpen && error.refusalCode == .busy else { throw error }
+      guard error.refusalCode == .notFound || isOpen && error.lacksHistory else { throw error }
       return (nil, nil)
     }
   }
@@ -194,7 +201,7 @@ extension RialtoClient {
     do throws(ClientError) {
       return (try await list(reference), nil)
     } catch {
-      guard error.refusalCode == .notFound || isOpen && error.refusalCode == .busy else { throw error }
+      guard error.refusalCode == .notFound || isOpen && error.lacksHistory else { throw error }
       return (nil, error.cause)
     }
   }

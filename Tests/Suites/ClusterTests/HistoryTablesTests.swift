@@ -62,7 +62,7 @@ import Testing
         let order = try HistoryReader(store: kept.store.reader, beginning: nil).withSums(row)
         guard try order != HistoryReader(store: whole.store.reader, beginning: nil).withSums(row) else { continue }
         lacking += 1
-        #expect(order.state.stamp == .zero)
+        #expect(order.lacksFills && order.state.stamp == row.stamp && AccountOrder(order, nil).filledValue == 0)
       }
     }
     #expect(lacking > 0)

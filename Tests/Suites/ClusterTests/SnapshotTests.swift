@@ -75,7 +75,9 @@ import Testing
       // What rests is known to it, whenever it came.
       let open = try await clients[0].openOrders()
       #expect(!open.isEmpty)
-      #expect(try await fourth.openOrders().map(\.dot).sorted() == open.map(\.dot).sorted())
+      // It refuses until a member has sent the times.
+      let listed = try await eventually("n4 lists them") { try? await fourth.openOrders() }
+      #expect(listed.map(\.dot) == open.map(\.dot) && listed.map(\.stamp) == open.map(\.stamp))
       let followed = try await followedOrders(clients[0])
       #expect(followed.contains { $0.filledValue > 0 } && followed.allSatisfy { $0.detail.stamp != .zero })
       // On a busy machine it may find nobody to ask in time.

@@ -110,7 +110,7 @@ struct OrderCancelCommand: AsyncParsableCommand {
   func run() async throws {
     let reference = try target.required()
     let client = try await submission.nodes.connectToTrade()
-    var answer = try await askForOrderOrList(reference, at: client)
+    var answer = try await Self.find(reference, at: client)
     // Only the book can determine whether the id is a list's. Given a timestamp, it rejects an unknown id.
     let isBlind = answer.mayBeList && !inAdvance
     if answer.order == nil, !inAdvance, !isBlind {
@@ -128,7 +128,7 @@ struct OrderCancelCommand: AsyncParsableCommand {
     try await submission.submit(.cancel(cancel), to: client) { submitted in
       // Meanwhile it may have come.
       if answer.order == nil, try await !client.warnIfStale(askingMajority: true) {
-        answer = try await askForOrderOrList(reference, at: client)
+        answer = try await Self.find(reference, at: client)
       }
       let name = answer.dot?.description ?? target.order ?? target.clientID ?? ""
       let list = answer.order.flatMap(ShownList.init(of:))
@@ -144,6 +144,15 @@ struct OrderCancelCommand: AsyncParsableCommand {
       line.add("known", answer.order != nil || isBlind && submitted.isGood)
       line.add(present: ["list": list?.dot.description])
       Output.result(line.text)
+    }
+  }
+
+  /// A node that cannot describe an order can still cancel it.
+  private static func find(_ reference: OrderReference, at client: RialtoClient) async throws -> OrderAnswer {
+    do {
+      return try await askForOrderOrList(reference, at: client)
+    } catch ClientError.requestRefused(let refusal) where refusal == .lacksTimes {
+      return OrderAnswer(mayBeList: true)
     }
   }
 }

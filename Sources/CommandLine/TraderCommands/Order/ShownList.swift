@@ -62,7 +62,7 @@ package struct OrderAnswer {
   var order: OrderDetail?
   /// The reference names the list of `order`.
   var isList = false
-  /// Nothing was found, but the key may not look for lists.
+  /// Nothing was found, but the key may not look for lists, or the node cannot describe the order.
   var mayBeList = false
   /// No list that the book has taken has this client id. A rejected one may.
   var isListUnseen = false

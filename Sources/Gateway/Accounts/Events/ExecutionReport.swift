@@ -56,7 +56,7 @@ struct ExecutionReport: Sendable {
       json["w"] = !detail.status.isTerminal && !detail.isWaiting
       json["m"] = event.trade?.isMaker ?? false
       json["M"] = false
-      json[time: "O"] = detail.stamp.milliseconds
+      json[time: "O"] = order.placedTime
       order.writeFilledMoney(as: "Z", market, to: &json)
       json["Y"] = market.money(event.trade?.value ?? 0)
       json["Q"] = order.originalMoney(market)

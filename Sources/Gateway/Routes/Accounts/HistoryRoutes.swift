@@ -19,7 +19,7 @@ actor HistoryRoutes: LoopActor {
       try await $0.find(.dot($1), isOpen: false).order?.detail.stamp
     }
     let history = SymbolHistory(market, marketData.catalog.markets, for: call)
-    // An order whose first fills are gone has no timestamp.
+    // At a node of protocol version 7, an order whose first fills are gone has no timestamp.
     func rank(_ order: AccountOrder) -> UInt64 {
       (order.detail.stamp == .zero ? order.changed : order.detail.stamp).value
     }

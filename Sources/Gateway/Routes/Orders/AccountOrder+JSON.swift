@@ -29,10 +29,15 @@ extension AccountOrder {
     self.detail.showAsPlaced()
   }
 
-  /// Writes the value of its fills, or -1, this API's word for "unknown", if the node has the order from a snapshot,
-  /// and lacks its earlier fills.
+  /// Whether the node lacks its first fills. A node of protocol version 7 shows that by a zero timestamp.
+  var lacksFills: Bool { detail.filledLots > 0 && (filledValue == 0 || detail.stamp == .zero) }
+
+  /// Milliseconds since 1970 at which it was placed; -1 if no member knows that.
+  var placedTime: Int { detail.stamp == .zero ? -1 : Int(detail.stamp.milliseconds) }
+
+  /// Writes the value of its fills, or -1, this API's word for "unknown".
   func writeFilledMoney(as name: StaticString, _ market: Market, to json: inout JSON) {
-    if detail.stamp == .zero, detail.filledLots > 0 { return json[name] = "-1" }
+    if lacksFills { return json[name] = "-1" }
     market.write(money: filledValue, as: name, to: &json)
   }
 
@@ -104,7 +109,7 @@ extension AccountOrder {
   var workingTime: Int {
     if triggered != .zero { return Int(triggered.milliseconds) }
     let hasWaited = detail.stopPriceTicks != 0 || detail.protection.isTrailing || detail.isHeld
-    return hasWaited ? -1 : Int(detail.stamp.milliseconds)
+    return hasWaited ? -1 : placedTime
   }
 
   /// Writes a trailing stop's distance, and when it began to track or -1. Requests and events use different names.

@@ -27,6 +27,7 @@ actor OrderQueryRoutes: LoopActor {
     guard let order = try await finder.awaitOrder(naming, of: try call.signer()) else { throw .unknownOrder }
     let own = marketData.catalog.markets.namesake(of: market, with: order)
     guard naming.fits(order, own) else { throw .unknownOrder }
+    guard order.detail.stamp != .zero else { throw .lacksTimes }
     return order.json(own, due: order.detail.stamp)
   }
 
@@ -127,6 +128,7 @@ actor OrderQueryRoutes: LoopActor {
         guard rest != nil || session.isBookWhole else { return end(.early) }
         let rows = rest ?? session.openOrders(in: only)[...]
         if claim == nil {
+          if rows.first?.order.detail.stamp == .zero { return end(.done(.failure(.lacksTimes))) }
           // The answer is copied once, for the socket.
           claim = MemoryClaim.make(bytes: 2 * rows.count * Self.orderBytes, memoryUse())
           if claim == nil { return end(.done(.failure(.listExceedsMemory))) }

@@ -239,6 +239,10 @@ public struct RequestRefusal: Error, Hashable, Sendable, CustomStringConvertible
   }
 
   public var description: String { "\(text) (\(cause))" }
+
+  package static let lacksTimes = RequestRefusal(
+    .notReady,
+    "this node has an order only from a snapshot, and no member has sent its time; ask another node, or cancel it")
 }
 
 /// Consecutive requests that were refused for one reason. Frame `0x41`, node to client.

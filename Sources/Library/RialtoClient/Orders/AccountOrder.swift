@@ -8,7 +8,7 @@ public struct AccountOrder: Hashable, Sendable, ByteRecord {
   /// The order's details, without its fills. Its `dot` is the order's original id, which the client knows, even if the
   /// node had to resubmit the order under a new id.
   public var detail: OrderDetail
-  /// Price × quantity, in ticks × lots, summed over all its fills.
+  /// Price × quantity, in ticks × lots, summed over all its fills. 0 if the node no longer has the first ones.
   public var filledValue: UInt128
   /// The lots that self-trade prevention has removed since the order's quantity was last set. The placed or amended
   /// quantity is `detail.quantityLots` plus this value.

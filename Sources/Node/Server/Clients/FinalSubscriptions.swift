@@ -41,6 +41,15 @@ final class FinalSubscriptions {
 
   func count(of session: ClientSession) -> Int { followers[session.id]?.subscriptions.count ?? 0 }
 
+  /// Whether the request would begin with open orders whose times the node is still fetching.
+  func awaitsTimes(for request: Request, of account: AccountID) -> Bool {
+    switch request {
+    case .subscribe(let request): request.content == .accountOrders && readModel.awaitsTimes(of: account)
+    case .followAccount: readModel.awaitsTimes(of: account)
+    default: false
+    }
+  }
+
   /// Nil unless the request begins with too many open orders for one turn.
   func draft(for request: Request, of account: AccountID) -> OpeningDraft? {
     switch request {

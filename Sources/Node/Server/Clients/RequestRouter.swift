@@ -53,7 +53,7 @@ final class RequestRouter: NodePart {
     guard access.permits(request, session) else { return }
     let draft = followers.draft(for: request, of: session.account)
     guard
-      draft != nil
+      draft != nil || followers.awaitsTimes(for: request, of: session.account)
         || request.takesSlice(isConfined: session.confinement != nil, awaitsSubscription: session.awaitsSubscription)
         || request.subscribesToMarket && !hashReads.isReady()
     else { return serve(request, session) }
@@ -76,8 +76,10 @@ final class RequestRouter: NodePart {
     }
     if let subscription { session.beginWait(ofSubscription: subscription) }
     let isTaken = reads.inSlice(of: session, after: draft) { [self] in
-      guard request.subscribesToMarket || isPing && session.awaitsSubscription else { return run() }
-      reads.admit(hashReads.needs(of: .wrong), for: session, { _ in run() }, orElse: { _ in refuse() })
+      let awaitsTimes = followers.awaitsTimes(for: request, of: session.account)
+      guard awaitsTimes || request.subscribesToMarket || isPing && session.awaitsSubscription else { return run() }
+      let needs = awaitsTimes ? ReadNeeds.orderTimes : hashReads.needs(of: .wrong)
+      reads.admit(needs, for: session, { _ in run() }, orElse: { _ in refuse() })
     }
     if !isTaken { refuse() }
   }

@@ -31,6 +31,9 @@ extension ReadNeeds {
     ReadNeeds(book: book, steps: [Step(.confirmed)], patience: .milliseconds(Int64(FreshnessAnswer.waitMilliseconds)))
   }
 
+  /// A node that has joined from a snapshot has fetched the times of its open orders, if a member supplies them soon.
+  static var orderTimes: ReadNeeds { ReadNeeds(book: .fetching, steps: [Step(.readModelFetched)], toleratesLag: true) }
+
   /// The history tables contain this many final entries and fills, and record every void entry.
   static func history(entries: UInt64, fills: UInt64) -> ReadNeeds {
     ReadNeeds(
@@ -67,6 +70,8 @@ enum ReadStage: CaseIterable {
   case audited
   /// Steps of `TradesHashReader`.
   case tradesHashed
+  /// 0 while the read model awaits a complete one from a member, else 1.
+  case readModelFetched
 
   static let onDisk: [ReadStage] = [.journalled, .filed, .truncationsFiled, .entriesInHistory, .fillsInHistory]
 
@@ -74,6 +79,7 @@ enum ReadStage: CaseIterable {
   var places: SharedLimit<AccountID?> {
     switch self {
     case .confirmed, .final, .transfersStored, .audited: SharedLimit(4_096, quota: 64)
+    case .readModelFetched: SharedLimit(65_536, quota: 64)
     case .journalled, .filed, .truncationsFiled, .entriesInHistory, .fillsInHistory: SharedLimit(10_000, quota: 64)
     case .tradesHashed: SharedLimit(4_096, quota: 4)
     }

@@ -15,15 +15,16 @@ final class ReadStages: NodePart, ReadProgress {
   private let reads: Gatekeeper
   private let auditor: FundsAuditor
   private let tradesHash: TradesHashReader
+  private let readModel: NodeReadModel
   /// Called when the first read begins to wait for the disk.
   var onDiskAwaited: () -> Void = {}
 
   init(
     _ driver: ReplicaDriver, _ disk: NodeDisk, _ history: HistoryKeeper, _ readiness: Readiness, _ reads: Gatekeeper,
-    _ auditor: FundsAuditor, _ tradesHash: TradesHashReader
+    _ auditor: FundsAuditor, _ tradesHash: TradesHashReader, _ readModel: NodeReadModel
   ) {
     (self.driver, self.disk, self.history, self.readiness, self.reads) = (driver, disk, history, readiness, reads)
-    (self.auditor, self.tradesHash) = (auditor, tradesHash)
+    (self.auditor, self.tradesHash, self.readModel) = (auditor, tradesHash, readModel)
     reads.stages = self
   }
 
@@ -42,6 +43,7 @@ final class ReadStages: NodePart, ReadProgress {
     case .fillsInHistory: disk.history.counts.fills
     case .audited: auditor.ended
     case .tradesHashed: tradesHash.ended
+    case .readModelFetched: readModel.awaitsMember ? 0 : 1
     }
   }
 
@@ -51,7 +53,7 @@ final class ReadStages: NodePart, ReadProgress {
     case .final, .transfersStored: replica.viewStamp.value
     case .journalled, .entriesInHistory: replica.finalEntries
     case .filed: disk.journal.number
-    case .truncationsFiled: 1
+    case .truncationsFiled, .readModelFetched: 1
     case .fillsInHistory: replica.finalFills
     case .audited: auditor.begun + 1
     case .tradesHashed: tradesHash.begun + 1
@@ -61,7 +63,7 @@ final class ReadStages: NodePart, ReadProgress {
   func isStuck(_ stage: ReadStage) -> Bool {
     switch stage {
     case .confirmed: readiness.isOutOfOrder || readiness.staleness != nil && !replica.hearsMajority
-    case .final, .journalled, .audited, .tradesHashed: false
+    case .final, .journalled, .audited, .tradesHashed, .readModelFetched: false
     case .transfersStored: phase.outage != nil
     // A lock that has already lasted will not be released in a moment.
     case .filed, .truncationsFiled: history.others.holdsLock
@@ -74,7 +76,7 @@ final class ReadStages: NodePart, ReadProgress {
   func hasten(_ stage: ReadStage) {
     switch stage {
     // The next tick passes `awaitedStamp` on.
-    case .confirmed, .final, .transfersStored: driver.scheduleTurn()
+    case .confirmed, .final, .transfersStored, .readModelFetched: driver.scheduleTurn()
     case .journalled, .filed, .truncationsFiled, .entriesInHistory, .fillsInHistory:
       history.prioritize()
       if reads.gate.count(at: stage) == 1 { onDiskAwaited() }
@@ -122,6 +124,7 @@ final class ReadStages: NodePart, ReadProgress {
       return RequestRefusal(.busy, "\(configuration.name) has not stored which entries are void; \(advice)")
     case .entriesInHistory, .fillsInHistory, .tradesHashed: return history.lagRefusal(replica)
     case .audited: return RequestRefusal(.busy, "the audit has not ended; \(advice)")
+    case .readModelFetched: return .lacksTimes
     }
   }
 }

@@ -98,7 +98,7 @@ public final class NodeServer: NodePart, @unchecked Sendable {
     hashReads = BookHashReads(driver, reads)
     let auditor = FundsAuditor(driver, reads)
     let tradesHash = TradesHashReader(driver, life, disk, reads)
-    stages = ReadStages(driver, disk, history, readiness, reads, auditor, tradesHash)
+    stages = ReadStages(driver, disk, history, readiness, reads, auditor, tradesHash, readModel)
     let orderReads = OrderReads(driver, disk, history, readModel, links, peerQueries, reads, quorum)
     let forgotten = ForgottenTransferReads(driver, orderReads, quorum)
     ledgerReads = LedgerReads(driver, payouts, followers, reads, quorum, hashReads, auditor, forgotten)

@@ -29,7 +29,8 @@ extension AccountOrder {
   init(_ order: FinalOrder, _ symbol: Symbol?, listClientID: ClientOrderID = .none) {
     let state = order.state
     self.init(
-      detail: OrderDetail(state, as: state.name, symbol, isFinal: true), filledValue: order.filledValue,
+      detail: OrderDetail(state, as: state.name, symbol, isFinal: true),
+      filledValue: order.lacksFills ? 0 : order.filledValue,
       preventedLots: state.preventedLots, triggered: state.triggeredStamp, changed: state.changedStamp,
       refersTo: state.refersTo)
     detail.listClientID = listClientID

@@ -167,11 +167,11 @@ struct HistoryReader {
 }
 
 extension FinalOrder {
-  /// A row with the sums of its fills. If some fills are gone, the order has no timestamp, like one from a snapshot.
+  /// A row with the sums of its fills.
   init(_ row: OrderState, summing fills: [StoredFill]) {
     self.init(row)
     for fill in fills { count(fill) }
-    if fills.reduce(0, { $0 &+ $1.quantityLots }) < row.filledLots { state.stamp = .zero }
+    if fills.reduce(0, { $0 &+ $1.quantityLots }) < row.filledLots { noteMissingFills() }
   }
 }
 

@@ -3,6 +3,7 @@ import Logging
 import NIOCore
 import ReadModel
 import Replica
+import Resources
 import RialtoClient
 import Storage
 
@@ -10,9 +11,11 @@ import Storage
 /// from a peer.
 final class NodeReadModel {
   /// Final entries that are kept while a member is asked for its read model; with more, the attempt is abandoned.
-  private static let keptEntriesMax = 500_000
+  private static let keptEntriesMax = ControlGroup.own.fit(500_000, unitBytes: 512, parts: 8)
   private static let pauseMillisecondsMin: Int64 = 125
   private static let pauseMillisecondsMax: Int64 = 30_000
+  /// Once the pause between two attempts has grown this long, reads stop waiting for the next one.
+  private static let awaitedPauseMillisecondsMax: Int64 = 4_000
   /// One step of copying the read model takes a millisecond or two, mostly for fresh memory pages.
   private static let imageStepBytes = 1 << 21
   /// An incomplete copy is freed if nobody asks for it during this many ticks.
@@ -123,6 +126,14 @@ final class NodeReadModel {
     return news
   }
 
+  /// Whether it is incomplete, and a member may soon supply a complete one.
+  var awaitsMember: Bool { state.beginning != nil && pauseMilliseconds < Self.awaitedPauseMillisecondsMax }
+
+  /// Whether a read of the account's open orders should wait for that member.
+  func awaitsTimes(of account: AccountID) -> Bool {
+    awaitsMember && state.openSlots(of: account).contains { state.order(at: $0).state.stamp == .zero }
+  }
+
   /// - Returns: whether to ask the members now.
   func beginAsking(at now: NIODeadline) -> Bool {
     guard state.beginning != nil, case .waiting(let until) = completion, now >= until else { return false }
@@ -169,11 +180,7 @@ extension ReadModelState {
     let instruments = try store.instruments().compactMap { dot, entry -> (Dot, Instrument)? in
       if case .command(.instrument(let instrument)) = entry.payload { (dot, instrument) } else { nil }
     }
-    var open = try store.openOrders()
-    // A zero timestamp marks an order whose sums lack the older fills.
-    for index in open.indices where open[index].filledLots > 0 && open[index].stamp <= beginning?.stamp ?? .zero {
-      open[index].stamp = .zero
-    }
+    let open = try store.openOrders()
     let lists = try Set(open.map(\.takenList)).subtracting([.none]).sorted().compactMap { try store.list($0) }
     self.init(
       position: store.historyPosition, entries: store.counts().entries, fills: store.counts().fills,

@@ -72,8 +72,8 @@ extension OrderLookup {
       AccountOrder(
         found.order, symbol(of: state.order.instrument, replica), listClientID: list?.clientID ?? .none),
       taken.prefix(HistoryWindow.countMax).map { AccountTrade($0, isMaker: false) })
-    return state.stamp == .zero || arrival == .zero || gap == .beforeBeginning
-      ? .askPeers(fallback: here.answer) : .answer(here.answer)
+    if state.stamp == .zero || arrival == .zero { return .askPeers(fallback: nil) }
+    return found.order.lacksFills || gap == .beforeBeginning ? .askPeers(fallback: here.answer) : .answer(here.answer)
   }
 
   private func orders(in instrument: Dot, _ window: HistoryWindow, _ replica: borrowing Replica) throws -> ReadPlan {
@@ -89,6 +89,7 @@ extension OrderLookup {
         order.state.expire(asOf: stamp)
         return AccountOrder(order, symbol)
       }
+      if orders.contains(where: { $0.detail.stamp == .zero }) { throw RequestRefusal.lacksTimes }
       return HistoryAnswer.orders(orders).answer
     }
   }
@@ -111,7 +112,7 @@ extension OrderLookup {
     guard found.state.order.instrument == instrument else { return [] }
     let (fills, gap) = try fills(of: found)
     if let gap { throw gap }
-    guard found.state.stamp != .zero || found.state.filledLots == 0 else { throw HistoryGap.beforeBeginning }
+    if found.lacksFills { throw HistoryGap.beforeBeginning }
     let meant = fills.filter { window.holds($0.fill) }
     return (window.isFromEnd ? meant.suffix(window.count) : meant.prefix(window.count)).map {
       AccountTrade($0, isMaker: $0.fill.maker == found.state.dot)

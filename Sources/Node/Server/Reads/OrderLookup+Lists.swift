@@ -9,9 +9,10 @@ extension OrderLookup {
       let found = try list(reference, replica).map { [$0] } ?? []
       let answer = ListPage(found, readModel.state.symbol(of:)).answer
       if found.isEmpty { return .deny(answer) }
-      return found.first?.stamp == .zero ? .askPeers(fallback: answer) : .answer(answer)
+      return found.first?.stamp == .zero ? .askPeers(fallback: nil) : .answer(answer)
     case .open(let after):
       let lists = readModel.state.openLists(of: account, after: after, count: ListPage.countMax + 1)
+      if lists.contains(where: { $0.stamp == .zero }) { throw RequestRefusal.lacksTimes }
       var page = ListPage(Array(lists.prefix(ListPage.countMax)), readModel.state.symbol(of:))
       page.isTruncated = page.lists.count < lists.count
       return .answer(page.answer)
@@ -21,7 +22,9 @@ extension OrderLookup {
         entriesForgotten: readModel.state.entriesForgotten(of: account))
       let symbols = Dictionary(uniqueKeysWithValues: replica.listings.map { ($0.dot, $0.instrument.symbol) })
       return .readHistory(earliest: earliest) { [account] reader in
-        ListPage(try reader.lists(of: account, window, recent)) { symbols[$0] }.answer
+        let lists = try reader.lists(of: account, window, recent)
+        if lists.contains(where: { $0.stamp == .zero }) { throw RequestRefusal.lacksTimes }
+        return ListPage(lists) { symbols[$0] }.answer
       }
     }
   }

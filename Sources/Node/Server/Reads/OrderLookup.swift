@@ -19,8 +19,9 @@ enum ReadPlan {
   case answer(QueryAnswer)
   /// The answer says that the order or list does not exist.
   case deny(QueryAnswer)
-  /// The answer may lack events from before this node's history. It is sent if no peer has a better one.
-  case askPeers(fallback: QueryAnswer)
+  /// The answer may lack events from before this node's history. It is sent if no peer has a better one. Nil if
+  /// it would lack an order's time; the read is then refused.
+  case askPeers(fallback: QueryAnswer?)
   /// Read a list from the history tables, on another thread. No requested row is older than `earliest`.
   case readHistory(earliest: Stamp, @Sendable (HistoryReader) throws -> QueryAnswer)
 }
@@ -103,17 +104,20 @@ struct OrderLookup {
     detail.fills = (final + found.tentativeFills).suffix(ClientLimits.fillsMax)
     detail.fillsOmitted = found.order.fillCount + UInt64(found.tentativeFills.count) - UInt64(detail.fills.count)
     // An order that was open in the snapshot lacks its earlier fills here, and perhaps its time.
-    return state.stamp == .zero || gap == .beforeBeginning
-      ? .askPeers(fallback: .order(detail)) : .answer(.order(detail))
+    if state.stamp == .zero { return .askPeers(fallback: nil) }
+    guard found.order.lacksFills || gap == .beforeBeginning else { return .answer(.order(detail)) }
+    detail.fillsOmitted = max(detail.fillsOmitted, 1)
+    return .askPeers(fallback: .order(detail))
   }
 
-  func openOrders(after: Dot, isFinal: Bool, _ replica: inout Replica) -> QueryAnswer {
+  func openOrders(after: Dot, isFinal: Bool, _ replica: inout Replica) throws -> QueryAnswer {
     let (stamp, count) = (replica.viewStamp, ClientLimits.ordersPerPageMax + 1)
     let orders: [(state: OrderState, isFinal: Bool)] =
       isFinal
       ? readModel.state.openOrders(of: account, after: after, count: count, asOf: stamp).map { ($0, true) }
       : replica.openOrders(of: account, after: after, count: count).map { state(of: $0, replica) }
     let page = orders.prefix(ClientLimits.ordersPerPageMax)
+    if page.contains(where: { $0.state.stamp == .zero }) { throw RequestRefusal.lacksTimes }
     let isOfBook = !isFinal || !replica.hasTentative
     var details = page.map { state, isFinal in
       var detail = OrderDetail(state, as: state.dot, symbol(of: state.order.instrument, replica), isFinal: isFinal)

@@ -48,8 +48,19 @@ final class OrderReads: NodePart {
   }
 
   func sendOpenOrders(after: Dot, isFinal: Bool, _ call: ClientCall, _ admission: Admission) {
-    let lookup = OrderLookup(account: call.session.account, readModel: readModel, admission: admission)
-    call.answer(lookup.openOrders(after: after, isFinal: isFinal, &replica))
+    afterTimes(call, admission) { [self] in
+      let lookup = OrderLookup(account: call.session.account, readModel: readModel, admission: $0)
+      do {
+        call.answer(try lookup.openOrders(after: after, isFinal: isFinal, &replica))
+      } catch {
+        call.refuse(RequestRefusal(reading: error))
+      }
+    }
+  }
+
+  /// Lets a list wait while the node fetches the times of the account's open orders.
+  private func afterTimes(_ call: ClientCall, _ admission: Admission, _ read: @escaping (Admission) -> Void) {
+    if readModel.awaitsTimes(of: call.session.account) { reads.admit(.orderTimes, call, read) } else { read(admission) }
   }
 
   func sendTrades(_ symbol: Symbol?, _ count: Int, isFinal: Bool, _ asked: ClientRead, _ admission: Admission) {
@@ -66,7 +77,9 @@ final class OrderReads: NodePart {
   func answer(_ query: ListQuery, _ asked: ClientRead, _ admission: Admission) {
     var read = HistoryRead(asked) { try await query.forward(to: $0) }
     if case .one = query { read.missing = "no such list of account \(read.call.session.account) is final" }
-    serve(read, admission) { [self] in try $0.answer(query, replica) }
+    afterTimes(asked.call, admission) { [self, read] admission in
+      serve(read, admission) { [self] in try $0.answer(query, replica) }
+    }
   }
 
   /// - Parameter mayWait: false once the read has waited for the history tables.
@@ -88,8 +101,10 @@ final class OrderReads: NodePart {
         }
       case .askPeers(let fallback):
         forward(read) { _ in
-          guard read.call.session.name == ClientSession.peerName else { return read.call.answer(fallback) }
-          read.call.refuse(.notFound, "this node lacks that history, too")
+          guard read.call.session.name != ClientSession.peerName else {
+            return read.call.refuse(.notFound, "this node lacks that history, too")
+          }
+          if let fallback { read.call.answer(fallback) } else { read.call.refuse(RequestRefusal.lacksTimes) }
         }
       }
     } catch let search as HistorySearch {

@@ -15,9 +15,7 @@ extension RialtoClient {
       return .answer(try await book(symbol: symbol, depth: depth, level: level).sides)
     case .order(let reference, let level):
       let detail = try await order(reference, level: level)
-      var reported = Reported.answer(detail, lacking: detail.fillsOmitted > 0 ? "fills are omitted" : nil)
-      reported.lacksPeer = detail.stamp == .zero
-      return reported
+      return Reported.answer(detail, lacking: detail.fillsOmitted > 0 ? "fills are omitted" : nil)
     case .openOrders(_, let level): return .answer(try await openOrders(level: level))
     case .trades(let symbol, let count, let level):
       return .answer(try await trades(symbol: symbol, count: count, level: level))
