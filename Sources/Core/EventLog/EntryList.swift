@@ -30,10 +30,10 @@ public struct EntryList: RandomAccessCollection, Sendable {
     }
   }
 
-  /// Whether an entry adopts protocol version 7.
+  /// The highest `EngineCommand.neededVersion` of its entries.
   /// - Complexity: O(entries that are not packed).
-  package var needsVersion7: Bool {
-    others.contains { if case .command(let command) = $0 { command.needsVersion7 } else { false } }
+  package var neededVersion: UInt8 {
+    others.reduce(6) { if case .command(let command) = $1 { Swift.max($0, command.neededVersion) } else { $0 } }
   }
 
   @inlinable public var startIndex: Int { 0 }

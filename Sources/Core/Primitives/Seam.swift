@@ -22,6 +22,8 @@
     case forgottenCancel, laterCancelAll, voidOutcome
     // Shares
     case ownName, ownLosses
+    // Signed requests
+    case requestID
     // Money
     case funds, fee, feeRate, transferID, retention, retentionGap, triggeredLock, deadline
     // Controls

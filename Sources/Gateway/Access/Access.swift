@@ -169,6 +169,23 @@ final class Access: @unchecked Sendable {
     return keys.takesDemoKeys ? nil : parameters.code ?? nil
   }
 
+  /// The id by which the book applies the command of a signed request once, at whichever gateway its copies arrive.
+  /// - Returns: 0 with demo keys, and for a request without a signature of its own.
+  /// - Throws: as `refuseReplay`, which is all the protection before the cluster has adopted protocol version 8.
+  func requestID(of call: Call) throws(APIError) -> UInt64 {
+    let account = try call.signer()
+    try refuseReplay(call.parameters, of: account)
+    // Accounts that share a key pair sign equal requests alike.
+    return signature(call.parameters).map { ($0.word0 ^ account.value) | 1 << 63 } ?? 0
+  }
+
+  /// What the name of the key that a signed request adds follows from. A name opens listen keys, so the signature
+  /// alone, which a proxy may log, must not reveal it.
+  func keySeed(of call: Call) -> Hash256? {
+    guard let key = call.account, let signature = signature(call.parameters) else { return nil }
+    return key.hmac.code(of: [Array("new key of \(key.key) for \(signature)".utf8)[...]])
+  }
+
   /// For requests that would do harm a second time, and name no order.
   /// - Throws: -1022 if this gateway has seen the request before.
   func refuseReplay(_ parameters: Parameters, of account: AccountID) throws(APIError) {

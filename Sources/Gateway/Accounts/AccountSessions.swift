@@ -159,7 +159,7 @@ final class AccountSessions: @unchecked Sendable {
     _ command: EngineCommand, as account: AccountID, isolation: isolated (any Actor)? = #isolation
   ) async throws(APIError) -> Stamp {
     let outcome = try await execute(as: account) { try await $0.execute(command) }
-    if let rejection = outcome.rejectCause { throw rejection.apiError }
+    if let rejection = outcome.rejectCause { throw .rejectedRequest(rejection) }
     return outcome.acceptance.stamp
   }
 

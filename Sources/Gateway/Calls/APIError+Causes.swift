@@ -20,6 +20,14 @@ extension APIError {
     APIError(400, -2010, "Duplicate order sent. It repeats order \(first), whose result is no longer kept: \(lack).")
   }
 
+  /// Its client may never have got the first answer, so the code must not say that nothing has happened.
+  static let earlierCopy = APIError(
+    timeout.status, timeout.code,
+    "An earlier copy of this signed request has taken effect, and this one has changed nothing. Look up the result.")
+
+  /// The book has rejected a command that may have a request id.
+  static func rejectedRequest(_ cause: RejectCause) -> APIError { cause == .repeated ? .earlierCopy : cause.apiError }
+
   /// A node does not take a command. Nothing has happened.
   static func refused(_ refusal: RequestRefusal) -> APIError {
     if refusal.isOfAccountLimit { return APIError(429, -1015, "Refused: \(refusal.text).", retryAfter: 1) }

@@ -30,6 +30,8 @@ package final class BackupSource {
   private let accounts: Data?
   /// Complete after the last slice.
   package private(set) var summary: BackupSummary
+  /// The highest mark that the receiver can decode; nil if it knows all.
+  package var markMax: FileMark?
   private var encoder = BackupEncoder()
   private var stage = Stage.new
 
@@ -116,7 +118,7 @@ package final class BackupSource {
     switch stage {
     case .new:
       let (identity, mark) = (store.identity, try store.mark())
-      try encoder.add(.begin(cluster: identity.cluster, node: identity.node, mark: mark))
+      try encoder.add(.begin(cluster: identity.cluster, node: identity.node, mark: min(mark, markMax ?? mark)))
       stage = try accounts.map(Stage.accounts) ?? beginDump()
     case .accounts(let rest):
       let part = rest.prefix(BackupPiece.accountsBytesMax)

@@ -11,9 +11,11 @@ package struct Features: OptionSet, Hashable, Sendable, ByteMessage {
   package static let reroutes = Features(rawValue: 1 << 2)
   /// The sender supports protocol version 7. Each side requires it of the other.
   package static let version7 = Features(rawValue: 1 << 17)
+  /// The sender can read what protocol version 8 adds: its adoption, its file mark, and request ids.
+  package static let version8 = Features(rawValue: 1 << 19)
 
   /// The features of every client. Release 0.7.0 also requires bit 16.
-  package static let client: Features = [.version7, Features(rawValue: 1 << 16)]
+  package static let client: Features = [.version7, .version8, Features(rawValue: 1 << 16)]
   /// The features of every node. A client of 0.7.0 sends blocks of commands only to a node with bit 18.
   static let node: Features = [.client, Features(rawValue: 1 << 18)]
 

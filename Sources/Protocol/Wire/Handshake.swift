@@ -45,6 +45,8 @@ package struct Handshake: Sendable {
     package var isInitiator: Bool
     /// The responder's welcome; nil at the responder.
     package var welcome: Welcome?
+    /// At a client, those of its node.
+    package var features: Features = []
 
     package init(peer: Peer, clusterID: Hash256, isInitiator: Bool, welcome: Welcome?) {
       self.peer = peer
@@ -341,6 +343,8 @@ extension Handshake {
       return refuse(.malformed, "the features are unreadable: \(error)")
     }
     guard features.contains(.version7) else { return refuse(.oldNode) }
+    var established = established
+    established.features = features
     state = .established
     return [.established(established)]
   }

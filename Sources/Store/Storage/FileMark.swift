@@ -20,6 +20,8 @@ package enum FileMark: UInt8, Comparable, CaseIterable, Sendable {
   case version6
   /// A view, an entry or a snapshot of protocol version 7.
   case version7
+  /// A view, an entry or a snapshot of protocol version 8.
+  case version8
 
   package static func < (left: Self, right: Self) -> Bool { left.rawValue < right.rawValue }
 
@@ -33,18 +35,22 @@ package enum FileMark: UInt8, Comparable, CaseIterable, Sendable {
     case .budgets: Store.budgetsFormat
     case .version6: Store.version6Format
     case .version7: Store.version7Format
+    case .version8: Store.version8Format
     }
   }
 
   init(format: Int64?) { self = Self.allCases.first { $0.format.map(Int64.init) == format } ?? .plain }
 
+  /// The mark that a file needs before it takes anything of a protocol version.
+  package init(version: UInt8) { self = version >= 8 ? .version8 : version == 7 ? .version7 : .version6 }
+
   /// The mark that a file needs before it takes these batches.
-  package init(_ batches: [Batch]) {
-    self = batches.contains(where: \.entries.needsVersion7) ? .version7 : .version6
-  }
+  package init(_ batches: [Batch]) { self.init(version: batches.reduce(0) { max($0, $1.entries.neededVersion) }) }
 
   /// The mark that a file needs before it takes a snapshot of this book.
-  package init(_ engine: borrowing MatchingEngine) { self = engine.hasVersion7 ? .version7 : .version6 }
+  package init(_ engine: borrowing MatchingEngine) {
+    self = engine.hasVersion8 ? .version8 : engine.hasVersion7 ? .version7 : .version6
+  }
 }
 
 extension StoreReader {

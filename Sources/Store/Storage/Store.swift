@@ -35,6 +35,7 @@ public final class Store {
   /// The lowest format of a file that this release has opened for writing.
   static let version6Format = 14
   static let version7Format = 15
+  static let version8Format = 16
   /// The oldest format of a file that can be opened.
   static let oldestFormat = 8
   /// "Rial", kept in `application_id`.

@@ -3,5 +3,5 @@ import Storage
 
 extension FileMark {
   /// The mark that a file needs once its view names these rules.
-  package init(_ rules: Rules) { self = rules >= .version7 ? .version7 : .version6 }
+  package init(_ rules: Rules) { self.init(version: rules.rawValue) }
 }

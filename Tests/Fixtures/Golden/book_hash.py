@@ -244,6 +244,8 @@ def book_hash(state: SavedBook) -> bytes:
         out += bytes([28]) + varint(state.rules_6_since)
     if state.rules_7_since:
         out += bytes([30]) + varint(state.rules_7_since)
+    if state.rules_8_since:
+        out += bytes([31]) + varint(state.rules_8_since)
     if state.retention:
         out += bytes([29]) + state.retention_data
     return digest(11, out)

@@ -44,6 +44,7 @@ def lacking(state: saved.SavedBook) -> list[str]:
         "locked balance": any(locks(state).values()),
         "transfers in several links": len(state.transfers) > 64,
         "refused transfer": any(transfer.reason is not None for transfer in state.transfers),
+        "request id": state.rules < 8 or any(record.name[0] == 5 for record in records),
         "retention": state.rules < 6 or state.retention,
         "deadlines": state.deadlines,
         "frozen account": any(terms.frozen for terms in state.terms),

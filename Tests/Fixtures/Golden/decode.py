@@ -466,9 +466,18 @@ def read_checkpoint(reader, state, flags):
 PAYLOADS = {
     1: (read_instrument, 1), 2: (read_order, 15), 3: (read_cancel, 7), 4: (read_amend, 7), 5: (read_cancel_all, 7),
     6: (read_fill, 0), 7: (read_checkpoint, 0), 8: (read_transfer, 0), 9: (read_change, 3),
-    10: (read_cancel_after, 0), 11: (read_tick, 0), 12: (read_adopt_rules, 3), 13: (read_kind_13, 3),
+    10: (read_cancel_after, 0), 11: (read_tick, 0), 12: (read_adopt_rules, 7), 13: (read_kind_13, 3),
     14: (read_account_change, 0),
 }
+
+
+def read_request(reader: Reader, state: State) -> str:
+    number = int.from_bytes(reader.raw(8, "request id"), "little")
+    head = reader.u8("kind")
+    if not number or head >> 4 not in (1, 5, 9, 10, 14):
+        raise Refused("invalid", "request id")
+    reader.at -= 1
+    return f"request {number} {read_payload(reader, state)}"
 
 
 def read_payload(reader, state):
@@ -477,7 +486,9 @@ def read_payload(reader, state):
         if state.in_batch:
             raise Refused("invalid", "protection")
         return read_replacement(reader)
-    if head >> 4 not in PAYLOADS or (head >> 4 >= 12 and head & 15 and head not in b"\xc1\xc2\xc3\xd1\xd2\xd3"):
+    if head == 0xD4:
+        return read_request(reader, state)
+    if head >> 4 not in PAYLOADS or (head >> 4 >= 12 and head & 15 and head not in b"\xc1\xc2\xc3\xc4\xd1\xd2\xd3"):
         raise Refused("unknown", f"kind {head >> 4}")
     read, flags = PAYLOADS[head >> 4]
     if head & 15 & ~flags:

@@ -1,4 +1,4 @@
-"""Reads a saved book of rules 4 to 7. Written from docs/internals/formats.md, not from the Swift code.
+"""Reads a saved book of rules 4 to 8. Written from docs/internals/formats.md, not from the Swift code.
 
 It reads the layout only, and does not ask whether entries can have led to the state.
 """
@@ -49,7 +49,7 @@ class Reader(decode.Reader):
                 return kind, self.number()
             case 2:
                 return kind, self.text("name", 1, 36)
-            case 3 | 4:
+            case 3 | 4 | 5:
                 return kind, self.pair()
         raise decode.Refused("invalid", "name")
 
@@ -190,10 +190,11 @@ class SavedBook:
     def __init__(self, data: bytes) -> None:
         reader = Reader(data)
         version = reader.fixed(1)
-        has_ledger, has_limit, rules_4, has_parts, rules_5 = (bool(version - 2 >> bit & 1) for bit in range(5))
-        if not (2 <= version < 194 and rules_4):
+        flags = version - 2 if version else reader.number()
+        has_ledger, has_limit, rules_4, has_parts, rules_5 = (bool(flags >> bit & 1) for bit in range(5))
+        if not ((0 <= flags < 192 if version else 448 <= flags < 512) and rules_4):
             raise decode.Refused("unknown", f"version {version}")
-        self.rules = 7 if version - 2 & 128 else 6 if version - 2 & 64 else 5 if rules_5 else 4
+        self.rules = 8 if flags & 256 else 7 if flags & 128 else 6 if flags & 64 else 5 if rules_5 else 4
         self.newest_key, self.clock, self.ids_max = reader.pair(), reader.number(), reader.number()
         self.ids_max_second = reader.number() if has_limit else None
         self.applied = reader.each(reader.number)
@@ -202,8 +203,9 @@ class SavedBook:
         self.budget_data = reader.since(start)
         self.rules_6_since = reader.number() if self.rules >= 6 else 0
         self.rules_7_since = reader.number() if self.rules >= 7 else 0
+        self.rules_8_since = reader.number() if self.rules >= 8 else 0
         start = reader.at
-        self.incidents = reader.each(lambda: read_incident(reader)) if version - 2 & 32 else []
+        self.incidents = reader.each(lambda: read_incident(reader)) if flags & 32 else []
         self.incidents_data = reader.since(start)
         self.adoption, self.transfers_before = reader.pair()
         self.terms = reader.each(lambda: Terms(reader))

@@ -97,7 +97,7 @@ package struct LotTracker: Sendable {
     progress = Progress(unseenStepsMax: stalled.count)
     if case .adoptRules(let rules) = command, budget == .unlimited { budget = rules.budget ?? budget }
     if case .adoptRules(let rules) = command, rules.includesVersion6 { hasVersion6 = true }
-    if case .adoptRules(.version7) = command { hasVersion7 = true }
+    if case .adoptRules(let rules) = command, rules.version >= 7 { hasVersion7 = true }
     if case .order(let order) = command {
       try expect(indices[dot] == nil, "\(entry) comes again")
       indices[dot] = accounts.count

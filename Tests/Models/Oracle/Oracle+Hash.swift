@@ -31,6 +31,10 @@ extension Oracle {
       root.writer.write(UInt8(30))
       root.writer.writeVarint(version7.value)
     }
+    if let version8, version8 != .zero {
+      root.writer.write(UInt8(31))
+      root.writer.writeVarint(version8.value)
+    }
     if let retentionBytes { root.writer.write([29] + retentionBytes) }
     return root.hash
   }
@@ -318,10 +322,10 @@ extension Oracle {
         Self.blocks(records, tag: 6, dot: \.dot) { record, node in
           node.put(record.dot)
           node.writer.writeFixed(record.content.account.value)
-          if let all = record.cancelAll {
-            node.writer.writeFixed(all.firstStamp.value)
-            node.writer.write(UInt8(4))
-            return node.put(all.instrument)
+          if let mark = record.mark {
+            node.writer.writeFixed(mark.value)
+            node.writer.write(mark.kind)
+            return node.put(mark.dot)
           }
           node.writer.writeFixed(Self.fingerprint(record.content))
           node.put(record.name)

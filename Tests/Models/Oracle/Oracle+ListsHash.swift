@@ -30,11 +30,11 @@ extension Oracle {
   }
 
   private static func record(of name: Taken) -> Record {
-    let value = name.cancelAll?.firstStamp.value ?? fingerprint(name.content)
+    let value = name.mark?.value ?? fingerprint(name.content)
     return record(name.number, name.second, name.content.account, value, name.dot) { node in
-      guard let all = name.cancelAll else { return node.put(name.name) }
-      node.writer.write(UInt8(4))
-      node.put(all.instrument)
+      guard let mark = name.mark else { return node.put(name.name) }
+      node.writer.write(mark.kind)
+      node.put(mark.dot)
     }
   }
 
@@ -74,9 +74,9 @@ extension Oracle {
   }
 
   private static func words(of name: Taken) -> [UInt64] {
-    let value = name.cancelAll?.firstStamp.value ?? fingerprint(name.content)
+    let value = name.mark?.value ?? fingerprint(name.content)
     let head = [name.second, name.content.account.value, value, name.dot.sequence, UInt64(name.dot.origin.value)]
-    if let dot = name.cancelAll?.instrument { return head + [4, dot.sequence, UInt64(dot.origin.value)] }
+    if let (_, kind, dot) = name.mark { return head + [UInt64(kind), dot.sequence, UInt64(dot.origin.value)] }
     switch name.name {
     case .dot(let dot): return head + [3, dot.sequence, UInt64(dot.origin.value)]
     case .client(let id): return head + words(ofID: id)

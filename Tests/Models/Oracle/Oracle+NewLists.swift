@@ -207,9 +207,10 @@ extension Oracle {
     }
     let names = ([own] + orders).filter { !$0.0.isNone }
     if names.contains(where: { taken(entry.account, $0.0) != nil }) { return .duplicateID }
-    if let reason = names.compactMap({ Self.untimely($0.1, stamp) }).first { return reason }
+    let reason = names.compactMap { Self.untimely($0.1, stamp) }.first
+    if let reason, !takesIDs(despite: reason, .earlyList) { return reason }
     for (id, _, dot, content) in names { take(.client(id), dot, content) }
-    return nil
+    return reason
   }
 
   private mutating func liftStone(_ account: AccountID, _ dot: Dot) -> Bool {

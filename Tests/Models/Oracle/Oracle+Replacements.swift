@@ -19,6 +19,7 @@ extension Oracle {
     if !replacement.firstDot.isNone || taken(order.account, order.clientOrderID) != nil {
       rejectCopy(of: replacement, at: first.dot, order, dot, isEntombed: isEntombed)
     } else if let (cause, other) = replace(replacement.cancel, at: first.dot, order, dot, isEntombed: isEntombed) {
+      if takesIDs(despite: cause, .earlyReplacement) { take(.client(order.clientOrderID), dot, .order(order)) }
       reject(first.dot, cause, other)
       reject(dot, cause)
     }

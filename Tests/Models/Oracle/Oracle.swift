@@ -65,6 +65,8 @@ package struct Oracle: Sendable {
     var second: UInt64
     /// Set if this is no order's name but a cancel-all; `content` then has only its account.
     var cancelAll: CancelAll?
+    /// Likewise for a signed request.
+    var request: Request?
     /// Its number among the own names.
     var number: UInt64 = 0
   }
@@ -117,6 +119,8 @@ package struct Oracle: Sendable {
   var version6: Stamp?
   /// When protocol version 7 was adopted.
   var version7: Stamp?
+  /// When protocol version 8 was adopted.
+  var version8: Stamp?
   var incidents: [IncidentRecord] = []
   var current = CurrentEntry()
   /// Set in a copy whose instrument has lost its funding for a trial: the minimum order value still applies there.
@@ -159,7 +163,8 @@ package struct Oracle: Sendable {
     let key = OrderKey(stamp: stamp, origin: dot.origin)
     current = CurrentEntry(key: key)
     serveQueues(before: command, dot)
-    switch command {
+    let isCopy = rejectsCopy(command, dot)
+    switch isCopy ? nil : command {
     case nil, .tick: break
     case .instrument(let instrument): define(instrument, dot)
     case .order(let order) where order.protection.role != nil:
@@ -183,12 +188,14 @@ package struct Oracle: Sendable {
         numberLists()
       }
       if rules.includesVersion6, version6 == nil { adoptVersion6(stamp) }
-      if case .version7 = rules, version7 == nil { version7 = stamp }
+      if rules.version >= 7, version7 == nil { version7 = stamp }
+      if rules.version >= 8, version8 == nil { version8 = stamp }
       events.append(.done(entry: dot))
     case .account(let change): apply(change, dot, stamp)
     case .cancelAfter(let after): apply(after, dot, stamp)
     case .list(let list): apply(list, dot, key, isEntombed: entombers.contains(list.account))
     }
+    if !isCopy { rememberRequest(command, dot) }
     takeSteps(key)
     if let command { wakeUnblocked(after: command) }
     bookLots(of: command, dot)
@@ -240,6 +247,7 @@ package struct Oracle: Sendable {
     if !order.firstDot.isNone, isApplied(order.firstDot) { return (.repeated, order.firstDot) }
     if Self.isOver(order, stamp) { return (.invalidExpiry, .none) }
     if !order.clientOrderID.isNone, let reason = Self.untimely(order.clientTimeMilliseconds, stamp) {
+      if takesIDs(despite: reason, .earlyOrder) { take(.client(order.clientOrderID), dot, content) }
       return (reason, .none)
     }
     for name in names { take(name, dot, content) }
@@ -338,6 +346,7 @@ extension Oracle {
     var branches: [StopBranch: Int] = [:]
     var version6Branches: [Version6Branch: Int] = [:]
     var marketBuys: [MarketBuyBranch: Int] = [:]
+    var requestBranches: [RequestBranch: Int] = [:]
 
     init() {}
   }

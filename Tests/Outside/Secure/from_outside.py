@@ -117,6 +117,7 @@ def signed_requests(cluster):
     assert len(cluster.ask("DELETE", "openOrders", key, recorded)[1]) == 1
     assert cluster.ask("POST", "order", key, cluster.sign(key, **ORDER))[0] == 200
     assert cluster.ask("DELETE", "openOrders", key, recorded)[1]["code"] == -1022
+    assert cluster.ask("DELETE", "openOrders", key, recorded, at="front")[1]["code"] == -1007
     cluster.stop("front")
 
 

@@ -90,10 +90,25 @@ def expect_no_start(cluster: MixedCluster, name: str, *options: str, advice: tup
     assert files() == before, f"the refused start has changed {name}"
 
 
-def roll(new: MixedCluster, traders: Traders) -> None:
+def versions(cluster: MixedCluster) -> set[int]:
+    return {status["rules"] for status in cluster.statuses(NODES)}
+
+
+def send_signed(cluster: MixedCluster) -> bytes | None:
+    """Sends a request whose command has a request id to the current gateway. Returns its bytes if it has succeeded."""
+    request = cluster.request(1, "POST", "/rialto/v1/cancelAfter", timeout=0)
+    return request if ask(cluster.said["current"]["http"], request)[0] == 200 else None
+
+
+def roll(old: MixedCluster, new: MixedCluster, traders: Traders) -> None:
     """The order is that of docs/upgrade.md: observers, members, gateways."""
     for name in (OBSERVER, *FOUNDERS):
+        if name == FOUNDERS[-1]:
+            downgrade_one(old, new, traders)
         traders.wait_for_orders()
+        # The current gateway may be at a node of either release.
+        wait_for("a cancel-after", partial(send_signed, new))
+        assert versions(new) == {7}
         new.stop(name)
         if not new.is_secure:
             expect_no_start(new, name, advice=("--secure", "--insecure"))
@@ -102,10 +117,14 @@ def roll(new: MixedCluster, traders: Traders) -> None:
         else:
             new.start_member(name)
         new.wait_for_members()
+    wait_for("protocol version 8", lambda: versions(new) == {8})
     traders.wait_for_orders()
     new.stop("released")
     new.start_gateway("released", FOUNDERS)
     traders.wait_for_orders()
+    request = wait_for("a cancel-after", partial(send_signed, new))
+    assert "earlier copy" in ask(new.said["released"]["http"], request)[1]["msg"]
+    assert "cancel" in old.rialto("log", new.address("n1"))
 
 
 def make_secure(cluster: MixedCluster, traders: Traders) -> None:
@@ -144,10 +163,10 @@ def expect_all_kept(cluster: MixedCluster, traders: Traders) -> None:
 
 
 def downgrade_one(old: MixedCluster, new: MixedCluster, traders: Traders) -> None:
-    """A member goes back to the released program on its directory, and is upgraded again."""
+    """Before the last upgrade, a member goes back to the released program on its directory, and is upgraded again."""
     for cluster in (old, new):
-        cluster.stop(FOUNDERS[-1])
-        cluster.start_member(FOUNDERS[-1])
+        cluster.stop(FOUNDERS[0])
+        cluster.start_member(FOUNDERS[0])
         cluster.wait_for_members()
         traders.wait_for_orders()
 
@@ -162,8 +181,7 @@ def upgrade(old: MixedCluster, program: str) -> int:
     new.start_gateway("current", FOUNDERS)
     traders = Traders(new)
     with traders.trading():
-        roll(new, traders)
-        downgrade_one(old, new, traders)
+        roll(old, new, traders)
         if not new.is_secure:
             make_secure(new, traders)
     expect_all_kept(new.secured(), traders)
@@ -171,4 +189,5 @@ def upgrade(old: MixedCluster, program: str) -> int:
         new.stop(name)
         expect_no_start(new, name, "--insecure", advice=("--insecure",))
         new.rialto("verify", name)
+        assert old.run("verify", name).returncode == 2, f"the released program reads the file of {name}"
     return sum(map(len, traders.placed.values()))

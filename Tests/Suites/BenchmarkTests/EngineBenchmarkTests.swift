@@ -57,11 +57,11 @@ struct EngineBenchmarkTests {
     }
   }
 
-  @Test("the measured engine follows rules 7 and indexes orders by account, as that of a new cluster does")
+  @Test("the measured engine follows rules 8 and indexes orders by account, as that of a new cluster does")
   func rules() {
     let lane = EngineLane()
-    let (hasVersion7, hasAccountIndex) = (lane.engine.hasVersion7, lane.engine.accounts.isKept)
-    #expect(hasVersion7 && hasAccountIndex)
+    let (hasVersion8, hasAccountIndex) = (lane.engine.hasVersion8, lane.engine.accounts.isKept)
+    #expect(hasVersion8 && hasAccountIndex)
   }
 
   @Test(

@@ -49,7 +49,7 @@ import Testing
   @Test func bothSidesNameTheirFeaturesWithinTheHandshakesRoundTrip() throws {
     let meeting = try meet()
     #expect(meeting.typesToNode == [1, 5] && meeting.typesToClient == [1, 2, 3, 5])
-    #expect(meeting.client?.rawValue == 0x3_0004 && meeting.node?.rawValue == 0x7_0000)
+    #expect(meeting.client?.rawValue == 0xb_0004 && meeting.node?.rawValue == 0xf_0000)
     #expect(Hello.newNonce().starts(with: "rialto.2features".utf8))
   }
 

@@ -25,6 +25,13 @@ import Testing
     }
   }
 
+  @Test func aClientOfVersion7GetsBatchesThatItCanRead() throws {
+    let all = EngineCommand.cancelAll(CancelAll(account: AccountID(1)))
+    let sealed = SealedBatch(unsigned: [.adoptRules(.version8(.standard)), all.with(requestID: 5)])
+    #expect(sealed.readable(with: .client).bytes == sealed.bytes)
+    #expect(try sealed.readable(with: .version7).commands() == [adoption, all])
+  }
+
   @Test func aLaterEntryDoesNotLowerTheMark() throws {
     let sealed = SealedBatch(unsigned: [adoption, .adoptRules(.version6(.standard))])
     #expect(FileMark([try Batch.decode(sealed, previous: .zero, SHA256())]) == .version7)

@@ -19,8 +19,8 @@ import Wire
   private static let withBackups = [
     "8891448b-three", "7fd8f151-three", "19ec85d8-three", "ff8001dc-three", "ff8001dc-protocol-2", "d62c710f-three",
   ]
-  /// The upgrade to version 7 waits over three seconds for observers, so only two early clusters await it.
-  private static let awaitingUpgrade = ["46244c0-three", "ff8001dc-protocol-2"]
+  /// The upgrade waits over three seconds for observers, so only two early clusters and that of 0.7.0 await it.
+  private static let awaitingUpgrade = ["46244c0-three", "ff8001dc-protocol-2", "d62c710f-three"]
 
   @Test(arguments: withoutBackups + withBackups)
   func aStoppedClusterContinues(name: String) async throws {

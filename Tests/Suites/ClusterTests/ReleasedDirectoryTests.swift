@@ -116,7 +116,7 @@ import Wire
     }
     #expect(try await server.waitUntilStopped() == nil)
     #expect(try await rialto("verify", directory).code == 0)
-    #expect(try NodeFile(directory, genesis: nil).store.mark() == .version7)
+    #expect(try NodeFile(directory, genesis: nil).store.mark() == .version8)
   }
 
   /// - Parameter swept: the filled quantities of two icebergs, which rules 4 and 5 divide differently.

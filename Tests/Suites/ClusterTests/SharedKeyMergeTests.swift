@@ -80,7 +80,7 @@ import Testing
     let request = KeyRequest.add(
       label: label, AccountID(.max), .admin, comment: String(repeating: "c", count: KeyRecord.commentBytesMax),
       LimitChange.Kind.allCases.map { LimitChange($0, LimitChange.valueMax) }, publicKey: try .longest(),
-      caller: AccountKey(label: label, account: AccountID(0), scopes: .admin).name)
+      caller: AccountKey(label: label, account: AccountID(0), scopes: .admin).name, seed: .zero)
     #expect(try KeyRequest(bytes: request.bytes) == request)
     #expect(request.bytes.count < ClientLimits.questionBytesMax)
   }

@@ -43,6 +43,23 @@ import Wire
     }
   }
 
+  @Test func copiesOfARequestAddOneKeyAndLearnNoOtherSecret() async throws {
+    try await withSecureCluster(2) { cluster in
+      for name in cluster.names { _ = try await change(Self.add, at: name, cluster) }
+      let (first, second) = try await (cluster.administrator("n1"), cluster.administrator("n2"))
+      let request = KeyRequest.add(label: "once", AccountID(2), .read, comment: "", [], seed: SHA256().hash([1]))
+      async let one = try? await first.changeKeys(request).key
+      async let other = try? await second.changeKeys(request).key
+      let keys = await [one, other].compactMap { $0 }
+      try #require(keys.count == 1)
+      for name in cluster.names {
+        try await eventually("\(name) admits the key") { try await refusal(of: keys[0], at: name, cluster) == nil }
+      }
+      _ = try await first.removeKey(keys[0].key)
+      await #expect(throws: ClientError.requestRefused(.repeatedKey)) { try await second.changeKeys(request) }
+    }
+  }
+
   @Test func aKeyIsAddedAndRemovedOnceAndAMemberThatWasDownLearnsIt() async throws {
     try await withSecureCluster(3) { cluster in
       let key = try #require(try await change(Self.add, at: "n1", cluster).key)

@@ -9,6 +9,8 @@ enum GoldenFormat {
 
   static func text(_ payload: Payload) -> String {
     switch payload {
+    case .command(let command) where command.requestID != 0:
+      "request \(command.requestID) " + text(Payload.command(command.with(requestID: 0)))
     case .command(.instrument(let instrument)):
       "instrument symbol=\(instrument.symbol) tick=\(text(instrument.tick)) lot=\(text(instrument.lot))"
         + (instrument.funding.map { text($0) } ?? "")
@@ -20,10 +22,8 @@ enum GoldenFormat {
     case .command(.adoptRules(.shares)): "adopt-rules"
     case .command(.adoptRules(.budgets(let budget))):
       "adopt-rules sliced=\(budget.slicedSteps) steps=\(budget.stepsMax)"
-    case .command(.adoptRules(.version6(let budget))):
-      "adopt-rules version=6 sliced=\(budget.slicedSteps) steps=\(budget.stepsMax)"
-    case .command(.adoptRules(.version7(let budget))):
-      "adopt-rules version=7 sliced=\(budget.slicedSteps) steps=\(budget.stepsMax)"
+    case .command(.adoptRules(let rules)):
+      "adopt-rules version=\(rules.version) sliced=\(rules.budget!.slicedSteps) steps=\(rules.budget!.stepsMax)"
     case .command(.replace(let replacement)): text(replacement)
     case .command(.account(let change)): text(change)
     case .command(.lockPayouts(let incident)): "lock-payouts \(incident.goldenText)"

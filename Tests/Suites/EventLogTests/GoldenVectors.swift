@@ -387,7 +387,7 @@ enum GoldenVectors {
       ])
   }()
 
-  /// The entries of rules 6 and 7: their adoptions, and replacements with and without the other prefix.
+  /// The entries of rules 6 to 8: their adoptions, replacements with and without the other prefix, and request ids.
   private static let replacements: GoldenLog = {
     func replace(_ target: OrderReference, after stamp: Stamp = .zero, first: Dot = .none) -> Payload {
       var replacement = Replacement(Cancel(account: account, target: target, targetStamp: stamp))
@@ -403,6 +403,11 @@ enum GoldenVectors {
       replace(.dot(dot(300)), after: Stamp(500)), order(), replace(.client(id("old"))), order(),
       replace(.client(ClientOrderID(12))), order(),
     ]
+    let signed: [EngineCommand] = [
+      .cancelAll(CancelAll(account: account)), .cancelAfter(CancelAfter(account: account, milliseconds: 5)),
+      .instrument(Instrument(symbol: Symbol("A")!)), .change(InstrumentChange(instrument: dot(1), status: .delisted)),
+      .account(AccountChange(account: account, isFrozen: true)),
+    ]
     return GoldenLog(
       name: "replacements", incarnation: 3, register: 2, firstSequence: 1,
       items: [
@@ -412,6 +417,8 @@ enum GoldenVectors {
           "void-replacement", second: 2, [replace(.dot(dot(299)), first: dot(300)), order { $0.firstDot = dot(301) }]),
         item("both-prefixes", second: 3, [takeProfit, replace(.dot(dot(300))), takeProfit]),
         item("rules-7", second: 4, budgets.map { .command(.adoptRules(.version7($0))) }),
+        item("rules-8", second: 5, budgets.map { .command(.adoptRules(.version8($0))) }),
+        item("requests", second: 6, signed.map { .command($0.with(requestID: 0x8102_0304_0506_0708)) }),
       ])
   }()
 

@@ -179,7 +179,7 @@ struct RandomPayloads {
 
   private mutating func rules() -> BookRules {
     let budget = StepBudget(slicedSteps: generator.pick(0...1_000), stepsMax: generator.pick(1...10_000))
-    return [.shares, .budgets(budget), .version6(budget), .version7(budget)][generator.pick(0...3)]
+    return [.shares, .budgets(budget), .version6(budget), .version7(budget), .version8(budget)][generator.pick(0...4)]
   }
 
   mutating func command(_ kind: EntryKind) -> EngineCommand {
@@ -225,7 +225,7 @@ struct RandomPayloads {
         CheckpointAttestation(number: number(), fills: number(), bookHash: hash(), checkpointHash: hash()))
     case .instrument, .order, .cancel, .amend, .cancelAll, .transfer, .change, .cancelAfter, .tick, .rememberIDs,
       .adoptRules, .account, .list:
-      .command(command(kind))
+      .command(command(kind).with(requestID: generator.chance(1, of: 3) ? number() : 0))
     }
   }
 

@@ -22,10 +22,10 @@ import Testing
 
   @Test func everyUnknownKindAsksForAnUpgrade() {
     for kind in UInt8.min...15 where EntryKind(rawValue: kind) == nil || kind >= 12 {
-      // Kinds from 12 on have one head each, rules 5 add three, rules 6 three, and rules 7 one.
+      // Kinds from 12 on have one head each, rules 5 add three, rules 6 three, rules 7 one, and rules 8 two.
       for flags in UInt8.min...15
       where EntryKind(rawValue: kind)?.fixedFlags != flags
-        && ![0xC1, 0xC2, 0xC3, 0xD1, 0xD2, 0xD3, 0xF2].contains(kind << 4 | flags)
+        && ![0xC1, 0xC2, 0xC3, 0xC4, 0xD1, 0xD2, 0xD3, 0xD4, 0xF2].contains(kind << 4 | flags)
       {
         #expect(
           refusal([1, 0, 1, 1, 9, kind << 4 | flags, 0, 0])

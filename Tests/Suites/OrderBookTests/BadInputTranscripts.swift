@@ -114,8 +114,11 @@ import Testing
         cancelled 1-14 with 2: market
       alice buy 2 @ 5 id=8 age=-1
         rejected 1-15: clientTimeAhead
-      alice buy 2 @ 5 id=8 age=600
-        rejected 1-16: stale
+      # A copy must not take effect a moment later.
+      alice buy 2 @ 5 id=8
+        rejected 1-16: repeated (1-15)
+      alice buy 2 @ 5 id=9 age=600
+        rejected 1-17: stale
       """)
   }
 

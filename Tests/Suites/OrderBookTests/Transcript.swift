@@ -131,7 +131,7 @@ struct Transcript<Book: BookUnderTest & ~Copyable>: ~Copyable {
     if words[0] == "version4" { return .adoptRules(.shares) }
     if ["budget", "version5", "version6"].contains(words[0]) {
       let budget = StepBudget(slicedSteps: Int(words[1])!, stepsMax: Int(words[2])!)
-      if words[0] == "budget" { return .adoptRules(.version7(budget)) }
+      if words[0] == "budget" { return .adoptRules(.version8(budget)) }
       return .adoptRules(words[0] == "version5" ? .budgets(budget) : .version6(budget))
     }
     if words[0] == "set" { return .change(change(Options(words.dropFirst()))) }

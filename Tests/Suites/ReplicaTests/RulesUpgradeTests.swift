@@ -95,6 +95,19 @@ import Testing
     #expect(adoptions(cluster).count == 2, "a restart logs no further entry")
   }
 
+  @Test func requestIDsEnterTheLogOnlyOnceAllMembersCanReadThem() throws {
+    let cluster = try VirtualCluster(nodes: 3, seed: 5, rules: .version7)
+    let signed = EngineCommand.cancelAfter(CancelAfter(account: AccountID(1), milliseconds: 0)).with(requestID: 9)
+    upgrade(0, 1, in: cluster)
+    #expect(rules(cluster) == [.version7] && refusal(of: signed, cluster) == nil)
+    upgrade(2, in: cluster)
+    #expect(isAdopted(.version7(.standard), .newest, in: cluster) && refusal(of: signed, cluster) == nil)
+    cluster.run(milliseconds: 500)
+    let payloads = cluster.nodes[0].log.flatMap(\.entries).map(\.payload)
+    #expect(
+      [signed.with(requestID: 0), signed].map { command in payloads.count { $0 == .command(command) } } == [1, 1])
+  }
+
   @Test func anOlderObserverHoldsTheRulesBackButNotTrading() throws {
     let cluster = try VirtualCluster(nodes: 1, observers: 1, seed: 2, rules: .version6)
     upgrade(0, in: cluster)

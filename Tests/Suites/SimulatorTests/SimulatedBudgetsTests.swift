@@ -60,13 +60,13 @@ import Testing
     #expect(checker.end(simulation)?.contains("still queued") == true)
   }
 
-  @Test func version7WaitsForTheLastUpgrade() {
+  @Test func version8WaitsForTheLastUpgrade() {
     let sound = world(6, .upgrade)
     sound.run()
     #expect(sound.profile.rules == .version6 && sound.violation == nil, "\(sound.report)")
-    #expect(sound.history.entries.contains { $0.entry.command?.needsVersion7 == true })
+    #expect(sound.history.entries.contains { $0.entry.command?.neededVersion == 8 })
     let broken = world(6, .upgrade, defect: .adoptsRulesEarly, only: VersionsChecker(nodes: 5))
     broken.run()
-    #expect(broken.violation?.checker == "versions" && broken.violation?.message.contains("version7") == true)
+    #expect(broken.violation?.checker == "versions" && broken.violation?.message.contains("version8") == true)
   }
 }

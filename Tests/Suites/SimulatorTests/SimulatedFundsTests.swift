@@ -67,7 +67,7 @@ import Testing
     #expect(whole.violation == nil, "\(whole.report)")
     #expect(whole.fundsCounts.transfers > 0)
     let (seed, seen) = try #require(firstViolation(.upgrade, .raisesRulesEarly, VersionsChecker(nodes: 5)))
-    print("version 7 before the last upgrade: seed \(seed), \(seen)")
+    print("version 8 before the last upgrade: seed \(seed), \(seen)")
     #expect(seen.checker == "versions", "\(seen)")
   }
 }

@@ -295,7 +295,7 @@ import Testing
     }
   }
 
-  @Test(arguments: [(FileMark.version6, "14"), (.version7, "15")])
+  @Test(arguments: [(FileMark.version6, "14"), (.version7, "15"), (.version8, "16")])
   func aMarkOutlivesJournalAndSalvage(mark: FileMark, version: String) throws {
     let directory = try TemporaryDirectory()
     let store = try directory.open()

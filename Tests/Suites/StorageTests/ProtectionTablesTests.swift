@@ -106,7 +106,7 @@ import Testing
     #expect(try directory.open().historyDump() == before)
   }
 
-  @Test func anEntryOrABookOfVersion7KeepsProgramsOfVersion6Out() {
+  @Test func anEntryOrABookOfAVersionKeepsOlderProgramsOut() {
     var writer = LogWriter(seed: 1)
     func mark(_ commands: EngineCommand...) -> FileMark {
       let entries = commands.enumerated().map { Entry(stamp: Stamp(UInt64($0 + 1)), payload: .command($1)) }
@@ -116,13 +116,16 @@ import Testing
     let seven = EngineCommand.adoptRules(.version7(.standard))
     var marks = [mark(six), mark(seven), mark(six, seven), mark(seven, six)]
     #expect(marks == [.version6, .version7, .version7, .version7])
+    let eight = EngineCommand.adoptRules(.version8(.standard))
+    let signed = EngineCommand.cancelAll(CancelAll(account: AccountID(1))).with(requestID: 1)
+    #expect(mark(eight, seven) == .version8 && mark(signed) == .version8)
     var engine = MatchingEngine()
     var tape = EventTape()
     marks = []
-    for (sequence, command) in zip(UInt64(1)..., [six, seven]) {
+    for (sequence, command) in zip(UInt64(1)..., [six, seven, eight]) {
       engine.apply(command, at: Dot(origin: OriginIndex(0), sequence: sequence), stamp: Stamp(sequence), into: &tape)
       marks.append(FileMark(engine))
     }
-    #expect(marks == [.version6, .version7])
+    #expect(marks == [.version6, .version7, .version8])
   }
 }

@@ -77,11 +77,13 @@ extension ExplainCommand.Lifecycle {
   }
 
   private func words(_ reason: RejectCause) -> String? {
-    var isTransfer = false
+    var (isTransfer, isSigned) = (false, false)
     if case .command(.transfer) = entry.payload { isTransfer = true }
+    if case .command(let command) = entry.payload { isSigned = command.requestID != 0 }
     let first = effect?.target ?? .none
     switch reason {
     case .repeated where isTransfer: return "entry \(first) is the same transfer; its outcome stands"
+    case .repeated where isSigned: return "entry \(first) is the same signed request, and has taken effect"
     case .duplicateID where isTransfer: return "entry \(first) took that id for a different transfer"
     case .sealed where list != nil: return "the book never takes a void list, so place it again"
     case .repeated where list != nil && order == nil: return "entry \(first) is the same list; its outcome stands"

@@ -171,13 +171,9 @@ struct LogPrinter {
     case .command(.change(let change)): return members(change)
     case .command(.cancelAfter(let after)): return ["account": after.account, "milliseconds": after.milliseconds]
     case .command(.tick): return [:]
-    case .command(.adoptRules(.shares)): return ["rules": 4]
-    case .command(.adoptRules(.budgets(let budget))):
-      return ["rules": 5, "sliced_steps": budget.slicedSteps, "steps_max": budget.stepsMax]
-    case .command(.adoptRules(.version6(let budget))):
-      return ["rules": 6, "sliced_steps": budget.slicedSteps, "steps_max": budget.stepsMax]
-    case .command(.adoptRules(.version7(let budget))):
-      return ["rules": 7, "sliced_steps": budget.slicedSteps, "steps_max": budget.stepsMax]
+    case .command(.adoptRules(let rules)):
+      guard let budget = rules.budget else { return ["rules": Int(rules.version)] }
+      return ["rules": Int(rules.version), "sliced_steps": budget.slicedSteps, "steps_max": budget.stepsMax]
     case .command(.account(let change)):
       return [
         "account": change.account, "frozen": change.isFrozen, "unbacked_orders_max": change.unbackedOrdersMax,

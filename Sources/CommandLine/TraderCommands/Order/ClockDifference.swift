@@ -24,7 +24,7 @@ enum ClockDifference {
     case .stale, .clientTimeAhead:
       let ahead = Int64(clamping: order.clientTimeMilliseconds) - Int64(stamp.milliseconds)
       return words("the clock that set the order's client timestamp", aheadMilliseconds: ahead)
-        + ": correct it, then send the order again"
+        + ": correct it, then send the order again" + (reason == .stale ? "" : " with a new client order id")
     case .invalidExpiry where order.expiry != .zero:
       return "it expired at \(EntryText.time(order.expiry)); its node received it at \(EntryText.time(stamp))"
     default: return nil

@@ -22,7 +22,9 @@ public struct Rules: RawRepresentable, Hashable, Comparable, Sendable, CustomStr
   public static let version6 = Rules(rawValue: 6)
   /// As `version6`. Logs may also hold the adoption of `BookRules.version7`.
   public static let version7 = Rules(rawValue: 7)
-  public static let newest = version7
+  /// As `version7`. Logs may also hold the adoption of `BookRules.version8`, and commands with a request id.
+  public static let version8 = Rules(rawValue: 8)
+  public static let newest = version8
   /// The protocol version of a view on which no members have voted: view 0, and the view of a restore.
   public static let assumed = writers
   /// Nodes take commands only from this version on, and refuse peers that do not support it.

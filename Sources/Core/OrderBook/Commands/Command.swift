@@ -52,8 +52,10 @@ import Primitives
 
   package var isReplacement: Bool { if case .replace = self { true } else { false } }
 
-  /// Whether only a cluster on protocol version 7 may log the command.
-  package var needsVersion7: Bool { if case .adoptRules(.version7) = self { true } else { false } }
+  /// The protocol version that a node must support to read the command; 6 stands for all earlier ones too.
+  package var neededVersion: UInt8 {
+    if case .adoptRules(let rules) = self { max(6, rules.version) } else { requestID == 0 ? 6 : 8 }
+  }
 
   /// Whether the command exists only from protocol version 4 on.
   package var needsQuotas: Bool {
@@ -77,8 +79,11 @@ public struct Instrument: Hashable, Sendable {
   public var symbol: Symbol
   /// Size of one price tick, in units of the quote currency.
   public var tick: Increment
+  /// `EngineCommand.requestID` lies in two parts, in what would be padding. It is no term, so `==` ignores it.
+  var requestHigh: UInt32 = 0
   /// Size of one quantity lot, in units of the base currency.
   public var lot: Increment
+  var requestLow: UInt32 = 0
   /// Nil for an instrument that trades without money. The type's own bytes leave it out: `Listing` has it.
   public var funding: Funding?
 
@@ -91,6 +96,17 @@ public struct Instrument: Hashable, Sendable {
     self.symbol = symbol
     self.tick = tick
     self.lot = lot
+  }
+
+  public static func == (left: Self, right: Self) -> Bool {
+    left.symbol == right.symbol && left.tick == right.tick && left.lot == right.lot && left.funding == right.funding
+  }
+
+  public func hash(into hasher: inout Hasher) {
+    hasher.combine(symbol)
+    hasher.combine(tick)
+    hasher.combine(lot)
+    hasher.combine(funding)
   }
 }
 
@@ -290,6 +306,8 @@ public struct CancelAll: Hashable, Sendable {
   /// If this differs from its entry's timestamp, the original entry is void. The command then cancels only those void
   /// orders, and is rejected as `sealed`, because the book cannot determine which open orders were placed since.
   package var firstStamp = Stamp.zero
+  /// As `EngineCommand.requestID`.
+  var requestID: UInt64 = 0
 
   public init(account: AccountID, instrument: Dot = .none) {
     self.account = account
@@ -303,6 +321,8 @@ public struct CancelAfter: Hashable, Sendable, ByteRecord {
   public var account: AccountID
   /// Counted from its entry's timestamp; at most `Limits.cancelAfterMillisecondsMax`. 0 turns the timer off.
   public var milliseconds: UInt64
+  /// As `EngineCommand.requestID`.
+  var requestID: UInt64 = 0
 
   public init(account: AccountID, milliseconds: UInt64) { (self.account, self.milliseconds) = (account, milliseconds) }
 

@@ -14,8 +14,7 @@ import Primitives
   case change = 9
   case cancelAfter = 10
   case tick = 11
-  /// From here on, kinds occur only with `fixedFlags`, as `0xC1`, `0xD1` and `0xD2` in protocol version 5, or as
-  /// `0xC2`, `0xD3` and `0xF2` in version 6. The other first bytes are unused.
+  /// From here on, kinds occur only with `fixedFlags`, as `0xC1` to `0xC4`, or as one of the heads below.
   case adoptRules = 12
   case rememberIDs = 13
   case account = 14
@@ -24,6 +23,7 @@ import Primitives
   static var lockPayoutsHead: UInt8 { 0xD1 }
   static var reconcileHead: UInt8 { 0xD2 }
   static var rememberTransfersHead: UInt8 { 0xD3 }
+  static var requestHead: UInt8 { 0xD4 }
   static var replaceHead: UInt8 { 0xF2 }
 
   /// The flags that every head of a kind from 12 on has. A list has one, because `0xF0` begins an author.
@@ -115,6 +115,10 @@ extension OrderReference {
 extension ByteWriter {
   /// Writes `command.canonical`.
   package mutating func write(command: EngineCommand, _ context: inout CommandContext) {
+    if case let id = command.requestID, id != 0 {
+      write(EntryKind.requestHead)
+      writeFixed(id)
+    }
     switch command {
     case .instrument(let instrument):
       write(EntryKind.instrument.rawValue << 4 | (instrument.funding == nil ? 0 : 1))
@@ -135,16 +139,9 @@ extension ByteWriter {
       if case .list(let list) = command.canonical { writeKind(EntryKind.list.rawValue << 4 | 1, list) }
     case .replace(let replacement): writeKind(EntryKind.replaceHead, replacement)
     case .tick: write(EntryKind.tick.rawValue << 4)
-    case .adoptRules(.shares): write(EntryKind.adoptRules.rawValue << 4)
-    case .adoptRules(.budgets(let budget)):
-      write(EntryKind.adoptRules.rawValue << 4 | 1)
-      budget.write(to: &self)
-    case .adoptRules(.version6(let budget)):
-      write(EntryKind.adoptRules.rawValue << 4 | 2)
-      budget.write(to: &self)
-    case .adoptRules(.version7(let budget)):
-      write(EntryKind.adoptRules.rawValue << 4 | 3)
-      budget.write(to: &self)
+    case .adoptRules(let rules):
+      write(EntryKind.adoptRules.rawValue << 4 | (rules.version - 4))
+      rules.budget?.write(to: &self)
     case .order(let order): write(order, &context)
     case .cancel(let cancel): write(PackedEntry(cancel, .none, .zero), &context)
     case .amend(let amend):
@@ -207,6 +204,8 @@ extension ByteReader {
     if head == EntryKind.adoptRules.rawValue << 4 | 1 { return .adoptRules(.budgets(try StepBudget(from: &self))) }
     if head == EntryKind.adoptRules.rawValue << 4 | 2 { return .adoptRules(.version6(try StepBudget(from: &self))) }
     if head == EntryKind.adoptRules.rawValue << 4 | 3 { return .adoptRules(.version7(try StepBudget(from: &self))) }
+    if head == EntryKind.adoptRules.rawValue << 4 | 4 { return .adoptRules(.version8(try StepBudget(from: &self))) }
+    if head == EntryKind.requestHead { return try readRequest(&context) }
     if head == EntryKind.replaceHead { return .replace(try Replacement(from: &self)) }
     if head == EntryKind.rememberTransfersHead { return .rememberTransfers(seconds: try readVarint("retention")) }
     if head == EntryKind.lockPayoutsHead { return .lockPayouts(try Incident(from: &self)) }
@@ -252,6 +251,17 @@ extension ByteReader {
   @inline(never) private mutating func readRecord<Record: ByteCodable>(_ head: UInt8) throws(CodecError) -> Record {
     guard head & 15 == 0 else { throw .invalid(field: "command flags") }
     return try Record(from: &self)
+  }
+
+  /// A request id, and then its command.
+  private mutating func readRequest(_ context: inout CommandContext) throws(CodecError) -> EngineCommand {
+    let id: UInt64 = try readFixed("request id")
+    let head = try readByte("payload kind")
+    guard id != 0, head != EntryKind.requestHead,
+      let command = try readCommand(head: head, &context)?.with(requestID: id),
+      command.requestID == id
+    else { throw .invalid(field: "request id") }
+    return command
   }
 
   /// A new client order id, and then the rest of its amend as a command of its own.

@@ -35,6 +35,7 @@ enum HashTag {
   static let version6: UInt8 = 28
   static let retention: UInt8 = 29
   static let version7: UInt8 = 30
+  static let version8: UInt8 = 31
 
   static let blockMax = 64
   static let hasClientID: UInt32 = 2048
@@ -44,6 +45,7 @@ enum HashTag {
   static let isReduced: UInt32 = 32_768
   static let dotIDKind: UInt8 = 3
   static let cancelAllIDKind: UInt8 = 4
+  static let requestIDKind: UInt8 = 5
 
   /// Whether the order or record with this id ends its hash block, which is true of about one id in 16. Boundaries thus
   /// depend on content, so removing an order does not shift all later ones. A block can also end for other reasons,

@@ -44,7 +44,7 @@ struct HashInput: ~Copyable {
   /// bytes, and a text takes 2 bytes plus the text. An id that holds an entry id (`Dot`) takes 13 bytes.
   @inline(__always) mutating func put(_ id: ClientOrderID) {
     if id.holdsDot {
-      put(id.namesDot ? HashTag.dotIDKind : HashTag.cancelAllIDKind)
+      put(id.heldKind)
       return put(id.namedDot)
     }
     put(id.kind.rawValue)

@@ -87,7 +87,7 @@ enum ItemField: UInt8, Sendable {
   case extremeTicks, stopsAtExtreme, triggerIgnored
   case evidenceStamp, throughStamp, survivor, restore, reconciled
   case stalled, hasEntered, reducedLots
-  case version6Since, retentionSeconds, version7Since
+  case version6Since, retentionSeconds, version7Since, version8Since
 
   /// As in JSON: `open_lots`.
   var name: String { "\(self)".reduce(into: "") { $0 += $1.isUppercase ? "_" + $1.lowercased() : String($1) } }

@@ -131,6 +131,7 @@ extension ClientOrderID {
   var shownText: String {
     if isSame(as: ClientOrderID(naming: namedDot)) { return "former dot \(namedDot)" }
     if isSame(as: ClientOrderID(cancelAllIn: namedDot)) { return "cancel-all in \(namedDot)" }
+    if isSame(as: ClientOrderID(request: word0)) { return "request \(word0)" }
     if length <= 36, ClientOrderID(description)?.isSame(as: self) == true { return description }
     let words = [UInt64(kind.rawValue), UInt64(length), word0, word1, word2, word3, UInt64(tail)]
     return "unreadable (" + words.map { String($0, radix: 16) }.joined(separator: " ") + ")"

@@ -44,7 +44,10 @@ extension MatchingEngine {
       rememberSealed(list, entry, dot)
       return refuse(.sealed)
     }
-    if let cause = nameRefusal(of: list) { return refuse(cause) }
+    if let cause = nameRefusal(of: list) {
+      if takesIDs(despite: cause) { _ = rememberNames(of: list, dot) }
+      return refuse(cause)
+    }
     var members = rememberNames(of: list, dot)
     let isCancelled = liftTombstones(of: list) || isEntombed
     let active = list.kind == .oco ? 2 : 1

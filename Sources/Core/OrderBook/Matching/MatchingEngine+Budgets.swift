@@ -19,7 +19,7 @@ struct EntryProgress {
   var wokenStops = 0
 }
 
-/// The adoption of protocol versions 5 to 7, which give every entry a budget of steps; and the measure of work by
+/// The adoption of protocol versions 5 to 8, which give every entry a budget of steps; and the measure of work by
 /// which a node limits an event-loop iteration and charges accounts.
 extension MatchingEngine {
   package var budgetsSince: Stamp? { budgetsAdoption }
@@ -31,6 +31,9 @@ extension MatchingEngine {
   package var version7Since: Stamp? { version7Adoption }
   package var hasVersion7: Bool { version7Adoption != nil }
 
+  package var version8Since: Stamp? { version8Adoption }
+  package var hasVersion8: Bool { version8Adoption != nil }
+
   /// Follows protocol version 5 without an entry that adopts it. The book hash changes only where it had a checksum.
   package mutating func assumeBudgets() { setBudget(.standard, since: .zero) }
 
@@ -40,10 +43,10 @@ extension MatchingEngine {
     version6Adoption = .zero
   }
 
-  /// Likewise for protocol version 7.
-  package mutating func assumeVersion7() {
+  /// Likewise for protocol version 8.
+  package mutating func assumeVersion8() {
     assumeVersion6()
-    version7Adoption = .zero
+    (version7Adoption, version8Adoption) = (.zero, .zero)
   }
 
   /// Rules that the book has already stay as they are.
@@ -58,9 +61,14 @@ extension MatchingEngine {
       version6Adoption = lastKey.stamp
       undoLog.push(UndoRecord(.version6, slot: 0))
     }
-    guard case .version7 = rules, !hasVersion7 else { return }
-    version7Adoption = lastKey.stamp
-    undoLog.push(UndoRecord(.version7, slot: 0))
+    if rules.version >= 7, !hasVersion7 {
+      version7Adoption = lastKey.stamp
+      undoLog.push(UndoRecord(.version7, slot: 0))
+    }
+    if rules.version >= 8, !hasVersion8 {
+      version8Adoption = lastKey.stamp
+      undoLog.push(UndoRecord(.version8, slot: 0))
+    }
   }
 
   /// Also switches the hashes of extremes and lists.

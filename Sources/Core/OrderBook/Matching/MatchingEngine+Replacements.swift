@@ -3,7 +3,7 @@ import Primitives
 /// Replaces an order atomically: the book cancels the old order and places the new one, or rejects both entries.
 /// - Source: `docs/reference/matching.md`.
 extension MatchingEngine {
-  private typealias Rejection = (cause: RejectCause, other: Dot)
+  typealias Rejection = (cause: RejectCause, other: Dot)
 
   /// - Parameters:
   ///   - entry: the id of the replacement's first entry.
@@ -20,6 +20,9 @@ extension MatchingEngine {
     if let (cause, other) = rejection(of: order, dot, replacing: old, isEntombed, &tape) ?? missing,
       seam(.atomicReplace, true) || missing != nil
     {
+      if takesIDs(despite: cause) {
+        _ = addName(order.clientOrderID, dot, order.account.value, order.fingerprint, of: noSlot)
+      }
       tape.refuse(entry, cause, other)
       return tape.refuse(dot, cause)
     }
@@ -59,7 +62,7 @@ extension MatchingEngine {
     return found
   }
 
-  private func rejection(of dot: Dot, since start: UInt64, _ tape: borrowing EventTape) -> Rejection? {
+  func rejection(of dot: Dot, since start: UInt64, _ tape: borrowing EventTape) -> Rejection? {
     for event in tape.run(from: start, to: tape.end) {
       if case .rejected(dot, let cause, let other) = event { return (cause, other) }
       if case .cancelled(dot, .tombstone, _) = event { return (.alreadyCancelled, noDot) }

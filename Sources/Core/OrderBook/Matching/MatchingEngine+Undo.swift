@@ -27,7 +27,7 @@ extension MatchingEngine {
     case .renamed: check(order: UInt32(record.old))
     case .applied, .lastTrade, .clock, .identified, .laid, .lifted, .defined, .freeLow, .freeHigh, .transferred,
       .assetAdded, .relisted, .armed, .disarmed, .limited, .lost, .adopted, .budgeted, .version6, .version7, .incident,
-      .forgot, .retention, .turned, .extremeMoved, .merged, .pending, .termsChanged:
+      .version8, .forgot, .retention, .turned, .extremeMoved, .merged, .pending, .termsChanged:
       true
     }
   }
@@ -78,7 +78,7 @@ extension MatchingEngine {
       case .renamed: if record.slot != noSlot { ids.forget(record.slot) }
       case .removed, .cancelled, .replaced, .applied, .placed, .inserted, .filled, .reduced, .lastTrade, .laid,
         .defined, .shown, .requeued, .freeLow, .freeHigh, .transferred, .assetAdded, .armed, .lost, .extremeMoved,
-        .merged, .lockShared, .adopted, .budgeted, .incident, .version6, .version7:
+        .merged, .lockShared, .adopted, .budgeted, .incident, .version6, .version7, .version8:
         break
       }
     }
@@ -133,6 +133,7 @@ extension MatchingEngine {
     case .budgeted: setBudget(.unlimited, since: nil)
     case .version6: version6Adoption = nil
     case .version7: version7Adoption = nil
+    case .version8: version8Adoption = nil
     case .incident: undoIncident()
     case .forgot: undoForgetting()
     case .retention: undoRetention()

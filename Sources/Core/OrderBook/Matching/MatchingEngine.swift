@@ -70,6 +70,8 @@ import Primitives
   @Checked var version6Adoption: Stamp?
   /// Likewise for protocol version 7.
   @Checked var version7Adoption: Stamp?
+  /// Likewise for protocol version 8.
+  @Checked var version8Adoption: Stamp?
   var progress = EntryProgress()
   /// The part of `work` that left no undo record.
   var lookedAt: UInt64 = 0
@@ -221,7 +223,11 @@ import Primitives
     if queuedOrders != 0, let command { serveQueues(before: command, at: dot, &tape) }
     var isEntombed = false
     if lists.awaitedDots != 0 { isEntombed = liftTombstones(of: dot, command) }
+    let (isRequest, ownStart) = (command?.requestID ?? 0 != 0 && hasVersion8, tape.end)
+    var isCopy = false
+    if isRequest, let command { isCopy = rejectsCopy(command, dot, &tape) }
     switch command {
+    case _ where isCopy: break
     case nil, .tick: break
     case .order(let order) where order.protection.role != nil:
       collect(PendingEntry(command: .order(order), dot: dot, stamp: stamp, isCancelled: isEntombed), &tape)
@@ -250,6 +256,9 @@ import Primitives
     case .adoptRules(let rules):
       adopt(rules)
       tape.append(.done(entry: dot))
+    }
+    if isRequest, !isCopy, let command {
+      rememberRequest(command, dot, rejection: rejection(of: dot, since: ownStart, tape)?.cause)
     }
     if stalledStops != 0, let command { enterUnblocked(by: command.account?.value, &tape) }
     finish()

@@ -81,6 +81,8 @@ enum UndoKind: UInt8 {
   case retention = 37
   /// Protocol version 7 was adopted.
   case version7 = 38
+  /// Protocol version 8 was adopted.
+  case version8 = 39
 }
 
 /// A 16-byte record that reverts one change to the book.
@@ -115,7 +117,7 @@ struct UndoRecord {
       other
     case .applied, .placed, .inserted, .filled, .reduced, .lastTrade, .laid, .defined, .shown, .requeued,
       .freeLow, .freeHigh, .transferred, .assetAdded, .armed, .budgeted, .lost, .extremeMoved, .merged, .lockShared,
-      .incident, .version6, .version7:
+      .incident, .version6, .version7, .version8:
       0
     }
   }

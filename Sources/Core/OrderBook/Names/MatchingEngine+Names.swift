@@ -37,6 +37,7 @@ extension MatchingEngine {
       return noSlot
     }
     if hasID, let reason = untimely(order.clientTimeMilliseconds, stamp) {
+      if takesIDs(despite: reason) { _ = addName(order.clientOrderID, dot, account, fingerprint, of: noSlot) }
       tape.refuse(dot, reason)
       return noSlot
     }
@@ -226,9 +227,17 @@ extension ClientOrderID {
     length = .max - 1
   }
 
+  /// The name under which a request id is remembered. It is encoded as an entry id of origin 0.
+  init(request id: UInt64) {
+    self.init(naming: Dot(origin: OriginIndex(0), sequence: id))
+    length = .max - 2
+  }
+
   @inline(__always) var namesDot: Bool { length == .max }
-  /// Whether this name encodes an entry id, or is the name under which cancel-alls are remembered.
-  @inline(__always) var holdsDot: Bool { length >= .max - 1 }
+  /// Whether this name encodes an entry id, or is one under which cancel-alls or a request are remembered.
+  @inline(__always) var holdsDot: Bool { length >= .max - 2 }
+  /// The kind of such a name in hashes and snapshots: `HashTag.dotIDKind`, `cancelAllIDKind` or `requestIDKind`.
+  @inline(__always) var heldKind: UInt8 { HashTag.dotIDKind &+ (.max &- length) }
   /// - Precondition: `holdsDot`.
   var namedDot: Dot { Dot(origin: OriginIndex(tail), sequence: word0) }
 }

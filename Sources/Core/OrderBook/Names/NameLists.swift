@@ -341,7 +341,7 @@ extension Fingerprint {
   /// Combines a name's kind as the book hash numbers it, and then its words.
   fileprivate mutating func combine(_ id: ClientOrderID) {
     if id.holdsDot {
-      combine(UInt64(id.namesDot ? HashTag.dotIDKind : HashTag.cancelAllIDKind))
+      combine(UInt64(id.heldKind))
       combine(id.word0)
       return combine(UInt64(id.tail))
     }

@@ -53,7 +53,7 @@ extension MatchingEngine {
     record.value = try reader.readFixed("fingerprint")
     let dot = try readAppliedDot(&reader)
     (record.sequence, record.origin, record.id) = (dot.sequence, dot.origin.value, try reader.readName())
-    let isCancelAll = record.id.holdsDot && !record.id.namesDot
+    let isCancelAll = record.id.holdsDot && record.id.heldKind == HashTag.cancelAllIDKind
     guard !record.id.isNone, isCancelAll || lists.name(record.account, record.id, at: second) == noSlot else {
       throw .invalid(field: "name")
     }

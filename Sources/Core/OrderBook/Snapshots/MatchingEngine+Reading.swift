@@ -134,6 +134,12 @@ extension ByteReader {
       guard !instrument.isNone || instrument.origin.value == 0 else { throw .invalid(field: "instrument") }
       return ClientOrderID(cancelAllIn: instrument)
     }
+    if kind == HashTag.requestIDKind {
+      guard try readByte("request id") == 0, case let id = try readVarint("request id"), id != 0 else {
+        throw .invalid(field: "request id")
+      }
+      return ClientOrderID(request: id)
+    }
     guard kind == HashTag.dotIDKind else { return try readClientOrderID(kind) }
     // It need not be of anybody's log.
     let origin = OriginIndex(UInt32(try readVarint("origin", max: EngineFormat.namedOriginMax)))

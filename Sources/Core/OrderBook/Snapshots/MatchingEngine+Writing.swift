@@ -133,7 +133,7 @@ extension ByteCursor {
   /// A client order id with its kind, or an entry id.
   @inline(__always) mutating func write(name: ClientOrderID) {
     if name.holdsDot {
-      write(name.namesDot ? HashTag.dotIDKind : HashTag.cancelAllIDKind)
+      write(name.heldKind)
       return writeNumbers(of: name.namedDot)
     }
     write(name.kind.rawValue)

@@ -1,6 +1,7 @@
 import Primitives
 
-/// Flags for the optional sections of an encoded book. The book's first byte is the sum of these flags plus 2.
+/// Flags for the optional sections of an encoded book. The book's first byte is the sum of these flags plus 2. From
+/// protocol version 8 on that byte is 0, and the sum follows as a varint.
 struct SavedLayout: OptionSet {
   /// A ledger, and each book's status, funding and terms.
   static var money: Self { Self(rawValue: 1) }
@@ -16,12 +17,22 @@ struct SavedLayout: OptionSet {
   static var incidents: Self { Self(rawValue: 32) }
   /// Protocol version 6.
   static var version6: Self { Self(rawValue: 64) }
-  /// Protocol version 7. It implies `version6`, whose flag the sum leaves out so that it fits into a byte.
+  /// Protocol version 7. It implies `version6`, whose flag a first byte leaves out.
   static var version7: Self { Self(rawValue: 128) }
+  /// Protocol version 8.
+  static var version8: Self { Self(rawValue: 256) }
 
-  let rawValue: UInt8
+  let rawValue: UInt64
 
-  var version: UInt8 { (contains(.version7) ? subtracting(.version6) : self).rawValue + 2 }
+  var bytes: [UInt8] {
+    guard contains(.version8) else {
+      return [UInt8((contains(.version7) ? subtracting(.version6) : self).rawValue + 2)]
+    }
+    var out = ByteWriter()
+    out.write(UInt8(0))
+    out.writeVarint(rawValue)
+    return out.bytes
+  }
 }
 
 extension SavedLayout {
@@ -36,12 +47,15 @@ extension SavedLayout {
     if !engine.incidents.isEmpty { insert(.incidents) }
     if engine.hasVersion6 { insert(.version6) }
     if engine.hasVersion7 { insert(.version7) }
+    if engine.hasVersion8 { insert(.version8) }
   }
 
   init(from reader: inout ByteReader) throws(CodecError) {
     let version = try reader.readByte("book version")
-    self.init(rawValue: version &- 2)
-    guard !contains([.version6, .version7]) else { throw .unknown(field: "book version", value: UInt64(version)) }
+    self.init(rawValue: version == 0 ? try reader.readVarint("book version") : UInt64(version &- 2))
+    let isKnown =
+      version == 0 ? rawValue < 512 && contains([.version6, .version7, .version8]) : !contains([.version6, .version7])
+    guard isKnown else { throw .unknown(field: "book version", value: version == 0 ? rawValue : UInt64(version)) }
     if contains(.version7) { insert(.version6) }
   }
 }

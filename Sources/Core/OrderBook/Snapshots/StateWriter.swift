@@ -42,7 +42,7 @@ package struct StateWriter {
     self.isFrozen = isFrozen
     balanceCounts = Array(repeating: 0, count: engine.ledger.assets.count)
     self.books = books
-    append(.bytes([SavedLayout(of: engine).version]))
+    append(.bytes(SavedLayout(of: engine).bytes))
     for part in StateParts.saved { part.save(engine, to: &self) }
   }
 

@@ -26,6 +26,10 @@ enum RulesPart: StatePart {
       root.write(HashTag.version7)
       root.writeVarint(since.value)
     }
+    if let since = engine.version8Since, since != .zero {
+      root.write(HashTag.version8)
+      root.writeVarint(since.value)
+    }
     if engine.usesRetention {
       root.write(HashTag.retention)
       root.writeVarint(UInt64(truncatingIfNeeded: engine.transfers.first))
@@ -40,8 +44,8 @@ enum RulesPart: StatePart {
   static func check(_ engine: inout MatchingEngine, _ scrub: inout Scrub) -> Bool {
     scrub.expect(
       engine.$adoption.isSound && engine.$budgetsAdoption.isSound && engine.$budget.isSound
-        && engine.$version6Adoption.isSound && engine.$version7Adoption.isSound && engine.$ownLimits.isSound
-        && engine.ids.$limit.isSound && engine.bounds == Bounds(), .book, "the rules")
+        && engine.$version6Adoption.isSound && engine.$version7Adoption.isSound && engine.$version8Adoption.isSound
+        && engine.$ownLimits.isSound && engine.ids.$limit.isSound && engine.bounds == Bounds(), .book, "the rules")
     scrub.expect(engine.$incidents.isSound, .book, "the locks of payouts")
     scrub.expect(
       engine.secondStart == engine.second &* MatchingEngine.stampsPerSecond && engine.quietEnd <= engine.quietEndMax
@@ -72,6 +76,7 @@ enum RulesPart: StatePart {
     }
     if let since = engine.version6Since { out.writeVarint(since.value) }
     if let since = engine.version7Since { out.writeVarint(since.value) }
+    if let since = engine.version8Since { out.writeVarint(since.value) }
     if !engine.incidents.isEmpty { engine.writeIncidents(to: &out) }
     if let adoption = engine.adoption { out.writeFields(adoption.stamp, adoption.transfers) }
     writer.append(.bytes(out.bytes))
@@ -110,6 +115,9 @@ enum RulesPart: StatePart {
     if layout.contains(.version7) {
       engine.version7Adoption = Stamp(try reader.readVarint("adoption", max: stamp.value))
     }
+    if layout.contains(.version8) {
+      engine.version8Adoption = Stamp(try reader.readVarint("adoption", max: stamp.value))
+    }
     if layout.contains(.incidents) {
       var records: ContiguousArray<IncidentRecord> = []
       for _ in 0..<(try reader.readCount("incidents", max: IncidentRecord.countMax)) {
@@ -139,6 +147,7 @@ enum RulesPart: StatePart {
       item.add(.idsMaxSince, engine.ids.limit.setSecond ?? 0)
       if let since = engine.version6Since { item.add(.version6Since, since.value) }
       if let since = engine.version7Since { item.add(.version7Since, since.value) }
+      if let since = engine.version8Since { item.add(.version8Since, since.value) }
     }
     image.add(.limits) { item in
       item.add(.ownRecordsMax, engine.ownLimits.perAccount)

@@ -42,6 +42,8 @@ public struct AccountChange: Hashable, Sendable, ByteRecord {
   public var unbackedOrdersMax: UInt64?
   public var paymentsMax: UInt64?
   public var refusedPaymentsMax: UInt64?
+  /// As `EngineCommand.requestID`.
+  var requestID: UInt64 = 0
 
   public init(
     account: AccountID, isFrozen: Bool? = nil, makerFee: TermChange<FeeRate> = .keep,

@@ -30,7 +30,8 @@ public struct RejectCause: OpenEnum {
   public static let sealed = Self(rawValue: 17)
   /// The book has not adopted the protocol version of the command, or has no room for another incident.
   public static let unsupported = Self(rawValue: 18)
-  /// The client's time is ahead of the entry's timestamp by more than the permitted clock skew.
+  /// The client's time is ahead of the entry's timestamp by more than the permitted clock skew. The client order id is
+  /// taken all the same, as for `wouldTrade`.
   public static let clientTimeAhead = Self(rawValue: 19)
   /// Price × quantity is 2^96 or more: sums of such values over a book's life might not fit 128 bits.
   public static let notionalOverflow = Self(rawValue: 20)

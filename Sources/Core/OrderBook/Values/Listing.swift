@@ -72,6 +72,8 @@ public struct InstrumentChange: Hashable, Sendable, ByteRecord {
   public var makesFeesExact = false
   /// Steps and bands. The type's own bytes leave them out: a flag of the entry announces them.
   public var terms = TradingTermsChange()
+  /// As `EngineCommand.requestID`.
+  var requestID: UInt64 = 0
 
   public init(
     instrument: Dot, status: TradingStatus? = nil, makerFee: FeeRate? = nil, takerFee: FeeRate? = nil,

@@ -10,22 +10,41 @@ import Primitives
   case version6(StepBudget)
   /// Protocol version 7. Likewise.
   case version7(StepBudget)
+  /// Protocol version 8. Likewise.
+  case version8(StepBudget)
 
   /// The rules that a new cluster adopts with its first entry.
-  package static var newest: Self { .version7(.standard) }
+  package static var newest: Self { .version8(.standard) }
 
   /// Nil for protocol version 4.
   package var budget: StepBudget? {
     switch self {
     case .shares: nil
-    case .budgets(let budget), .version6(let budget), .version7(let budget): budget
+    case .budgets(let budget), .version6(let budget), .version7(let budget), .version8(let budget): budget
     }
   }
 
-  package var includesVersion6: Bool {
+  /// The number of the protocol version.
+  package var version: UInt8 {
     switch self {
-    case .shares, .budgets: false
-    case .version6, .version7: true
+    case .shares: 4
+    case .budgets: 5
+    case .version6: 6
+    case .version7: 7
+    case .version8: 8
+    }
+  }
+
+  package var includesVersion6: Bool { version >= 6 }
+
+  /// Nil unless the version is known, and has a budget.
+  package init?(version: UInt8, _ budget: StepBudget) {
+    switch version {
+    case 5: self = .budgets(budget)
+    case 6: self = .version6(budget)
+    case 7: self = .version7(budget)
+    case 8: self = .version8(budget)
+    default: return nil
     }
   }
 }

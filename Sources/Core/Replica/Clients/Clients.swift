@@ -1,4 +1,5 @@
 import EventLog
+import Membership
 import OrderBook
 import Primitives
 
@@ -68,11 +69,12 @@ extension Replica {
   /// The number of the last final `AdminEntry`.
   package var finalAdminEntries: UInt64 { orderedLog.finalAdminEntries }
 
-  mutating func submit(_ submission: Submission) {
+  mutating func submit(_ sent: Submission) {
+    var submission = sent
     let count = submission.commands.count
     guard count > 0 else { return }
     func refuse(_ reason: RefusalReason) {
-      effects.append(.refused(submission.session, firstRequest: submission.firstRequest, count: count, reason))
+      effects.append(.refused(sent.session, firstRequest: sent.firstRequest, count: count, reason))
     }
     guard seam(.serving, health.state.serves) else { return refuse(.rebuilding) }
     guard isReady, let me else { return refuse(.notReady) }
@@ -84,6 +86,10 @@ extension Replica {
     clock.merge(latest)
     announceTerm()
     lockPayoutsAfterRestore()
+    // An older member could not read a request id, and a cancel-all must not wait for the upgrade.
+    if view.rules < .version8, submission.commands.contains(where: { $0.requestID != 0 }) {
+      submission.commands = submission.commands.map { $0.with(requestID: 0) }
+    }
     var next = 0
     while next < count { next = log(submission, from: next, as: me) }
   }

@@ -129,6 +129,7 @@ extension Replica {
 
   /// The newest protocol version that the book has adopted by this timestamp.
   private func bookRules(through stamp: Stamp = Stamp(.max)) -> Rules {
+    if let since = orderedLog.engine.version8Since, since <= stamp { return .version8 }
     if let since = orderedLog.engine.version7Since, since <= stamp { return .version7 }
     if let since = orderedLog.engine.version6Since, since <= stamp { return .version6 }
     if let since = orderedLog.engine.budgetsSince, since <= stamp { return .budgets }
@@ -157,8 +158,10 @@ extension Replica {
     upgrade.dueMicroseconds = since
     guard micros >= since + UInt64(view.writers.count - 1 - rank) * Self.adoptionStaggerMicroseconds else { return }
     upgrade.hasLogged = true
-    let budget = configuration.stepBudget
-    _ = log(.adoptRules(rules == .version6 ? .version6(budget) : .version7(budget)), at: clock.proposal())
+    guard let adopted = BookRules(version: rules.rawValue, configuration.stepBudget) else {
+      preconditionFailure("the book knows every version that a view may name")
+    }
+    _ = log(.adoptRules(adopted), at: clock.proposal())
     sealOpenBatch()
   }
 

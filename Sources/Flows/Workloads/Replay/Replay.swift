@@ -108,7 +108,7 @@ package struct Replay: ~Copyable {
       // Exact fees need this entry. It affects no trade without funds, so other flows keep it out of their book hash.
       engine.apply(.adoptRules(.shares), at: Self.adoption, stamp: Stamp(Self.start.value - 1), into: &tape)
     }
-    engine.assumeVersion7()
+    engine.assumeVersion8()
     engine.apply(.instrument(instrument), at: Self.instrument, stamp: Self.start, into: &tape)
     tape.removeAll()
     if operations.contains(where: { $0.kind == .cancelAfter }) {

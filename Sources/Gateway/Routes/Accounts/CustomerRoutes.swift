@@ -20,8 +20,8 @@ actor CustomerRoutes: LoopActor {
 
   func changeCustomer(_ call: Call) async throws(APIError) -> JSON {
     let (signer, change) = (try call.signer(), try AccountChange(call.parameters))
-    try access.refuseReplay(call.parameters, of: signer)
-    if let rejection = try await sessions.execute(.account(change), for: call).rejectCause { throw rejection.apiError }
+    let command = EngineCommand.account(change).with(requestID: try access.requestID(of: call))
+    if let rejection = try await sessions.execute(command, for: call).rejectCause { throw .rejectedRequest(rejection) }
     // The change has happened, so no error may say that nothing has.
     do { return try await describe(change.account, to: signer) } catch { throw .timeout }
   }

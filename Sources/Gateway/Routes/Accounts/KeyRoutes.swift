@@ -72,7 +72,8 @@ actor KeyRoutes: LoopActor {
   }
 
   func addKey(_ call: Call) async throws(APIError) -> JSON {
-    let outcome = try await change(try call.parameters.newKey(caller: call.account?.name), for: call)
+    let request = try call.parameters.newKey(caller: call.account?.name, seed: access.keySeed(of: call))
+    let outcome = try await change(request, for: call)
     guard let key = outcome.key, let listed = outcome.listed else { throw .timeout }
     await waitUntil(key.key, isValid: true, call)
     return try KeyReceipt(outcome).answer { json in
@@ -115,7 +116,7 @@ actor KeyRoutes: LoopActor {
 }
 
 extension Parameters {
-  fileprivate func newKey(caller: KeyName?) throws(APIError) -> KeyRequest {
+  fileprivate func newKey(caller: KeyName?, seed: Hash256?) throws(APIError) -> KeyRequest {
     let label = try text("label")
     guard let account = try account("account") else { throw .missing("account") }
     let scopes = AccountKey.Scopes(words: try text("scopes")) ?? []
@@ -124,7 +125,7 @@ extension Parameters {
       ordersPerSecond: limit("ordersPerSecond"), openOrders: limit("openOrders"), sockets: limit("sockets"))
     return .add(
       label: label, account, scopes, comment: self["comment"] ?? "", LimitChange.setting(limits),
-      publicKey: try publicKey(), caller: caller)
+      publicKey: try publicKey(), caller: caller, seed: seed)
   }
 
   private func publicKey() throws(APIError) -> AccountPublicKey? {
@@ -171,6 +172,7 @@ extension APIError {
     switch error.refusalCode {
     case .unsupported?: self = .noSharedKeys
     case .notFound?: self = .invalid("key", because: "The cluster has no such key; give one that the list shows.")
+    case .malformed? where error == .requestRefused(.repeatedKey): self = .earlierCopy
     case .malformed?: self = .invalid("key", because: "This gateway connects with it; give the gateway another first.")
     case .tooMany?: self = .rejected("Refused: \(error.cause).")
     default: self.init(executing: error)

@@ -19,23 +19,21 @@ actor InstrumentRoutes: LoopActor {
   func defineInstrument(_ call: Call) async throws(APIError) -> JSON {
     let isFunded = try call.parameters.flag("funded") == nil ? await isSecure() : false
     let instrument = try Instrument(call.parameters, isFundedByDefault: isFunded)
-    try access.refuseReplay(call.parameters, of: try call.signer())
-    let outcome = try await sessions.execute(.instrument(instrument), for: call)
-    if let rejection = outcome.rejectCause, rejection != .instrumentExists { throw rejection.apiError }
+    let command = EngineCommand.instrument(instrument).with(requestID: try access.requestID(of: call))
+    let outcome = try await sessions.execute(command, for: call)
+    if let cause = outcome.rejectCause, cause != .instrumentExists, cause != .repeated { throw cause.apiError }
     try? await marketData.synchronize(withInstruments: true)
-    guard outcome.rejectCause != nil else { return try listing(of: outcome.acceptance.dot) }
+    guard let cause = outcome.rejectCause else { return try listing(of: outcome.acceptance.dot) }
     guard let known = marketData.catalog.markets[instrument.symbol], known.instrument == instrument else {
-      throw RejectCause.instrumentExists.apiError
+      throw .rejectedRequest(cause)
     }
     return known.listing
   }
 
   func changeInstrument(_ call: Call) async throws(APIError) -> JSON {
     let change = try InstrumentChange(call.parameters, of: try await marketData.market(call))
-    try access.refuseReplay(call.parameters, of: try call.signer())
-    if let rejection = try await sessions.execute(.change(change), for: call).rejectCause {
-      throw rejection.apiError
-    }
+    let command = EngineCommand.change(change).with(requestID: try access.requestID(of: call))
+    if let rejection = try await sessions.execute(command, for: call).rejectCause { throw .rejectedRequest(rejection) }
     // The change has happened, so no error may say that nothing has.
     do { try await marketData.synchronize(withInstruments: true) } catch { throw .timeout }
     guard let market = marketData.catalog.markets[change.instrument],

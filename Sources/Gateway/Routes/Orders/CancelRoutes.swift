@@ -56,9 +56,7 @@ actor CancelRoutes: LoopActor {
   func cancelOpenOrders(_ call: Call) async throws(APIError) -> JSON {
     let market = try await marketData.market(call)
     let within = try call.parameters.finalWithin()
-    let account = try call.signer()
-    try access.refuseReplay(call.parameters, of: account)
-    return try await cancelAll(of: account, in: market, within: within)
+    return try await cancelAll(of: try call.signer(), in: market, within: within, request: access.requestID(of: call))
   }
 
   /// The open order that a request may cancel.
@@ -132,14 +130,15 @@ actor CancelRoutes: LoopActor {
 
   /// - Returns: the cancellations, oldest first.
   private func cancelAll(
-    of account: AccountID, in market: Market, within milliseconds: UInt64
+    of account: AccountID, in market: Market, within milliseconds: UInt64, request: UInt64
   ) async throws(APIError) -> JSON {
-    let all = CancelAll(account: account, instrument: market.dot)
+    let all = EngineCommand.cancelAll(CancelAll(account: account, instrument: market.dot)).with(requestID: request)
     let session = if let ready = sessions.readySession(account) { ready } else { try await sessions.session(account) }
     await session.completeLists()
     let completion = try await sessions.connectedSession(account)
-      .submit(InFlightCommand(.cancelAll(all), market.instrument.symbol, withinMilliseconds: milliseconds))
+      .submit(InFlightCommand(all, market.instrument.symbol, withinMilliseconds: milliseconds))
     let (entry, wasSentBefore) = try completion.finalEntry()
+    if entry.rejectCause == .repeated { throw .earlierCopy }
     // A cancel-after that was due ends the orders of other instruments, too.
     let ended = entry.events.indices.filter {
       entry.events[$0].kind == .cancelled && entry.events[$0].order.isIn(market)
@@ -174,8 +173,8 @@ actor CancelRoutes: LoopActor {
       throw .invalid("timeout", above: Limits.cancelAfterMillisecondsMax, "ms")
     }
     let account = try call.signer()
-    try access.refuseReplay(call.parameters, of: account)
     let command = EngineCommand.cancelAfter(CancelAfter(account: account, milliseconds: timeout))
+      .with(requestID: try access.requestID(of: call))
     let start = try await sessions.apply(command, as: account).milliseconds
     return JSON.object { json in
       json[time: "time"] = start

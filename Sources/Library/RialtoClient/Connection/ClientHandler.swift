@@ -19,6 +19,7 @@ final class ClientHandler: ChannelInboundHandler {
     Refusal(.version, "the other side does not speak TLS; check the address, or upgrade the node to 0.7.0 or later"))
 
   private var phase: Phase
+  private var nodeFeatures: Features = []
   private var lastLane: UInt64 = 0
   private var isFlushScheduled = false
   /// `ClientLanes.reportedPosition`, which stays available after the connection ends.
@@ -99,7 +100,7 @@ final class ClientHandler: ChannelInboundHandler {
   private func makeSession(_ onUpdates: @escaping ([OrderUpdate]) -> Void) -> ClientSession {
     ClientSession(
       nowMilliseconds: Self.now(), requestTimeoutMilliseconds: UInt64(timeouts.requestMilliseconds),
-      onUpdates: onUpdates)
+      nodeFeatures: nodeFeatures, onUpdates: onUpdates)
   }
 
   func end(lane: UInt64, _ error: ClientError) {
@@ -229,6 +230,7 @@ final class ClientHandler: ChannelInboundHandler {
   private func becomeReady(_ result: Handshake.Established, _ context: ChannelHandlerContext) {
     splitter.bytesMax = PeerRole.client.frameBytesMax
     guard let outbox else { return }
+    nodeFeatures = result.features
     // The node knows this lane's account from the handshake.
     let first = ClientLanes.Lane(id: 0, account: AccountID(0), makeSession(onUpdates), outbox, onEnd: onEnd)
     phase = .ready(ClientLanes(first: first))

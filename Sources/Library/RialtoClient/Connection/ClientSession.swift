@@ -72,6 +72,7 @@ final class ClientSession {
   /// The number of commands and queries that no longer wait, to be reported to the outbox.
   var released = 0
   private let requestTimeoutMilliseconds: UInt64
+  private let nodeFeatures: Features
   private let onUpdates: ([OrderUpdate]) -> Void
   private var nextRequest: UInt64 = 1
   private var waiting: Deque<Waiting> = []
@@ -93,7 +94,11 @@ final class ClientSession {
   private var lastHeardMilliseconds: UInt64
   private var lastAskedMilliseconds: UInt64
 
-  init(nowMilliseconds: UInt64, requestTimeoutMilliseconds: UInt64, onUpdates: @escaping ([OrderUpdate]) -> Void) {
+  init(
+    nowMilliseconds: UInt64, requestTimeoutMilliseconds: UInt64, nodeFeatures: Features = .client,
+    onUpdates: @escaping ([OrderUpdate]) -> Void
+  ) {
+    self.nodeFeatures = nodeFeatures
     self.requestTimeoutMilliseconds = requestTimeoutMilliseconds
     self.onUpdates = onUpdates
     lastHeardMilliseconds = nowMilliseconds
@@ -216,7 +221,7 @@ extension ClientSession {
         released += 1
         let number = takeNumber()
         queries[number] = pending
-        write(.query(request: number, query))
+        write(.query(request: number, nodeFeatures.contains(.version8) ? query : query.withoutKeySeed))
       case .batch(let batch):
         let room = Limits.clientRequestsInFlightMax - inFlight
         // A list goes into one frame.
@@ -238,7 +243,10 @@ extension ClientSession {
         while offset + added < batch.count, case let group = batch.commands.group(at: offset + added),
           added + group.count <= room, open.canTake(group.count)
         {
-          for index in group { open.add(batch.commands[index]) }
+          for index in group {
+            open.add(
+              nodeFeatures.contains(.version8) ? batch.commands[index] : batch.commands[index].with(requestID: 0))
+          }
           added += group.count
         }
         submits.add(firstRequest: nextRequest, count: added, batch: batch, offset: offset)

@@ -25,9 +25,11 @@ extension KeyPage {
 /// A gateway appends the `caller`: the admin on whose behalf it sends the request.
 package enum KeyRequest: Equatable, Sendable, ByteMessage {
   /// 1, or 5 with a public key. The node makes key and secret, so a client gives nothing away to a false node.
+  ///
+  /// With a seed, `7 · seed` comes first. The key's name then follows from the seed, so a copy adds no second key.
   case add(
     label: String, AccountID, AccountKey.Scopes, comment: String, [LimitChange], publicKey: AccountPublicKey? = nil,
-    caller: KeyName? = nil)
+    caller: KeyName? = nil, seed: Hash256? = nil)
   /// 2.
   case remove(key: String, caller: KeyName? = nil)
   /// 3.
@@ -38,9 +40,12 @@ package enum KeyRequest: Equatable, Sendable, ByteMessage {
   /// 6. The answer is a `KeyPage` without removals.
   case inForce(after: UInt64)
 
+  fileprivate static let seededKind: UInt8 = 7
+
   package func write(to writer: inout ByteWriter) {
     switch self {
-    case .add(let label, let account, let scopes, let comment, let limits, let publicKey, let caller):
+    case .add(let label, let account, let scopes, let comment, let limits, let publicKey, let caller, let seed):
+      if let seed { writer.writeKind(Self.seededKind, seed) }
       writer.writeKind(publicKey == nil ? 1 : 5, label, account.value, scopes.rawValue, comment, limits)
       if let publicKey { writer.writePrefixed(publicKey.der) }
       caller?.write(to: &writer)
@@ -55,7 +60,12 @@ package enum KeyRequest: Equatable, Sendable, ByteMessage {
 
   package init(from reader: inout ByteReader) throws(CodecError) {
     let limitsMax = LimitChange.Kind.allCases.count
-    let kind = try reader.readByte("kind")
+    var kind = try reader.readByte("kind")
+    var seed: Hash256?
+    if kind == Self.seededKind {
+      (seed, kind) = try (reader.readHash("seed"), reader.readByte("kind"))
+      guard kind == 1 || kind == 5 else { throw .invalid(field: "kind") }
+    }
     switch kind {
     case 1, 5:
       let label = try reader.readWord("label", max: AccountKey.labelBytesMax)
@@ -64,7 +74,7 @@ package enum KeyRequest: Equatable, Sendable, ByteMessage {
         label: label, AccountID(reader.readVarint("account")), reader.readScopes(),
         comment: reader.readText("comment", max: KeyRecord.commentBytesMax), reader.readList("limits", max: limitsMax),
         publicKey: kind == 5 ? reader.readAccountPublicKey() : nil,
-        caller: reader.remaining > 0 ? KeyName(from: &reader) : nil)
+        caller: reader.remaining > 0 ? KeyName(from: &reader) : nil, seed: seed)
     case 2:
       self = try .remove(
         key: reader.readWord("key", max: AccountKey.nameBytesMax),
@@ -79,7 +89,7 @@ package enum KeyRequest: Equatable, Sendable, ByteMessage {
   /// The first value of an addition or removal that no node would take, and the rule that it breaks.
   package var flaw: (field: String, rule: String)? {
     switch self {
-    case .add(let label, _, let scopes, let comment, let limits, _, _):
+    case .add(let label, _, let scopes, let comment, let limits, _, _, _):
       guard AccountKey.isLabel(label) else { return ("label", "must be 1 to 64 of the characters A-Z a-z 0-9 - _ .") }
       guard scopes.isValid else { return ("scopes", "must be one or more of read, orders, trade and admin") }
       guard comment.utf8.count <= KeyRecord.commentBytesMax, !comment.contains(where: \.isNewline) else {
@@ -93,6 +103,18 @@ package enum KeyRequest: Equatable, Sendable, ByteMessage {
     case .limit, .changes, .inForce: return nil
     }
   }
+}
+
+extension Query {
+  /// The query as a node before protocol version 8 can read it.
+  var withoutKeySeed: Query {
+    guard case .keys(let bytes) = self, bytes.first == KeyRequest.seededKind else { return self }
+    return .keys(Array(bytes.dropFirst(1 + Hash256.byteCount)))
+  }
+}
+
+extension RequestRefusal {
+  package static let repeatedKey = RequestRefusal(.malformed, "an earlier copy of this request has added the key")
 }
 
 /// The result of a key change, and the members to which it has been replicated: `record, if any · limits · members`.

@@ -129,9 +129,12 @@ extension AccountKey {
   }
 
   /// A new key: its label with random digits, and a secret of 256 bits unless it has a public key.
-  package init(label: String, account: AccountID, scopes: Scopes, publicKey: AccountPublicKey? = nil) {
+  /// - Parameter seed: supplies the digits of the name instead. The secret never follows from it.
+  package init(
+    label: String, account: AccountID, scopes: Scopes, publicKey: AccountPublicKey? = nil, seed: Hash256? = nil
+  ) {
     func digits(_ bytes: Int) -> String { (0..<bytes).map { _ in UInt8.random(in: .min ... .max) }.hex }
-    let name = label + "-" + digits(Self.randomByteCount)
+    let name = label + "-" + (seed?.prefix(2 * Self.randomByteCount) ?? digits(Self.randomByteCount))
     if let publicKey {
       self.init(key: name, publicKey: publicKey, account: account, scopes: scopes)
     } else {

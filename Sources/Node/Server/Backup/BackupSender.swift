@@ -148,11 +148,14 @@ final class BackupSender {
 
   private func open(for _: Admission, acceptsUncut: Bool) {
     stage = .opening
+    // `rialto backup` of 0.7.0 fails at a mark that it does not know. A restore sets the mark again, from the view.
+    let markMax: FileMark? = session.features.contains(.version8) ? nil : .version7
     onThread { [configuration, covered] reader in
       let source = try BackupSource(
         directory: configuration.dataDirectory, genesis: configuration.genesis, isSecure: configuration.isSecure)
       try source.checkKeys(of: configuration.name, areRequired: configuration.sharesKeys)
       guard try source.cut(covering: covered) || acceptsUncut else { return false }
+      source.markMax = markMax
       reader.source = source
       return true
     } then: { [self] isOpen in

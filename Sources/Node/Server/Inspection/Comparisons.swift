@@ -156,6 +156,7 @@ final class Comparisons: NodePart {
 
   private func readFile(_ query: ComparisonQuery, _ call: ClientCall) {
     let steps: [ReadNeeds.Step] = [.init(.journalled, needsJournal(query) ? nil : 0), .init(.filed)]
+    let wantsOnlyName = query.asksForAuthor { replica.end(ofSealed: $0) }
     let final = replica.finalThrough
     admit(after: steps, call) { [self] _ in
       reads.readForClient(.bulkRows, call, showsDamage: true) { [register = replica.viewValue.register] store in
@@ -164,12 +165,15 @@ final class Comparisons: NodePart {
         return try StoreInspector(store, register: register, cluster: store.identity.cluster).answer(
           query, through: final)
       } then: {
-        call.send($0 ?? .unavailable("not a query about a file"))
+        call.send($0 ?? .unavailable("not a query about a file"), checksBatches: !wantsOnlyName)
       }
     }
   }
 }
 
 extension ClientCall {
-  fileprivate func send(_ answer: Answer) { answerIfFits(record: answer.bytes) }
+  fileprivate func send(_ answer: Answer, checksBatches: Bool = true) {
+    if checksBatches, let refusal = answer.refusal(for: session.features) { return refuse(refusal) }
+    answerIfFits(record: answer.bytes)
+  }
 }

@@ -50,7 +50,13 @@ final class KeyCalls {
       answers.append((call, keys.page(after: after).bytes))
       return true
     }
+    var copies: [ClientCall] = []
     changes.removeAll { change in
+      // Another member has added the key for a copy of the request. Its secret prevails, so this one must not be told.
+      if let added = change.added, let held = keys[added.subject], held.isKey, held != added {
+        copies.append(change.call)
+        return true
+      }
       let outcome = KeyOutcome(record: change.added, changes: change.limits, members: progress(change.serial))
       let patience = outcome.isStoredByMajority ? Self.allMilliseconds : Self.majorityMilliseconds
       let isAwaited = outcome.members.contains { $0.progress == .unconfirmed || $0.progress == .notIntact }
@@ -59,5 +65,6 @@ final class KeyCalls {
       return true
     }
     for (call, bytes) in answers where call.isOpen { call.answer(.record(bytes)) }
+    for call in copies where call.isOpen { call.refuse(.repeatedKey) }
   }
 }

@@ -136,8 +136,9 @@ final class KeySharing: NodePart, @unchecked Sendable {
       if waits, serial == access.policy.shared.serial { return try exchange.calls.follow(call, after: serial) }
       return call.answer(.record(access.policy.shared.page(after: serial).bytes))
     case .inForce(let serial): return call.answer(.record(access.policy.shared.pageInForce(after: serial).bytes))
-    case .add(let label, let owner, let scopes, let comment, let limits, let publicKey, let caller):
-      let new = AccountKey(label: label, account: owner, scopes: scopes, publicKey: publicKey)
+    case .add(let label, let owner, let scopes, let comment, let limits, let publicKey, let caller, let seed):
+      let new = AccountKey(label: label, account: owner, scopes: scopes, publicKey: publicKey, seed: seed)
+      guard access.policy.shared[.key(new.key)] == nil else { throw .repeatedKey }
       let key = KeyRecord.key(new, comment: comment, version: driver.timeOfDay)
       // A key must not work anywhere before its limits do.
       records = access.policy.shared.records(changing: limits, of: owner, now: driver.timeOfDay) + [key]

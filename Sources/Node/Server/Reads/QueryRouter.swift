@@ -95,7 +95,7 @@ final class QueryRouter: NodePart {
       case .findings: statusReporter.sendFindings(call, admission)
       case .log(let origin, Query.endOfLog, _): call.answer(.log([], held: replica.heldSequence(of: origin)))
       case .log(let origin, let from, let through):
-        let batches = try admission.batches(of: origin, from: from, through: through)
+        let batches = try admission.batches(of: origin, from: from, through: through, for: call.session.features)
         call.answer(.log(batches, held: disk.end(of: origin)))
       case .fault(let fault): call.answer(try faults.inject(fault))
       case .briefStatus: statusReporter.sendBrief(call)
@@ -146,14 +146,16 @@ final class QueryRouter: NodePart {
 
 extension Admission {
   /// Batches as they are on disk, as many as fit into a frame.
-  fileprivate func batches(of origin: OriginIndex, from: UInt64, through: UInt64) throws -> [LoggedBatch] {
+  fileprivate func batches(
+    of origin: OriginIndex, from: UInt64, through: UInt64, for features: Features
+  ) throws -> [LoggedBatch] {
     if let base = file.base(of: origin)?.head.sequence, from <= base {
       throw RequestRefusal(.notFound, "entries of origin \(origin) up to \(base) are not kept here; ask another node")
     }
     let stored = try log.soundBatches(of: origin, from: from, through: through, bytesMax: ClientLimits.batchBytesTarget)
     var batches: [LoggedBatch] = []
     var bytes = 0
-    for sealed in stored.prefix(ClientLimits.batchesMax) {
+    for sealed in stored.prefix(ClientLimits.batchesMax).map({ $0.readable(with: features) }) {
       let batch = LoggedBatch(view: sealed.view, signature: sealed.signature, bytes: sealed.bytes)
       bytes += batch.byteCountMax
       guard bytes <= ClientLimits.batchBytesTarget else { break }

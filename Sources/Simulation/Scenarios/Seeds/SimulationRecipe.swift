@@ -72,7 +72,7 @@ package struct SimulationRecipe: Hashable, Sendable {
       return "sync-min (\(profile.syncMin) µs) is above sync-max (\(profile.syncMax) µs)"
     }
     if profile.rules != .first, profile.rules < .minimum {
-      return "rules must be \(Rules.first), \(Rules.minimum) or \(Rules.newest)"
+      return "rules must be \(Rules.first), or \(Rules.minimum) to \(Rules.newest)"
     }
     if let unknown = without.subtracting(profile.faults.indices).min() {
       let count = profile.faults.count

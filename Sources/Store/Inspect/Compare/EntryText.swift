@@ -129,10 +129,9 @@ package struct EntryText: Sendable {
     case .reconcile(let incident):
       "reconcile the payouts between stamps \(incident.since) and \(incident.through)"
     case .tick: "tick: something is due"
-    case .adoptRules(.shares): "follow rules 4 from here on"
-    case .adoptRules(.budgets(let budget)): "follow rules 5 from here on, with a budget of \(budget.stepsMax) steps"
-    case .adoptRules(.version6(let budget)): "follow rules 6 from here on, with a budget of \(budget.stepsMax) steps"
-    case .adoptRules(.version7(let budget)): "follow rules 7 from here on, with a budget of \(budget.stepsMax) steps"
+    case .adoptRules(let rules):
+      "follow rules \(rules.version) from here on"
+        + (rules.budget.map { ", with a budget of \($0.stepsMax) steps" } ?? "")
     case .account(let change): Self.describe(change)
     }
   }

@@ -91,12 +91,12 @@ extension StoreSchema {
     let application = Int32(truncatingIfNeeded: try database.integer("PRAGMA application_id") ?? 0)
     guard application == Store.applicationID else { throw .otherProgram(path: path, applicationID: application) }
     let stored = Int(try database.integer("PRAGMA user_version") ?? 0)
-    let version = (Store.journalFormat...Store.version7Format).contains(stored) ? Store.formatVersion : stored
+    let version = (Store.journalFormat...Store.version8Format).contains(stored) ? Store.formatVersion : stored
     guard version >= Store.oldestFormat else {
       throw .olderFormat(path: path, found: version, needed: Store.oldestFormat)
     }
     guard version <= supported else {
-      let newest = supported == Store.formatVersion ? Store.version7Format : supported
+      let newest = supported == Store.formatVersion ? Store.version8Format : supported
       throw .newerFormat(path: path, found: version, supported: newest)
     }
     func value(_ name: String) throws(StoreError) -> Hash256 {

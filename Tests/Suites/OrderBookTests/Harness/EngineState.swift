@@ -14,6 +14,7 @@ struct EngineState: Equatable {
   var stalledStops: Int
   var version6Since: Stamp?
   var version7Since: Stamp?
+  var version8Since: Stamp?
   var tombstones: Int
   var instruments: [Dot]
   var lastTrades: [Int64?]
@@ -34,7 +35,7 @@ struct EngineState: Equatable {
     restingOrders = engine.restingOrders
     waitingStops = engine.waitingStops
     (stalledStops, version6Since, version7Since) = (engine.stalledStops, engine.version6Since, engine.version7Since)
-    tombstones = engine.tombstones.count
+    (version8Since, tombstones) = (engine.version8Since, engine.tombstones.count)
     instruments = engine.instruments.map(\.dot)
     (listings, balances, audits) = (engine.listings, engine.allBalances, engine.auditFunds())
     (transfers, deadlines, pendingEntries) = (engine.transferCount, engine.allDeadlines, engine.pendingEntryBytes)

@@ -62,6 +62,8 @@ struct FlowProfile: Sendable, CustomTestStringConvertible {
   var withVersion6 = false
   /// `Version6Flow` then upgrades to protocol version 7. It needs `withVersion6`.
   var withVersion7 = false
+  /// It then upgrades to version 8, and `RequestFlow` adds request ids. It needs `withVersion7`.
+  var withVersion8 = false
   /// Short retentions of transfers, locks of payouts, and pauses of days.
   var withRetention = false
 
@@ -236,6 +238,13 @@ struct FlowProfile: Sendable, CustomTestStringConvertible {
     var profile = plain
     if index > version6.count { (profile.name, profile.withControls) = ("controlled market buys", true) }
     (profile.name, profile.withVersion6, profile.withVersion7) = ("\(profile.name), then version 7", true, true)
+    return profile
+  }
+
+  /// All that version 7 is tested with, and signed requests.
+  static let version8 = version7.map { plain in
+    var profile = plain
+    (profile.name, profile.withVersion8) = ("\(plain.name) and 8", true)
     return profile
   }
 

@@ -31,6 +31,7 @@ struct RandomFlow {
   private var protection: ProtectionFlow?
   private var stops: StopsFlow?
   private var version6: Version6Flow?
+  private var requests: RequestFlow?
   /// The newest orders, and the newest that show less than they have or wait.
   private var placed: [(dot: Dot, order: Order)] = []
   private var special: [(dot: Dot, order: Order)] = []
@@ -45,7 +46,10 @@ struct RandomFlow {
     if profile.withControls { controls = ControlsFlow(seed: seed) }
     if profile.lists > 0 { protection = ProtectionFlow(seed: seed, profile) }
     if profile.endangersStops { stops = StopsFlow(seed: seed) }
-    if profile.withVersion6 { version6 = Version6Flow(seed: seed, reachesVersion7: profile.withVersion7) }
+    if profile.withVersion6 {
+      version6 = Version6Flow(seed: seed, reachesVersion7: profile.withVersion7, reachesVersion8: profile.withVersion8)
+    }
+    if profile.withVersion8 { requests = RequestFlow(seed: seed) }
   }
 
   mutating func entries(_ count: Int) -> [Entry] { (0..<count).map { _ in next() } }
@@ -54,7 +58,8 @@ struct RandomFlow {
     advance()
     sequences[origin] += 1
     let dot = Dot(origin: OriginIndex(UInt32(origin)), sequence: sequences[origin])
-    let entry = Entry(command: command(dot), dot: dot, stamp: stamp)
+    var entry = Entry(command: command(dot), dot: dot, stamp: stamp)
+    if let plain = entry.command { entry.command = requests?.adapt(plain, at: entry.stamp) ?? plain }
     stops?.follow(entry)
     version6?.follow(entry)
     return entry
@@ -105,6 +110,7 @@ struct RandomFlow {
   private mutating func command(_ dot: Dot) -> EngineCommand? {
     if let command = protection?.continueList(of: origin) { return command }
     if let rules = version6?.dueRules() { return .adoptRules(rules) }
+    if let copy = requests?.copy(at: stamp) { return copy }
     if profile.withRetention, happens(30) { return retentionCommand(dot) }
     if profile.withBudgets, happens(40) {
       let budget = StepBudget(

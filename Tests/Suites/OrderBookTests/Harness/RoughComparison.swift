@@ -29,6 +29,8 @@ struct RoughComparison: ~Copyable {
     var version6Branches: [Version6Branch: Int] = [:]
     var version7Entries = 0
     var marketBuys: [MarketBuyBranch: Int] = [:]
+    var version8Entries = 0
+    var requestBranches: [RequestBranch: Int] = [:]
     /// Between the two entries of a replacement.
     var rollbacksInReplacement = 0
     var restartsInReplacement = 0
@@ -68,6 +70,7 @@ struct RoughComparison: ~Copyable {
     tally.branches.merge(run.oracle.tally.branches, uniquingKeysWith: +)
     tally.version6Branches.merge(run.oracle.tally.version6Branches, uniquingKeysWith: +)
     tally.marketBuys.merge(run.oracle.tally.marketBuys, uniquingKeysWith: +)
+    tally.requestBranches.merge(run.oracle.tally.requestBranches, uniquingKeysWith: +)
     return run.differenceInOneBatch(entries)
   }
 
@@ -112,6 +115,7 @@ struct RoughComparison: ~Copyable {
     tally.entries += 1
     if oracle.hasVersion6 { tally.version6Entries += 1 }
     if oracle.hasVersion7 { tally.version7Entries += 1 }
+    if oracle.hasVersion8 { tally.version8Entries += 1 }
     for case .filled in events { tally.fills += 1 }
     for case .triggered in events { tally.triggered += 1 }
     for case .released in events { tally.released += 1 }

@@ -8,7 +8,8 @@ import Primitives
 ///
 /// A third of the seeds begin in version 6. The others begin in version 5, and upgrade while a stop is queued or
 /// stalled. Like `StopsFlow`, it tracks the flow with an oracle. A flow that reaches version 7 skips version 6 in even
-/// seeds, and spends a few entries in it in odd ones.
+/// seeds, and spends a few entries in it in odd ones. One that reaches version 8 does the same with version 7, in
+/// every fourth seed.
 struct Version6Flow {
   private var generator: SeededGenerator
   private var oracle = Oracle()
@@ -20,8 +21,11 @@ struct Version6Flow {
   private var wait: Int
   private let reachesVersion7: Bool
   private let skipsVersion6: Bool
+  private let reachesVersion8: Bool
+  private let skipsVersion7: Bool
 
-  init(seed: UInt64, reachesVersion7: Bool) {
+  init(seed: UInt64, reachesVersion7: Bool, reachesVersion8: Bool) {
+    (self.reachesVersion8, skipsVersion7) = (reachesVersion8, reachesVersion8 && seed % 4 == 0)
     (self.reachesVersion7, skipsVersion6) = (reachesVersion7, reachesVersion7 && seed % 2 == 0)
     generator = SeededGenerator(seed: seed ^ 0x6_F10)
     replacements = ReplacementFlow(seed: seed)
@@ -41,6 +45,9 @@ struct Version6Flow {
   mutating func dueRules() -> BookRules? {
     guard oracle.hasBudgets else { return awaited == nil ? upgrade(budget) : .budgets(budget) }
     let other = StepBudget(slicedSteps: 1, stepsMax: 7)
+    if reachesVersion8, oracle.hasVersion7, generator.chance(1, of: oracle.hasVersion8 ? 400 : 15) {
+      return .version8(other)
+    }
     if reachesVersion7, oracle.hasVersion6, generator.chance(1, of: oracle.hasVersion7 ? 400 : 20) {
       return .version7(other)
     }
@@ -49,7 +56,9 @@ struct Version6Flow {
     return isDue ? upgrade(other) : nil
   }
 
-  private func upgrade(_ budget: StepBudget) -> BookRules { skipsVersion6 ? .version7(budget) : .version6(budget) }
+  private func upgrade(_ budget: StepBudget) -> BookRules {
+    skipsVersion7 ? .version8(budget) : skipsVersion6 ? .version7(budget) : .version6(budget)
+  }
 
   mutating func wantsReplacement() -> Bool { oracle.hasVersion6 && generator.chance(1, of: 4) }
 

@@ -40,6 +40,7 @@ struct FieldDamage: Sendable, CustomStringConvertible {
       Self("MatchingEngine.budgetsAdoption") { flip(&$0.$budgetsAdoption.raw) },
       Self("MatchingEngine.version6Adoption") { flip(&$0.$version6Adoption.raw) },
       Self("MatchingEngine.version7Adoption") { flip(&$0.$version7Adoption.raw) },
+      Self("MatchingEngine.version8Adoption") { flip(&$0.$version8Adoption.raw) },
       Self("MatchingEngine.stalledStops") { flip(&$0.$stalledStops.raw) },
       Self("MatchingEngine.lostBeforeSecond") { flip(&$0.$lostBeforeSecond.raw) },
       Self("MatchingEngine.hasSeenLists") { flip(&$0.hasSeenLists) },

@@ -2,7 +2,7 @@ import Primitives
 
 @testable import OrderBook
 
-/// Commands that create every kind of state in a book under protocol version 7. Each kind of order has its own account.
+/// Commands that create every kind of state in a book under protocol version 8. Each kind of order has its own account.
 struct FullState {
   enum Owner: UInt64, CaseIterable {
     case plain = 1
@@ -46,7 +46,7 @@ struct FullState {
   }
 
   /// Applies the commands to an engine by itself, a tenth of a second apart.
-  static func engine(rules: BookRules = .version7(budget), withIncidents: Bool = true) -> MatchingEngine {
+  static func engine(rules: BookRules = .version8(budget), withIncidents: Bool = true) -> MatchingEngine {
     var engine = MatchingEngine()
     var tape = EventTape()
     var stamp = Stamp(milliseconds: 1_700_000_000_000)
@@ -65,6 +65,10 @@ struct FullState {
     let state = FullState(milliseconds: stamp.milliseconds, apply: apply)
     let isVersion6 = rules.includesVersion6
     if isVersion6 { _ = apply([.rememberTransfers(seconds: 86_400)]) }
+    if rules.version >= 8 {
+      let refused = EngineCommand.change(InstrumentChange(instrument: .none))
+      _ = apply([.cancelAll(CancelAll(account: AccountID(99))), refused].map { $0.with(requestID: .max) })
+    }
     if rules != .shares { state.stallAndReduce(behindBid: isVersion6, apply: apply) }
     _ = apply([state.pendingOrder])
     origin = OriginIndex(2)

@@ -62,6 +62,7 @@ enum StateCensus {
     triggerKeys refreshed ownersWork formerRetentions latch
     """,
     "LevelPages": "changed changeMarks latch", "ClientIDIndex": "pinnedFrom", "NameLists": "formerNexts withheld",
+    "Instrument": "requestHigh requestLow",
     "ListRecord": "formerPlace", "Ledger": "formerTotals scan latch", "BalanceSlot": "formerPlace",
   ]
 

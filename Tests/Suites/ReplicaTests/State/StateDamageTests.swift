@@ -150,6 +150,7 @@ import Testing
     let books: KeyValuePairs<String, BookRules> = [
       "rules 5": .budgets(FullState.budget), "rules 4": .shares, "rules 5, incidents": .budgets(FullState.budget),
       "rules 6": .version6(FullState.budget), "rules 7": .version7(FullState.budget),
+      "rules 8": .version8(FullState.budget),
     ]
     for (name, rules) in books {
       var engine = FullState.engine(rules: rules, withIncidents: name.hasSuffix("incidents"))
