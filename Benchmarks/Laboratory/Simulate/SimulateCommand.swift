@@ -49,7 +49,8 @@ struct SimulateCommand: ParsableCommand, ReviewsOptions {
       insufficient balances, through several nodes at once. A seed has the same faults with and without --funds. \
       In swarm, upgrade, protection and renames, clients with funds also replace orders; --set replacements=0 or 1 \
       overrides that. An operator lets transfer ids expire after a second or two, and \
-      clients resend them at all nodes; --set retention=0 turns that off.
+      clients resend them at all nodes. Without a hostile customer, signed requests reach two nodes. \
+      --set retention=0 turns both off.
 
       A violation is reported with the last steps of all nodes and with a command that replays it. --shrink looks \
       for a smaller run that fails in the same way. --without, --commands and --set change what the seed draws; \

@@ -62,6 +62,8 @@ package struct Clients {
   var replacing: ReplacingTraders?
   /// Nil in a run without a retention of transfer ids.
   var expiring: ExpiringTransfers?
+  /// Nil in a run without a retention, or with a hostile customer, who makes the book forget ids early.
+  var repeating: RepeatedRequests?
   /// Nil in a run with the standard budget.
   var stopTraders: StopTraders?
   /// How often each command that is logged once has reached a node and was not refused. Looked up only.
@@ -168,6 +170,7 @@ package struct Clients {
       var requests = (protective?.next(nowMilliseconds: now) ?? []) + (renaming?.next() ?? [])
       requests += replacing?.next(nowMilliseconds: now) ?? []
       requests += expiring?.next(nowMilliseconds: now) ?? []
+      requests += repeating?.next(in: instrument, nowMilliseconds: now) ?? []
       for request in requests + (stopTraders?.next(nowMilliseconds: now) ?? []) {
         let node = (home + request.node) % nodes
         added.append(add(request.commands, client: client, node: node, isRepeatable: request.isRepeatable))

@@ -203,6 +203,10 @@ package enum Defect: Sendable {
   /// A void replacement cancels a stop.
   case voidReplacementEndsStop
 
+  // Signed requests
+  /// Applies a copy of a signed request again.
+  case repeatsRequests
+
   // Shares
   /// Forgets every name that the shared room drops.
   case keepsNoOwnNames
@@ -384,6 +388,7 @@ package enum Defect: Sendable {
     case .keepsOtherLeg: return [.otherLeg: no]
     case .dropsLegLock: return [.legLock: no]
     case .repeatsLists: return [.listID: no]
+    case .repeatsRequests: return [.requestID: no]
     case .cancelsOneOfList: return [.listCancel: no]
     case .undoKeepsExtreme: return [.extremeUndo: no]
     case .releasesUnfilled: return [.release: no]

@@ -90,6 +90,7 @@ package final class Simulation {
     if profile.hasReplacements { clients.replacing = ReplacingTraders(seed: seed) }
     if profile.hasRetention {
       clients.expiring = ExpiringTransfers(seed: seed, accounts: profile.clients, nodes: profile.nodes)
+      if !profile.isHostile { clients.repeating = RepeatedRequests(seed: seed, accounts: profile.clients) }
     }
     if profile.stepBudget != .standard {
       (stopQueues, clients.stopTraders) = (FinalQueues(), StopTraders(seed: seed, hasFunds: profile.hasFunds))
@@ -381,6 +382,7 @@ package final class Simulation {
       clients.renaming?.saw(entry)
       clients.replacing?.saw(entry)
       clients.expiring?.saw(entry)
+      clients.repeating?.saw(entry)
       clients.stopTraders?.saw(entry)
       hostility?.saw(entry)
     }

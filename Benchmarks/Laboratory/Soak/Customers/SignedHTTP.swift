@@ -16,7 +16,11 @@ struct SignedHTTP: Sendable {
 
   /// - Parameter route: method and path.
   func ask(_ route: String, _ parameters: Parameters = [:]) throws -> (status: Int, body: JSONTree) {
-    let query = parameters.map { "\($0)=\($1)&" }.joined() + "timestamp=\(Timing.wallMilliseconds())"
+    try ask(route, query: parameters.map { "\($0)=\($1)&" }.joined() + "timestamp=\(Timing.wallMilliseconds())")
+  }
+
+  /// Equal queries make equal requests.
+  func ask(_ route: String, query: String) throws -> (status: Int, body: JSONTree) {
     let signature = key.hmac.code(of: [Array(query.utf8)[...]])
     let head = "Host: localhost\r\nX-MBX-APIKEY: \(key.key)\r\nContent-Length: 0"
     try socket.write(Array("\(route)?\(query)&signature=\(signature) HTTP/1.1\r\n\(head)\r\n\r\n".utf8))

@@ -9,6 +9,7 @@ struct SoakOperator: Sendable {
     case deposit, withdrawal, freeze, backup
     case accountTerms = "terms of an account"
     case instrumentTerms = "terms of an instrument"
+    case copy = "copy of a signed request"
     case key = "rotation of a key"
     case secret = "rotation of the cluster secret"
   }
@@ -71,6 +72,7 @@ struct SoakOperator: Sendable {
         ("--taker-fee 0.0025 --fees exact", "--taker-fee 0.002"),
       ])
       try await set("instrument set \(random.one(of: SoakMarket.symbols))", terms, undo: undo)
+    case .copy: try await sendTwice(for: account)
     case .key: try await rotateKey(of: account)
     case .secret:
       let (old, new) = (try String(contentsOfFile: servers.secretPath, encoding: .utf8), SoakServers.newSecret())
@@ -147,6 +149,30 @@ struct SoakOperator: Sendable {
       if answer != nil { venue.recorder.record { $0.changes[subject, default: 0] += 1 } }
       if options == terms { try await venue.rest(.seconds(1)) }
     }
+  }
+
+  /// Sends one signed request to several gateways, as a proxy does that retries. At most one may execute it.
+  private mutating func sendTwice(for account: AccountID) async throws {
+    let (key, recorder) = (venue.key(of: SoakVenue.house), venue.recorder)
+    let rules = try await insist(on: "the protocol version") {
+      try await $0.ask(with: key) { try await $0.briefStatus().rules }
+    }
+    guard servers.isUpgraded, rules ?? 0 >= 8 else { return }
+    let (route, terms) = random.one(of: [
+      ("PUT /rialto/v1/account", "account=\(account)&maxRefusedPayments=1000"),
+      ("POST /rialto/v1/cancelAfter", "timeout=0"),
+    ])
+    let query = "\(terms)&recvWindow=60000&timestamp=\(Timing.wallMilliseconds())"
+    var executed: [String] = []
+    for server in servers.all.shuffled(using: &random).prefix(3) {
+      do {
+        let status = try await onThread { try SignedHTTP(server, key: key).ask(route, query: query).status }
+        if status == 200 { executed.append(server.name) }
+      } catch {
+        recorder.note(error, during: "\(route) at \(server.name)")
+      }
+    }
+    if executed.count > 1 { recorder.report(.doubled, "one signed \(route) was executed at each of \(executed)") }
   }
 
   private mutating func rotateKey(of account: AccountID) async throws {

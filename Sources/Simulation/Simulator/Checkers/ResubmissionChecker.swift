@@ -32,6 +32,8 @@ struct ResubmissionChecker: Checker {
   private var cancels: Set<Name> = []
   /// Final cancel-alls that carry their original timestamp.
   private var cancelAlls: [AccountID: [CancelAll]] = [:]
+  /// The original timestamps of those that were copies of a signed request, and so cancel nothing.
+  private var repeatedCancelAlls: Set<Stamp> = []
   /// As clients know them. `knownBy` counts how many acknowledged entries of each machine are in it.
   private var sentByDot: [Dot: Acknowledged] = [:]
   private var knownBy: [Int]
@@ -61,6 +63,7 @@ struct ResubmissionChecker: Checker {
       follow(cancel, item.events, item.entry.stamp)
     case .cancelAll(let all)?:
       if all.firstStamp != .zero { cancelAlls[all.account, default: []].append(all) }
+      if item.rejection == .repeated { repeatedCancelAlls.insert(all.firstStamp) }
     case .instrument, .amend, .transfer, .change, .cancelAfter, .tick, .rememberIDs, .rememberTransfers, .lockPayouts,
       .reconcile, .adoptRules, .account, nil:
       break
@@ -149,10 +152,11 @@ struct ResubmissionChecker: Checker {
   private func escape(_ order: Order, _ names: [OrderReference], _ world: Simulation) -> String? {
     guard order.isResubmittable else { return "although it was meant for the moment" }
     guard let void = sentByDot[order.firstDot], let machine = world.machine(of: void.dot.origin) else { return nil }
-    func isCovered(by all: CancelAll) -> Bool {
+    func isCovered(by all: CancelAll, at stamp: Stamp) -> Bool {
       all.account == order.account && (all.instrument.isNone || all.instrument == order.instrument)
+        && stamp > void.stamp && !repeatedCancelAlls.contains(stamp)
     }
-    if cancelAlls[order.account, default: []].contains(where: { isCovered(by: $0) && $0.firstStamp > void.stamp }) {
+    if cancelAlls[order.account, default: []].contains(where: { isCovered(by: $0, at: $0.firstStamp) }) {
       return "after a later cancel-all"
     }
     if world.nodes[machine].hasLostData || world.nodes[machine].hasDamage { return nil }
@@ -165,7 +169,7 @@ struct ResubmissionChecker: Checker {
         guard cancel.account == order.account, names.dropFirst().contains(cancel.target) else { continue }
         guard let cause = causeByReplacement[later.dot] else { return "before its replacement \(later.dot)" }
         if cause == .sealed { return "although its void replacement \(later.dot) must cancel it" }
-      case .cancelAll(let all) where isCovered(by: all):
+      case .cancelAll(let all) where isCovered(by: all, at: later.stamp):
         return "before the cancel-all \(later.dot)"
       default: continue
       }
