@@ -157,7 +157,7 @@ extension ScenarioWords {
   }
 
   fileprivate mutating func rules() throws(ScenarioError) -> Rules {
-    try value("a protocol version, \(Rules.minimum) or \(Rules.newest)") { word in
+    try value("a protocol version, \(Rules.minimum) to \(Rules.newest)") { word in
       UInt8(word).map(Rules.init(rawValue:)).flatMap { (Rules.minimum...Rules.newest).contains($0) ? $0 : nil }
     }
   }

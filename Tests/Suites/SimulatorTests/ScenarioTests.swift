@@ -163,7 +163,7 @@ import Testing
         "line 1: expected a setting (nodes, spares, seed, fanout, latency, sync, transport, loss, duplicates, "
           + "rules, steps, drop-after, remove-after, snapshots), or a step (at …), found ‘node’"
       ),
-      ("rules 5", "line 1: expected a protocol version, 6 or 7, found ‘5’"),
+      ("rules 5", "line 1: expected a protocol version, 6 to 8, found ‘5’"),
       ("spares 14", "line 1: expected 16 nodes at most, spare ones among them, found ‘14’"),
       ("nodes 99", "line 1: expected a number of nodes, 1 to 16, found ‘99’"),
       ("latency 1", "line 1: expected us, ms, s, m, h or d, found the end of the line"),
