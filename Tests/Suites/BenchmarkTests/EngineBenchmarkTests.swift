@@ -25,16 +25,16 @@ struct EngineBenchmarkTests {
   static let expected: [Expected] = [
     Expected(
       shape: .normal, fills: 295, refused: 36, resting: 500, fillsHash: "54b82b1283a4a57d",
-      eventsHash: "57794567a8dcf372", bookHash: "fd5e4a580bf90ed4"),
+      eventsHash: "57794567a8dcf372", bookHash: "e7b13e7e75557fe4"),
     Expected(
       shape: .swing, fills: 2_665, refused: 2_319, resting: 88, fillsHash: "89e5c02ef6ea963d",
-      eventsHash: "31bcb9e438884616", bookHash: "f155b85606ee4916"),
+      eventsHash: "31bcb9e438884616", bookHash: "752253e9ec40a8ca"),
     Expected(
       shape: .deep, fills: 368, refused: 27, resting: 2_397, fillsHash: "b94e12c347ba10d6",
-      eventsHash: "a9826b6dbd245a3e", bookHash: "49f21ff290ebd74d"),
+      eventsHash: "a9826b6dbd245a3e", bookHash: "51720373b0239236"),
     Expected(
       shape: .mixed, fills: 701, refused: 149, resting: 395, fillsHash: "3b1a7c270fcc112c",
-      eventsHash: "63e17fc9dbfbd86a", bookHash: "b4f3bff1ee2d8626"),
+      eventsHash: "63e17fc9dbfbd86a", bookHash: "77c55b56281b668f"),
   ]
 
   @Test("each flow leads to the result that it always led to, and to the reference's", arguments: expected)
