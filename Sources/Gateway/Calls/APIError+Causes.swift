@@ -59,6 +59,8 @@ extension APIError {
   init(reading error: ClientError) {
     switch error {
     case .requestRefused(let refusal) where refusal.cause == .timedOut: self = .timeout
+    // A preview fails as its order would.
+    case .requestRefused(let refusal) where Reconciliation.isRefusal(refusal): self = .refused(refusal)
     // The text says what history the node lacks.
     case .requestRefused(let refusal):
       self = APIError(503, -1001, "The node cannot answer: \(refusal.text).")

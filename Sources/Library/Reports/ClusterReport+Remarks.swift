@@ -5,13 +5,18 @@ extension ClusterReport {
     "the cluster was restored and may lack withdrawals that were paid out; new withdrawals, payments and funded "
     + "markets wait for `rialto funds reconcile`"
 
+  /// A reconciliation is final, so one node that knows it outweighs those that lag.
+  var awaitsReconciliationOfRestore: Bool {
+    let ready = nodes.compactMap(\.reading?.status).filter(\.ready)
+    return !ready.isEmpty && ready.allSatisfy { $0.awaitsReconciliation && $0.payoutLock == nil }
+  }
+
   /// The problems that the verdict leaves out, and their remedies, a sentence each; the worst first.
   package var remarks: [String] {
     let state = verdict.state
     // Nothing else is of use then, least of all the advice to wait.
     guard state?.reason != .lostDisks, state?.reason != .replaced else { return [] }
     let statuses = nodes.compactMap(\.reading?.status)
-    let isRestored = statuses.contains { $0.awaitsReconciliation && $0.ready && $0.payoutLock == nil }
     // The other side of an injected cut may not have been asked. The verdict explains its absence.
     let cut: [String] = state?.reason == .injected ? statuses.flatMap(\.cutFrom) : []
     let named = state?.kind == .locked ? [] : state?.nodes ?? []
@@ -21,7 +26,7 @@ extension ClusterReport {
     let unready = statuses.filter { $0.isOutOfService && $0.serves && !$0.isAboutToWrite && !named.contains($0.name) }
     let reasons = unready.map { "\($0.name): \($0.notReadyReason ?? "")" }
     let cuts = state?.kind == .partitioned ? [] : injectedCuts
-    let lock = isRestored ? [Self.restoreLock] : []
+    let lock = awaitsReconciliationOfRestore && state?.reason != .payouts ? [Self.restoreLock] : []
     return [lock, absences, cuts, reasons, writers?.remarks ?? [], NodeStatus.warnings(of: statuses)].flatMap(\.self)
   }
 

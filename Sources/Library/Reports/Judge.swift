@@ -54,7 +54,7 @@ struct Judge {
 
   private func state(besides incidents: [Incident]) -> ClusterVerdict? {
     var rules: [() -> ClusterVerdict?] = [
-      { undecided(besides: incidents) }, diskOutage, partition, unreachable, noOrigins,
+      { undecided(besides: incidents) }, diskOutage, partition, unreachable, noOrigins, restoreLock,
     ]
     // A wrong node is out of service too, which its incident explains.
     if !incidents.contains(where: \.isOpen) { rules += [outOfService, lagging, uncompared] }
@@ -127,6 +127,17 @@ struct Judge {
     (verdict.impact, verdict.effect) = (.locked, "withdrawals, payments and orders in funded markets are refused")
     verdict.step = .reconcile
     verdict.next = "record the withdrawals that were paid out, then run `rialto funds reconcile`"
+    return verdict
+  }
+
+  private func restoreLock() -> ClusterVerdict? {
+    guard report.awaitsReconciliationOfRestore else { return nil }
+    var verdict = ClusterVerdict(.locked, .payouts, nodes: names { $1.awaitsReconciliation })
+    verdict.summary = "the cluster was restored, and funds are locked"
+    verdict.cause = "the copy may lack withdrawals that were paid out"
+    (verdict.impact, verdict.effect) = (.locked, "withdrawals, payments and orders in funded markets are refused")
+    verdict.step = .reconcile
+    verdict.next = "repeat the transfers that the copy lacks, then run `rialto funds reconcile`"
     return verdict
   }
 

@@ -183,6 +183,14 @@ def expect_fills(release: Release, count: int) -> None:
     assert len(exports.pop().splitlines()) == count, "the nodes have fills that no account has"
 
 
+def is_reconciled(release: Release) -> bool:
+    try:
+        release.rialto("funds", "reconcile")
+    except AssertionError:
+        return False
+    return True
+
+
 def back_up_and_restore(release: Release, flow: Flow, cluster: str, fills: int) -> None:
     began = time.monotonic()
     release.kubectl("create", "job", "backup", f"--from=cronjob/{release.name}-backup-daily")
@@ -190,6 +198,7 @@ def back_up_and_restore(release: Release, flow: Flow, cluster: str, fills: int) 
     release.helm("uninstall")
     restored = Release("restored", release.namespace, release.chart, release.values)
     restored.install("--set=restore.claim=backups,restore.path=daily.rialto")
+    wait_for("the funds are reconciled", lambda: is_reconciled(restored))
     founded = restored.wait_for_members(3)
     assert founded != cluster, "the restored cluster has the old id"
     expect_fills(restored, fills)

@@ -83,6 +83,7 @@ import Wire
     let source = Self.withBackups.contains(name) ? "backup" : "n1"
     _ = try await cluster.succeed(["restore", source, "--data", "restored", "--name", "restored"])
     try await cluster.running(["restored"], genesis: "restored/genesis.json") { servers in
+      try await cluster.confirmAdminKeys(at: servers[0])
       try await cluster.expectRecordedAnswers(at: servers[0])
       try await cluster.expectRecordedKeys(at: servers[0])
       try await cluster.trade(at: servers[0])
@@ -196,6 +197,14 @@ private struct RecordedCluster {
       }
     } catch let error as TimedOut {
       throw TimedOut(description: "\(error.description): \(errors)")
+    }
+  }
+
+  func confirmAdminKeys(at server: NodeServer) async throws {
+    guard facts.secure else { return }
+    let listed = try await ask("account list --json", at: [server], key: "restored/key").json()["keys"]
+    for key in listed as? [[String: Any]] ?? [] where key["confirmed"] as? Bool == false {
+      _ = try await ask("account confirm \(key["key"] as? String ?? "")", at: [server], key: "restored/key")
     }
   }
 

@@ -90,7 +90,8 @@ import Testing
     }
 
     let restored = try await succeed("restore @n1 --data @new --name n1 --json").json()
-    #expect(restored["first_origin"] as? Int == 2_000)
+    let origin = try #require(restored["first_origin"] as? Int)
+    #expect((1_003...5_010).contains(origin))
     let new = try await start("new")
     try await waitUntilReady(new.address)
     #expect(try await state(new.address) == before)
@@ -103,7 +104,7 @@ import Testing
     #expect(early.code == 1 && (early.output + early.errors).contains("rialto funds reconcile"), "\(early)")
     try await succeed("funds reconcile", to: joiner.address)
     let placed = try await succeed("order place buy 1 --price 100 --account 7 --wait-final 60s", to: joiner.address)
-    #expect(placed.output.contains("2001-"), "\(placed)")
+    #expect(placed.output.contains("\(origin + 1)-"), "\(placed)")
     try await succeed("status --cluster", to: new.address)
 
     let returned = try await start("n3", ["--genesis", path("genesis.json"), "--peer", new.address])
@@ -316,6 +317,40 @@ import Testing
     #expect(try await run("restore @backup --data @new").code == 2)
     #expect(try await run("restore @n1 --data @n1").code == 2)
     #expect(try Data(contentsOf: URL(fileURLWithPath: path("new/key"))) == key)
+  }
+
+  @Test func theLockShowsWhereverABotOrAScriptAsks() async throws {
+    let old = try await startCluster()
+    try await succeed("backup @backup", to: old[0].address)
+    for node in old { node.process.signal(SIGKILL) }
+    try await succeed("restore @backup --data @new")
+    let new = try await start("new", ["--demo", "--http", "127.0.0.1:0"])
+    try await waitUntilReady(new.address)
+    let http = try #require(try new.process.output.jsonLines().first?["http"] as? String)
+    let bot = HTTPTrader(address: try #require(Address(http)))
+    let terms = "symbol=BTC-USD&side=BUY&type=LIMIT&timeInForce=GTC&quantity=1&price=100"
+    for isLocked in [true, false] {
+      let account = try await eventually("the gateway answers") { () -> HTTPTrader.Reply? in
+        let reply = try await bot.ask("GET", "account", as: 7)
+        return reply.status == 200 ? reply : nil
+      }
+      #expect(account.description.contains(#""canTrade":\#(!isLocked)"#), "\(account)")
+      let test = try await bot.ask("POST", "order/test", terms, as: 7)
+      #expect(test["code"] == (isLocked ? "-2010" : ""), "\(test)")
+      let status = try await run("status --cluster --json", to: new.address)
+      let verdict = try status.json()["verdict"] as? [String: Any]
+      #expect(status.code == (isLocked ? 1 : 0) && verdict?["kind"] as? String == (isLocked ? "locked" : "good"))
+      if isLocked { try await succeed("funds reconcile", to: new.address) }
+    }
+  }
+
+  @Test func twoRestoresOfOneCopyDrawTheirOrigins() async throws {
+    _ = try await unpack("0d73651")
+    var origins: Set<Int?> = []
+    for name in ["a", "b", "c"] where origins.count < 2 {
+      origins.insert(try await succeed("restore @n1 --data @\(name) --json").json()["first_origin"] as? Int)
+    }
+    #expect(origins.count == 2)
   }
 
   @Test func aRestoreWarnsThatRemovedKeysAreValidAgain() async throws {

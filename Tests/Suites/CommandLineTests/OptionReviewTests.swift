@@ -28,7 +28,7 @@ import Testing
     "instrument set": "A-B --status cancel-only", "funds deposit": "1 A --id a --account 7",
     "funds withdraw": "1 A --id a --account 7", "funds transfer": "1 A --id a --to-account 9", "funds show": "",
     "funds history": "", "funds statement": "", "funds audit": "", "funds reconcile": "", "funds retention": "365d",
-    "account add": "a --account 7", "account list": "", "account remove": "a",
+    "account add": "a --account 7", "account list": "", "account remove": "a", "account confirm": "a",
     "account limit": "--account 7 --sockets 1", "account set": "--account 7 --frozen yes",
     "account show": "--account 7", "key": "d", "genesis": "--member a=b", "invite": "--name a", "leave": "",
     "expel": "a", "backup": "f", "restore": "f --data d", "export": "fills --data d", "client-ids": "--max 100000",

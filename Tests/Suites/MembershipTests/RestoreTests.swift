@@ -50,6 +50,18 @@ import Testing
     #expect(restored(genesis, from: ViewValue(genesis: genesis), by: 3, origin: origin) == nil)
   }
 
+  @Test func tradeIDsJumpAtEachRestoreAndLeadBackToTheirFills() {
+    var ids = TradeIDs()
+    // The last copy is of a node that had not caught up with the restore before it, and its clock is behind.
+    for (fills, milliseconds) in [(2, 1), (5, 2), (4, 0)] as [(UInt64, UInt64)] {
+      ids = TradeIDs(ids.jumps + [ids.jump(after: fills, at: Stamp(milliseconds: milliseconds))])
+    }
+    let all = (1...UInt64(6)).map { ids.id(of: $0) }
+    #expect(all == [1, 2, 1_000, 1_001, 1_003, 1_004])
+    for id in 1...UInt64(1_004) { #expect(Int(ids.number(from: id)) == 1 + all.count { $0 < id }) }
+    #expect(ids.position(after: 2) == 999 && ids.number(from: 0) == 0)
+  }
+
   @Test func aDiskBelongsToOneOfTheClustersThatShareItsLog() throws {
     let genesis = try founded()
     let first = Decision(genesis: genesis)

@@ -37,7 +37,7 @@ struct AccountCommand: ParsableCommand {
       Exit codes: 0 done (in a cluster: a majority of the members has the change on disk); 1 done, but at fewer \
       members than a majority; 2 error.
       """,
-    subcommands: [Add.self, List.self, Remove.self, Limit.self, SetTerms.self, Show.self])
+    subcommands: [Add.self, List.self, Remove.self, Confirm.self, Limit.self, SetTerms.self, Show.self])
 
   struct Common: ParsableArguments, ReviewsOptions {
     @OptionGroup var member: MemberOptions
@@ -78,12 +78,15 @@ struct AccountCommand: ParsableCommand {
         [("key", .left), ("account", .right), ("scopes", .left), ("limits", .left)] + further.map { ($0, .left) })
       var objects: [JSONLine] = []
       for key in keys {
-        let scopes = key.scopes.words.joined(separator: " ")
+        let scopes = key.scopes.words.joined(separator: " ") + (key.isConfirmed ? "" : " (unconfirmed)")
         var cells = [key.key, "\(key.account)", scopes, key.limits.text ?? "-"]
         if long { cells += [key.kind, key.fingerprint] }
         table.add(cells + (hasComments ? [key.comment ?? ""] : []))
         var object = key.json
-        if file == nil { object.add("comment", key.comment) }
+        if file == nil {
+          object.add("comment", key.comment)
+          object.add("confirmed", key.isConfirmed)
+        }
         objects.append(object)
       }
       Output.result(asJSON: common.json, JSONLine(["keys": objects]), keys.isEmpty ? ["no keys"] : table.lines)
@@ -113,7 +116,8 @@ struct AccountCommand: ParsableCommand {
 
     private func removeFromCluster() async throws {
       let cluster = try await ClusterKeys(common.member)
-      let keys = try await cluster.read().keys(andOfFile: [])
+      let shared = try await cluster.read()
+      let keys = shared.keys(andOfFile: []) + shared.unconfirmed
       let outcome: KeyOutcome
       do {
         // The list lacks removed keys. Removing such a key again shows how far the removal has spread.
@@ -138,6 +142,34 @@ struct AccountCommand: ParsableCommand {
       return CommandError(
         "\(common.keys ?? "the cluster") has \(count == 0 ? "no such key" : "\(count) keys with that label")",
         advice: "Give a key that `rialto account list` shows." + file)
+    }
+  }
+
+  struct Confirm: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+      commandName: "confirm", abstract: "Give an admin key its rights back after a restore.",
+      discussion: """
+        A copy cannot know which keys were removed after it was taken. So its admin keys do nothing in the restored \
+        cluster, until you confirm each one. This command needs a node's key or the cluster secret.
+
+        Example:
+          rialto account confirm treasury --data n1
+        """)
+
+    @Argument(help: "The key, or its label if that is unique.") var key: String
+    @OptionGroup var member: MemberOptions
+    @Flag(help: "Print the result as one JSON object on one line.") var json = false
+
+    func run() async throws {
+      let cluster = try await ClusterKeys(member)
+      let found = try await cluster.read().listed.filter { $0.scopes == .admin && ($0.key == key || $0.label == key) }
+      guard found.count == 1 else {
+        throw CommandError(
+          "the cluster has \(found.isEmpty ? "no such admin key" : "\(found.count) admin keys with that label")",
+          advice: "Give a key that `rialto account list` shows.")
+      }
+      let outcome = try await cluster.change(.confirm(key: found[0].key))
+      try outcome.report("confirmed the key", asJSON: json, JSONLine(["confirmed": true]), [])
     }
   }
 

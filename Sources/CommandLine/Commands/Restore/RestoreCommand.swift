@@ -8,6 +8,8 @@ import Membership
 import OperatorCommands
 import Provisioning
 import RialtoClient
+import Server
+import Storage
 
 struct RestoreCommand: ParsableCommand, ReviewsOptions {
   static let configuration = CommandConfiguration(
@@ -19,8 +21,9 @@ struct RestoreCommand: ParsableCommand, ReviewsOptions {
 
       The new cluster has a new id, so it refuses nodes of the old cluster, and their node keys have no rights. Stop \
       the old nodes first: a majority of them would continue to trade. Withdrawals, payments and funded markets wait \
-      until you run `rialto funds reconcile`. Everything that happened after the copy was taken is lost, including \
-      cancels, so an order that was cancelled later is open again.
+      until you run `rialto funds reconcile`, and each admin key waits for `rialto account confirm`. Everything that \
+      happened after the copy was taken is lost, including cancels, so an order that was cancelled later is open \
+      again. New trades and orders do not get the ids of lost ones.
 
       The source stays unchanged. It is verified first, and no node starts in NEW until the restore has finished.
 
@@ -41,8 +44,8 @@ struct RestoreCommand: ParsableCommand, ReviewsOptions {
     help: ArgumentHelp(
       """
       The origin number of the new cluster's first node, which is the first part of new order ids. It must be above \
-      every origin that was used since the copy was taken, including origins of an earlier restore. (default: at least \
-      1,000 above the origins in the copy)
+      every origin that was used since the copy was taken, including origins of an earlier restore. (default: a \
+      random one, 1,000 to 5,000 above the origins in the copy)
       """, valueName: "origin"))
   var firstOrigin: Int?
   @Flag(
@@ -71,11 +74,9 @@ struct RestoreCommand: ParsableCommand, ReviewsOptions {
     defer { lock.release() }
     do {
       let (summary, founding) = try restore(into: target.work)
+      let keys = try Backup.suspendAdminKeys(in: target.work)
       try target.finish()
-      let hasKeys = target.hasAccountKeys
-      Output.result(
-        asJSON: json, line(summary, founding, hasKeys: hasKeys, .now - start),
-        lines(summary, founding, hasKeys: hasKeys))
+      Output.result(asJSON: json, line(summary, founding, keys, .now - start), lines(summary, founding, keys))
     } catch {
       target.abandon()
       guard let error = error as? BackupError, error.isDamage else { throw error }
@@ -87,11 +88,12 @@ struct RestoreCommand: ParsableCommand, ReviewsOptions {
     let earlier = DataDirectory.isDirectory(source) ? try DataDirectory.genesis(genesis, near: source) : nil
     let summary = try Backup.unpackShowingProgress(source, into: work, genesis: earlier, dropsDamagedKeys: unverified)
     let key = try KeyFile.loadOrCreate(work + "/key")
-    let warning = try verify(work, summary.genesis)
+    let (fills, warning) = try verify(work, summary.genesis)
     let file = try NodeFile(work, genesis: summary.genesis)
     defer { file.store.close() }
     let founding = try Refounding(
       file, of: summary.genesis, key: key.publicKey, name: name ?? NodeName.ofHost, firstOrigin: firstOrigin,
+      fills: max(fills, file.store.counts().fills),
       now: Stamp(milliseconds: UInt64(Date().timeIntervalSince1970 * 1_000)))
     file.store.close()
     try founding.rewrite(work, founder: key, token: .random())
@@ -101,8 +103,8 @@ struct RestoreCommand: ParsableCommand, ReviewsOptions {
   }
 
   /// Leaves a sound file in `work`. Nobody could join a node whose log has a hole, so `--unverified` drops that part.
-  /// - Returns: a warning if it did, or if forgotten transfers are damaged.
-  private func verify(_ work: String, _ genesis: Genesis) throws -> String? {
+  /// - Returns: the number of final fills, and a warning if it did that, or if forgotten transfers are damaged.
+  private func verify(_ work: String, _ genesis: Genesis) throws -> (fills: UInt64, warning: String?) {
     var options = Verification.Options()
     options.threads = ProcessInfo.processInfo.activeProcessorCount
     let file = try NodeFile(work, genesis: genesis)
@@ -111,9 +113,10 @@ struct RestoreCommand: ParsableCommand, ReviewsOptions {
     func isFatal(_ damage: Damage) -> Bool {
       !unverified || damage.kind != .forgottenTransfers && !damage.isMajorityClaim
     }
-    let damages = try Verification.runShowingProgress(file, options).damages
-    guard let damage = damages.first(where: isFatal) else {
-      return damages.first.map { "warning: \(source) is \($0.isMajorityClaim ? "outvoted" : "damaged"): \($0.text)" }
+    var report = try Verification.runShowingProgress(file, options)
+    guard let damage = report.damages.first(where: isFatal) else {
+      let flaw = report.damages.first.map { "\($0.isMajorityClaim ? "outvoted" : "damaged"): \($0.text)" }
+      return (report.counts.fills, flaw.map { "warning: \(source) is \($0)" })
     }
     func refusal(_ text: String, _ more: String = "") -> any Error {
       ExitCode.notGood(
@@ -127,41 +130,56 @@ struct RestoreCommand: ParsableCommand, ReviewsOptions {
     let time = EntryText.time(snapshot.lastStamp)
     let rest = try NodeFile(work, genesis: genesis)
     defer { rest.store.close() }
-    if let later = try Verification.runShowingProgress(rest, options).damages.first(where: isFatal) {
+    report = try Verification.runShowingProgress(rest, options)
+    if let later = report.damages.first(where: isFatal) {
       throw refusal("\(later.text); its newest intact snapshot, of \(time), does not cover that")
     }
-    return "warning: \(source) is damaged: \(damage.text). The log before its snapshot of \(time) is left out; the "
+    let warning =
+      "warning: \(source) is damaged: \(damage.text). The log before its snapshot of \(time) is left out; the "
       + "orders and fills until then are kept, unverified"
+    return (report.counts.fills, warning)
   }
 
   // MARK: Output
 
-  private func lines(_ summary: BackupSummary, _ founding: Refounding, hasKeys: Bool) -> [String] {
+  private func lines(_ summary: BackupSummary, _ founding: Refounding, _ keys: SharedKeys) -> [String] {
     let restore = founding.restore
-    let later = "\(founding.laterEntries.counted("entry")) up to \(EntryText.time(founding.newestStamp))"
+    var lines = summary.lines
+    if founding.laterEntries > 0 {
+      lines.append(
+        "also kept: \(founding.laterEntries.counted("entry")) up to \(EntryText.time(founding.newestStamp)), which the "
+          + "copy did not know to be final; other nodes' may be missing among them, so their trades get new ids")
+    }
+    lines.append("restored as cluster \(founding.genesis.clusterID.prefix(12)), with the one member \(restore.name)")
+    if let jump = restore.jump {
+      lines.append(
+        "new order ids begin at \(restore.origin)-1, and trade ids at \(jump.firstID), with fill \(jump.fills + 1)")
+    }
+    if keys.validKeyCount > 0 {
+      lines.append(
+        "warning: customers' keys that were removed since the copy are valid again; check `rialto account list` "
+          + "before clients can connect")
+    }
+    if !keys.unconfirmed.isEmpty {
+      lines.append(
+        "suspended: \(keys.unconfirmed.count.counted("admin key")); confirm each that you still trust with "
+          + "`rialto account confirm NAME`")
+    }
     let start = "`rialto node --data \(data.quotedForShell)" + (summary.isSecure ? "`" : " --secure` (or --insecure)")
-    return summary.lines
-      + [
-        founding.laterEntries == 0
-          ? nil
-          : "also kept: \(later), which the copy did not know to be final; other nodes' may be missing among them",
-        "restored as cluster \(founding.genesis.clusterID.prefix(12)), with the one member \(restore.name); new "
-          + "order ids begin at \(restore.origin)-1",
-        hasKeys
-          ? "warning: account keys that were removed since the copy are valid again; check `rialto account list` "
-            + "before clients can connect" : nil,
-        "if the old cluster was restored before, from any copy, those ids may be taken: see --first-origin",
-        "next: start it with \(start), let empty nodes join, and run `rialto funds reconcile`",
-      ].compactMap(\.self)
+    return lines + ["next: start it with \(start), let empty nodes join, and run `rialto funds reconcile`"]
   }
 
-  private func line(_ summary: BackupSummary, _ founding: Refounding, hasKeys: Bool, _ duration: Duration) -> JSONLine {
+  private func line(_ summary: BackupSummary, _ founding: Refounding, _ keys: SharedKeys, _ time: Duration) -> JSONLine
+  {
     var line = JSONLine([
       "cluster": founding.genesis.clusterID.description, "name": founding.restore.name,
-      "first_origin": founding.restore.origin.value, "later_entries": founding.laterEntries, "account_keys": hasKeys,
-      "source": summary.json,
+      "first_origin": founding.restore.origin.value, "later_entries": founding.laterEntries,
+      "account_keys": keys.count > 0, "source": summary.json,
     ])
-    line.add("seconds", duration)
+    line.add("first_trade_id", founding.restore.jump?.firstID)
+    line.add("first_fill", founding.restore.jump.map { $0.fills + 1 })
+    line.add("unconfirmed_keys", keys.unconfirmed.count)
+    line.add("seconds", time)
     return line
   }
 }

@@ -1,4 +1,3 @@
-import Backups
 import CommandSupport
 import Foundation
 import Provisioning
@@ -19,7 +18,6 @@ struct RestoreTarget {
 
   var work: String { path + "/" + Self.workName }
   var isInterrupted: Bool { exists(work) }
-  var hasAccountKeys: Bool { Backup.hasAccountKeys(in: path) }
 
   /// Locks the directory, and removes what an interrupted restore has left in it.
   /// - Returns: the lock, which also keeps a node from starting.

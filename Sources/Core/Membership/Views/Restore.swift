@@ -23,16 +23,20 @@ public struct Restore: Hashable, Sendable {
   public let completeThrough: Stamp
   /// The earlier cluster's entries have timestamps up to this one, and the new cluster's have later ones.
   public let floor: Stamp
+  /// Nil if a release before 0.8.0 has restored the cluster. It is not in this record's own bytes.
+  package var jump: TradeIDs.Jump?
 
   public init(publicKey: PublicKey, name: String, origin: OriginIndex, completeThrough: Stamp, floor: Stamp) {
     (self.publicKey, self.name, self.origin) = (publicKey, name, origin)
     (self.completeThrough, self.floor) = (completeThrough, floor)
   }
 
-  /// `SHA-256("rialto.restore.1" ‖ the id before ‖ public key ‖ name prefixed ‖ origin varint ‖ both stamps)`.
+  /// `SHA-256("rialto.restore.1" ‖ the id before ‖ key ‖ name prefixed ‖ origin varint ‖ both stamps ‖ jump)`.
+  /// A release that does not know the jump derives another id, so it cannot join.
   func clusterID(after previous: Hash256) -> Hash256 {
     var writer = ByteWriter(signing: "rialto.restore.1", cluster: previous)
     writer.writeFields(self)
+    jump?.write(to: &writer)
     return SHA256().hash(writer.bytes)
   }
 }

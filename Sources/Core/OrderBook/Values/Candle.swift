@@ -17,8 +17,8 @@ package struct Candle: Hashable, Sendable, ByteRecord {
   package private(set) var boughtLots: UInt128 = 0
   package private(set) var boughtValue: UInt128 = 0
   /// Numbers of the first and the last trade.
-  package private(set) var first: UInt64 = 0
-  package private(set) var last: UInt64 = 0
+  package var first: UInt64 = 0
+  package var last: UInt64 = 0
   package private(set) var count = 0
 
   package init(_ trade: StoredFill, period: UInt64) {

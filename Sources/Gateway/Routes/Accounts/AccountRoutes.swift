@@ -4,6 +4,8 @@ actor AccountRoutes: LoopActor {
   private let freshness: Freshness
   private let credit: CreditCheck
   private let marketData: MarketData
+  /// When the node last said that funds are not locked.
+  private var unlockedAt: Int64?
   nonisolated var executor: LoopExecutor { sessions.executor }
 
   init(_ sessions: AccountSessions, _ freshness: Freshness, _ credit: CreditCheck, _ marketData: MarketData) {
@@ -18,6 +20,7 @@ actor AccountRoutes: LoopActor {
     let funds = try await sessions.ask(account) { try await $0.funds() }
     let terms = try await sessions.conditions(of: account).usage.terms
     marketData.catalog.add(ledgerAssets: funds.balances.map(\.asset))
+    let isLocked = try await areFundsLocked(for: account)
     let session =
       marketData.catalog.assets.onCredit.isEmpty
       ? try await sessions.session(account) : try await credit.sessionWithBalances(account)
@@ -29,8 +32,8 @@ actor AccountRoutes: LoopActor {
     let scopes = call.account?.scopes ?? []
     return JSON.object { json in
       marketData.catalog.markets.writeHighestCommissions(under: terms, to: &json)
-      json["canTrade"] = !terms.isFrozen && scopes.allows(.orders)
-      json["canWithdraw"] = !terms.isFrozen && scopes.contains(.admin)
+      json["canTrade"] = !isLocked && !terms.isFrozen && scopes.allows(.orders)
+      json["canWithdraw"] = !isLocked && !terms.isFrozen && scopes.contains(.admin)
       json["canDeposit"] = scopes.contains(.admin)
       json["brokered"] = false
       json["requireSelfTradePrevention"] = false
@@ -49,6 +52,16 @@ actor AccountRoutes: LoopActor {
         json["accountText"] = account.description
       }
     }
+  }
+
+  /// Whether the cluster awaits a reconciliation. A status is costly, so a "no" holds for a second.
+  private func areFundsLocked(for account: AccountID) async throws(APIError) -> Bool {
+    if marketData.catalog.assets.inLedger.isEmpty { return false }
+    let now = Uptime.milliseconds
+    if let unlockedAt, now - unlockedAt < 1_000 { return false }
+    let status = try await sessions.ask(account) { try await $0.briefStatus() }
+    unlockedAt = status.awaitsReconciliation ? nil : now
+    return status.awaitsReconciliation
   }
 
   /// One for every asset, ascending.

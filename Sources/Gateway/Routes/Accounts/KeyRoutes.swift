@@ -143,6 +143,7 @@ extension ListedKey {
     json.array("scopes") { for word in scopes.words { $0.element(word) } }
     json["kind"] = kind
     json["comment"] = comment
+    if !isConfirmed { json["unconfirmed"] = true }
     json[time: "createTime"] = addedMilliseconds
     let named: [(StaticString, Int?)] = [
       ("ordersPerSecond", limits.ordersPerSecond), ("openOrders", limits.openOrders), ("sockets", limits.sockets),

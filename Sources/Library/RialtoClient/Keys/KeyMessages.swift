@@ -39,6 +39,8 @@ package enum KeyRequest: Equatable, Sendable, ByteMessage {
   case changes(after: UInt64, waits: Bool)
   /// 6. The answer is a `KeyPage` without removals.
   case inForce(after: UInt64)
+  /// 8. The answer is a `KeyOutcome`.
+  case confirm(key: String)
 
   fileprivate static let seededKind: UInt8 = 7
 
@@ -55,6 +57,7 @@ package enum KeyRequest: Equatable, Sendable, ByteMessage {
     case .limit(let account, let limits): writer.writeKind(3, account.value, limits)
     case .changes(let serial, let waits): writer.writeKind(4, serial, waits)
     case .inForce(let serial): writer.writeKind(6, serial)
+    case .confirm(let key): writer.writeKind(8, key)
     }
   }
 
@@ -82,6 +85,7 @@ package enum KeyRequest: Equatable, Sendable, ByteMessage {
     case 3: self = try .limit(AccountID(reader.readVarint("account")), reader.readList("limits", max: limitsMax))
     case 4: self = try .changes(after: reader.readField(), waits: reader.readField())
     case 6: self = try .inForce(after: reader.readField())
+    case 8: self = try .confirm(key: reader.readWord("key", max: AccountKey.nameBytesMax))
     default: throw .invalid(field: "kind")
     }
   }
@@ -97,7 +101,7 @@ package enum KeyRequest: Equatable, Sendable, ByteMessage {
       }
       let wrong = limits.first { !(1...LimitChange.valueMax).contains($0.value ?? 1) }
       return wrong.map { ("\($0.kind)", "must be between 1 and \(LimitChange.valueMax.grouped)") }
-    case .remove(let key, _):
+    case .remove(let key, _), .confirm(let key):
       let isWord = (1...AccountKey.nameBytesMax).contains(key.utf8.count) && key.utf8.allSatisfy { $0 > 32 && $0 < 127 }
       return isWord ? nil : ("key", "must be a key as the list of keys shows it")
     case .limit, .changes, .inForce: return nil

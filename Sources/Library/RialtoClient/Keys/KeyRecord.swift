@@ -5,10 +5,13 @@
 /// 2 · key
 /// 3 · account · limit u8 · value, or 0 for none · version
 /// 4 · key · public key in DER · account · scopes u8 · comment · version
+/// 5 and 6: as 1 and 4, for an unconfirmed key
 /// ```
 package enum KeyRecord: Hashable, Sendable, ByteMessage {
   /// The key has no limits: they belong to its account.
   indirect case key(AccountKey, comment: String, version: UInt64)
+  /// An admin key from before a restore. It has no rights, and overrides the `key` of the same version.
+  indirect case unconfirmed(AccountKey, comment: String, version: UInt64)
   case removal(key: String)
   case limit(AccountID, LimitChange, version: UInt64)
 
@@ -23,19 +26,20 @@ package enum KeyRecord: Hashable, Sendable, ByteMessage {
 
   package var subject: Subject {
     switch self {
-    case .key(let key, _, _): .key(key.key)
+    case .key(let key, _, _), .unconfirmed(let key, _, _): .key(key.key)
     case .removal(let name): .key(name)
     case .limit(let account, let change, _): .limit(account, change.kind)
     }
   }
 
   package var isKey: Bool { if case .key = self { true } else { false } }
+  package var isUnconfirmed: Bool { if case .unconfirmed = self { true } else { false } }
   package var isRemoval: Bool { if case .removal = self { true } else { false } }
 
   /// Milliseconds since 1970, or later if the record replaces one from the future.
   var version: UInt64 {
     switch self {
-    case .key(_, _, let version), .limit(_, _, let version): version
+    case .key(_, _, let version), .unconfirmed(_, _, let version), .limit(_, _, let version): version
     case .removal: .max
     }
   }
@@ -49,8 +53,9 @@ package enum KeyRecord: Hashable, Sendable, ByteMessage {
 
   package func write(to writer: inout ByteWriter) {
     switch self {
-    case .key(let key, let comment, let version):
-      writer.write(UInt8(key.publicKey == nil ? 1 : 4))
+    case .key(let key, let comment, let version), .unconfirmed(let key, let comment, let version):
+      let kinds: (secret: UInt8, publicKey: UInt8) = isKey ? (1, 4) : (5, 6)
+      writer.write(key.publicKey == nil ? kinds.secret : kinds.publicKey)
       writer.writeText(key.key)
       writer.writePrefixed(key.publicKey?.der ?? key.secret)
       writer.writeVarint(key.account.value)
@@ -63,8 +68,9 @@ package enum KeyRecord: Hashable, Sendable, ByteMessage {
   }
 
   package init(from reader: inout ByteReader) throws(CodecError) {
-    switch try reader.readByte("kind of record") {
-    case 1:
+    let kind = try reader.readByte("kind of record")
+    switch kind {
+    case 1, 5:
       let key = AccountKey(
         key: try reader.readWord("key", max: AccountKey.nameBytesMax),
         secret: Array(try reader.readWord("secret", max: Self.secretBytesMax).utf8),
@@ -72,12 +78,15 @@ package enum KeyRecord: Hashable, Sendable, ByteMessage {
       self = try .key(key, comment: reader.readText("comment", max: Self.commentBytesMax), version: reader.readField())
     case 2: self = .removal(key: try reader.readWord("key", max: AccountKey.nameBytesMax))
     case 3: self = try .limit(AccountID(reader.readVarint("account")), reader.readField(), version: reader.readField())
-    case 4:
+    case 4, 6:
       let key = try AccountKey(
         key: reader.readWord("key", max: AccountKey.nameBytesMax), publicKey: reader.readAccountPublicKey(),
         account: AccountID(reader.readVarint("account")), scopes: reader.readScopes())
       self = try .key(key, comment: reader.readText("comment", max: Self.commentBytesMax), version: reader.readField())
     default: throw .invalid(field: "kind of record")
+    }
+    if kind >= 5, case .key(let key, let comment, let version) = self {
+      self = .unconfirmed(key, comment: comment, version: version)
     }
   }
 }

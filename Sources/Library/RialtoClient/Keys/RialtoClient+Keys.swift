@@ -14,6 +14,8 @@ public struct ListedKey: Hashable, Sendable {
   public let comment: String?
   /// When the key was added, in milliseconds since 1970.
   public let addedMilliseconds: UInt64
+  /// False for an admin key from before a restore. It has no rights until `rialto account confirm`.
+  public private(set) var isConfirmed = true
 
   package init(_ whole: AccountKey, comment: String = "", addedMilliseconds: UInt64 = 0) {
     (key, label, fingerprint) = (whole.key, whole.label, whole.fingerprint)
@@ -23,9 +25,13 @@ public struct ListedKey: Hashable, Sendable {
   }
 
   init?(_ record: KeyRecord, limits: (AccountID) -> AccountLimits) {
-    guard case .key(var key, let comment, let version) = record else { return nil }
-    key.limits = limits(key.account)
-    self.init(key, comment: comment, addedMilliseconds: version)
+    switch record {
+    case .key(var key, let comment, let version), .unconfirmed(var key, let comment, let version):
+      key.limits = limits(key.account)
+      self.init(key, comment: comment, addedMilliseconds: version)
+      isConfirmed = record.isKey
+    case .removal, .limit: return nil
+    }
   }
 }
 

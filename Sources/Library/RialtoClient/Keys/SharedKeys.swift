@@ -27,10 +27,14 @@ package struct SharedKeys: Sendable {
   /// Valid keys, removed keys and limits.
   package var count: Int { records.count + removals.count }
 
-  /// The valid keys and the limits, in the order of their latest change.
+  /// All records but the removals, in the order of their latest change.
   package var inForce: [KeyRecord] { history.compactMap(\.record) }
 
-  /// The valid keys, ascending by account and name.
+  package var unconfirmed: [AccountKey] {
+    inForce.compactMap { if case .unconfirmed(let key, _, _) = $0 { key } else { nil } }
+  }
+
+  /// The valid and the unconfirmed keys, ascending by account and name.
   package var listed: [ListedKey] {
     inForce.compactMap { record in ListedKey(record) { limits(of: $0) } }
       .sorted { ($0.account, $0.key) < ($1.account, $1.key) }
@@ -100,6 +104,12 @@ package struct SharedKeys: Sendable {
     let entries = changes.prefix(KeyPage.recordsMax)
     let through = entries.last?.serial ?? serial
     return KeyPage(through: through, isLast: through == serial, records: entries.compactMap(\.record))
+  }
+
+  /// A page without unconfirmed keys, which a gateway of 0.7.0 could not read.
+  package func pageForGateways(after start: UInt64) -> KeyPage {
+    let page = self.page(after: start)
+    return KeyPage(through: page.through, isLast: page.isLast, records: page.records.filter { !$0.isUnconfirmed })
   }
 
   /// A page without removals. It serves a listing; a follower would keep the keys that were removed.

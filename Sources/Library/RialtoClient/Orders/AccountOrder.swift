@@ -65,7 +65,7 @@ public struct AccountOrder: Hashable, Sendable, ByteRecord {
 /// · price signed · quantity · [fee rate, not 0] · [list]
 /// ```
 public struct AccountTrade: Hashable, Sendable, ByteRecord {
-  /// The trade's position in the cluster's execution order, starting at 1.
+  /// The trade's id. Ids count from 1 in the cluster's execution order, and jump ahead at a restore.
   public var number: UInt64
   /// The timestamp of the entry that caused the trade.
   public var stamp: Stamp

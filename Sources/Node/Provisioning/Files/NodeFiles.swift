@@ -84,15 +84,23 @@ public enum GenesisFile {
     struct Restored: Codable {
       var name: String
       var publicKey: String
-      var origin: UInt16
+      /// Only in restores of releases before 0.8.0. Those releases need it, so they cannot start a later restore's
+      /// node, to whose trades they would give other ids.
+      var origin: UInt16?
+      var start: Start?
       /// As text, since JSON tools round large numbers.
       var completeThrough: String
       var floor: String
       enum CodingKeys: String, CodingKey {
-        case name, origin, floor
+        case name, origin, start, floor
         case publicKey = "public_key"
         case completeThrough = "complete_through"
       }
+    }
+    struct Start: Codable {
+      var origin: UInt16
+      var fills: UInt64
+      var trade: String
     }
     var members: [Member]
     var restores: [Restored]?
@@ -136,22 +144,27 @@ public enum GenesisFile {
       throw StartError("\(path): \(error)")
     }
     for restore in file.restores ?? [] {
+      let jump = restore.start.map { TradeIDs.Jump(fills: $0.fills, firstID: UInt64($0.trade) ?? 0) }
       guard let key = PublicKey(hex: restore.publicKey), let stamp = UInt64(restore.completeThrough),
-        let floor = UInt64(restore.floor), restore.name.utf8.count <= Limits.nameBytesMax
+        let floor = UInt64(restore.floor), restore.name.utf8.count <= Limits.nameBytesMax,
+        let first = restore.start?.origin ?? restore.origin, jump?.isValid ?? genesis.tradeIDs.jumps.isEmpty
       else { throw StartError("the member list \(path): \"restores\" is damaged; copy the file from a member") }
-      let origin = OriginIndex(UInt32(restore.origin))
+      let origin = OriginIndex(UInt32(first))
       genesis.restores.append(
         Restore(publicKey: key, name: restore.name, origin: origin, completeThrough: Stamp(stamp), floor: Stamp(floor)))
+      genesis.restores[genesis.restores.count - 1].jump = jump
     }
     return genesis
   }
 
   /// The file's content.
   public static func encode(_ genesis: Genesis) throws -> [UInt8] {
-    let restores = genesis.restores.map {
-      File.Restored(
-        name: $0.name, publicKey: $0.publicKey.description, origin: UInt16($0.origin.value),
-        completeThrough: "\($0.completeThrough.value)", floor: "\($0.floor.value)")
+    let restores = genesis.restores.map { restore -> File.Restored in
+      let origin = UInt16(restore.origin.value)
+      let start = restore.jump.map { File.Start(origin: origin, fills: $0.fills, trade: "\($0.firstID)") }
+      return File.Restored(
+        name: restore.name, publicKey: restore.publicKey.description, origin: start == nil ? origin : nil, start: start,
+        completeThrough: "\(restore.completeThrough.value)", floor: "\(restore.floor.value)")
     }
     let file = File(
       members: genesis.members.map {

@@ -63,6 +63,10 @@ extension Denial {
   package static let plainClient = Denial(.plain, .version, "this node is secure, and needs TLS and a key: \(key)")
   package static let noKey = Denial(.noKey, .badProof, "this node needs a key: \(key)")
   package static let wrongKey = Denial(.wrongKey, .badProof, "this node does not know the key, or the secret is wrong")
+  package static let unconfirmedKey = Denial(
+    .wrongKey, .badProof,
+    "the cluster was restored, so this admin key has no rights until somebody with a node's key or the cluster secret "
+      + "has run `rialto account confirm` for it")
   package static let formerMemberKey = Denial(
     .wrongKey, .badProof, "a former member's key has no rights; use an account key: \(key)")
   package static let publicKey = Denial(

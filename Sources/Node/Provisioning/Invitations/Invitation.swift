@@ -7,7 +7,7 @@ import RialtoClient
 ///
 /// ```
 /// InvitationGrant · flags u8 (1 secure, 2 restored) · founders (public key · name · token u64)… ·
-/// members (public key · address)… · [restored: Restore…]
+/// members (public key · address)… · [restored: Restore… · [the jumps of trade ids of the last restores…]]
 /// ```
 package struct Introduction: Hashable, Sendable {
   package struct Member: Hashable, Sendable {
@@ -51,6 +51,12 @@ extension Introduction: ByteRecord, ByteMessage {
     guard flags & 2 != 0 else { return }
     self.genesis.restores = try field.list(\.genesis.restores, "restores", max: Limits.originsMax)
     try field.require(!self.genesis.restores.isEmpty, "restores")
+    guard field.isReading ? field.reader.remaining > 0 : !self.genesis.tradeIDs.jumps.isEmpty else { return }
+    let jumps = try field.list(\.genesis.tradeIDs.jumps, "jumps", max: self.genesis.restores.count)
+    try field.require(!jumps.isEmpty, "jumps")
+    for (index, jump) in zip(self.genesis.restores.indices.suffix(jumps.count), jumps) {
+      self.genesis.restores[index].jump = jump
+    }
   }
 }
 

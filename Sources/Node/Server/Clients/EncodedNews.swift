@@ -1,4 +1,5 @@
 import EventLog
+import Membership
 import ReadModel
 import RialtoClient
 
@@ -49,6 +50,9 @@ struct EncodedNews {
     @exclusivity(unchecked) fileprivate var writer = ByteWriter()
     @exclusivity(unchecked) fileprivate var written: [(change: Int, event: EncodedEntry.Event)] = []
     @exclusivity(unchecked) fileprivate var summaries: [Summary] = []
+    private let tradeIDs: TradeIDs
+
+    init(_ tradeIDs: TradeIDs = TradeIDs()) { self.tradeIDs = tradeIDs }
 
     /// - Returns: the bytes of the run's events.
     fileprivate func end() -> [UInt8] {
@@ -70,7 +74,8 @@ struct EncodedNews {
         return summaries[step.change].isSentAgain = true
       }
       let symbol = readModel.symbol(of: instrument)
-      guard let event = AccountEvent(step, symbol) else { return }
+      guard var event = AccountEvent(step, symbol) else { return }
+      if let trade = event.trade { event.trade = tradeIDs.shown(trade) }
       let start = writer.count
       event.write(to: &writer)
       written.append((step.change, start..<writer.count))

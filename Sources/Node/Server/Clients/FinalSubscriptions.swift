@@ -1,3 +1,4 @@
+import Membership
 import NIOCore
 import ReadModel
 import Replica
@@ -81,14 +82,16 @@ final class FinalSubscriptions {
     }
     noteIfStale(subscription)
     call.answer(.subscribed)
-    if content == .tape { call.answer(.record(TapeUpdate(through: readModel.state.fills).bytes)) }
+    if content == .tape {
+      call.answer(.record(TapeUpdate(through: readModel.tradeIDs.position(after: readModel.state.fills)).bytes))
+    }
     guard content == .accountOrders else { return }
     let missed = after.flatMap { recent.entries(of: session.account, after: $0, end: position.entries) }
     let opening =
       if let draft, draft.readModel === readModel.state { draft } else {
         OpeningDraft(of: session.account, in: readModel.state)
       }
-    let updates = missed.map { EncodedUpdate.parts(of: $0) } ?? opening.finish()
+    let updates = missed.map { EncodedUpdate.parts(of: $0) } ?? opening.finish(readModel.tradeIDs)
     follower.queue(updates, through: position, for: subscription)
     while follower.sendNext() {}
     if follower.isWaiting { _ = turn(of: subscription) }
@@ -163,8 +166,19 @@ final class FinalSubscriptions {
     noteLedgerChanges(encoded)
     var fills = ofMarket.contains { $0.content == .tape } ? news.fills[...] : []
     sendWaiting()
+    let ids = readModel.tradeIDs
+    if let first = fills.first?.number, let last = fills.last?.number,
+      ids.position(after: last) != ids.position(after: first - 1) + (last - first + 1)
+    {
+      // The ids of a tape are consecutive. Only a node that is catching up passes a jump.
+      for subscription in ofMarket where subscription.content == .tape {
+        subscription.call.session.drop("this node has caught up with a restore; reconnect")
+      }
+      return
+    }
     while let last = fills.prefix(TapeUpdate.tradesMax).last {
-      let bytes = TapeUpdate(through: last.number, trades: Array(fills.prefix(TapeUpdate.tradesMax))).bytes
+      let trades = fills.prefix(TapeUpdate.tradesMax).map { ids.shown($0) }
+      let bytes = TapeUpdate(through: ids.id(of: last.number), trades: trades).bytes
       fills = fills.dropFirst(TapeUpdate.tradesMax)
       for subscription in ofMarket where subscription.content == .tape { subscription.call.answer(.record(bytes)) }
     }

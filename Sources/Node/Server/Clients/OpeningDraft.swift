@@ -1,3 +1,4 @@
+import Membership
 import ReadModel
 import RialtoClient
 
@@ -38,13 +39,13 @@ final class OpeningDraft {
   }
 
   /// The orders that are open now, in as many parts as it takes, one at least.
-  func finish() -> [EncodedUpdate] {
+  func finish(_ tradeIDs: TradeIDs = TradeIDs()) -> [EncodedUpdate] {
     let slots = readModel.openSlots(of: account)
     return stride(from: 0, to: max(slots.count, 1), by: AccountUpdate.eventsMax).map { start in
       let part = slots[start...].prefix(AccountUpdate.eventsMax)
       var writer = ByteWriter(reserving: part.count * EncodedUpdate.usualEventBytes)
       AccountUpdate.write(
-        open: part.count, isTruncated: part.endIndex < slots.count, trades: readModel.fills,
+        open: part.count, isTruncated: part.endIndex < slots.count, trades: tradeIDs.position(after: readModel.fills),
         through: readModel.position.stamp,
         to: &writer
       ) { writer in

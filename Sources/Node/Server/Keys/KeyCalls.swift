@@ -47,7 +47,7 @@ final class KeyCalls {
     var answers: [(call: ClientCall, bytes: [UInt8])] = []
     followers.removeAll { call, after, since in
       guard after < keys.serial || now - since >= .milliseconds(Self.followerMilliseconds) else { return false }
-      answers.append((call, keys.page(after: after).bytes))
+      answers.append((call, keys.pageForGateways(after: after).bytes))
       return true
     }
     var copies: [ClientCall] = []

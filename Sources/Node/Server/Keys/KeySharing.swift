@@ -12,21 +12,27 @@ final class KeySharing: NodePart, @unchecked Sendable {
   private let batcher: Batcher
   /// Nil unless this node is a secure member.
   private let keyExchange: SharedKeyExchange?
+  /// Nil unless this node is an observer with the cluster secret.
+  private let observed: ObservedKeys?
 
   init(_ driver: ReplicaDriver, _ links: PeerLinks, _ access: AccessControl, _ batcher: Batcher) {
     (self.driver, self.links, self.access, self.batcher) = (driver, links, access, batcher)
     keyExchange = driver.configuration.sharesKeys ? SharedKeyExchange(driver.configuration, access: access) : nil
+    let observes = driver.configuration.clusterSecret != nil && !driver.configuration.wantsMembership
+    observed = observes ? ObservedKeys(driver.configuration) : nil
   }
 
-  /// Nil unless this member has failed to read or write its file. Anybody may read the text, so it names no path.
+  private var file: SharedKeyFile? { keyExchange?.file ?? observed?.file }
+
+  /// Nil unless this node has failed to read or write its file. Anybody may read the text, so it names no path.
   var fileFault: String? {
-    guard keyExchange?.file.hasFailed == true else { return nil }
+    guard file?.hasFailed == true else { return nil }
     return "it cannot store the account keys: its file `\(SharedKeyFile.name)` is damaged or cannot be written; its "
       + "log says what to do"
   }
 
   func start() {
-    keyExchange?.file.onWritten = { [weak self, loop = driver.loop] in
+    file?.onWritten = { [weak self, loop = driver.loop] in
       loop.execute { [weak self] in
         guard let self, phase.isServing else { return }
         share()
@@ -36,7 +42,7 @@ final class KeySharing: NodePart, @unchecked Sendable {
     share()
   }
 
-  func close() { keyExchange?.file.close() }
+  func close() { file?.close() }
 
   /// MUST precede everything else on a link. The caller flushes it.
   func offer(over link: Connection, to key: PublicKey) { keyExchange?.offer(over: link, to: key) }
@@ -44,6 +50,7 @@ final class KeySharing: NodePart, @unchecked Sendable {
   /// Called at every tick, and after each message, request or write about keys.
   func share() {
     if phase.isActive { batcher.withdraw(revoked: access.takeRevoked()) }
+    observed?.tend { access.policy.knows($0, replica.viewValue) }
     guard let keyExchange else { return }
     if access.policy.awaitsKeys || !keyExchange.file.isIntact, hasComparedKeys(keyExchange) {
       access.noteKeysAreCurrent()
@@ -66,6 +73,7 @@ final class KeySharing: NodePart, @unchecked Sendable {
 
   func receive(_ frame: Frame, from link: Connection) {
     do {
+      try observed?.receive(frame, from: link)
       if try keyExchange?.receive(frame, from: link) == true { access.reviewConnections() }
     } catch {
       return link.abort(reason: "unreadable frame: \(error)")
@@ -134,7 +142,7 @@ final class KeySharing: NodePart, @unchecked Sendable {
     switch request {
     case .changes(let serial, let waits):
       if waits, serial == access.policy.shared.serial { return try exchange.calls.follow(call, after: serial) }
-      return call.answer(.record(access.policy.shared.page(after: serial).bytes))
+      return call.answer(.record(access.policy.shared.pageForGateways(after: serial).bytes))
     case .inForce(let serial): return call.answer(.record(access.policy.shared.pageInForce(after: serial).bytes))
     case .add(let label, let owner, let scopes, let comment, let limits, let publicKey, let caller, let seed):
       let new = AccountKey(label: label, account: owner, scopes: scopes, publicKey: publicKey, seed: seed)
@@ -146,6 +154,19 @@ final class KeySharing: NodePart, @unchecked Sendable {
       try checkAddition(records, exchange)
     case .limit(let owner, let limits):
       (records, account) = (access.policy.shared.records(changing: limits, of: owner, now: driver.timeOfDay), owner)
+      try checkAddition(records, exchange)
+    case .confirm(let name):
+      guard call.session.key == nil else {
+        throw RequestRefusal(.wrongAccount, "only a node's key or the cluster secret can confirm an admin key")
+      }
+      switch access.policy.shared[.key(name)] {
+      case .unconfirmed(let key, let comment, let version)?:
+        records = [.key(key, comment: comment, version: version &+ 1)]
+        news = ("confirmed", key, nil)
+      case .key?: records = []
+      default: throw RequestRefusal(.notFound, "the cluster has no such key")
+      }
+      account = nil
       try checkAddition(records, exchange)
     // A removal needs no majority to begin: it is better in force at some members than at none.
     case .remove(let key, let caller):

@@ -94,6 +94,14 @@ final class SharedKeyExchange {
   func tend(_ view: ViewValue, mayStore: Bool, now: NIODeadline) {
     if mayStore { file.save(access.policy.shared, now: now) }
     peers.removeAll { !$0.link.isOpen }
+    // An observer follows without an offer. It gets the keys if it has the cluster secret, or could join again.
+    for peer in peers where peer.isFollowing && !peer.hasOffered {
+      switch peer.link.authenticator?.principal {
+      case .invitee(_, let grant)? where grant.isForObserver: sendPages(to: peer)
+      case .node?: sendPages(to: peer)
+      default: break
+      }
+    }
     for peer in peers where peer.hasOffered {
       if !peer.isTrusted {
         if case .openNode? = peer.link.authenticator?.principal { continue }

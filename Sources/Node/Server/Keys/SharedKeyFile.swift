@@ -6,13 +6,13 @@ import Provisioning
 import RialtoClient
 import Synchronization
 
-/// Keeps the file `accounts` in a member's directory up to date, off the event loop.
+/// Keeps the file `accounts` in a node's directory up to date, off the event loop.
 ///
 /// It appends changes, and rewrites the file when a third of its records are outdated. An unreadable file is never
 /// replaced, because it may be a file of the operator's, or the last copy of the keys.
 ///
-/// The file names neither node nor cluster, so a restored node reads it unchanged. Until it is rewritten, it still has
-/// the secrets of removed keys.
+/// The file names neither node nor cluster, so a restored node can read it. Until it is rewritten, it still has the
+/// secrets of removed keys.
 final class SharedKeyFile {
   static let name = SecretFile.accountsName
   private static let retrySeconds: Int64 = 1
@@ -114,10 +114,18 @@ final class SharedKeyFile {
 }
 
 extension Backup {
-  /// A secure member has the file even if its cluster has never had a key.
-  package static func hasAccountKeys(in directory: String) -> Bool {
+  /// Marks the admin keys of an unpacked copy as unconfirmed: the copy cannot know which were removed later.
+  /// - Returns: the keys that the directory has now.
+  package static func suspendAdminKeys(in directory: String) throws -> SharedKeys {
     let path = directory + "/" + SharedKeyFile.name
-    guard let data = try? SecretFile.read(path) else { return FileManager.default.fileExists(atPath: path) }
-    return KeyLog.decode(Array(data)) != []
+    var keys = SharedKeys()
+    guard FileManager.default.fileExists(atPath: path) else { return keys }
+    guard let records = KeyLog.decode(Array(try SecretFile.read(path))) else { throw StartError("\(path) is damaged") }
+    keys.merge(records)
+    for case .key(let key, let comment, let version) in keys.inForce where key.onlyAccount == nil {
+      keys.merge([.unconfirmed(key, comment: comment, version: version)])
+    }
+    _ = try KeyLog(keys.changes(after: 0), replacing: path)
+    return keys
   }
 }

@@ -28,7 +28,7 @@ public final class NodeServer: NodePart, @unchecked Sendable {
   // The disk, and what follows from final entries
   let disk: NodeDisk
   let history: HistoryKeeper
-  let readModel = NodeReadModel()
+  let readModel: NodeReadModel
   let finalFeed: FinalFeed
   let retention: HistoryRetention
   let backups: BackupService
@@ -80,6 +80,7 @@ public final class NodeServer: NodePart, @unchecked Sendable {
     access = AccessControl(driver, disk, sessions, connections, links, expelled: expelled)
     reads = Gatekeeper(driver, life, disk, health)
     history = HistoryKeeper(disk, configuration)
+    readModel = NodeReadModel(configuration.genesis.tradeIDs)
     followers = FinalSubscriptions(readModel: readModel)
     let dials = DialHistory(logger: logger)
     let peerQueries = PeerQueries(configuration, group: group)
@@ -123,7 +124,7 @@ public final class NodeServer: NodePart, @unchecked Sendable {
     let readModelReads = ReadModelReads(driver, readModel, readiness, reads)
     let queries = QueryRouter(
       driver, disk, reads, members, keys, backups, quorum, hashReads, links, history, ledgerReads, orderReads,
-      statementReads, exportReads, readModelReads, comparisons, faults, statusReporter)
+      statementReads, exportReads, readModelReads, comparisons, faults, statusReporter, payouts)
     subscriptions = SubscriptionHandler(driver, sessions, market, followers, reads)
     let requests = RequestRouter(
       driver, sessions, access, orders, batcher, followers, reads, hashReads, commands, queries, subscriptions)

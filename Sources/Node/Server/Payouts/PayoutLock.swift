@@ -111,6 +111,14 @@ final class PayoutLock: NodePart {
     }
   }
 
+  /// Throws the refusal that this order would get.
+  func checkSpending(by order: Order) throws(RequestRefusal) {
+    guard replica.isReady, !openIncidents.isEmpty, replica.withBook({ $0.mayBeFunded(order.instrument) }) else {
+      return
+    }
+    throw RequestRefusal(.unsupported, Reconciliation.spendingText)
+  }
+
   /// Omits the success reports of withdrawals that were in flight when payouts were locked.
   func withoutPayouts(_ reports: [OrderReport], for session: ClientSession) -> [OrderReport] {
     // Orders pass here, so the cheap tests come first. A lock in the book is announced within a second.
@@ -234,7 +242,7 @@ extension MatchingEngine {
   }
 
   /// The definition of an unknown instrument may be in flight.
-  private func mayBeFunded(_ instrument: Dot) -> Bool {
+  fileprivate func mayBeFunded(_ instrument: Dot) -> Bool {
     listing(instrument).map { $0.instrument.funding != nil } ?? true
   }
 }

@@ -1,3 +1,4 @@
+import Membership
 import NIOCore
 import ReadModel
 import Replica
@@ -36,11 +37,10 @@ extension NodeServer {
   /// The account on the other side of a final trade; nil if the node cannot tell.
   package func otherAccount(of trade: AccountTrade, in instrument: Dot, for account: AccountID) async -> AccountID? {
     await readInProcess { [self] admission -> AccountID? in
-      var found = readModel.state.recentFills(of: instrument, for: account).fills.last {
-        $0.fill.number == trade.number
-      }
-      if found == nil { found = (try? admission.history.ownedFills(after: trade.number - 1, count: 1))?.first }
-      guard let found, found.fill.number == trade.number else { return nil }
+      let number = readModel.tradeIDs.number(from: trade.number)
+      var found = readModel.state.recentFills(of: instrument, for: account).fills.last { $0.fill.number == number }
+      if found == nil { found = (try? admission.history.ownedFills(after: number - 1, count: 1))?.first }
+      guard let found, found.fill.number == number else { return nil }
       return trade.isMaker ? found.taker.account : found.maker.account
     }
   }
@@ -68,7 +68,8 @@ extension NodeServer {
         $0.fill.instrument == instrument && ($0.maker.account == account || $0.taker.account == account)
       }
       return TentativeFills(
-        fills: fills, isTruncated: trades.count == TentativeFills.tradesMax, lastFinalNumber: last?.fill.number ?? 0)
+        fills: fills, isTruncated: trades.count == TentativeFills.tradesMax,
+        lastFinalNumber: readModel.tradeIDs.id(of: last?.fill.number ?? 0))
     }
   }
 

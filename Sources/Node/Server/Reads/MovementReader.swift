@@ -1,3 +1,4 @@
+import Membership
 import RialtoClient
 import Storage
 
@@ -22,6 +23,7 @@ struct MovementReader {
   let range: MovementRange
   /// The rows of one list that a page reads.
   var rowsMax = 600
+  var tradeIDs = TradeIDs()
 
   /// - Returns: `movements`, or `historyBegins` if the range starts too early for these tables.
   /// - Throws: `HistoryGap.behind`.
@@ -128,7 +130,7 @@ struct MovementReader {
     func add(_ kind: AccountStatement.Kind, _ money: (asset: Asset, amount: Amount)?, isCredit: Bool, order: Dot?) {
       guard let money, money.amount > .zero else { return }
       var movement = Movement(fill.stamp, kind, money.asset, money.amount, isCredit: isCredit)
-      (movement.entry, movement.trade, movement.symbol) = (order, fill.number, instrument.symbol)
+      (movement.entry, movement.trade, movement.symbol) = (order, tradeIDs.id(of: fill.number), instrument.symbol)
       all.append(movement)
     }
     let (base, quote) = ((asset: funding.base, amount: quantity), (asset: funding.quote, amount: value))

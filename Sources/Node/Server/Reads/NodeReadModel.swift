@@ -1,5 +1,6 @@
 import EventLog
 import Logging
+import Membership
 import NIOCore
 import ReadModel
 import Replica
@@ -30,6 +31,7 @@ final class NodeReadModel {
     case fetched(ReadModelState)
   }
 
+  let tradeIDs: TradeIDs
   private(set) var state = ReadModelState()
   /// Whether the snapshot and the log alone could not restore it.
   private var needsSaving = false
@@ -37,8 +39,10 @@ final class NodeReadModel {
   private var pauseMilliseconds = NodeReadModel.pauseMillisecondsMin
   /// Ticks since `image` was called.
   private var imageIdleTicks = 0
-  private let encoder = EncodedNews.Encoder()
+  private let encoder: EncodedNews.Encoder
   private var imageWaiters: [(ReadModelImage) -> Void] = []
+
+  init(_ tradeIDs: TradeIDs) { (self.tradeIDs, encoder) = (tradeIDs, EncodedNews.Encoder(tradeIDs)) }
 
   var bounds: ReadModelState.Bounds {
     get { state.bounds }

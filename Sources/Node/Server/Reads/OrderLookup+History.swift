@@ -1,4 +1,5 @@
 import Formats
+import Membership
 import ReadModel
 import Replica
 import RialtoClient
@@ -6,18 +7,20 @@ import RialtoClient
 /// Queries about final orders and trades.
 extension OrderLookup {
   func answer(_ query: HistoryQuery, _ replica: borrowing Replica) throws -> ReadPlan {
+    let ids = readModel.tradeIDs
     switch query {
-    case .checkpoints(let last): return .answer(checkpoints(through: last, replica).answer)
-    case .holdings: return .answer(try holdings().answer)
+    case .checkpoints(let last): return .answer(ids.shown(checkpoints(through: last, replica)))
+    case .holdings: return .answer(ids.shown(try holdings()))
     case .order(let reference): return try finalOrder(reference, replica)
     case .accountTrades(let instrument, let order, let window) where !order.isNone:
       guard let found = try find(.dot(order), isFinal: true, replica), found.isFinal else {
-        return .deny(HistoryAnswer.accountTrades([]).answer)
+        return .deny(ids.shown(HistoryAnswer.accountTrades([])))
       }
-      return .answer(HistoryAnswer.accountTrades(try trades(of: found.order, in: instrument, window)).answer)
-    case .accountTrades(let instrument, _, let window): return try accountTrades(in: instrument, window)
+      let own = try trades(of: found.order, in: instrument, ids.stored(window))
+      return .answer(ids.shown(HistoryAnswer.accountTrades(own)))
+    case .accountTrades(let instrument, _, let window): return try accountTrades(in: instrument, ids.stored(window))
     case .trades(let instrument, let window):
-      return try trades(of: instrument, window) { HistoryAnswer.trades($0).answer }
+      return try trades(of: instrument, ids.stored(window)) { ids.shown(HistoryAnswer.trades($0)) }
     case .orders(let instrument, let window): return try orders(in: instrument, window, replica)
     }
   }
@@ -52,7 +55,7 @@ extension OrderLookup {
   /// An order of the account by any of its names, with the trades that it made on arrival.
   private func finalOrder(_ reference: OrderReference, _ replica: borrowing Replica) throws -> ReadPlan {
     guard let found = try find(reference, isFinal: true, replica), found.isFinal else {
-      return .deny(HistoryAnswer.order(nil, []).answer)
+      return .deny(readModel.tradeIDs.shown(HistoryAnswer.order(nil, [])))
     }
     let state = found.order.state
     // An order of a list enters the book with the list's entry.
@@ -73,7 +76,8 @@ extension OrderLookup {
         found.order, symbol(of: state.order.instrument, replica), listClientID: list?.clientID ?? .none),
       taken.prefix(HistoryWindow.countMax).map { AccountTrade($0, isMaker: false) })
     if state.stamp == .zero || arrival == .zero { return .askPeers(fallback: nil) }
-    return found.order.lacksFills || gap == .beforeBeginning ? .askPeers(fallback: here.answer) : .answer(here.answer)
+    let shown = readModel.tradeIDs.shown(here)
+    return found.order.lacksFills || gap == .beforeBeginning ? .askPeers(fallback: shown) : .answer(shown)
   }
 
   private func orders(in instrument: Dot, _ window: HistoryWindow, _ replica: borrowing Replica) throws -> ReadPlan {
@@ -90,19 +94,19 @@ extension OrderLookup {
         return AccountOrder(order, symbol)
       }
       if orders.contains(where: { $0.detail.stamp == .zero }) { throw RequestRefusal.lacksTimes }
-      return HistoryAnswer.orders(orders).answer
+      return .record(HistoryAnswer.orders(orders).bytes)
     }
   }
 
   // MARK: Trades
 
   private func accountTrades(in instrument: Dot, _ window: HistoryWindow) throws -> ReadPlan {
-    let account = account
+    let (account, ids) = (account, readModel.tradeIDs)
     let recent = RecentPart(readModel.state.recentFills(of: instrument, for: account), window) {
       $0.fill.instrument == instrument && ($0.maker.account == account || $0.taker.account == account) ? $0 : nil
     }
     @Sendable func answer(_ trades: [OwnedFill]) -> QueryAnswer {
-      HistoryAnswer.accountTrades([AccountTrade](trades, of: account, window)).answer
+      ids.shown(HistoryAnswer.accountTrades([AccountTrade](trades, of: account, window)))
     }
     if recent.isWhole { return .answer(answer(recent.rows)) }
     return .readHistory(earliest: earliest) { answer(try $0.trades(of: account, in: instrument, window, recent)) }
@@ -155,8 +159,4 @@ extension MarketTrade {
       symbol: symbol ?? .unknown, maker: fill.maker, taker: fill.taker, takerSide: fill.takerSide,
       priceTicks: fill.priceTicks, quantityLots: fill.quantityLots, stamp: fill.stamp, isFinal: isFinal)
   }
-}
-
-extension HistoryAnswer {
-  fileprivate var answer: QueryAnswer { .record(bytes) }
 }

@@ -33,19 +33,20 @@ final class QueryRouter: NodePart {
   private let comparisons: Comparisons
   private let faults: FaultInjection
   private let statusReporter: StatusReporter
+  private let payouts: PayoutLock
 
   init(
     _ driver: ReplicaDriver, _ disk: NodeDisk, _ reads: Gatekeeper, _ members: MemberChanges, _ keys: KeySharing,
     _ backups: BackupService, _ quorum: QuorumReads, _ hashReads: BookHashReads, _ links: PeerLinks,
     _ history: HistoryKeeper, _ ledgerReads: LedgerReads, _ orderReads: OrderReads, _ statementReads: StatementReads,
     _ exportReads: ExportReads, _ readModelReads: ReadModelReads, _ comparisons: Comparisons, _ faults: FaultInjection,
-    _ statusReporter: StatusReporter
+    _ statusReporter: StatusReporter, _ payouts: PayoutLock
   ) {
     (self.driver, self.disk, self.reads, self.members, self.keys) = (driver, disk, reads, members, keys)
     (self.backups, self.quorum, self.hashReads, self.links) = (backups, quorum, hashReads, links)
     (self.ledgerReads, self.orderReads, self.statementReads) = (ledgerReads, orderReads, statementReads)
     (self.exportReads, self.readModelReads, self.comparisons) = (exportReads, readModelReads, comparisons)
-    (self.history, self.faults, self.statusReporter) = (history, faults, statusReporter)
+    (self.history, self.faults, self.statusReporter, self.payouts) = (history, faults, statusReporter, payouts)
   }
 
   func receive(_ query: Query, _ call: ClientCall) {
@@ -102,6 +103,7 @@ final class QueryRouter: NodePart {
       case .history(let query): orderReads.answer(query, read, admission)
       case .lists(let query): orderReads.answer(query, read, admission)
       case .preview(let query):
+        try payouts.checkSpending(by: query.order)
         call.answer(.record(replica.preview(query.order, replacing: query.replaced, driver.now()).bytes))
       case .money(.movements(let range)): statementReads.answer(range, read)
       case .money(.externalTransfers(let search)): statementReads.answer(search, read)

@@ -1,3 +1,4 @@
+import Membership
 import ReadModel
 import Replica
 import RialtoClient
@@ -22,7 +23,8 @@ final class ReadModelReads: NodePart {
     case .logs(let first):
       call.answer(.record(replica.logExtents(from: first, replica.status.vector, admission).bytes))
     case .candles(let instrument, let length, let period):
-      call.answer(.record(readModel.state.candlePage(of: instrument, length, before: period).bytes))
+      let page = readModel.state.candlePage(of: instrument, length, before: period)
+      call.answer(.record(readModel.tradeIDs.shown(page).bytes))
     case .piece(offset: 0):
       if let imageRefusal { return call.refuse(imageRefusal) }
       let (isFree, token) = (copying == nil || configuration.memoryUse() == nil, copying ?? Copying())

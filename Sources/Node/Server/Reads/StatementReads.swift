@@ -1,4 +1,5 @@
 import Formats
+import Membership
 import Replica
 import RialtoClient
 import Storage
@@ -26,9 +27,9 @@ final class StatementReads: NodePart {
   }
 
   func answer(_ range: MovementRange, _ read: ClientRead) {
-    let call = read.call
+    let (call, ids) = (read.call, configuration.genesis.tradeIDs)
     orderReads.readHistory(.bulkRows, HistoryRead(.movements(range), read)) {
-      try MovementReader(store: $0, range: range).answer()
+      try MovementReader(store: $0, range: range, tradeIDs: ids).answer()
     } then: { [self] answer in
       guard case .historyBegins(let stamp, _) = answer else { return call.answer(.record(answer.bytes)) }
       let margin = min(Self.adviceMillisecondsMax, (configuration.keepMilliseconds ?? 0) / 2)

@@ -101,7 +101,7 @@ final class AccessControl: NodePart {
     defer { noteRemovals(among: held) }
     for record in policy.shared.merge(records) {
       switch record {
-      case .key: added += 1
+      case .key, .unconfirmed: added += 1
       case .removal: removed += 1
       case .limit(let account, _, _):
         limits += 1

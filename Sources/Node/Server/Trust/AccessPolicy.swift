@@ -194,6 +194,11 @@ struct AccessPolicy {
       guard keys != nil || sharesKeys else { throw .noKeys }
       if awaitsKeys, keys == nil { throw .staleKeys }
       guard key(name)?.hasSecret != false else { throw .publicKey }
+      if case .unconfirmed(let key, _, _)? = shared[.key(name)], key.hasSecret,
+        code.equalsInConstantTime(ClientEvidence.code(of: .client, key.secret, binding))
+      {
+        throw awaitsKeys ? Denial.staleKeys : Denial.unconfirmedKey
+      }
       // An unknown name takes as long as a wrong secret.
       let secret = key(name)?.secret ?? []
       guard code.equalsInConstantTime(ClientEvidence.code(of: .client, secret, binding)), let key = key(name) else {

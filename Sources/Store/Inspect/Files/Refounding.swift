@@ -12,6 +12,8 @@ import Storage
 package struct Refounding {
   /// A restore skips at least this many origins, which the old cluster may have used since the copy was made.
   static let skippedOriginsMin = 1_000
+  /// It skips a random number more, below this one, because a copy cannot know of other restores of its cluster.
+  static let drawnOrigins = 4_000
 
   /// The member list of the new cluster.
   package let genesis: Genesis
@@ -27,11 +29,13 @@ package struct Refounding {
 
   /// Reads the end of the log. It changes nothing.
   /// - Parameters:
-  ///   - firstOrigin: nil for the second multiple of `skippedOriginsMin` above those that the file knows.
+  ///   - firstOrigin: nil draws one.
+  ///   - fills: how many the file knows to be final. Later ones may differ from those that clients have seen.
   ///   - now: batches beyond it that are not final are dropped, since the cluster would have to wait for their time.
   /// - Throws: `Inconclusive`, `StoreError`.
   package init(
-    _ file: NodeFile, of earlier: Genesis, key: PublicKey, name: String, firstOrigin: Int?, now: Stamp
+    _ file: NodeFile, of earlier: Genesis, key: PublicKey, name: String, firstOrigin: Int?, fills: UInt64,
+    now: Stamp
   ) throws {
     var records = ViewRecords(store: .none, genesis: Decision(genesis: earlier), publicKey: key)
     if let decision = file.decision { records.view = decision }
@@ -42,8 +46,11 @@ package struct Refounding {
     }
     last = records.view.value
     identity = file.store.identity
-    let (known, step) = (last.origins.count, Self.skippedOriginsMin)
-    let origin = firstOrigin ?? (known + 2 * step - 1) / step * step
+    let known = last.origins.count
+    let lowest = known + Self.skippedOriginsMin
+    // Near the limit, half of the rest stays for the new cluster.
+    let choices = max(1, min(Self.drawnOrigins, (ViewLimits.admissionsMax - lowest) / 2))
+    let origin = firstOrigin ?? lowest + Int.random(in: 0..<choices)
     guard origin > known, origin < ViewLimits.admissionsMax else {
       throw Inconclusive(
         "the first origin cannot be \(origin.grouped): the old cluster has used \(known.grouped), and the limit is "
@@ -60,8 +67,10 @@ package struct Refounding {
     (heads, laterEntries, newestStamp) = (ends.heads, ends.laterEntries, ends.newestStamp)
     // No later entry may fall into a second that a checkpoint has closed.
     let floor = Checkpoint.lastStamp(Checkpoint.number(closing: max(ends.newestStamp, final, last.floor)))
-    restore = Restore(
+    var restore = Restore(
       publicKey: key, name: name, origin: OriginIndex(UInt32(origin)), completeThrough: final, floor: floor)
+    restore.jump = earlier.tradeIDs.jump(after: fills, at: max(now, floor))
+    self.restore = restore
     var genesis = earlier
     genesis.restores.append(restore)
     self.genesis = genesis

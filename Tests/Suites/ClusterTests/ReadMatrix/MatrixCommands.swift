@@ -10,7 +10,7 @@ extension MatrixItems {
     // They change something, and deny no order, list or transfer.
     "order place", "order oco", "order bracket", "order cancel-all", "order cancel-after", "instrument define",
     "instrument set", "funds deposit", "funds withdraw", "funds transfer", "funds reconcile", "account add",
-    "account remove", "account limit", "account set", "invite", "leave", "expel", "flow",
+    "account remove", "account confirm", "account limit", "account set", "invite", "leave", "expel", "flow",
     // They run nodes, or work on files.
     "peer", "demo", "cluster", "node", "gateway", "key", "genesis", "replay", "restore", "verify", "bench", "simulate",
     "maelstrom",
