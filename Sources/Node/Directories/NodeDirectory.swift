@@ -1,4 +1,5 @@
 import Foundation
+import Primitives
 import Provisioning
 import Storage
 
@@ -17,16 +18,18 @@ package struct RunningNode: Codable, Hashable {
   package var outsideAddress: String?
   /// The path of its key, if `--key` has named one.
   var key: String?
+  /// The id of its cluster; nil while it has none, and in the records of earlier versions.
+  var cluster: String?
   /// The namespaces in which `pid` and `address` have their meaning; nil in the records of earlier versions.
   var pidNamespace = ProcessTable.namespace("pid")
   var networkNamespace = ProcessTable.namespace("net")
 
   package init(
     name: String, address: String, pid: Int32, http: String? = nil, fix: String? = nil, outsideAddress: String? = nil,
-    key: String? = nil
+    key: String? = nil, cluster: Hash256? = nil
   ) {
     (self.name, self.address, self.pid, self.http, self.fix) = (name, address, pid, http, fix)
-    (self.outsideAddress, self.key) = (outsideAddress, key)
+    (self.outsideAddress, self.key, self.cluster) = (outsideAddress, key, cluster?.description)
   }
 
   /// Whether it runs in another container than this process, so that its pid here is another's or nobody's.
@@ -81,6 +84,11 @@ package struct NodeDirectory {
 
   /// The key of the node that runs here, or else the directory's.
   package var runningKeyPath: String { running?.key ?? keyPath }
+
+  /// The cluster of the node that runs here, or else of the directory's member list; nil if neither shows it.
+  package var clusterID: Hash256? {
+    running?.cluster.flatMap { Hash256(hex: $0) } ?? (try? GenesisFile.load(genesisPath))?.clusterID
+  }
 
   package func removeRunning() { try? FileManager.default.removeItem(atPath: runningPath) }
 

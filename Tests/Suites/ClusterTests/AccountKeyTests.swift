@@ -186,8 +186,10 @@ import Wire
       #expect(try await refusals(connect(cluster, Self.reader), [.limit(instrument, .buy, 100, 1)]) == [.wrongAccount])
       let server = try cluster.server("n1")
       let farAway = try await server.loop.submit {
-        try? server.access.policy.admit(client: [], binding: nil, isOnSameHost: false, server.replica.viewValue)
-          .reply
+        try? server.access.policy.admit(
+          client: [], of: .zero, binding: nil, isOnSameHost: false, server.replica.viewValue
+        )
+        .reply
       }.get()
       #expect(farAway == nil, "other hosts need a key")
     }

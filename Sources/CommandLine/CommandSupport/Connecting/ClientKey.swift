@@ -12,7 +12,7 @@ package struct ClientKey: Sendable {
   /// Nil for the key of a node, and for the cluster secret.
   let account: AccountID?
   package private(set) var isAdmin = true
-  /// Whether a node must prove that it belongs to the cluster. A node's key asks for no proof.
+  /// Whether a node must prove that it belongs to the cluster. A node's key only compares the cluster id.
   package private(set) var checksNodes = true
 
   package var isClusterSecret: Bool { account == nil && checksNodes }
@@ -30,7 +30,7 @@ package struct ClientKey: Sendable {
       do { return try ClientKey(path: path) } catch { throw CommandError("\(variable): \(error)") }
     }
     if let path = option ?? ambient ?? ClusterDirectory.selectedSecretPath { return try ClientKey(secretPath: path) }
-    return try HostNode.keyPath.map(ClientKey.init(path:))
+    return try HostNode.key.map { try ClientKey(path: $0.path, of: $0.directory) }
   }
 
   private static func path(in variable: String) -> String? {
@@ -41,11 +41,13 @@ package struct ClientKey: Sendable {
     (credential, account) = (try ClusterSecret(file: path).credential(following: path), nil)
   }
 
-  private init(path: String) throws {
+  /// - Parameter node: the directory that shows the cluster of a node's key; by default, the one that the file is in.
+  private init(path: String, of node: NodeDirectory? = nil) throws {
     let text = try AccountKeyFile.read(path)
     guard !text.hasPrefix("-----BEGIN ") else { throw Self.needsSecret(path) }
     guard text.split(whereSeparator: \.isWhitespace).count > 1 else {
-      (credential, account) = (Credential(node: try KeyFile.load(path)), nil)
+      let node = node ?? NodeDirectory(path: path.lastIndex(of: "/").map { String(path[..<$0]) } ?? ".")
+      (credential, account) = (Credential(node: try KeyFile.load(path), cluster: node.clusterID), nil)
       checksNodes = false
       return
     }

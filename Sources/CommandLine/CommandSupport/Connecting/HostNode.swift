@@ -9,9 +9,11 @@ package enum HostNode {
   private static let directoryDefault = "/var/lib/rialto"
   private static let chosen = Mutex<NodeDirectory?>(nil)
 
-  /// The file of its key, once `choose` has found it. A user who can read that key needs no other.
-  static var keyPath: String? {
-    chosen.withLock { $0?.runningKeyPath }.flatMap { FileManager.default.isReadableFile(atPath: $0) ? $0 : nil }
+  /// Its key's file and its directory, once `choose` has found it. A user who can read that key needs no other.
+  static var key: (path: String, directory: NodeDirectory)? {
+    guard let files = chosen.withLock({ $0 }) else { return nil }
+    let path = files.runningKeyPath
+    return FileManager.default.isReadableFile(atPath: path) ? (path, files) : nil
   }
 
   static var pathInVariable: String? { ProcessInfo.processInfo.environment[variable].flatMap { $0.isEmpty ? nil : $0 } }

@@ -140,7 +140,8 @@ final class NodeProcess: Sendable {
   private func register() throws {
     let record = RunningNode(
       name: server.name, address: server.address.description, pid: getpid(), http: front?.http?.description,
-      fix: front?.fix?.description, outsideAddress: server.outsideAddress?.description, key: options.keyPathElsewhere)
+      fix: front?.fix?.description, outsideAddress: server.outsideAddress?.description, key: options.keyPathElsewhere,
+      cluster: server.clusterID)
     try NodeDirectory(path: options.data).writeRunning(record)
   }
 

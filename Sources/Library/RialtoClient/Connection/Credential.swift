@@ -12,8 +12,11 @@ public struct Credential: Sendable {
 
   fileprivate enum Kind {
     case account(@Sendable () -> Login)
-    case node(Ed25519, expected: PublicKey?)
+    case node(Ed25519, cluster: Hash256?, expected: PublicKey?)
   }
+
+  static let otherCluster = Refusal(
+    .cluster, "this node is in another cluster than the node whose key was given: check the address and the key")
 
   fileprivate let kind: Kind
 
@@ -29,8 +32,15 @@ public struct Credential: Sendable {
   package init(current: @escaping @Sendable () -> Login) { kind = .account(current) }
 
   /// A node's own key, which may do everything at the nodes of its cluster.
-  /// - Parameter expected: the key of the node that is dialled; nil accepts any key.
-  package init(node: Ed25519, expected: PublicKey? = nil) { kind = .node(node, expected: expected) }
+  /// - Parameters:
+  ///   - cluster: the node's. With nil, only nodes that know the key as a member's admit it.
+  ///   - expected: the key of the node that is dialled; nil accepts any key.
+  package init(node: Ed25519, cluster: Hash256? = nil, expected: PublicKey? = nil) {
+    kind = .node(node, cluster: cluster, expected: expected)
+  }
+
+  /// The only cluster in which it may be used, if that is known.
+  var cluster: Hash256? { if case .node(_, let cluster, _) = kind { cluster } else { nil } }
 
   /// With the secret of this moment. A rotation must not come between the client's proof and its check of the node's.
   var forOneHandshake: Credential {
@@ -40,7 +50,7 @@ public struct Credential: Sendable {
 
   /// The same credential for dialling another node. An account's secret proves any node that knows it.
   func expecting(_ peer: PublicKey) -> Credential {
-    if case .node(let key, _) = kind { Credential(node: key, expected: peer) } else { self }
+    if case .node(let key, _, _) = kind { Credential(node: key, cluster: cluster, expected: peer) } else { self }
   }
 }
 
@@ -55,14 +65,15 @@ extension Credential: HandshakeGate {
     case .account(let current):
       let (key, secret) = current()
       return ClientEvidence.account(key: key, code: ClientEvidence.code(of: .client, secret, binding)).bytes
-    case .node(let key, _):
+    case .node(let key, _, _):
       return ClientEvidence.node(key.publicKey, key.sign(ClientEvidence.message(of: .client, binding))).bytes
     }
   }
 
   package func examine(_ peer: Hello, _ evidence: [UInt8], binding: Hash256?) throws(Refusal) -> [UInt8] {
     guard binding != nil else { throw Refusal(.version, "a key is proved over TLS only") }
-    if case .node(_, let expected?) = kind, case .member(let key, _, _) = peer.sender, key != expected {
+    guard cluster ?? peer.clusterID == peer.clusterID else { throw Self.otherCluster }
+    if case .node(_, _, let expected?) = kind, case .member(let key, _, _) = peer.sender, key != expected {
       throw Refusal(.notAMember, "another node listens there")
     }
     return []

@@ -75,6 +75,11 @@ struct NodeDialler: Sendable {
     do {
       established = try await opened.established.get()
     } catch {
+      if clusterID == nil, credential?.cluster != nil, case .refused(let refusal)? = error as? ClientError,
+        refusal.code == .cluster, !refusal.text.contains(Refusal.restoreWords)
+      {
+        throw .refused(Credential.otherCluster)
+      }
       throw error as? ClientError ?? .connectionLost(reason: ErrorText.words(error))
     }
     guard let welcome = established.welcome, let key = established.publicKey else {
@@ -125,7 +130,8 @@ struct NodeDialler: Sendable {
     // The key signs nothing here; the library needs one to check the node's signature with.
     guard let signatures = Ed25519(seed: seed) else { throw ClientError.protocolViolation("cannot generate a key") }
     var handshake = Handshake.client(
-      clusterID: clusterID, account: account.value, name: name, nonce: Hello.newNonce(), signatures: signatures)
+      clusterID: clusterID ?? credential?.cluster, account: account.value, name: name, nonce: Hello.newNonce(),
+      signatures: signatures)
     handshake.gate = credential?.forOneHandshake
     handshake.extraFeatures = features
     return handshake

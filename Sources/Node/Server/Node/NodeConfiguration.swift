@@ -100,7 +100,7 @@ public struct NodeConfiguration: Sendable {
 
   /// The credential for this node's own requests; nil if the cluster needs none.
   func credential(expecting peer: PublicKey? = nil) -> Credential? {
-    isSecure || keys != nil ? Credential(node: key, expected: peer) : nil
+    isSecure || keys != nil ? Credential(node: key, cluster: genesis.clusterID, expected: peer) : nil
   }
 
   /// The time of day by the system's clock.

@@ -176,9 +176,10 @@ struct AccessPolicy {
 
   // MARK: Clients
 
+  /// - Parameter named: the cluster that the client has asked for; zero for any.
   /// - Returns: with the proof that this node knows the client's secret, if it has one.
   func admit(
-    client evidence: [UInt8], binding: Hash256?, isOnSameHost: Bool, _ view: ViewValue
+    client evidence: [UInt8], of named: Hash256, binding: Hash256?, isOnSameHost: Bool, _ view: ViewValue
   ) throws(Denial) -> (principal: Principal, reply: [UInt8]) {
     let allowsAnonymous = !isSecure && (keys == nil || isOnSameHost)
     guard let binding, !evidence.isEmpty else {
@@ -209,7 +210,8 @@ struct AccessPolicy {
     case .node(let node, let signature):
       guard own.isValid(signature, of: ClientEvidence.message(of: .client, binding), by: node) else { throw .wrongKey }
       guard let denial = denial(ofClientWith: node, view) else { return (.memberKey(node), []) }
-      guard allowsAnonymous else { throw denial }
+      // The key may be an observer's. But a client that names no cluster would take this one for its own.
+      guard allowsAnonymous, named == cluster else { throw denial }
       return (.anonymous, [])
     case nil: throw .wrongKey
     }

@@ -25,7 +25,7 @@ final class Authenticator: HandshakeGate, @unchecked Sendable {
         principal = try policy.admit(node: key, evidence, overTLS: binding != nil, view, now: now)
       case .client:
         (principal, reply) = try policy.admit(
-          client: evidence, binding: binding, isOnSameHost: connection.isOnSameHost, view)
+          client: evidence, of: peer.clusterID, binding: binding, isOnSameHost: connection.isOnSameHost, view)
         if case .account(let key) = principal { try access.checkSockets(of: key.account) }
       }
     } catch {
