@@ -17,7 +17,8 @@ struct APIError: Error, Hashable, Sendable {
   init(_ status: Int, _ code: Int, _ message: String, data: JSON? = nil, retryAfter: Int? = nil) {
     self.status = status
     self.code = code
-    self.message = message
+    // These errors quote nodes and connections, and anybody may get them.
+    self.message = status == 503 ? message.withoutAddresses : message
     self.data = data
     self.retryAfter = retryAfter
   }

@@ -69,8 +69,11 @@ actor ClusterReporter: LoopActor {
     survey = ClusterSurvey(seeds: seeds, demo: configuration.demo, credential: configuration.credential)
   }
 
-  /// The node that status, metrics and events describe: the gateway's own, or else the one that it uses.
-  var reportedAddress: Address { home ?? marketData.assumeIsolated { $0.node } }
+  /// A status with the address of the node that it describes: the gateway's own, or else the one that it uses.
+  func json(of status: NodeStatus, for audience: Audience) -> JSONLine {
+    let address: Address = home ?? marketData.assumeIsolated { $0.node }
+    return status.json(at: audience.seesDetails(isSecure: status.isSecure) ? address : nil)
+  }
 
   private func reportedNode() async -> RialtoClient? {
     if let client = await marketData.client(at: home) { client } else { await upstream.connection.home() }
@@ -185,7 +188,7 @@ actor ClusterReporter: LoopActor {
   private func send(_ detailed: NodeReading, to audience: Audience, _ changes: inout NodeChanges) {
     let (reading, now) = (detailed.shown(to: audience), marketData.catalog.milliseconds)
     let readers = streams.filter { $0.audience == audience }
-    let status = ServerEvent("status", at: now, JSON(reading.status.json(at: reportedAddress)))
+    let status = ServerEvent("status", at: now, JSON(json(of: reading.status, for: audience)))
     lastStatus[audience] = status
     for stream in readers where stream.isWritable { stream.send(status) }
     for (name, data) in changes.detect(reading.status, reading.checkpoints ?? [], reading.findings) {

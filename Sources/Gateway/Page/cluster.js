@@ -79,7 +79,7 @@ function drawMember(row, member) {
   show(link, member.name);
   if (member.http && !isServing) set(link, "href", pageOf(member));
   else link.removeAttribute("href");
-  show(address, isServing ? `${member.address} · this\u00a0page` : member.address ?? "");
+  show(address, [member.address, isServing && "this\u00a0page"].filter(Boolean).join(" · "));
 
   show(state.children[0], word, `badge ${tone}`);
   const cut = member.cut_from?.length ? `no link to ${member.cut_from.toSorted().join(", ")}` : "";

@@ -111,7 +111,8 @@ actor OwnRoutes: LoopActor {
       return HealthRoutes.liveness
     case ("status", 1):
       try expect(.GET)
-      var status = try await cluster.reading(for: audience, hashesTrades: true).status.json(at: cluster.reportedAddress)
+      let reading = try await cluster.reading(for: audience, hashesTrades: true)
+      var status = await cluster.json(of: reading.status, for: audience)
       if let fault = access.certificateFault() { status.add("certificate_fault", fault) }
       return JSON(status)
     case ("cluster", 1):

@@ -108,11 +108,17 @@ package struct ClusterReport: Sendable {
 
   package var isGood: Bool { verdict.isGood }
 
-  /// The report as an audience may see it. A cluster that is becoming secure, node by node, counts as secure.
+  /// The report as an audience of a gateway may see it. A cluster that is becoming secure, node by node, counts as
+  /// secure, and so do servers of which none answers.
   package func shown(to audience: Audience) -> ClusterReport {
-    if audience.seesDetails(isSecure: nodes.contains { $0.reading?.status.isSecure == true }) { return self }
+    let isSecure = home == nil && !isDemo || nodes.contains { $0.reading?.status.isSecure == true }
+    if audience.seesDetails(isSecure: isSecure) { return self }
     var nodes = nodes
-    for index in nodes.indices { nodes[index].reading = nodes[index].reading?.summary }
+    for (index, node) in nodes.enumerated() {
+      (nodes[index].reading, nodes[index].address, nodes[index].http) = (node.reading?.summary, nil, nil)
+      // A node that has never answered is named by its address.
+      if node.name == node.address?.description { nodes[index].name = "node \(index + 1)" }
+    }
     return ClusterReport(nodes, home: home?.name, isDemo: isDemo, isWhole: isWhole)
   }
 
@@ -185,8 +191,8 @@ extension ClusterReport.Node {
     self.init(name: name, address: address, state: reading == nil ? .unreachable : .up, reading: reading)
   }
 
-  /// Why the attempt to ask it failed.
-  package var failure: String? { error?.cause }
+  /// Why the attempt to ask it failed. It names no address that the report withholds.
+  package var failure: String? { address == nil ? error?.cause.withoutAddresses : error?.cause }
 
   /// Whether it has refused the connection only for now: it starts, stops or has no room.
   package var isBusy: Bool {

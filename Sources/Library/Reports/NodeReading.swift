@@ -25,13 +25,14 @@ package struct NodeReading: Sendable {
     if status.findingsTotal > 0 { findings = (try? await client.findings()) ?? [] }
   }
 
-  /// The reading as an audience may see it.
+  /// The reading as an audience of a gateway may see it.
   package func shown(to audience: Audience) -> NodeReading {
     audience.seesDetails(isSecure: status.isSecure) ? self : summary
   }
 
   var summary: NodeReading {
-    var summary = NodeReading(status: status.summary(lastFinding: findings.last), checkpoints: checkpoints)
+    var summary = NodeReading(
+      status: status.summary(lastFinding: findings.last).withoutAddresses, checkpoints: checkpoints)
     summary.findings = findings.map(\.summary)
     return summary
   }

@@ -25,9 +25,9 @@ private typealias Row = StatusField
 
 extension NodeStatus {
   /// The status as `--json` and HTTP show it.
-  /// - Parameter address: where the node was asked.
-  package func json(at address: Address) -> JSONLine {
-    var line = JSONLine(["name": identity.name, "address": address.description])
+  /// - Parameter address: where the node was asked; nil if that is withheld.
+  package func json(at address: Address?) -> JSONLine {
+    var line = JSONLine(["name": identity.name, "address": address?.description])
     for field in fields { if let key = field.key { line.add(key, field.value) } }
     return line
   }

@@ -9,7 +9,7 @@ package enum ErrorText {
     switch error {
     case let error as NIOConnectionError: words(error)
     case let error as IOError: system(error.errnoCode)
-    case let error as SocketAddressError.UnknownHost: "the name \(error.host) is not known: \(error.errorDescription)"
+    case let error as SocketAddressError.UnknownHost: "the name is not known: \(error.errorDescription)"
     case ChannelError.connectTimeout: "no answer in time"
     case is ChannelError: "the connection was closed"
     case let error as DecodingError: words(error)
@@ -28,7 +28,7 @@ package enum ErrorText {
       let text = words(cause)
       if !causes.contains(text) { causes.append(text) }
     }
-    return causes.isEmpty ? "the name \(error.host) has no address" : causes.joined(separator: "; ")
+    return causes.isEmpty ? "the name has no address" : causes.joined(separator: "; ")
   }
 
   private static func words(_ error: DecodingError) -> String {

@@ -53,3 +53,34 @@ extension NodeStatus {
     return summary
   }
 }
+
+extension NodeStatus {
+  /// The status for a caller without a key. A customer of a node gets the addresses, because its commands dial them.
+  package var withoutAddresses: NodeStatus {
+    var status = self
+    for index in cluster.peers.indices { status.cluster.peers[index].address = "" }
+    for index in cluster.dropped.indices { status.cluster.dropped[index].address = "" }
+    status.cluster.awaited = cluster.awaited?.withoutAddresses
+    status.cluster.upgradeAwaits = cluster.upgradeAwaits?.map(\.withoutAddresses)
+    status.condition.obstacle = condition.obstacle?.withoutAddresses
+    return status
+  }
+}
+
+extension String {
+  /// The text with a placeholder for each `host:port` and each IP address.
+  ///
+  /// It works on finished texts, because those come from nodes of any release, and from the system.
+  package var withoutAddresses: String {
+    guard utf8.contains(where: { (UInt8(ascii: "0")...UInt8(ascii: "9")).contains($0) }) else { return self }
+    return split(separator: " ", omittingEmptySubsequences: false).map { word -> String in
+      var core = word.drop { "(`'".contains($0) }
+      while core.last.map({ ")`'.,:;".contains($0) }) == true { core = core.dropLast() }
+      // Neither a time of day nor a version is an address.
+      let isNamed = Address(String(core))?.host.contains { !$0.isNumber } == true
+      let isLong = core.count(where: { $0 == "." }) == 3 || core.count(where: { $0 == ":" }) > 1
+      guard isNamed || isLong && IPAddress(core) != nil else { return String(word) }
+      return "\(word[..<core.startIndex])HOST:PORT\(word[core.endIndex...])"
+    }.joined(separator: " ")
+  }
+}

@@ -51,7 +51,7 @@ final class FoundingListener: ConnectionOwner, HandshakeGate, @unchecked Sendabl
       var handshake = Handshake.responder(
         clusterID: .zero, boot: boot, listenAddress: nil, welcome: Welcome(nodeName: name, origin: nil, stamp: .zero),
         nonce: Hello.newNonce(), signatures: key, admits: { _ in true })
-      handshake.otherClusterRefusal = notReady
+      handshake.otherClusterRefusal = notReady(showsAddresses: false)
       return handshake
     }
     connection.gate = self
@@ -68,19 +68,22 @@ final class FoundingListener: ConnectionOwner, HandshakeGate, @unchecked Sendabl
     }
   }
 
-  private var notReady: Refusal { Refusal(.notReady, "\(name) has no cluster yet: " + state.withLock { $0.reason }) }
+  private func notReady(showsAddresses: Bool) -> Refusal {
+    let reason = state.withLock { $0.reason }
+    return Refusal(.notReady, "\(name) has no cluster yet: " + (showsAddresses ? reason : reason.withoutAddresses))
+  }
 
   // MARK: Handshakes
 
   func evidence(for peer: Hello, binding: Hash256) -> [UInt8] { [] }
 
   func examine(_ peer: Hello, _ evidence: [UInt8], binding: Hash256?) throws(Refusal) -> [UInt8] {
-    guard case .client(_, Self.clientName) = peer.sender, let binding,
-      case .account(ClusterSecret.keyName, let code)? = try? ClientEvidence(bytes: evidence)
-    else { throw notReady }
-    guard let secret = state.withLock({ $0.secret }).secret(behind: code, binding: binding) else {
-      throw Denial.wrongSecret.refusal
+    guard let binding, case .account(ClusterSecret.keyName, let code)? = try? ClientEvidence(bytes: evidence) else {
+      throw notReady(showsAddresses: false)
     }
+    let secret = state.withLock { $0.secret }.secret(behind: code, binding: binding)
+    guard case .client(_, Self.clientName) = peer.sender else { throw notReady(showsAddresses: secret != nil) }
+    guard let secret else { throw Denial.wrongSecret.refusal }
     return ClientEvidence.code(of: .member, secret, binding).bytes
   }
 

@@ -299,7 +299,7 @@ extension RawConnection {
   /// Appends all that has come.
   /// - Returns: false once the other side has closed.
   @discardableResult
-  fileprivate func appendText(to text: inout String) -> Bool {
+  func appendText(to text: inout String) -> Bool {
     while let bytes = bytesNow() {
       if bytes.isEmpty { return true }
       text += String(decoding: bytes, as: UTF8.self)
