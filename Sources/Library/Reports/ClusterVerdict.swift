@@ -32,6 +32,7 @@ package struct ClusterVerdict: Equatable, Sendable {
     /// Of a locked cluster.
     case payouts, replaced, origins
     case lostDisks = "lost_disks"
+    case secondCluster = "second_cluster"
   }
 
   /// The effect, for programs.

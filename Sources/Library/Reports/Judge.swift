@@ -21,7 +21,7 @@ struct Judge {
   }
 
   var verdict: ClusterVerdict {
-    let lock = lostDisks() ?? replaced() ?? payoutLock()
+    let lock = secondCluster() ?? lostDisks() ?? replaced() ?? payoutLock()
     let incidents = incidents(isSetBack: lock != nil)
     let state = lock ?? state(besides: incidents)
     let (statements, omitted) = statements(incidents)
@@ -29,7 +29,7 @@ struct Judge {
     var claims = overview(incidents)
     if let state {
       // Only a restore helps a cluster that is lost. Any other state is less urgent than an open incident.
-      let isFirst = [.lostDisks, .replaced].contains(state.reason)
+      let isFirst = [.secondCluster, .lostDisks, .replaced].contains(state.reason)
       parts.insert(state, at: isFirst ? 0 : parts.count { $0.kind == .wrong })
       claims.insert(state.summary, at: isFirst ? 0 : overview(incidents.filter(\.isOpen)).count)
     }
@@ -117,6 +117,18 @@ struct Judge {
     verdict.summary = verdict.nodes.subject("belongs", "belong") + " to a cluster that a restore has replaced"
     (verdict.cause, verdict.impact) = (text, .locked)
     (verdict.step, verdict.next) = (.restart, "to join the restored cluster, start again with an empty directory")
+    return verdict
+  }
+
+  private func secondCluster() -> ClusterVerdict? {
+    let nodes = names { $1.obstacle == NodeStatus.secondCluster }
+    guard !nodes.isEmpty else { return nil }
+    var verdict = ClusterVerdict(.locked, .secondCluster, nodes: nodes)
+    verdict.summary = nodes.subject("has", "have") + " founded a second cluster"
+    verdict.cause = "it started with --expect 1 and an empty directory, and members of its first cluster still run"
+    (verdict.impact, verdict.effect) = (.locked, "it refuses requests; what it has confirmed is in no other cluster")
+    verdict.step = .restart
+    verdict.next = "stop it, move its directory aside, and start it again; `rialto log DIR` shows what to repeat"
     return verdict
   }
 

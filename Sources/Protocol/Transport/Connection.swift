@@ -77,6 +77,15 @@ package final class Connection: ChannelInboundHandler {
   package var remoteAddress: String { remote?.description ?? "unknown" }
   package var isOpen: Bool { context != nil && !isClosing }
 
+  /// Where a node of another cluster listens, if it has dialled this side. The node has proved nothing, so only the
+  /// port is taken from its hello.
+  package var foreignCaller: Address? {
+    guard dialedAddress == nil, established == nil, let hello = handshake?.peerHello, let remote,
+      hello.clusterID != handshake?.clusterID, case .member(_, _, let claimed) = hello.sender
+    else { return nil }
+    return Address(claimed).map { Address(host: remote.host, port: $0.port) }
+  }
+
   /// False while more waits to be sent than the high-water mark allows.
   package var isWritable: Bool { context?.channel.isWritable ?? true }
 

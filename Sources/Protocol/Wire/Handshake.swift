@@ -95,6 +95,8 @@ package struct Handshake: Sendable {
   package var otherClusterRefusal: Refusal?
   /// This side names them besides `Features.client` or `Features.node`.
   package var extraFeatures: Features = []
+  /// The other side's hello, as soon as it is read. Nothing in it is proved before the handshake is over.
+  package private(set) var peerHello: Hello?
   private let own: Hello
   private let signatures: any Signatures
   private let admits: @Sendable (PublicKey) -> Bool
@@ -214,6 +216,7 @@ extension Handshake {
     let peer: Hello
     do throws(Refusal) {
       peer = try Hello.decode(body)
+      peerHello = peer
       try check(peer)
     } catch {
       return refuse(error)
@@ -256,6 +259,9 @@ extension Handshake {
       throw Refusal(.notAMember, "node \(key.nodeID.hash.prefix(8))… is not admitted by this node")
     }
   }
+
+  /// The cluster that this side names.
+  package var clusterID: Hash256 { own.clusterID }
 
   /// A client that named no cluster.
   private var acceptsAnyCluster: Bool { responder == nil && own.sender.role == .client && own.clusterID == .zero }

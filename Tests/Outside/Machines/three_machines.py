@@ -187,7 +187,8 @@ def an_open_cluster_is_shared(a: Machine, b: Machine) -> None:
 
 def the_manuals_nodes(machines: list[Machine]) -> None:
     def lines(page: str) -> list[str]:
-        text = (REPOSITORY / page).read_text().replace("10.0.0.1", machines[0].host)
+        text = (REPOSITORY / page).read_text()
+        text = re.sub(r"--peer 10\.0\.0\.([123])", lambda found: f"--peer {machines[int(found[1]) - 1].host}", text)
         return re.findall(r"(?m)^rialto (node .*)$", text)
 
     secret = secrets.token_hex(32)
@@ -197,8 +198,9 @@ def the_manuals_nodes(machines: list[Machine]) -> None:
         same = same.replace(f"--peer {host} ", f"--peer {machine.host} ")
         (machine.folder / "secret").touch(mode=0o600)
         (machine.folder / "secret").write_text(secret)
-    for recipe, data in ((lines("docs/machines.md"), "n1"), ([same] * 3, "data")):
-        nodes = [machine.start(words) for machine, words in zip(machines, recipe, strict=True)]
+    (by_address,) = lines("docs/machines.md")
+    for words, data in ((by_address.replace("--data data", "--data other"), "other"), (same, "data")):
+        nodes = [machine.start(words) for machine in machines]
         agree(machines[0], 3, f"RIALTO_DATA={data}")
         for node in nodes:
             node.interrupt()

@@ -83,6 +83,51 @@ import Wire
     for node in nodes { #expect(try await node.exitCode() == 0) }
   }
 
+  /// n0 founds a cluster alone, the two others join it, and n0 loses its disk.
+  private func loseTheFounder() async throws -> [RialtoProcess] {
+    let founder = try start(0, peers: 0..<0, expect: 1)
+    let others = try (1..<3).map { try start($0, peers: 0..<1, expect: nil) }
+    for index in 0..<3 { try await waitUntilWriting([0, 1, 2], at: index) }
+    try await wipe(0, founder)
+    return others
+  }
+
+  @Test func aLoneFounderJoinsTheMembersThatStillDialIt() async throws {
+    let others = try await loseTheFounder()
+    let again = try start(0, peers: 0..<0, expect: 1)
+    try await waitUntilWriting([0, 1, 2], at: 0)
+    #expect(!again.errors.contains("founded"), "\(again.errors)")
+    withExtendedLifetime(others) {}
+  }
+
+  @Test func aLoneFounderThatMeetsItsMembersLaterStopsServing() async throws {
+    func run(_ words: String...) async throws -> CommandOutcome {
+      try await rialto(words + ["--to", "\(addresses[0])", "--cluster-secret", path("secret")])
+    }
+    var others = try await loseTheFounder()
+    for node in others { node.signal(SIGKILL) }
+    for node in others { _ = try await node.outcome() }
+    var again = try start(0, peers: 0..<0, expect: 1)
+    try await waitUntilWriting([0], at: 0)
+    others = [try start(1, peers: 0..<1, expect: nil)]
+    try await eventually("n0 stops serving") { await status(0)?.obstacle == NodeStatus.secondCluster }
+    try await eventually("n0 stores that") { SecondClusterFile(in: path("n0")).exists }
+
+    for node in others + [again] { node.signal(SIGKILL) }
+    for node in others + [again] { _ = try await node.outcome() }
+    again = try start(0, peers: 0..<0, expect: 1)
+    #expect(try await eventually("n0 answers") { await status(0) }.ready == false)
+    let verdict = try await run("status")
+    #expect(verdict.code == 1 && verdict.output.contains("n0 has founded a second cluster"), "\(verdict)")
+    for outcome in [
+      try await run("funds", "deposit", "5", "USD", "--account", "7", "--id", "a"),
+      try await run("funds", "show", "--account", "7"),
+    ] {
+      #expect(outcome.code != 0 && "\(outcome)".contains("second cluster"), "\(outcome)")
+    }
+    withExtendedLifetime(again) {}
+  }
+
   @Test func aWrongSecretIsNamedAndCanBeCorrected() async throws {
     try write(Self.second, to: "other")
     let nodes = [try start(0, peers: 0..<2, expect: 2), try start(1, peers: 0..<2, expect: 2, secret: "other")]

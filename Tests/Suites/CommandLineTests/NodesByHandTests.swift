@@ -21,18 +21,21 @@ import Testing
     return (node, try await node.listening())
   }
 
-  /// Only the guide's port is replaced, by one that the system picks.
+  /// Only the guide's ports are replaced, by ones that the system picks.
   @Test func theGuidesLinesStartAClusterThatTrades() async throws {
     let guide = ManualPage(path: "docs/guide.md", text: try Repository.text(of: "docs/guide.md"))
     let lines = try #require(guide.blocks(under: "Start nodes by hand").first)
-    var (nodes, address) = ([RialtoProcess](), "127.0.0.1:0")
-    for line in lines {
+    let addresses = try ReservedPort.forServers(3)
+    var nodes: [RialtoProcess] = []
+    for line in lines.joined(separator: "\n").replacing("\\\n", with: "").split(separator: "\n") {
       guard line.hasPrefix("rialto node ") else {
         try await terminals.run("sh -c '\(line)'")
         continue
       }
-      nodes.append(try node(String(line.replacing("127.0.0.1:27001", with: address).dropFirst("rialto node ".count))))
-      address = try await nodes[0].listening()
+      let words = line.split(separator: " ").dropFirst(2).map { word in
+        word.hasPrefix("127.0.0.1:2700") ? "\(addresses[(word.last?.wholeNumberValue ?? 1) - 1])" : String(word)
+      }
+      nodes.append(try node(words.joined(separator: " ")))
     }
     try #require(nodes.count == 3)
     try await nodes[2].trades()

@@ -18,6 +18,8 @@ package struct ClusterSearch {
   private static let reminder = Duration.seconds(60)
   /// The other founders usually sign within this time, so waiting for them is not reported before.
   private static let signingTime = Duration.seconds(3)
+  /// A member that misses a node dials its address within this time.
+  private static let redialTime = Duration.microseconds(Dialer.backoffMicrosecondsMax * 3 / 2 + 500_000)
   /// Rounds follow each other quickly for this long after a change.
   private static let eagerTime = Duration.seconds(10)
   private static let eagerMilliseconds = 100...300
@@ -78,9 +80,14 @@ package struct ClusterSearch {
     var (changed, logged) = (ContinuousClock.now, ContinuousClock.now)
     var quietUntil = changed
     let startEnd = changed + Self.reminder
+    // No peer could tell a lone founder of its old cluster. But nobody dials a port that the system has just picked.
+    let isAlone = expected == 1
+    let listeningEnd = changed + (isAlone && listen.port != 0 ? Self.redialTime : .zero)
     while true {
+      founding.isListening = .now < listeningEnd
+      let asked = peers + (isAlone ? listener.callers.filter { !peers.contains($0) } : [])
       let survey = PeerSurvey(secret: state.secret, key: key, group: group)
-      let replies = await survey.replies(of: peers, prefersVersion4: listeners.hosts.allSatisfy(\.isVersion4))
+      let replies = await survey.replies(of: asked, prefersVersion4: listeners.hosts.allSatisfy(\.isVersion4))
       var obstacle: FoundingObstacle?
       switch founding.decide(replies) {
       case .start(let genesis): return .founded(genesis)

@@ -39,6 +39,8 @@ struct Founding {
   private static let withdrawalsMax: UInt64 = 1 << 20
 
   private(set) var own: Candidate
+  /// Members of an earlier cluster may yet dial this node, so it signs nothing.
+  var isListening = false
   /// The other members that have signed `own.list`.
   private var signers: Set<PublicKey> = []
 
@@ -63,6 +65,7 @@ struct Founding {
       return .wait(.twoClusters(first.address, other.address))
     }
     if let obstacle = round.obstacle(for: own) { return .wait(obstacle) }
+    if isListening { return .wait(.listening) }
     guard let list = try? Genesis(members: [own.member] + round.others.map(\.member)) else {
       return .wait(.sameKey(own.member.name))
     }

@@ -15,6 +15,8 @@ final class FoundingListener: ConnectionOwner, HandshakeGate, @unchecked Sendabl
   static let clientName = "node looking for its cluster"
   private static let connectionsMax = 256
   private static let connectionSecondsMax: Int64 = 10
+  /// A node that has not dialled for this long has stopped doing so.
+  private static let callerTime = Duration.seconds(10)
 
   struct State: Sendable {
     var secret: ClusterSecret
@@ -24,6 +26,7 @@ final class FoundingListener: ConnectionOwner, HandshakeGate, @unchecked Sendabl
   }
 
   let state: Mutex<State>
+  private let calls = Mutex<[Address: ContinuousClock.Instant]>([:])
   private let key: Ed25519
   private let name: String
   private let boot = UInt64.random(in: 1 ... .max)
@@ -34,6 +37,14 @@ final class FoundingListener: ConnectionOwner, HandshakeGate, @unchecked Sendabl
     self.name = name
     self.key = key
     self.state = Mutex(state)
+  }
+
+  /// The nodes of a cluster that keep dialling this one.
+  var callers: [Address] {
+    calls.withLock { calls in
+      calls = calls.filter { .now < $0.value + Self.callerTime }
+      return Array(calls.keys)
+    }
   }
 
   /// - Parameter group: has one thread. Its shutdown closes all sockets.
@@ -99,7 +110,12 @@ final class FoundingListener: ConnectionOwner, HandshakeGate, @unchecked Sendabl
   }
 
   func connection(_ connection: Connection, failed error: FrameError) { connection.abort(reason: "\(error)") }
-  func connectionClosed(_ connection: Connection, reason: String) {}
+
+  func connectionClosed(_ connection: Connection, reason: String) {
+    guard let caller = connection.foreignCaller else { return }
+    calls.withLock { if $0[caller] != nil || $0.count < Limits.membersMax { $0[caller] = .now } }
+  }
+
   func connectionEstablished(_ connection: Connection, _ established: Handshake.Established) {}
   func connection(_ connection: Connection, isWritable: Bool) {}
 }

@@ -4,6 +4,7 @@ enum FoundingObstacle: Equatable, CustomStringConvertible {
   case unanswered([String])
   /// The node only joins, and no peer runs in a cluster.
   case noCluster(unanswered: [String])
+  case listening
   case denied(String, reason: String)
   case twoClusters(String, String)
   case otherExpectation(String, Int, own: Int)
@@ -20,7 +21,7 @@ enum FoundingObstacle: Equatable, CustomStringConvertible {
 
   var endsWhenOthersStart: Bool {
     switch self {
-    case .unanswered, .noCluster, .tooFew: true
+    case .unanswered, .noCluster, .listening, .tooFew, .unsigned: true
     default: false
     }
   }
@@ -33,6 +34,7 @@ enum FoundingObstacle: Equatable, CustomStringConvertible {
     case .noCluster(let addresses):
       (addresses.isEmpty ? "no peer runs in a cluster" : "no answer from \(Self.list(addresses))")
         + "; without --expect this node only joins"
+    case .listening: "this node listens for a few seconds, in case members of an earlier cluster still dial it"
     case .denied(let address, let reason):
       "\(address) refuses this node's cluster secret: \(reason); give all nodes the same file"
     case .twoClusters(let first, let second):

@@ -80,6 +80,11 @@ package struct PeerSurvey: Sendable {
     }
   }
 
+  /// The status of a node that has proved the secret.
+  package func status(at address: Address) async throws -> NodeStatus {
+    try await connect(to: address).briefStatus()
+  }
+
   private func connect(to address: Address, cluster: Hash256? = nil) async throws(ClientError) -> RialtoClient {
     try await RialtoClient.connect(
       to: address, account: AccountID(0), name: FoundingListener.clientName, clusterID: cluster, group: group,

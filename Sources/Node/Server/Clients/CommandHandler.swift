@@ -41,7 +41,7 @@ final class CommandHandler: NodePart {
     guard submit.engineCommands.hasWholeGroups else { return refuse(.malformed, RequestRefusal.partOfList.text) }
     if let outage = phase.outage { return refuse(.storage, outage.text) }
     // A restore would keep these commands.
-    if !lostDisks.names.isEmpty, let text = lostDisks.lastingObstacle { return refuse(.notReady, text) }
+    if lostDisks.refusesCommands, let text = lostDisks.lastingObstacle { return refuse(.notReady, text) }
     if let foreign = submit.firstForeignCommand(of: session) {
       if foreign == .tick || foreign.isAdoption || foreign.locksPayouts {
         return refuse(.malformed, "only nodes log ticks and locks, and adopt rules; leave the command out")

@@ -57,15 +57,16 @@ final class Readiness: NodePart {
   /// Why the node cannot answer from its read model now; nil if it can.
   var readModelRefusal: RequestRefusal? { replica.healthState.serves ? fetchingRefusal : .rebuilding }
 
-  /// The refusal of reads while a new node fetches the log; nil if it has it.
+  /// The refusal of reads while a new node lacks its cluster's log; nil if it has it.
   var fetchingRefusal: RequestRefusal? {
     health.isFetchingLog(replica)
-      ? lostDisks.lastingObstacle.map { RequestRefusal(.notReady, $0) } ?? .fetchingLog : nil
+      ? lostDisks.lastingObstacle.map { RequestRefusal(.notReady, $0) } ?? .fetchingLog
+      : lostDisks.secondCluster.refusal
   }
 
   var bookState: BookState {
     guard replica.healthState.serves else { return .wrong }
-    return health.isFetchingLog(replica) ? .fetching : .whole
+    return health.isFetchingLog(replica) || lostDisks.secondCluster.isFound ? .fetching : .whole
   }
 
   /// Why an order that arrives now could not become final; nil if it could.

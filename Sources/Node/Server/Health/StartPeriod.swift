@@ -17,6 +17,8 @@ struct StartPeriod {
 
   init(at now: NIODeadline) { end = now + .seconds(Self.seconds) }
 
+  var isRunning: Bool { end != nil }
+
   /// Whether too few members have started so far.
   var awaitsQuorum: Bool { end != nil && !hasHadQuorum }
 

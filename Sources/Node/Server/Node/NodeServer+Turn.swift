@@ -101,7 +101,7 @@ extension NodeServer {
     if let damage = disk.pageDamage, life.salvages(after: damage) { return }
     health.tick(
       &replica, now: driver.now(), awaitedByReads: backups.stampAwaited(byReads: reads.awaitedStamp),
-      refusesOrders: !lostDisks.names.isEmpty)
+      refusesOrders: lostDisks.refusesCommands)
     commands.checkMemory(readModelBytes: readModel.state.accountImageBytes)
     runtime.input(.tick)
     driver.turn()

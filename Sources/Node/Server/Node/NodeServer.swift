@@ -87,7 +87,7 @@ public final class NodeServer: NodePart, @unchecked Sendable {
     let historyRepair = HistoryRepair(disk, history, reads, peerQueries, logger: logger)
 
     payouts = PayoutLock(driver, links, incidents)
-    lostDisks = LostDisks(driver, links, access)
+    lostDisks = LostDisks(driver, links, access, SecondCluster(driver, group, disk, addresses, access))
     extents = ExtentExchange(driver, disk, links, payouts, lostDisks)
     let readiness = Readiness(driver, disk, health, lostDisks, life.leaving)
     outline = OutlineReporter(driver, links, health, readiness)

@@ -129,6 +129,7 @@ final class Connector: NodePart, ConnectionOwner, @unchecked Sendable {
     if life.leaving.mark != nil, connection.refusal == Denial.departed.refusal { return life.stopAsLeft() }
     access.countFailure(of: connection)
     renewal.renew(after: connection)
+    lostDisks.secondCluster.checkCaller(of: connection)
     if let refusal = connection.refusal, !phase.isStopping {
       lostDisks.noteIfReplaced(refusal)
       stopIfShutOut(by: refusal, wasDialled: connection.dialedAddress != nil)
@@ -142,9 +143,17 @@ final class Connector: NodePart, ConnectionOwner, @unchecked Sendable {
     } else if connection.ownRefusal?.code == .notAMember, links.hasCuts {
       // The handshake's own words would send the operator to the member list.
       dials.warn("no handshake", PeerLinks.cutReason, about: dialed)
+    } else if isOfStartingFounder(connection) {
+      logger.info("no handshake yet", metadata: ["address": "\(dialed)", "reason": "\(reason)"])
     } else if !renewal.isRenewing || connection.refusal.map(Denial.isCuredByInvitation) != true {
       dials.warn("no handshake", reason, about: dialed)
     }
+  }
+
+  /// Whether the peer may have signed the member list, and not run yet. It refuses or closes connections until then.
+  private func isOfStartingFounder(_ connection: Connection) -> Bool {
+    configuration.clusterSecret != nil && health.startPeriod.isRunning && connection.ownRefusal == nil
+      && connection.refusal?.code ?? .notReady == .notReady
   }
 
   /// Stops a new secure node that finds only open peers.

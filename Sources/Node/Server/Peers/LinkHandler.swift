@@ -36,6 +36,7 @@ final class LinkHandler: NodePart {
   /// Why a node is refused during its handshake; nil if it is not.
   func refusal(of key: PublicKey, boot: UInt64) -> Refusal? {
     if links.isOutdated(key, boot: boot) { return PeerLinks.outdatedRefusal }
+    if let refusal = lostDisks.secondCluster.refusal { return Refusal(.notReady, refusal.text) }
     if let refusal = joiners.refusal(ofBoot: boot) { return refusal }
     return phase.outage.map { Refusal(.notReady, $0.text) } ?? links.refusal(of: key, boot: boot)
   }

@@ -22,6 +22,8 @@ final class LostDisks: NodePart {
   let driver: ReplicaDriver
   private let links: PeerLinks
   private let access: AccessControl
+  /// A lone founder's way to find that it has lost its disk.
+  let secondCluster: SecondCluster
   private var claims: [PublicKey: (name: String, at: NIODeadline)] = [:]
   private var lostSince: NIODeadline?
   /// The words of a node of the cluster that a restore has made of this one, until a majority is heard again.
@@ -29,8 +31,8 @@ final class LostDisks: NodePart {
   /// The members whose disks are gone or were set back; empty unless the others are too few for a majority.
   private(set) var names: [String] = []
 
-  init(_ driver: ReplicaDriver, _ links: PeerLinks, _ access: AccessControl) {
-    (self.driver, self.links, self.access) = (driver, links, access)
+  init(_ driver: ReplicaDriver, _ links: PeerLinks, _ access: AccessControl, _ secondCluster: SecondCluster) {
+    (self.driver, self.links, self.access, self.secondCluster) = (driver, links, access, secondCluster)
   }
 
   /// Called every second.
@@ -68,9 +70,11 @@ final class LostDisks: NodePart {
     note(key, waitsAs: name, at: .now())
   }
 
+  var refusesCommands: Bool { !names.isEmpty || secondCluster.isFound }
+
   /// Why no order can become final, and what helps; nil unless waiting does not.
   var lastingObstacle: String? {
-    if let replacement { return replacement }
+    if let text = secondCluster.refusal?.text ?? replacement { return text }
     guard !names.isEmpty else { return nil }
     let start =
       "a majority of the disks is gone (\(names.prefix(4).joined(separator: ", "))), or was set back to "
@@ -111,6 +115,6 @@ final class LostDisks: NodePart {
 extension LostDisks: StatusSource {
   func addStatus(to status: inout NodeStatus, _: StatusContext) {
     status.lostDisks = names
-    if !names.isEmpty { status.ready = false }
+    if refusesCommands { status.ready = false }
   }
 }
