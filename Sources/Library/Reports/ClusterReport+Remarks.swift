@@ -15,7 +15,7 @@ extension ClusterReport {
   package var remarks: [String] {
     let state = verdict.state
     // Nothing else is of use then, least of all the advice to wait.
-    guard state?.reason != .lostDisks, state?.reason != .replaced else { return [] }
+    guard state?.reason != .lostDisks, state?.reason != .replaced, state?.reason != .secondCluster else { return [] }
     let statuses = nodes.compactMap(\.reading?.status)
     // The other side of an injected cut may not have been asked. The verdict explains its absence.
     let cut: [String] = state?.reason == .injected ? statuses.flatMap(\.cutFrom) : []
@@ -27,7 +27,14 @@ extension ClusterReport {
     let reasons = unready.map { "\($0.name): \($0.notReadyReason ?? "")" }
     let cuts = state?.kind == .partitioned ? [] : injectedCuts
     let lock = awaitsReconciliationOfRestore && state?.reason != .payouts ? [Self.restoreLock] : []
-    return [lock, absences, cuts, reasons, writers?.remarks ?? [], NodeStatus.warnings(of: statuses)].flatMap(\.self)
+    let holders = state?.reason == .rotation ? [] : oldSecretHolders
+    let rotation = holders.isEmpty ? [] : ["\(Judge.rotationWords) at \(holders.listed): delete the old secret there"]
+    let warnings = (writers?.remarks ?? []) + NodeStatus.warnings(of: statuses)
+    return [lock, absences, cuts, reasons, rotation, warnings].flatMap(\.self)
+  }
+
+  var oldSecretHolders: [String] {
+    Set(nodes.flatMap { $0.reading?.status.condition.oldSecretHolders ?? [] }).sorted(byName: \.self)
   }
 
   private var injectedCuts: [String] {

@@ -24,7 +24,7 @@ package struct ClusterVerdict: Equatable, Sendable {
     /// Of a partition.
     case injected, network
     /// Of a node that is behind.
-    case lagging, starting
+    case lagging, starting, rotation
     case notWriting = "not_writing"
     case notReady = "not_ready"
     case diskFull = "disk_full"

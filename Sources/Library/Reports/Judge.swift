@@ -9,6 +9,8 @@ struct Judge {
   /// A time that is longer ago than this gets its date.
   private static let undatedMillisecondsMax: UInt64 = 12 * 3_600_000
 
+  static let rotationWords = "a rotation of the cluster secret is unfinished"
+
   let report: ClusterReport
   let inspection: ClusterVerdict.Inspection
   /// The nodes that have answered.
@@ -57,7 +59,7 @@ struct Judge {
       { undecided(besides: incidents) }, diskOutage, partition, unreachable, noOrigins, restoreLock,
     ]
     // A wrong node is out of service too, which its incident explains.
-    if !incidents.contains(where: \.isOpen) { rules += [outOfService, lagging, uncompared] }
+    if !incidents.contains(where: \.isOpen) { rules += [outOfService, lagging, uncompared, rotation] }
     return rules.reduce(nil) { $0 ?? $1() }
   }
 
@@ -240,6 +242,17 @@ struct Judge {
     return verdict
   }
 
+  private func rotation() -> ClusterVerdict? {
+    let nodes = report.oldSecretHolders
+    guard !nodes.isEmpty else { return nil }
+    var verdict = ClusterVerdict(.behind, .rotation, nodes: nodes)
+    verdict.summary = Self.rotationWords + " at " + nodes.listed
+    verdict.cause = nodes.subject("still has", "still have") + " a secret that other members have deleted"
+    verdict.effect = "the old secret is an admin's until a majority of the members has deleted it"
+    (verdict.step, verdict.next) = (.check, "leave only the current secret in the file of every member")
+    return verdict
+  }
+
   // MARK: Good
 
   private func good() -> ClusterVerdict {
@@ -250,6 +263,12 @@ struct Judge {
       verdict.summary = "all agree as of \(time(number * 1_000)) UTC"
     } else {
       verdict.summary = "all agree"
+    }
+    // A script may wait for a good verdict between the steps of a rotation.
+    if case let nodes = names({ $1.hasSeveralSecrets == true }), !nodes.isEmpty {
+      verdict.summary += "; " + Self.rotationWords
+      verdict.cause = nodes.subject("accepts", "accept") + " more than one secret"
+      verdict.next = "once the new secret is the first line everywhere, delete the old one"
     }
     return verdict
   }

@@ -38,7 +38,7 @@ extension NodeFinding {
 }
 
 extension NodeStatus {
-  /// The status as anybody may read it: without the details of its last finding and of a payout lock.
+  /// The status as anybody may read it: without the details of its last finding, of a payout lock and of a rotation.
   ///
   /// The period that a set-back has lost would tell a customer which of its withdrawals the ledger has forgotten.
   /// - Parameter finding: the node's last finding; nil if it has none, or has not reported it.
@@ -47,6 +47,7 @@ extension NodeStatus {
     let unreported = condition.findingsTotal == 0 ? "" : "finding \(condition.findingsTotal): \(Audience.withheldNote)"
     summary.lastFinding = finding?.summary.text ?? unreported
     summary.incidents = nil
+    (summary.condition.oldSecretHolders, summary.condition.hasSeveralSecrets) = (nil, nil)
     if cluster.payoutLock != nil {
       summary.payoutLock = "funds are locked until an admin has reconciled the ledger; \(Audience.withheldNote)"
     }

@@ -304,6 +304,10 @@ extension NodeStatus {
     public var refusals: [String: UInt64] = [:]
     /// Whether it authenticates its peers and clients.
     public var isSecure = false
+    /// The members whose files still have a cluster secret that other members have deleted. Only an admin gets it.
+    package var oldSecretHolders: [String]?
+    /// Whether the node's file has more than one cluster secret, as during a rotation. Only an admin gets it.
+    package var hasSeveralSecrets: Bool?
     /// A warning for operators if the node is not secure and other hosts can reach it.
     public var exposure: String?
     /// In a secure cluster, former members that are not expelled and so may rejoin. The newest 256.

@@ -46,6 +46,20 @@ package struct ClusterSecret: Equatable, Sendable {
     }
   }
 
+  private init(lines: [String]) { self.lines = lines }
+
+  /// One for each line. They are salted with the cluster's id, and reveal nothing of a random secret.
+  package func fingerprints(in cluster: Hash256) -> [Hash256] {
+    let message = Array("rialto.secret.1".utf8) + cluster.bytes
+    return lines.map { HMAC(secret: Array($0.utf8)).code(of: [message[...]]) }
+  }
+
+  /// The lines whose fingerprints pass a test; nil if there are none.
+  package func filter(in cluster: Hash256, where isKept: (Hash256) -> Bool) -> ClusterSecret? {
+    let kept = zip(lines, fingerprints(in: cluster)).filter { isKept($0.1) }.map { $0.0 }
+    return kept.isEmpty ? nil : ClusterSecret(lines: kept)
+  }
+
   /// The line that a node or a client presents.
   package var presented: String { lines[0] }
 

@@ -41,6 +41,7 @@ public final class NodeServer: NodePart, @unchecked Sendable {
   let links: PeerLinks
   let access: AccessControl
   let keys: KeySharing
+  let rotation: SecretRotation
   let members: MemberChanges
   let extents: ExtentExchange
   let lostDisks: LostDisks
@@ -62,7 +63,8 @@ public final class NodeServer: NodePart, @unchecked Sendable {
 
   init(
     configuration: NodeConfiguration, group: MultiThreadedEventLoopGroup, meter: TurnMeter, disk: NodeDisk,
-    settings: ReplicaConfiguration, addresses: NodeAddresses, expelled: [PublicKey], incidents: KnownIncidents
+    settings: ReplicaConfiguration, addresses: NodeAddresses, expelled: [PublicKey], incidents: KnownIncidents,
+    secrets: SecretRecords
   ) {
     (self.group, self.disk, self.addresses) = (group, disk, addresses)
     let (loop, logger) = (group.next(), configuration.logger)
@@ -78,6 +80,7 @@ public final class NodeServer: NodePart, @unchecked Sendable {
     connections = ConnectionTable(sessions: sessions, logger: logger)
     links = PeerLinks(driver, outbox)
     access = AccessControl(driver, disk, sessions, connections, links, expelled: expelled)
+    rotation = SecretRotation(driver, disk, links, access, secrets)
     reads = Gatekeeper(driver, life, disk, health)
     history = HistoryKeeper(disk, configuration)
     readModel = NodeReadModel(configuration.genesis.tradeIDs)
@@ -119,7 +122,7 @@ public final class NodeServer: NodePart, @unchecked Sendable {
       driver, reads: reads, hashReads: hashReads, tradesHash: tradesHash,
       sources: [
         disk, history, retention, backups, addresses, links, access, keys, lostDisks, payouts, sessions, orders,
-        commands, reads, health, readiness,
+        commands, reads, health, rotation, readiness,
       ])
     let readModelReads = ReadModelReads(driver, readModel, readiness, reads)
     let queries = QueryRouter(
@@ -131,7 +134,7 @@ public final class NodeServer: NodePart, @unchecked Sendable {
 
     let linkHandler = LinkHandler(
       driver, addresses, links, dials, access, payouts, lostDisks, extents, members, keys, health,
-      JoinerCheck(driver, group, addresses))
+      JoinerCheck(driver, group, addresses), rotation)
     let renewal = InvitationRenewal(driver, life, group, disk, dials, access)
     connector = Connector(
       driver, life, group, health, addresses, sessions, connections, links, dials, access, lostDisks, renewal,
@@ -172,10 +175,7 @@ public final class NodeServer: NodePart, @unchecked Sendable {
 
   /// Replaces the secret, and drops the clients that have proved a line which is gone.
   package func setClusterSecret(_ secret: ClusterSecret) {
-    loop.execute { [self] in
-      access.setClusterSecret(secret)
-      access.reviewConnections()
-    }
+    loop.execute { [self] in rotation.setSecret(secret) }
   }
 
   /// Whether this node has the cluster's keys. Any thread may ask.

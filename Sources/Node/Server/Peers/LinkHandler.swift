@@ -22,15 +22,17 @@ final class LinkHandler: NodePart {
   private let keys: KeySharing
   private let health: HealthMonitor
   private let joiners: JoinerCheck
+  private let rotation: SecretRotation
 
   init(
     _ driver: ReplicaDriver, _ addresses: NodeAddresses, _ links: PeerLinks, _ dials: DialHistory,
     _ access: AccessControl, _ payouts: PayoutLock, _ lostDisks: LostDisks, _ extents: ExtentExchange,
-    _ members: MemberChanges, _ keys: KeySharing, _ health: HealthMonitor, _ joiners: JoinerCheck
+    _ members: MemberChanges, _ keys: KeySharing, _ health: HealthMonitor, _ joiners: JoinerCheck,
+    _ rotation: SecretRotation
   ) {
     (self.driver, self.addresses, self.links, self.dials, self.access) = (driver, addresses, links, dials, access)
     (self.payouts, self.lostDisks, self.extents, self.members, self.keys) = (payouts, lostDisks, extents, members, keys)
-    (self.health, self.joiners) = (health, joiners)
+    (self.health, self.joiners, self.rotation) = (health, joiners, rotation)
   }
 
   /// Why a node is refused during its handshake; nil if it is not.
@@ -103,6 +105,7 @@ final class LinkHandler: NodePart {
       case AccessControl.expelledFrameType:
         let keys = try access.credibleKeys(in: frame, from: link, replica.viewValue)
         members.receive(expelled: keys, from: link.established?.publicKey)
+      case SecretRotation.frameType: try rotation.receive(frame, over: link)
       case LostDisks.frameType:
         if let key = link.established?.publicKey { try lostDisks.receive(frame.body, from: key) }
       default: receive(try frame.decodePeerMessage(), from: peer, over: link)
@@ -125,6 +128,7 @@ final class LinkHandler: NodePart {
     guard case .version = message else { return }
     extents.send(to: peer)
     payouts.sendIncidents(to: peer)
+    rotation.send(to: peer)
   }
 
   /// Called every second.
@@ -134,6 +138,7 @@ final class LinkHandler: NodePart {
     extents.resend(at: now)
     payouts.tendIncidents()
     payouts.repeatIncidents()
+    rotation.tend()
     lostDisks.watch(setBack: extents.setBack, at: now)
   }
 }

@@ -41,6 +41,7 @@ extension NodeServer {
   ) throws -> NodeServer {
     let expelled = try ExpelledFile.load(configuration.dataDirectory)
     let incidents = try KnownIncidents(configuration)
+    let secrets = try SecretRecords.load(from: configuration.dataDirectory)
     let secureFile = SecureFile(in: configuration.dataDirectory)
     // A new store must never look like an open node's. But an open directory turns secure only if this start succeeds.
     let turnsSecure = configuration.isSecure && secureFile.isInTransition && !secureFile.isRemembered
@@ -48,7 +49,7 @@ extension NodeServer {
     let (disk, settings) = try DiskLoader(configuration, addresses).open(on: group.next())
     let server = NodeServer(
       configuration: configuration, group: group, meter: meter, disk: disk, settings: settings, addresses: addresses,
-      expelled: expelled, incidents: incidents)
+      expelled: expelled, incidents: incidents, secrets: secrets)
     do {
       try server.recoverAtStart(settings)
       if turnsSecure {
@@ -67,6 +68,7 @@ extension NodeServer {
     }
     server.members.rememberAddresses()
     server.keys.start()
+    server.rotation.tend()
     server.driver.scheduleTick(milliseconds: 0)
     return server
   }

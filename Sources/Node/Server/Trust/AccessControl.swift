@@ -115,7 +115,9 @@ final class AccessControl: NodePart {
     return added + removed > 0
   }
 
-  func setClusterSecret(_ secret: ClusterSecret) { policy.clusterSecret = secret }
+  func setClusterSecret(_ valid: ClusterSecret?, withdrawn: ClusterSecret?) {
+    (policy.clusterSecret, policy.withdrawnSecret) = (valid, withdrawn)
+  }
 
   func accept(_ invitation: AcceptedInvitation) -> Bool { policy.accept(invitation) }
 

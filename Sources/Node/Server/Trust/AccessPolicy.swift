@@ -41,7 +41,9 @@ struct AccessPolicy {
   var sharesKeys = false
   /// Since its start, this node has not learnt which shared keys were added or removed while it was down.
   var awaitsKeys = false
+  /// The lines of this node's file that are valid, and those that the members have withdrawn.
   var clusterSecret: ClusterSecret?
+  var withdrawnSecret: ClusterSecret?
   /// Nodes, tickets of invitations and marks of departures; in the order in which they became known here.
   private(set) var expelled: [PublicKey]
 
@@ -188,7 +190,8 @@ struct AccessPolicy {
     }
     switch try? ClientEvidence(bytes: evidence) {
     case .account(ClusterSecret.keyName, let code):
-      guard let clusterSecret else { throw .noSecret }
+      guard withdrawnSecret?.secret(behind: code, binding: binding) == nil else { throw .withdrawnSecret }
+      guard let clusterSecret else { throw withdrawnSecret == nil ? .noSecret : .wrongSecret }
       guard let secret = clusterSecret.secret(behind: code, binding: binding) else { throw .wrongSecret }
       return (.clusterSecret(secret), ClientEvidence.code(of: .member, secret, binding).bytes)
     case .account(let name, let code):
