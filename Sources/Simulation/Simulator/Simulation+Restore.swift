@@ -21,6 +21,8 @@ extension Simulation {
     _ = views.entered(value)
     founder.viewNumber = value.number
     moments.restores.append(history.entries.count)
+    let fills = history.entries.reduce(0) { $0 + $1.fillCount }
+    tradeIDs = TradeIDs(tradeIDs.jumps + [tradeIDs.jump(after: fills, at: value.floor)])
     for node in nodes where node.boots > 0 {
       // The founder has forgotten its void tails.
       node.hasLostData = true

@@ -41,6 +41,7 @@ package final class Simulation {
   /// Nil under the standard budget, which no simulated entry can spend.
   var stopQueues: FinalQueues?
   var moments = ProtectionMoments()
+  var tradeIDs = TradeIDs()
   let defect: Defect?
   var checkers: [any Checker]
   /// Places of the checkers that hear every message.

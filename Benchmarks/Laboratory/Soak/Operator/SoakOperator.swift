@@ -196,25 +196,64 @@ struct SoakOperator: Sendable {
     return key
   }
 
-  /// A backup must restore, and hold every trade of which a customer knew before.
+  /// A backup must restore, and hold every trade of which a customer knew before. So must the restored node's
+  /// directory, and neither new cluster may reuse an id.
   private mutating func backUp() async throws {
-    let (file, copy) = (servers.directory + "/backup.rialto", servers.directory + "/restored")
+    let file = servers.directory + "/backup.rialto"
     let lastTrade = venue.recorder.read(\.lastTrade)
     let source = try await insist(on: "a backup") { [servers] node in
       try await servers.run(["backup", file, "--force"], at: node)
       return node.name
     }
     guard let source else { return }
-    defer { try? FileManager.default.removeItem(atPath: copy) }
+    let copies = try [2, 3].map {
+      try SoakServer("r\($0 - 1)", number: servers.nodes.count + $0, isNode: true, isOld: false, in: servers.directory)
+    }
+    defer { for copy in copies { try? FileManager.default.removeItem(atPath: copy.dataPath) } }
     do {
-      let result = try await JSONTree(servers.run(["restore", file, "--data", copy, "--json"]))
-      let fills = result?["source"]["fills"].unsigned ?? 0
-      guard fills >= lastTrade else { throw BenchFailure("it has \(fills) of \(lastTrade) trades") }
+      var earlier: StoredFill?
+      for (origin, copy) in zip([file, copies[0].dataPath], copies) {
+        let result = try await JSONTree(servers.run(["restore", origin, "--data", copy.dataPath, "--json"]))
+        let fills = result?["source"]["fills"].unsigned ?? 0
+        guard fills >= lastTrade else { throw BenchFailure("it has \(fills) of \(lastTrade) trades") }
+        guard let new = try await trade(at: copy) else { return }
+        let isReused = venue.recorder.read { (state) -> Bool in
+          new.number <= state.lastTrade || state.history.orders.keys.contains { $0.id.origin == new.taker.origin }
+        }
+        if isReused || new.number <= earlier?.number ?? 0 || new.taker.origin == earlier?.taker.origin {
+          venue.recorder.report(.doubled, "after a restore, trade \(new.number) or order \(new.taker) reuses an id")
+        }
+        earlier = new
+      }
     } catch let failure as BenchFailure {
       let kept = "\(file).\(lastTrade)"
       rename(file, kept)
       venue.recorder.report(.lost, "the backup \(kept) of \(source): \(failure)")
     }
+  }
+
+  /// Runs a restored node for one trade.
+  private func trade(at node: SoakServer) async throws -> StoredFill? {
+    let options = ["--data", node.dataPath, "--listen", "\(node.address)", "--cluster-secret", servers.secretPath]
+    try node.start(servers.program, ["node"] + options)
+    defer { node.signal(SIGKILL) }
+    let symbol = node.name.uppercased() + "-TEST"
+    let fill = try await servers.insist(on: "a trade after a restore", at: [node]) { [servers] node -> StoredFill in
+      try await servers.run(["instrument", "define", symbol, "--unfunded"], at: node)
+      for (side, account) in [("sell", "101"), ("buy", "102")] {
+        let terms = ["--price", "1", "--account", account, "--wait-final", "20s"]
+        try await servers.run(["order", "place", side, "1", symbol] + terms, at: node)
+      }
+      return try await servers.askAsAdmin(node) { client -> StoredFill in
+        let listing = try await client.listings().first { $0.instrument.symbol.description == symbol }
+        guard let listing, let fill = try await client.tradeHistory(of: listing.dot).last else {
+          throw BenchError("it has no trade")
+        }
+        return fill
+      }
+    }
+    try await node.stop(SIGTERM)
+    return fill
   }
 }
 

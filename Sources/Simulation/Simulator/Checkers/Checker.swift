@@ -103,7 +103,7 @@ package enum Checkers {
       ResubmissionChecker(nodes: nodes), OutcomesChecker(), ExtentChecker(), LimitsChecker(), StructureChecker(),
       FinalityChecker(nodes: nodes), MajorityChecker(nodes: nodes), DamageChecker(), QuotasChecker(),
       TallyChecker(nodes: nodes), OneLegChecker(), HeldOrdersChecker(), WholeListsChecker(), TriggersChecker(),
-      StopsChecker(), RealTimeChecker(), AnswersChecker(), LostDataChecker(), RequestsChecker(),
+      StopsChecker(), RealTimeChecker(), AnswersChecker(), LostDataChecker(), RequestsChecker(), IDsChecker(),
     ]
   }
 }

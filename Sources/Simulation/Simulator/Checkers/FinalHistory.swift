@@ -14,6 +14,8 @@ package struct FinalEntry {
   var replacing: (dot: Dot, replacement: Replacement)?
   var key: OrderKey { OrderKey(stamp: entry.stamp, origin: dot.origin) }
 
+  var fillCount: UInt64 { UInt64(events.count { if case .filled = $0 { true } else { false } }) }
+
   /// Why the entry had no effect; nil if it had one.
   var rejection: RejectCause? { rejection(of: dot) }
 
