@@ -66,6 +66,8 @@ struct FinalOrders: ~Copyable {
   private(set) var links = Rows<Link>()
   var owners = SelfRepairingRows<Owner>()
   var lists = FinalLists()
+  /// By slot, the original client order ids of renamed orders, which the history tables may not have yet.
+  var placedIDs: [Int: ClientOrderID] = [:]
   private var byDot = SlotIndex()
   private var byAccount = SlotIndex()
   private var free = FreeSlots()
@@ -191,6 +193,7 @@ struct FinalOrders: ~Copyable {
     let owner = Int(links[slot].owner)
     owners[owner].forgottenEntry = max(owners[owner].forgottenEntry, links[slot].changedEntry)
     if links[slot].list != noSlot { lists.leave(links[slot].list, ended: records[slot].state.changedStamp) }
+    if !placedIDs.isEmpty { placedIDs[slot] = nil }
     unlink(slot)
     byDot.remove(links[slot].key)
     free.insert(slot)

@@ -12,6 +12,11 @@ extension ReadModelState {
   /// An order that is open, has just ended, or is pending: it awaits the entry of its list.
   package func order(_ dot: Dot) -> FinalOrder? { orders.slot(of: dot).map { orders.records[$0] } }
 
+  /// The client order id with which an order in memory was placed; nil unless an amend has given it another one.
+  package func placedID(ofRenamed order: Dot) -> ClientOrderID? {
+    orders.placedIDs.isEmpty ? nil : orders.slot(of: order).flatMap { orders.placedIDs[$0] }
+  }
+
   /// The oldest first, without pending ones.
   package func openOrders(of account: AccountID) -> [FinalOrder] { openSlots(of: account).map(order(at:)) }
 

@@ -269,6 +269,8 @@ package final class ReadModelState {
     case .amended(let order, _, _, _, _):
       guard let slot = orders.slot(of: order) else { return }
       if item.pointee.packed.otherPlace != nil, let amend = item.pointee.renaming {
+        let former = orders.records[slot].state.order.clientOrderID
+        if orders.placedIDs[slot] == nil { orders.placedIDs[slot] = former }
         orders.records[slot].state.order.clientOrderID = amend.newClientOrderID
       }
       applyOrderEvent(event, of: slot, cause, &news)

@@ -226,7 +226,7 @@ actor FIXOrderEntry: LoopActor {
     try sendChange(of: order, request, own, session)
   }
 
-  /// The history has only an order's newest ClOrdID, so it cannot tell whether this replace has set an earlier one.
+  /// The history has only an order's first and newest ClOrdID, and this replace may have set one in between.
   private func replaceUnlessForgotten(
     _ order: AccountOrder, _ request: FIXRequest, _ market: Market
   ) async throws(APIError) {

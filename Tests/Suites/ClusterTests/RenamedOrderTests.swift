@@ -1,3 +1,4 @@
+import EventLog
 import Inspect
 import OrderBook
 import Primitives
@@ -24,6 +25,8 @@ import Testing
       for order in flow.openOrders where !order.clientOrderID.isNone {
         let row = try tables.store.reader.order(account: order.account, clientOrderID: order.clientOrderID)
         try #require(row?.dot == order.dot && row == readModel.order(order.dot)?.state)
+        let placedID = try tables.store.reader.placedID(ofRenamed: order.dot)
+        try #require(readModel.placedID(ofRenamed: order.dot) == placedID)
       }
     }
     let stepwise = try tables.store.reader.tradesHash()
@@ -55,6 +58,39 @@ import Testing
     let stamp = flow.stamp
     while try joined.prune(through: stamp) {}
     #expect(try joined.rows(after: stamp) == whole.rows(after: stamp))
+  }
+
+  @Test func theOriginalIDFindsAnOrderHoweverItsRowHasCome() throws {
+    let whole = try HistoryTables()
+    var flow = CommandFlow(seed: 304)
+    var placed: [(dot: Dot, order: Order)] = []
+    while flow.historySeed(whole.store.reader.counts()).placedIDs.count < 3 || placed.count < 300 {
+      let run = flow.run(5)
+      try whole.store.history.writeHistory(run)
+      for item in run.items { if let order = item.order { placed.append((item.dot, order)) } }
+    }
+    let renamed = try placed.filter {
+      try whole.store.reader.placedID(ofRenamed: $0.dot) != nil && !$0.order.clientOrderID.isNone
+    }
+    func found(in tables: HistoryTables) throws -> [Dot] {
+      try renamed.compactMap {
+        try tables.store.reader.order(account: $0.order.account, clientOrderID: $0.order.clientOrderID)?.dot
+      }
+    }
+    let (all, open) = (renamed.map { $0.dot }, flow.openOrders.map(\.dot))
+    try #require(all.contains { open.contains($0) } && all.contains { !open.contains($0) })
+    #expect(try found(in: whole) == all)
+
+    let joined = try HistoryTables(joining: flow, whole)
+    try joined.store.history.completeIndex()
+    #expect(try found(in: joined) == all.filter { open.contains($0) }, "from a snapshot")
+    try #require(try joined.fetch(from: whole) == .done)
+    #expect(try found(in: joined) == all, "from a member")
+
+    try whole.store.file.write { try whole.store.history.index.restart() }
+    #expect(try found(in: whole) == all, "without the index")
+    try whole.store.history.completeIndex()
+    #expect(try found(in: whole) == all, "with a rebuilt index")
   }
 
   @Test func everyNodeKnowsTheNewID() async throws {

@@ -75,6 +75,30 @@ import Testing
     }
   }
 
+  @Test func anOrderThatReplacesHaveRenamedTakesEffectOnce() async throws {
+    try await withSmallTable { cluster, http, address, evict in
+      let (fix, made) = (try await FIXTrader.loggedOn(to: address), FIXTrader.now)
+      let original = fixBuy("first", at: made).replacing("44=10", with: "44=5")
+      for (type, fields, id, status) in [
+        ("D", original, "first", "0"),
+        ("G", fixBuy("second", at: made).replacing("44=10", with: "44=6") + "|41=first", "second", "0"),
+        ("G", fixBuy("third", at: made) + "|41=second", "third", "2"),
+      ] {
+        await fix.send(type, fields)
+        try await eventually("the report") { await fix.messages().contains { $0[11] == id && $0[39] == status } }
+      }
+      try await evict()
+
+      await fix.send("D", original)
+      try await eventually("its status") { await fix.messages().contains { $0[150] == "I" && $0[39] == "2" } }
+      let overHTTP = try await http.ask("POST", "order", buy("first").replacing("price=10", with: "price=5"), as: 1)
+      #expect(overHTTP["status"] == "FILLED" && overHTTP["clientOrderId"] == "third", "\(overHTTP)")
+      let client = try await cluster.connect("n1")
+      #expect(try await client.finalOrder(.client(ClientOrderID("first")!))?.order.detail.status == .filled)
+      #expect(try await client.openOrders(level: .final).isEmpty)
+    }
+  }
+
   @Test func aSlowClientsNewOrderIsPlacedBeforeItsCancel() async throws {
     try await withSmallTable { _, http, _, evict in
       try await evict()

@@ -47,7 +47,8 @@ extension AccountOrder {
   /// Orders are sorted by time, then by number.
   var age: (milliseconds: UInt64, number: UInt64) { (detail.stamp.milliseconds, dot.orderNumber) }
 
-  /// Whether it has the terms of a new order, apart from what the book may have adjusted since.
+  /// Whether it has the terms of a new order, apart from what the book may have adjusted since. An order with
+  /// another client order id by now was replaced, so its first price and quantity are unknown.
   func hasTerms(of other: AccountOrder) -> Bool {
     let (own, its) = (detail, other.detail)
     let isNearer = own.side == .sell ? own.priceTicks > its.priceTicks : own.priceTicks < its.priceTicks
@@ -56,7 +57,8 @@ extension AccountOrder {
     let hasLots = mayHaveShrunk ? originalLots <= other.originalLots : originalLots == other.originalLots
     // The book works out the quantity of an order for an amount.
     let hasSize = own.quoteValue == its.quoteValue && (own.quoteValue != 0 || hasLots)
-    return hasSize && (isAtEdge || own.priceTicks == its.priceTicks)
+    let isReplaced = own.list.isNone && !its.clientOrderID.isNone && own.clientOrderID != its.clientOrderID
+    return (isReplaced || hasSize && (isAtEdge || own.priceTicks == its.priceTicks))
       && (own.symbol, own.side, own.type, own.timeInForce, own.postOnly, own.selfTradePrevention)
         == (its.symbol, its.side, its.type, its.timeInForce, its.postOnly, its.selfTradePrevention)
       && (own.stopPriceTicks, own.displayLots, own.expiry, own.protection)

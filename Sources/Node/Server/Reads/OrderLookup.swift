@@ -318,7 +318,8 @@ struct OrderLookup {
 
   private func finalOrder(named id: ClientOrderID) throws -> Dot? {
     if let dot = searched.names[id] { return dot.isNone ? nil : dot }
-    let (newer, forgotten) = (newerOrders { $0.clientOrderID == id }, readModel.state.entriesForgotten(of: account))
+    let newer = newerOrders { $0.order.clientOrderID == id || readModel.state.placedID(ofRenamed: $0.dot) == id }
+    let forgotten = readModel.state.entriesForgotten(of: account)
     throw HistorySearch { [account] store, searched in
       let found = Self.namesake(try store.order(account: account, clientOrderID: id), newer)
       if found == nil, store.counts().entries < forgotten,
@@ -343,7 +344,7 @@ struct OrderLookup {
     if let remembered { return (remembered, false) }
     guard !dot.isNone,
       let again = Self.namesake(
-        try admission.file.order(account: account, firstDot: dot), newerOrders({ $0.firstDot == dot }))
+        try admission.file.order(account: account, firstDot: dot), newerOrders({ $0.order.firstDot == dot }))
     else {
       // The history tables may lack a void entry, or its copy.
       if dot.sequence > replica.currentEnd(of: dot.origin) ?? .max { try requireHistory() }
@@ -352,9 +353,8 @@ struct OrderLookup {
     return (again.rejectCause == .repeated ? again.refersTo : again.dot, false)
   }
 
-  private func newerOrders(_ hasName: (Order) -> Bool) -> [OrderState] {
-    readModel.state.orders(of: account, changedAfter: admission.file.counts().entries) { hasName($0.order) }.map(
-      \.state)
+  private func newerOrders(_ hasName: (OrderState) -> Bool) -> [OrderState] {
+    readModel.state.orders(of: account, changedAfter: admission.file.counts().entries) { hasName($0) }.map(\.state)
   }
 
   /// Picks the order that an id refers to, from the best match in the history tables and the orders that are newer.

@@ -62,11 +62,11 @@ public final class HistoryWriter {
     let stamp = seed.state.position.stamp
     for (dot, instrument) in seed.instruments { try writeInstrument(dot, instrument, stamp) }
     try Self.newOrders.run(seed.open.count, in: database) { $1.put(OrderState(seed.open[$0], at: stamp)) }
+    try insert(placedIDs: seed.placedIDs)
     try index.add(orders: seed.open.lazy.map { OrderState($0, at: stamp) })
     try Self.newOrders.run(seed.pending.count, in: database) { $1.put(seed.pending[$0]) }
     let protected = seed.open.filter { !$0.protection.isNone }
     try insertProtection(of: protected.map { OrderState($0, at: stamp) } + seed.pending, ListState.all(of: protected))
-    try insert(placedIDs: seed.placedIDs)
     try insertState(of: seed)
   }
 

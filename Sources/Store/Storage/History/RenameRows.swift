@@ -13,8 +13,8 @@ extension StoreSchema {
 
 /// Writes the new client order ids of orders. Call each function in a transaction.
 ///
-/// `renamed_orders` keeps an order's first id. Nodes hash a trade at different times, so they need an id that never
-/// changes.
+/// `renamed_orders` keeps an order's first id. A resent order has that id. And nodes hash a trade at different times,
+/// so they need an id that never changes.
 extension HistoryWriter {
   /// - Precondition: the run's orders are written, with their former ids.
   func writeRenames(_ tally: HistoryTally) throws(StoreError) {

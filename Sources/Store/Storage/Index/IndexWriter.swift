@@ -37,11 +37,17 @@ final class IndexWriter {
   }
 
   func add(orders: some Sequence<OrderState>) throws(StoreError) {
-    try post { new in for order in orders { new.add(order) } }
+    let hasRenames = try database.hasRows(in: "renamed_orders")
+    try post { new in
+      for order in orders {
+        new.add(order)
+        if hasRenames, let id = try reader.placedID(ofRenamed: order.dot) { new.add(id, of: order) }
+      }
+    }
   }
 
   func add(idsOf renamed: [OrderState]) throws(StoreError) {
-    try post { new in for order in renamed { new.add(idOf: order) } }
+    try post { new in for order in renamed { new.add(order.order.clientOrderID, of: order) } }
   }
 
   func add(transfers: [NumberedTransfer]) throws(StoreError) {
@@ -81,7 +87,8 @@ final class IndexWriter {
     try post { new in
       _ = try database.rows(
         """
-        SELECT dot, stamp, account, instrument, first_dot, client_order_id, status, reason
+        SELECT dot, stamp, account, instrument, first_dot, client_order_id, status, reason,
+          (SELECT placed_id FROM renamed_orders r WHERE r.dot = orders.dot)
         FROM orders WHERE dot > ? AND dot <= ?
         """, [dot, last]
       ) { row in
@@ -95,6 +102,7 @@ final class IndexWriter {
           state.rejectCause = try? row.value(7, "orders.reason") as RejectCause
         }
         new.add(state)
+        new.add((try? row.clientOrderID(8, "renamed_orders.placed_id")) ?? .none, of: state)
       }
     }
   }

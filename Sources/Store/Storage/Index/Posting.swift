@@ -112,13 +112,13 @@ struct NewPostings {
       let key = state.keys.key(account, placed.order.instrument) | number & (1 << Posting.groupBits - 1)
       orders.append(Posting(key: key, stamp: stamp, number: number, renaming: number ^ own))
     }
-    add(idOf: placed)
+    add(placed.order.clientOrderID, of: placed)
   }
 
-  /// Call it again when an amend has changed the id.
-  @inline(__always) mutating func add(idOf placed: OrderState) {
-    guard placed.dot.stored <= state.lastOrder, !placed.order.clientOrderID.isNone else { return }
-    let key = state.keys.key(placed.order.account, placed.order.clientOrderID) | UInt64(placed.namesakeRank)
+  /// An order that amends have renamed needs a posting for its original id, and one for its newest.
+  @inline(__always) mutating func add(_ id: ClientOrderID, of placed: OrderState) {
+    guard placed.dot.stored <= state.lastOrder, !id.isNone else { return }
+    let key = state.keys.key(placed.order.account, id) | UInt64(placed.namesakeRank)
     clientIDs.append(Posting(key: key, stamp: placed.stamp.value, number: Posting.number(of: placed.dot)))
   }
 

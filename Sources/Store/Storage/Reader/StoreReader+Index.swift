@@ -11,8 +11,8 @@ extension StoreReader {
       var search = PostingSearch(key: state.keys.key(account, instrument))
       (search.stamps, search.numbers) = (stamps.lowerBound.value...stamps.upperBound.value, number ... .max)
       (search.isByNumber, search.isFromEnd) = (byNumber, fromEnd)
-      return try orders(search, in: .orders, state, count: count) {
-        $0.account == account && $0.instrument.stored == instrument.stored
+      return try orders(search, in: .orders, state, count: count) { found, postings in
+        if found.order.account == account, found.order.instrument.stored == instrument.stored { postings.add(found) }
       }
     }
   }
@@ -24,9 +24,11 @@ extension StoreReader {
       var search = PostingSearch(key: key)
       search.isFromEnd = true
       var best: [OrderState] = []
-      while let newest = try orders(
-        search, in: .clientIDs, state, count: 1, where: { $0.account == account && $0.clientOrderID == id }
-      ).first {
+      func post(_ found: OrderState, _ postings: inout NewPostings) throws {
+        guard found.order.account == account else { return }
+        if try found.order.clientOrderID == id || placedID(ofRenamed: found.dot) == id { postings.add(id, of: found) }
+      }
+      while let newest = try orders(search, in: .clientIDs, state, count: 1, post).first {
         best = [newest]
         guard newest.namesakeRank > 0 else { break }
         search.keys = key...key + UInt64(newest.namesakeRank - 1)
@@ -107,14 +109,16 @@ extension StoreReader {
 
   // MARK: Searching
 
+  /// - Parameter post: adds the posting that the search should find for an order, unless the order is not meant.
   private func orders(
-    _ search: PostingSearch, in list: PostingList, _ state: IndexState, count: Int, where isMeant: (Order) -> Bool
+    _ search: PostingSearch, in list: PostingList, _ state: IndexState, count: Int,
+    _ post: (OrderState, inout NewPostings) throws -> Void
   ) throws -> [OrderState] {
     try search.rows(in: chunks(list), count: count) { key, posting in
-      guard let found = try order(PackedDot.decode(key) ?? .none), isMeant(found.order) else { return nil }
+      guard let found = try order(PackedDot.decode(key) ?? .none) else { return nil }
       // A snapshot or a fetch may have replaced the row. Then it has another posting, too.
       var current = NewPostings(state)
-      current.add(found)
+      try post(found, &current)
       return (list == .orders ? current.orders : current.clientIDs).first == posting ? found : nil
     }
   }

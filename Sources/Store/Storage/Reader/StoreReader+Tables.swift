@@ -11,7 +11,7 @@ extension StoreReader {
     try orders("WHERE dot = ?2 LIMIT ?1", max: 1, [dot]).first
   }
 
-  /// The newest order that has taken that client order id; if none has, the newest one that asked for it.
+  /// The newest order that has that client order id, or was placed with it; if none, the newest one that asked for it.
   ///
   /// Ids may be used again once they are forgotten, so there may be several. A repetition has taken none: it says
   /// nothing of what became of the order.
@@ -22,9 +22,19 @@ extension StoreReader {
     defer { if hasBegun { endReading() } }
     if let indexed = try indexedOrders(of: account, named: clientOrderID) { return indexed.first }
     return try orders(
-      "WHERE account = ?2 AND client_order_id = ?3 ORDER BY \(Self.isNamesake), stamp DESC, dot DESC LIMIT ?1", max: 1,
-      [account, clientOrderID]
+      """
+      WHERE (account = ?2 AND client_order_id = ?3)
+        OR (+account = ?2 AND dot IN (SELECT dot FROM renamed_orders WHERE placed_id = ?3))
+      ORDER BY \(Self.isNamesake), stamp DESC, dot DESC LIMIT ?1
+      """, max: 1, [account, clientOrderID]
     ).first
+  }
+
+  /// The client order id with which an order was placed; nil unless an amend has given it another one.
+  func placedID(ofRenamed order: Dot) throws(StoreError) -> ClientOrderID? {
+    try database.first("SELECT placed_id FROM renamed_orders WHERE dot = ?", [order]) {
+      try? $0.clientOrderID(0, "renamed_orders.placed_id")
+    }
   }
 
   /// The newest resubmission of the void order with this id that has taken over that id. If none has, the newest
