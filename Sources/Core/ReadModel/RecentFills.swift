@@ -15,6 +15,8 @@ package struct TradeMark: Equatable, Sendable {
 package struct RecentFills: Sendable {
   package typealias Kept = SelfRepairing<18, OwnedFill>
 
+  package static var empty: RecentFills { RecentFills() }
+
   var kept: Deque<Kept> = []
   /// All trades after this one are here. Zero if no trade is missing.
   package internal(set) var forgotten = TradeMark()

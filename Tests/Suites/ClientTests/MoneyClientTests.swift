@@ -34,6 +34,29 @@ import Testing
     try check(HistoryAnswer.accountTrades([trade]), "0301ac020200010104070105ac02")
   }
 
+  @Test func aNodeOf070ListsStateCurrenciesToo() async throws {
+    let records = (1...UInt64(5)).map { number -> TransferRecord in
+      let asset = number % 2 == 1 ? Self.usd : Asset("BTC")!
+      let transfer = Transfer(.deposit, Amount(units: 1), asset, account: AccountID(7), id: TransferID(number))
+      let entry = Dot(origin: OriginIndex(0), sequence: number)
+      return TransferRecord(transfer, entry: entry, stamp: Stamp(9 - number), rejection: nil)
+    }
+    let node = try await StandInNode { request, link, _ in
+      guard case .query(let number, .money(.externalTransfers(let search))) = request else { return false }
+      if search.isStateCurrency == nil {
+        let page = MoneyAnswer.externalTransfers(Array(records.dropFirst(Int(search.offset)).prefix(2)), total: 5)
+        link.send(.answer(request: number, .record(page.bytes)))
+      } else {
+        link.refuse(number, .unsupported, "money query 16")
+      }
+      return true
+    }
+    var search = ExternalTransferSearch(account: AccountID(7), isDeposit: true)
+    (search.isStateCurrency, search.offset, search.count) = (true, 1, 1)
+    let page = try await reconnectingClient(node).externalTransfers(search)
+    #expect(page.records == [records[2]] && page.total == 3)
+  }
+
   @Test func theLongestAnswersFit() throws {
     let (name, last) = (String(repeating: "X", count: 16), Dot(origin: OriginIndex(65_535), sequence: .max))
     let (asset, most, rate) = (Asset(name)!, Amount(units: .max), FeeRate(billionths: FeeRate.billionthsMax)!)

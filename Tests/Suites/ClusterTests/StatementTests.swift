@@ -159,11 +159,27 @@ import Testing
         (0..<1_100).map { .transfer(Transfer(.deposit, 1, $0 % 2 == 0 ? usd : btc, of: 3, id: "d\($0)")) })
       try await client.done(.transfer(Transfer(.withdrawal, 1, of: 3, id: "w")))
       try await cluster.withGateway(at: "n1") { http in
-        // Both pages span two of the node's.
         let coins = try await http.ask("GET", "/sapi/v1/capital/deposit/hisrec", "offset=499&limit=2", as: 3)
         #expect(coins.column("id") == ["d101", "d99"])
         let fiat = try await http.ask("GET", "/sapi/v1/fiat/orders", "transactionType=0&page=167&rows=3", as: 3)
         #expect(fiat["total"] == "550" && fiat.column("orderNo", in: "data") == ["d102", "d100", "d98"])
+      }
+    }
+  }
+
+  @Test func theTradesOfALargeOrderArePaged() async throws {
+    try await withCluster(1) { cluster in
+      let instrument = try await cluster.startMarket()
+      let (maker, taker) = (try await cluster.connect("n1"), try await cluster.connect("n1", account: 2))
+      let order = try await maker.settled(.limit(instrument, .sell, 10, 1_200)).dot
+      _ = try await taker.submit(
+        Array(repeating: EngineCommand.limit(instrument, .buy, 10, 1, account: 2), count: 1_100))
+      _ = try await [maker].rested()
+      for (window, numbers): (HistoryWindow, [UInt64]) in [
+        (HistoryWindow(count: 2), [1_099, 1_100]), (HistoryWindow(first: 7, count: 3), [7, 8, 9]),
+      ] {
+        #expect(try await maker.finalTrades(of: instrument, order: order, window).map(\.number) == numbers)
+        #expect(try await taker.finalTrades(of: instrument, order: order, window).isEmpty)
       }
     }
   }

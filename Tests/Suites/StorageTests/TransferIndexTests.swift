@@ -188,6 +188,18 @@ import Testing
     #expect(try tables.flaws() == ["the list of transfers"])
   }
 
+  @Test func thePostingsOf070AreReplaced() throws {
+    let tables = try Tables(seed: 4)
+    try tables.write(150)
+    let database = tables.store.file.database
+    let state = try #require(try database.first("SELECT state FROM index_state") { Array($0.raw(0).dropLast(16)) })
+    try database.statement("UPDATE index_state SET state = ?").run([], blob: IndexChecksum.appended(to: state))
+    try tables.undergo(.kill)
+    #expect(try tables.store.reader.answersFromChunks && !tables.store.reader.findsTransfersInChunks)
+    try tables.store.history.completeIndex()
+    #expect(try tables.store.reader.findsTransfersInChunks && tables.flaws() == [])
+  }
+
   @Test func aFileOf060MigratesAlsoIfKilledAfterEveryStep() throws {
     var (directory, generator) = (try TemporaryDirectory(), SeededGenerator(seed: 1))
     let archive = Repository.fixture("Released").path + "/ff8001dc-three/cluster.tar.xz"
@@ -257,13 +269,19 @@ extension StoreReader {
       let (first, last) = (min(one.record.stamp, other.record.stamp), max(one.record.stamp, other.record.stamp))
       let asset = generator.chance(1, of: 3) ? transfer.asset : nil
       let id = generator.chance(1, of: 4) ? transfer.id : nil
-      let meant = rows(in: [lists[0]]).map(\.record).reversed().filter {
+      let isDeposit = generator.chance(1, of: 2)
+      let isFiat = generator.chance(1, of: 2) ? generator.chance(1, of: 2) : nil
+      let ofKind = rows(in: [isDeposit ? .deposits : .withdrawals]).map(\.record).filter {
+        isFiat == nil || isFiat == ($0.transfer.asset.description == "USD")
+      }
+      let meant = ofKind.reversed().filter {
         (first...last).contains($0.stamp) && $0.transfer.asset == asset ?? $0.transfer.asset
           && $0.transfer.id == id ?? $0.transfer.id
       }
       let offset = generator.below(3)
-      let page = try newestTransfers(
-        lists[0], of: account, from: first, through: last, asset: asset, id: id, offset: offset, count: count)
+      let page = try externalTransfers(
+        of: account, isDeposit: isDeposit, from: first, through: last, asset: asset, isStateCurrency: isFiat, id: id,
+        offset: offset, count: count)
       try #require(page.total == meant.count && page.records == Array(meant.dropFirst(Int(offset)).prefix(count)), note)
     }
   }

@@ -19,16 +19,17 @@ actor MovementRoutes: LoopActor {
     // Only completed transfers are listed.
     let status: UInt64 = isDeposit ? 1 : 6
     guard try parameters.integer("status") ?? status == status else { return .raw("[]") }
-    let found: TransferSelection.Page
     // ccxt knows only some state currencies, and asks here for the others by name.
-    if search.asset != nil || search.id != nil {
-      found = try await find(search)
-    } else {
-      let coins = try await select(search, ofStateCurrencies: false)
-      if coins.hasSkippedAny {
-        parameters.warn("State currencies are left out. Ask /sapi/v1/fiat/orders for them, or name one in 'coin'.")
-      }
-      found = coins.page
+    var allAssets: UInt64 = 0
+    if search.asset == nil, search.id == nil {
+      var counting = search
+      (counting.offset, counting.count) = (0, 1)
+      allAssets = try await find(counting).total
+      search.isStateCurrency = false
+    }
+    let found = try await find(search)
+    if allAssets > found.total {
+      parameters.warn("State currencies are left out. Ask /sapi/v1/fiat/orders for them, or name one in 'coin'.")
     }
     parameters.warnOfOlderRows(than: found, size: "limit", paging: "offset")
     return JSON.array { rows in
@@ -52,11 +53,8 @@ actor MovementRoutes: LoopActor {
     (search.offset, search.count) = (min(page - 1, UInt64(Limits.transfersForWithdrawalsMax)) * rows, Int(rows))
     // ccxt picks one currency from the rows of all, and asks for no second page.
     if parameters["rows"] == nil, parameters["page"] == nil { search.count = TransferPage.countMax }
-    let selection = try await select(search, ofStateCurrencies: true)
-    let found = selection.page
-    if !selection.hasReadAll {
-      parameters.warn("'total' counts only among the newest \(TransferSelection.readMax) transfers of the period.")
-    }
+    search.isStateCurrency = true
+    let found = try await find(search)
     parameters.warnOfOlderRows(than: found, size: "rows", paging: "page")
     return JSON.object { json in
       json["code"] = "000000"
@@ -67,22 +65,12 @@ actor MovementRoutes: LoopActor {
     }
   }
 
-  private func select(
-    _ search: ExternalTransferSearch, ofStateCurrencies: Bool
-  ) async throws(APIError) -> TransferSelection {
-    var selection = TransferSelection(search, ofStateCurrencies: ofStateCurrencies)
-    while let next = try selection.next() { selection.add(try await find(next)) }
-    return selection
-  }
-
-  private func find(_ search: ExternalTransferSearch) async throws(APIError) -> TransferSelection.Page {
-    let answer = try await sessions.ask(search.account) { try await $0.askAboutMovements(.externalTransfers(search)) }
-    guard case .externalTransfers(let records, let total) = answer else {
-      throw .unavailable("The node's answer does not match the query.")
-    }
-    return (records, total)
+  private func find(_ search: ExternalTransferSearch) async throws(APIError) -> ExternalPage {
+    try await sessions.ask(search.account) { try await $0.externalTransfers(search) }
   }
 }
+
+private typealias ExternalPage = (records: [TransferRecord], total: UInt64)
 
 extension ExternalTransferSearch {
   /// - Parameter start: the name of the parameter that goes with `endTime`.
@@ -96,7 +84,7 @@ extension ExternalTransferSearch {
 
 extension Parameters {
   /// Warns a caller that has sent neither paging parameter, and does not get all rows.
-  fileprivate func warnOfOlderRows(than page: TransferSelection.Page, size: String, paging: String) {
+  fileprivate func warnOfOlderRows(than page: ExternalPage, size: String, paging: String) {
     guard page.total > page.records.count, self[size] == nil, self[paging] == nil else { return }
     warn("These are only the newest \(page.records.count) rows. Send '\(size)' and '\(paging)' for older ones.")
   }

@@ -15,6 +15,7 @@
 /// | 13 | `RetentionReport` | |
 /// | 14 | as 3, but only a transfer of this account; needs protocol version 6 | id · [owner] · account |
 /// | 15 | no bytes. This lane may then send the transfer although its asset or payee is unknown | `Transfer` |
+/// | 16 | as 9, but only state currencies or only coins | `ExternalTransferSearch` · whether state currencies |
 package enum MoneyQuery: Equatable, Sendable, ByteMessage {
   case listings(after: Dot, ReadLevel)
   case funds(AccountID, after: Asset?, ReadLevel)
@@ -48,7 +49,8 @@ package enum MoneyQuery: Equatable, Sendable, ByteMessage {
     case .usage(let account): writer.writeKind(6, account)
     case .totals(let account): writer.writeKind(7, account)
     case .movements(let range): writer.writeKind(8, range)
-    case .externalTransfers(let search): writer.writeKind(9, search)
+    case .externalTransfers(let search):
+      if let flag = search.isStateCurrency { writer.writeKind(16, search, flag) } else { writer.writeKind(9, search) }
     case .retention: writer.write(UInt8(13))
     case .force(let transfer): writer.writeKind(15, transfer)
     }
@@ -72,6 +74,10 @@ package enum MoneyQuery: Equatable, Sendable, ByteMessage {
     case 13: self = .retention
     case 14: self = try .transfer(reader.readField(), owner: reader.readField(), of: reader.readField() as AccountID)
     case 15: self = .force(try reader.readField())
+    case 16:
+      var search: ExternalTransferSearch = try reader.readField()
+      search.isStateCurrency = .some(try reader.readField() as Bool)
+      self = .externalTransfers(search)
     case let kind: throw .unknown(field: "money query", value: UInt64(kind))
     }
   }

@@ -63,8 +63,7 @@ extension RialtoClient {
 
   /// Returns the orders that this account has placed in an instrument, in any status.
   ///
-  /// They are sorted by order number if the window starts at a number, and otherwise by time. To sort by number, the
-  /// node reads all those orders for each page.
+  /// They are sorted by order number if the window starts at a number, and otherwise by time.
   public func finalOrders(
     of instrument: Dot, _ window: HistoryWindow = HistoryWindow()
   ) async throws(ClientError) -> [AccountOrder] {

@@ -104,6 +104,8 @@ package struct ExternalTransferSearch: Equatable, Sendable, ByteRecord {
   package var since: UInt64 = 0
   package var until = HistoryWindow.timeMax
   package var asset: Asset?
+  /// Nil for both state currencies and coins. `MoneyQuery` encodes it.
+  package var isStateCurrency: Bool?
   package var id: TransferID?
   package var offset: UInt64 = 0
   package var count = TransferPage.countMax

@@ -68,6 +68,12 @@ struct HistoryReader {
     }
   }
 
+  func trades(ofOrder dot: Dot, _ window: HistoryWindow, _ recent: RecentPart<OwnedFill>) throws -> [OwnedFill] {
+    try join(window, recent, \.fill.number) {
+      try store.ownedFills(of: dot, $0, count: window.count, fromEnd: window.isFromEnd)
+    }
+  }
+
   private func join<Row>(
     _ window: HistoryWindow, _ recent: RecentPart<Row>, _ number: (Row) -> UInt64,
     stored: (ClosedRange<UInt64>) throws -> [Row]

@@ -13,6 +13,7 @@ extension OrderLookup {
     case .holdings: return .answer(ids.shown(try holdings()))
     case .order(let reference): return try finalOrder(reference, replica)
     case .accountTrades(let instrument, let order, let window) where !order.isNone:
+      if let page = try storedTrades(of: order, in: instrument, ids.stored(window), replica) { return page }
       guard let found = try find(.dot(order), isFinal: true, replica), found.isFinal else {
         return .deny(ids.shown(HistoryAnswer.accountTrades([])))
       }
@@ -110,6 +111,28 @@ extension OrderLookup {
     }
     if recent.isWhole { return .answer(answer(recent.rows)) }
     return .readHistory(earliest: earliest) { answer(try $0.trades(of: account, in: instrument, window, recent)) }
+  }
+
+  /// Reads one page of an order's trades, and none of the others.
+  /// - Returns: nil if the order has too few trades for that to matter, or is older than the history tables.
+  private func storedTrades(
+    of named: Dot, in instrument: Dot, _ window: HistoryWindow, _ replica: borrowing Replica
+  ) throws -> ReadPlan? {
+    let dot = try resolve(named, replica).dot
+    let inMemory = readModel.state.order(dot)
+    guard let state = try inMemory?.state ?? admission.history.order(dot), inMemory != nil || state.status.isTerminal,
+      state.order.account == account, state.order.instrument == instrument, state.stamp != .zero,
+      inMemory?.fillCount ?? UInt64(clamping: state.filledLots) > UInt64(HistoryWindow.countMax),
+      try admission.file.historyBeginning(asking: state.stamp) == nil
+    else { return nil }
+    // The history tables have all trades of an order that has ended in them.
+    let newest = inMemory == nil ? RecentFills.empty : readModel.state.recentFills(of: instrument, for: account)
+    let recent = RecentPart<OwnedFill>(newest, window) { $0.fill.maker == dot || $0.fill.taker == dot ? $0 : nil }
+    let ids = readModel.tradeIDs
+    return .readHistory(earliest: state.stamp) { reader in
+      let page = try reader.trades(ofOrder: dot, window, recent)
+      return ids.shown(HistoryAnswer.accountTrades(page.map { AccountTrade($0, isMaker: $0.fill.maker == dot) }))
+    }
   }
 
   private func trades(of found: FinalOrder, in instrument: Dot, _ window: HistoryWindow) throws -> [AccountTrade] {

@@ -74,7 +74,10 @@ final class StatementReads: NodePart {
       guard let number = numbers.first else { return book.newestForgottenStamp ?? .zero }
       return book.transfer(number: number)?.stamp ?? Stamp(.max)
     }
-    let history = HistoryRead(.externalTransfers(search), read)
+    let history = HistoryRead(read) { peer in
+      let page = try await peer.externalTransfers(search)
+      return .record(MoneyAnswer.externalTransfers(page.records, total: page.total).bytes)
+    }
     orderReads.readHistory(.listRows, history) { store -> Result<ExternalPage, RequestRefusal> in
       guard store.historyPosition.stamp > newest || store.counts().entries >= entries else {
         throw HistoryGap.behind(entries: entries)
@@ -84,10 +87,10 @@ final class StatementReads: NodePart {
       {
         return .failure(.lacks(transfers: gap))
       }
-      let found = try store.newestTransfers(
-        search.isDeposit ? .deposits : .withdrawals, of: search.account, from: Stamp(milliseconds: search.since),
-        through: Stamp(search.until << 16 | 0xffff), asset: search.asset, id: search.id, offset: search.offset,
-        count: search.count)
+      let found = try store.externalTransfers(
+        of: search.account, isDeposit: search.isDeposit, from: Stamp(milliseconds: search.since),
+        through: Stamp(search.until << 16 | 0xffff), asset: search.asset, isStateCurrency: search.isStateCurrency,
+        id: search.id, offset: search.offset, count: search.count)
       return .success(ExternalPage(records: found.records, total: found.total, through: store.historyPosition.stamp))
     } then: { [self] result in
       switch result {
@@ -123,8 +126,7 @@ final class StatementReads: NodePart {
     let booksPaidOut = read.call.session.booksPaidOut
     forgotten.confirm(read, isOwn: isOwn, isEmpty: page.total == 0) { [same] peer in
       if booksPaidOut { try await peer.bookPaidOutWithdrawals() }
-      guard case .externalTransfers(let records, let total) = try await peer.askAboutMovements(.externalTransfers(same))
-      else { return false }
+      let (records, total) = try await peer.externalTransfers(same)
       return records == page.records && total == page.total
     } then: {
       finish(unless: $0)
@@ -174,6 +176,7 @@ extension ExternalTransferSearch {
     let (transfer, time) = (record.transfer, record.stamp.milliseconds)
     return record.rejectCause == nil && transfer.kind == (isDeposit ? .deposit : .withdrawal)
       && transfer.account == account && asset ?? transfer.asset == transfer.asset && since <= time && time <= until
+      && (isStateCurrency == nil || isStateCurrency == transfer.asset.isStateCurrency)
   }
 }
 

@@ -7,7 +7,8 @@ struct IndexState {
   /// The rows up to these keys have their postings. A build moves all three to `Int64.max`.
   var lastOrder: Int64
   var lastFill: Int64
-  /// It is stored last. A state without it was written by 0.6.0 or earlier, which index no transfers.
+  /// It is stored last, with a word of zeros after it. A shorter state was written by 0.7.0, whose postings of
+  /// transfers have no tags, or by an earlier release, which has none.
   var lastTransfer: Int64
 
   var isComplete: Bool { PostingList.allCases.allSatisfy(isComplete) }
@@ -20,7 +21,7 @@ struct IndexState {
     guard try StoreSchema.hasIndexTables(database) else { return nil }
     return try database.first("SELECT state FROM index_state") { row in
       let end = 16 + 16 * PostingKeys.factorCount
-      guard let bytes = IndexChecksum.removed(from: row.raw(0)), bytes.count == end || bytes.count == end + 8 else {
+      guard let bytes = IndexChecksum.removed(from: row.raw(0)), (end...end + 16).contains(bytes.count) else {
         return nil
       }
       let factors = stride(from: 16, to: end, by: 16).map {
@@ -28,7 +29,7 @@ struct IndexState {
       }
       return IndexState(
         keys: PostingKeys(factors: factors), lastOrder: bytes.word(at: 0).stored, lastFill: bytes.word(at: 8).stored,
-        lastTransfer: bytes.count > end ? bytes.word(at: end).stored : 0)
+        lastTransfer: bytes.count == end + 16 ? bytes.word(at: end).stored : 0)
     }
   }
 
@@ -36,7 +37,7 @@ struct IndexState {
     var writer = ByteWriter()
     for last in [lastOrder, lastFill] { writer.writeFixed(last) }
     for factor in keys.factors { writer.writeFixed(factor) }
-    writer.writeFixed(lastTransfer)
+    for word in [lastTransfer, 0] { writer.writeFixed(word) }
     try database.run("INSERT OR REPLACE INTO index_state VALUES (1, ?)", [IndexChecksum.appended(to: writer.bytes)])
   }
 }

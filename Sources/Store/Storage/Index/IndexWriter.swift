@@ -200,6 +200,8 @@ final class IndexWriter {
     } else if state.lastTransfer < .max {
       state.lastTransfer = try endOfStep(in: "transfers", by: "number", after: before.lastTransfer)
       try state.write(to: database)
+      // The file may have the postings of 0.7.0.
+      if before.lastTransfer == 0 { try changeIndex { _ in try chunks(.transfers).removeAll() } }
       try addTransfers(after: before.lastTransfer, through: state.lastTransfer)
     } else {
       isIndexing = try StoreSchema.dropOlderIndex(database)

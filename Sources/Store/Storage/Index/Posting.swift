@@ -29,6 +29,7 @@ struct Posting: Hashable {
   /// The number of the fill or transfer, or the order's number as its client knows it.
   var number: UInt64
   /// The bits in which the number of the order's own entry id differs from `number`. Zero unless it was resubmitted.
+  /// A deposit or a withdrawal has its `TransferPostings.tag` here.
   var renaming: UInt64 = 0
 
   /// The primary key of its row; for a transfer, its number.
@@ -63,6 +64,10 @@ struct PostingKeys {
 
   func key(_ account: AccountID, _ list: TransferList) -> UInt64 {
     key(account, sum: factors[2] &* UInt128(list.rawValue))
+  }
+
+  func key(_ account: AccountID, _ list: TransferList, _ asset: Asset) -> UInt64 {
+    key(account, ClientOrderID(asset.description) ?? .none) | UInt64(list.rawValue)
   }
 
   /// Ids without an owner share the keys of account 0.

@@ -7,6 +7,8 @@ struct PostingSearch {
   var keys: ClosedRange<UInt64>
   var stamps: ClosedRange<UInt64> = 0 ... .max
   var numbers: ClosedRange<UInt64> = 0 ... .max
+  /// See `TransferPostings.tag`.
+  var tags: ClosedRange<UInt64> = 0 ... .max
   /// Rows are sorted by timestamp or by number, and then by their primary key.
   var isByNumber = false
   var isFromEnd = false
@@ -53,6 +55,22 @@ struct PostingSearch {
     return isFromEnd ? rows.reversed() : rows
   }
 
+  /// How many postings match. It does not read a block whose postings all do.
+  func count(in chunks: PostingChunks) throws(StoreError) -> Int {
+    var (total, postings) = (0, [Posting]())
+    func matches(_ posting: Posting) -> Bool { overlaps(low: posting, high: posting) }
+    for block in try chunks.blocks(where: { overlaps(low: $0.low, high: $0.high) }) {
+      if block.low.key == block.high.key, matches(block.low), matches(block.high) {
+        total += block.count
+        continue
+      }
+      postings.removeAll(keepingCapacity: true)
+      try chunks.read(block, keys: keys, into: &postings)
+      for posting in postings where matches(posting) { total += 1 }
+    }
+    return total
+  }
+
   /// - Parameter blocks: sorted by the best rank that each may hold.
   /// - Returns: best first. A search for more begins with the same hits.
   private func best(
@@ -86,6 +104,7 @@ struct PostingSearch {
   private func overlaps(low: Posting, high: Posting) -> Bool {
     low.key <= keys.upperBound && high.key >= keys.lowerBound && low.stamp <= stamps.upperBound
       && high.stamp >= stamps.lowerBound && low.number <= numbers.upperBound && high.number >= numbers.lowerBound
+      && low.renaming <= tags.upperBound && high.renaming >= tags.lowerBound
       && hasChosenKey(from: low.key, through: high.key)
   }
 

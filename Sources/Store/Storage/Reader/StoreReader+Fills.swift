@@ -55,6 +55,20 @@ extension StoreReader {
     try ownedFills("WHERE f.maker = ?1 UNION ALL \(Self.ownedFillsSQL) WHERE f.taker = ?1 ORDER BY 1", [order])
   }
 
+  /// A page of an order's fills, ascending.
+  /// - Parameter count: how many fills to return, from the start or from the end.
+  package func ownedFills(
+    of order: Dot, _ numbers: ClosedRange<UInt64>, count: Int, fromEnd: Bool
+  ) throws(StoreError) -> [OwnedFill] {
+    let found = try ownedFills(
+      """
+      WHERE f.maker = ?1 AND f.number BETWEEN ?2 AND ?3
+      UNION ALL \(Self.ownedFillsSQL) WHERE f.taker = ?1 AND f.number BETWEEN ?2 AND ?3
+      ORDER BY 1 \(fromEnd ? "DESC" : "") LIMIT ?4
+      """, [order, Int64(clamping: numbers.lowerBound), Int64(clamping: numbers.upperBound), count])
+    return fromEnd ? found.reversed() : found
+  }
+
   /// The next fills after a number, ascending. A fill is left out if the history tables lack one of its orders.
   package func ownedFills(after number: UInt64, count: Int) throws(StoreError) -> [OwnedFill] {
     try ownedFills("WHERE f.number > ? ORDER BY f.number LIMIT ?", [Int64(clamping: number), count])

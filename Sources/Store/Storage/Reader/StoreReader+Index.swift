@@ -62,6 +62,25 @@ extension StoreReader {
     }
   }
 
+  /// A page of transfers, newest first, and the length of their list. It reads no row outside the page.
+  /// - Parameter read: as for `indexedTransfers`. The result is nil if a posting of the page has no such row.
+  func indexedPage(
+    _ makeSearch: (PostingKeys) -> PostingSearch, offset: Int, count: Int, _ read: (Int64) throws -> TransferRecord?
+  ) throws(StoreError) -> (records: [TransferRecord], total: UInt64)? {
+    try withIndex(.transfers) { state -> (records: [TransferRecord], total: UInt64) in
+      let (search, chunks) = (makeSearch(state.keys), try countedTransferChunks())
+      let total = try search.count(in: chunks)
+      guard offset < total else { return ([], UInt64(total)) }
+      let numbers = try search.rows(in: chunks, count: offset + count) { (number, _) -> Int64? in number }
+      var records: [TransferRecord] = []
+      for number in numbers.reversed().dropFirst(offset) {
+        guard let record = try read(number) else { throw StoreError.damagedIndex }
+        records.append(record)
+      }
+      return (records, UInt64(total))
+    }
+  }
+
   // MARK: Checks
 
   /// Whether a block of a complete list is lost, or fails its checksum.

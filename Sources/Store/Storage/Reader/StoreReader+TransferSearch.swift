@@ -31,10 +31,11 @@ private struct TransferSearch {
   /// Its parameters begin with `?2`.
   private(set) var condition: String
   private(set) var values: [any SQLiteValue]
-  private let keys: (PostingKeys) -> [UInt64]
+  var keys: (PostingKeys) -> [UInt64]
   /// These bounds spare candidates. The condition must imply them.
   var stamps: ClosedRange<UInt64> = 0 ... .max
   var numbers: ClosedRange<UInt64> = 0 ... .max
+  var tags: ClosedRange<UInt64> = 0 ... .max
   var isNewestFirst = false
 
   init(_ lists: [TransferList], of account: AccountID) {
@@ -55,7 +56,7 @@ private struct TransferSearch {
 
   func postings(_ hashing: PostingKeys) -> PostingSearch {
     var search = PostingSearch(among: keys(hashing))
-    (search.stamps, search.numbers, search.isFromEnd) = (stamps, numbers, isNewestFirst)
+    (search.stamps, search.numbers, search.tags, search.isFromEnd) = (stamps, numbers, tags, isNewestFirst)
     return search
   }
 }
@@ -93,21 +94,40 @@ extension StoreReader {
     return try rows(search, DerivedTable.transfers.sql.select, count: count) { try TransferRecord($0) }
   }
 
-  /// Returns transfers newest first, and their total number without `offset` and `count`.
-  /// - Complexity: O(rows of the list between the timestamps).
-  package func newestTransfers(
-    _ list: TransferList, of account: AccountID, from first: Stamp, through last: Stamp, asset: Asset?, id: TransferID?,
-    offset: UInt64, count: Int
+  /// Returns deposits or withdrawals newest first, and their total number without `offset` and `count`.
+  /// - Parameter isStateCurrency: nil for both state currencies and coins.
+  /// - Complexity: O(`count`) rows, and O(`offset`) postings besides those that it counts.
+  package func externalTransfers(
+    of account: AccountID, isDeposit: Bool, from first: Stamp, through last: Stamp, asset: Asset?,
+    isStateCurrency: Bool?, id: TransferID?, offset: UInt64, count: Int
   ) throws(StoreError) -> (records: [TransferRecord], total: UInt64) {
     guard first <= last else { return ([], 0) }
+    let (list, skipped): (TransferList, Int) = (isDeposit ? .deposits : .withdrawals, Int(clamping: offset))
     var search = TransferSearch([list], of: account)
     search.require("stamp BETWEEN ? AND ?", Int64(clamping: first.value), Int64(clamping: last.value))
-    if let asset { search.require("asset = ?", asset) }
-    if let id { search.require("id = ?", id) }
     (search.stamps, search.isNewestFirst) = (first.value...last.value, true)
-    let all = try rows(search, "SELECT dot FROM transfers", count: .max) { $0.int(0) }
+    if let asset { search.require("asset = ?", asset) }
+    func isMeant(_ found: Asset?) -> Bool { isStateCurrency == nil || found?.isStateCurrency == isStateCurrency }
+    if let id {
+      search.require("id = ?", id)
+      search.keys = { [$0.key(owner: nil, id)] }
+    } else {
+      if let asset { search.keys = { [$0.key(account, list, asset)] } }
+      let low = TransferPostings.tag(account, isStateCurrency: isStateCurrency ?? false)
+      search.tags = low...TransferPostings.tag(account, isStateCurrency: isStateCurrency ?? true)
+      let one = try candidate(of: search, DerivedTable.transfers.sql.select)
+      let page = try indexedPage(search.postings, offset: skipped, count: count) { number in
+        let record = try one.row(numbered: number) { try TransferRecord($0) }
+        return isMeant(record?.transfer.asset) ? record : nil
+      }
+      if let page { return page }
+    }
+    let found = try rows(search, "SELECT dot, asset FROM transfers", count: .max) {
+      (dot: $0.int(0), isMeant: isMeant(Asset($0.string(1))))
+    }
+    let all = found.filter { $0.isMeant }
     var records: [TransferRecord] = []
-    for dot in all.dropFirst(Int(clamping: offset)).prefix(count) { records += try transfers("WHERE dot = ?", [dot]) }
+    for row in all.dropFirst(skipped).prefix(count) { records += try transfers("WHERE dot = ?", [row.dot]) }
     return (records, UInt64(all.count))
   }
 
@@ -125,15 +145,23 @@ extension StoreReader {
   private func rows<Row>(
     _ search: TransferSearch, _ select: String, count: Int, _ read: (SQLiteStatement) throws -> Row
   ) throws(StoreError) -> [Row] {
-    let one = try database.statement("\(select) WHERE number = ?1 AND \(search.condition)", [0] + search.values)
-    let indexed = try indexedTransfers(search.postings, count: count) { number -> Row? in
-      defer { one.reset() }
-      _ = number.bind(to: one.handle, at: 1)
-      return try one.step() ? try read(one) : nil
-    }
+    let one = try candidate(of: search, select)
+    let indexed = try indexedTransfers(search.postings, count: count) { try one.row(numbered: $0, read) }
     if let indexed { return search.isNewestFirst ? indexed.reversed() : indexed }
     let order = search.isNewestFirst ? "stamp DESC, dot DESC" : "stamp, dot"
     return try database.rows(
       "\(select) WHERE \(search.condition) ORDER BY \(order) LIMIT ?1", [count] + search.values, read)
+  }
+
+  private func candidate(of search: TransferSearch, _ select: String) throws(StoreError) -> SQLiteStatement {
+    try database.statement("\(select) WHERE number = ?1 AND \(search.condition)", [0] + search.values)
+  }
+}
+
+extension SQLiteStatement {
+  fileprivate func row<Row>(numbered number: Int64, _ read: (SQLiteStatement) throws -> Row) throws -> Row? {
+    defer { reset() }
+    _ = number.bind(to: handle, at: 1)
+    return try step() ? try read(self) : nil
   }
 }

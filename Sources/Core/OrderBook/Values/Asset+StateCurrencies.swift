@@ -1,8 +1,10 @@
+import Primitives
+
 extension Asset {
   /// Binance lists the transfers of state currencies apart from those of coins.
-  var isStateCurrency: Bool { Self.stateCurrencies.contains(self) }
+  package var isStateCurrency: Bool { Self.stateCurrencies.contains(self) }
 
-  /// ISO 4217, without metals and units of account.
+  /// ISO 4217, without metals and units of account. Stored indexes depend on this list: see `TransferPostings`.
   private static let stateCurrencies = Set(
     """
     AED AFN ALL AMD ANG AOA ARS AUD AWG AZN BAM BBD BDT BGN BHD BIF BMD BND BOB BRL BSD BTN BWP BYN BZD CAD CDF CHF
