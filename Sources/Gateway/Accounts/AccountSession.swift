@@ -79,15 +79,18 @@ final class AccountSession: @unchecked Sendable {
 
   /// Nil once the session is closed.
   var client: RialtoClient? { lane?.client }
-  var isReady: Bool { phase == .ready && !isLoading }
+  var isReady: Bool { phase == .ready && !isLoading && lane?.hasLostNode == false }
   /// Whether `book` is a state that the account has had between two entries.
   var isBookWhole: Bool { !isLoading && !isInsideEntry }
 
   /// Resumes `waiter` when the session is ready and has applied all entries so far, or with the reason why it cannot.
   func whenReady(_ waiter: CheckedContinuation<APIError?, Never>) {
     switch phase {
-    case .opening, .moving: readyWaiters.append(waiter)
-    case .ready: backlog.run { waiter.resume(returning: self.phase == .closed ? .closing : nil) }
+    case .ready where lane?.hasLostNode == false:
+      backlog.run { waiter.resume(returning: self.phase == .closed ? .closing : nil) }
+    case .opening, .moving, .ready:
+      readyWaiters.append(waiter)
+      lane?.hurry()
     case .closed: waiter.resume(returning: .closing)
     }
   }

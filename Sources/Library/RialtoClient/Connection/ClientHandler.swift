@@ -11,7 +11,7 @@ final class ClientHandler: ChannelInboundHandler {
     case handshake(Handshake)
     /// Can transition to: `ended`.
     case ready(ClientLanes)
-    case ended
+    case ended(ClientLanes?)
   }
 
   static let tickMilliseconds: Int64 = 250
@@ -22,11 +22,14 @@ final class ClientHandler: ChannelInboundHandler {
   private var nodeFeatures: Features = []
   private var lastLane: UInt64 = 0
   private var isFlushScheduled = false
-  /// `ClientLanes.reportedPosition`, which stays available after the connection ends.
-  var reportedPosition: FeedPosition? {
-    if case .ready(let lanes) = phase { lanes.reportedPosition } else { lastPosition }
+  /// They stay available after the connection ends.
+  var allLanes: ClientLanes? {
+    switch phase {
+    case .handshake: nil
+    case .ready(let lanes): lanes
+    case .ended(let lanes): lanes
+    }
   }
-  private var lastPosition: FeedPosition?
   private var splitter = FrameSplitter()
   private var buffers = ReusedBuffer()
   private var context: ChannelHandlerContext?
@@ -87,13 +90,15 @@ final class ClientHandler: ChannelInboundHandler {
 
   /// - Returns: nil after the end.
   func openLane(
-    for account: AccountID, onUpdates: @escaping ([OrderUpdate]) -> Void
+    for account: AccountID, endsLater: Bool, onUpdates: @escaping ([OrderUpdate]) -> Void
   ) -> (id: UInt64, outbox: Outbox, ended: EventLoopFuture<Void>)? {
     guard case .ready(let lanes) = phase, let loop = context?.eventLoop else { return nil }
     lastLane += 1
     let (id, ended) = (lastLane, loop.makePromise(of: Void.self))
     let outbox = makeOutbox(ofLane: id, on: loop)
-    lanes.add(ClientLanes.Lane(id: id, account: account, makeSession(onUpdates), outbox) { ended.succeed() })
+    let lane = ClientLanes.Lane(id: id, account: account, makeSession(onUpdates), outbox) { ended.succeed() }
+    lane.endsLater = endsLater
+    lanes.add(lane)
     return (id, outbox, ended.futureResult)
   }
 
@@ -104,23 +109,21 @@ final class ClientHandler: ChannelInboundHandler {
   }
 
   func end(lane: UInt64, _ error: ClientError) {
-    guard lane != 0, case .ready(let lanes) = phase else { return end(error) }
+    guard lane != 0, let lanes = allLanes else { return end(error) }
     lanes.end(lane, error)
-    flushLater()
+    if case .ready = phase { flushLater() }
   }
 
   /// Ends the connection and everything that waits for it; called for any reason, acts once.
   func end(_ error: ClientError) {
     if case .ended = phase { return }
     let last = phase
-    phase = .ended
+    phase = .ended(allLanes)
     timer?.cancel()
     outbox?.end(error)
     switch last {
     case .handshake: established.fail(error)
-    case .ready(let lanes):
-      lastPosition = lanes.reportedPosition
-      lanes.endAll(error)
+    case .ready(let lanes): lanes.endConnection(error)
     case .ended: break
     }
     // The outbox holds on to this handler; neither outlives the connection.

@@ -8,6 +8,8 @@ final class ClientLanes {
     let account: AccountID
     let session: ClientSession
     let outbox: Outbox
+    /// Whether the end of the connection leaves it to its owner to end the lane. Thousands would block the event loop.
+    var endsLater = false
     fileprivate let onEnd: () -> Void
     fileprivate var isActive = false
     fileprivate var isTimed = false
@@ -27,6 +29,7 @@ final class ClientLanes {
   private var reading: Lane?
   private var writing: UInt64 = 0
   private var output = ByteWriter()
+  private var hasEnded = false
   /// The node has sent every lane's account all updates up to this position.
   private(set) var reportedPosition: FeedPosition?
 
@@ -38,6 +41,9 @@ final class ClientLanes {
 
   /// Calls wait in the lane's outbox.
   func noteCalls(of id: UInt64) { if let lane = lanes[id] { activate(lane) } }
+
+  /// Whether a call of the lane waits to be sent or answered.
+  func hasCalls(_ id: UInt64) -> Bool { lanes[id].map { $0.isActive || !$0.session.isIdle } ?? false }
 
   /// - Throws: what ends the connection.
   func receive(_ message: Response, nowMilliseconds now: UInt64) throws(ClientError) {
@@ -102,12 +108,13 @@ final class ClientLanes {
     lane.session.failAll(error)
     lane.session.output = ByteWriter()
     Request.closeLane.write(to: &lane.session.output)
-    activate(lane)
+    if !hasEnded { activate(lane) }
     lane.onEnd()
   }
 
-  func endAll(_ error: ClientError) {
-    for id in lanes.keys.sorted() { end(id, error) }
+  func endConnection(_ error: ClientError) {
+    hasEnded = true
+    for id in lanes.values.filter({ !$0.endsLater }).map(\.id).sorted() { end(id, error) }
     (active, timed) = ([], [])
   }
 }

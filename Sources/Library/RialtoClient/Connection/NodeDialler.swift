@@ -26,16 +26,22 @@ final class NodeLink: Sendable {
 
   // MARK: On the event loop
 
-  var reportedPosition: FeedPosition? { handler.value.reportedPosition }
+  var reportedPosition: FeedPosition? { handler.value.allLanes?.reportedPosition }
+  var hasCalls: Bool { handler.value.allLanes?.hasCalls(lane) ?? false }
 
   /// Ends the lane, and fails the calls that wait for it. Lane 0 ends the connection.
   func end(_ error: ClientError) { handler.value.end(lane: lane, error) }
 
   func writeNow() { handler.value.flush() }
 
+  /// - Parameter endsLater: the lane does not end with the connection, so the caller MUST end it.
   /// - Returns: nil if the connection has ended.
-  func openLane(for account: AccountID, onUpdates: @escaping @Sendable ([OrderUpdate]) -> Void) -> RialtoClient? {
-    guard let opened = handler.value.openLane(for: account, onUpdates: onUpdates) else { return nil }
+  func openLane(
+    for account: AccountID, endsLater: Bool = false, onUpdates: @escaping @Sendable ([OrderUpdate]) -> Void
+  ) -> RialtoClient? {
+    guard let opened = handler.value.openLane(for: account, endsLater: endsLater, onUpdates: onUpdates) else {
+      return nil
+    }
     let link = NodeLink(
       address: address, welcome: welcome, nodeKey: nodeKey, clusterID: clusterID, hasKey: hasKey,
       channel: channel, outbox: opened.outbox, ended: opened.ended, handler: handler, lane: opened.id)

@@ -8,11 +8,17 @@ protocol RoutedCall: AnyObject {
   /// It is not sent after this time.
   var deadline: NIODeadline { get }
   var isCommand: Bool { get }
+  /// Whether it only begins or resumes a stream, so that no request waits for it.
+  var isFeed: Bool { get }
 
   func send(on link: NodeLink)
   /// Ends a call that waits in the queue.
   /// - Parameter end: why the client has ended; nil if the call's time is up.
   func giveUp(_ end: ClientError?)
+}
+
+extension RoutedCall {
+  var isFeed: Bool { false }
 }
 
 /// Routes one account's calls to its lane at the current node, and keeps the calls that must be retried.
@@ -38,6 +44,10 @@ final class CallRouter: @unchecked Sendable {
   private var inbox: Outbox?
   /// Nil between two nodes, and after the end.
   private var lane: RialtoClient?
+  /// The connection on which the last lane was opened.
+  private var nodeLink: NodeLink?
+  /// A request waits until the account has caught up at the next node.
+  private var isUrgent = false
   private var queue: [any RoutedCall] = []
   /// The commands that a `FinalityWaiter` may still wait for.
   private var awaited: Deque<AwaitedCommand> = []
@@ -92,7 +102,7 @@ final class CallRouter: @unchecked Sendable {
         }
       case .ping(let reply): read(reply) { .ping($0) }
       case .follow(let id, let request, let notify, let reply):
-        read(reply) { attempt in
+        read(reply, isFeed: true) { attempt in
           // A feed that fails before it has begun is asked for again, and its reader learns nothing of that.
           .follow(id: id, request, { if attempt.hasSucceeded { notify($0) } }, attempt)
         }
@@ -114,8 +124,9 @@ final class CallRouter: @unchecked Sendable {
     }
   }
 
-  private func read<Value>(_ reply: Reply<Value>, _ make: @escaping (Reply<Value>) -> ClientCall) {
-    route(RoutedRead(reply, make, self))
+  private func read<Value>(_ reply: Reply<Value>, isFeed: Bool = false, _ make: @escaping (Reply<Value>) -> ClientCall)
+  {
+    route(RoutedRead(reply, isFeed: isFeed, make, self))
   }
 
   /// - Returns: the first of `count` consecutive tickets.
@@ -132,13 +143,17 @@ final class CallRouter: @unchecked Sendable {
   var deadline: NIODeadline { .now() + .milliseconds(timeouts.requestMilliseconds) }
 
   /// The current lane, unless it has ended.
-  var link: NodeLink? { lane.flatMap { $0.isClosed ? nil : $0.link } }
+  var link: NodeLink? { lane.flatMap { $0.isClosed || hasLostNode ? nil : $0.link } }
+
+  /// Whether it has yet to move. Its feed may not have reported the interruption.
+  var hasLostNode: Bool { nodeLink.map { $0.outbox.endReason != nil } ?? true }
 
   func route(_ call: any RoutedCall) {
     if let endReason { return call.giveUp(endReason) }
     connection.noteBusy(self)
-    guard let link, !(call.isCommand && holdsCommands) else { return queue.append(call) }
-    call.send(on: link)
+    if let link, !(call.isCommand && holdsCommands) { return call.send(on: link) }
+    queue.append(call)
+    if !call.isFeed, hasLostNode { hurry() }
   }
 
   func route(awaited command: AwaitedCommand) {
@@ -190,18 +205,25 @@ final class CallRouter: @unchecked Sendable {
   }
 
   /// Whether it needs a `retry`.
-  var isWaiting: Bool { holdsCommands || !queue.isEmpty || lane == nil }
+  var isWaiting: Bool { holdsCommands || !queue.isEmpty || link == nil }
   /// Whether a tick or a review has anything to do. Whatever makes it true must call `noteBusy`.
   var isBusy: Bool { endReason == nil && (isWaiting || !awaited.isEmpty) }
 
   /// Sends the queue again, in the order of the calls. Commands wait until the earlier ones are answered.
   func retry() {
     guard isWaiting, endReason == nil else { return }
+    if lane != nil, let loss = nodeLink?.outbox.endReason {
+      detach(loss)
+      if connection.node?.isClosed ?? true { return }
+    }
     tick(.now())
     guard let node = connection.node else {
       return giveUp(connection.lastFailure.map { .connectionLost(reason: $0) }) { $0.ticket < connection.ticketMin }
     }
-    guard lane != nil else { return openLane(at: node) }
+    if lane == nil { openLane(at: node) } else { sendQueue() }
+  }
+
+  private func sendQueue() {
     if commandsInFlight == 0 { holdsCommands = false }
     for call in exchange(&queue, with: []).sorted(by: { $0.ticket < $1.ticket }) { route(call) }
     if holdsCommands { connection.requestReview() }
@@ -209,7 +231,10 @@ final class CallRouter: @unchecked Sendable {
 
   func tick(_ now: NIODeadline) {
     if !awaited.isEmpty { awaited = Deque(awaited.lazy.filter(\.isAwaited)) }
-    giveUp(nil) { $0.deadline <= now }
+    guard !queue.isEmpty else { return }
+    // A slow failover is no reason to end a stream.
+    let awaitsTurn = connection.isShared && connection.node != nil && hasLostNode
+    giveUp(nil) { $0.deadline <= now && !(awaitsTurn && $0.isFeed) }
   }
 
   private func giveUp(_ end: ClientError?, where isOver: (any RoutedCall) -> Bool) {
@@ -227,6 +252,15 @@ final class CallRouter: @unchecked Sendable {
 
   // MARK: Moving
 
+  /// Whether a request waits for it, so that it moves before the idle accounts.
+  var hasRequests: Bool {
+    isUrgent || lane?.link.hasCalls == true || queue.contains { !$0.isFeed } || awaited.contains { $0.isAwaited }
+  }
+
+  func hurry() {
+    if connection.isShared, !exchange(&isUrgent, with: true), link == nil { connection.retryFirst(self) }
+  }
+
   /// Stops sending commands.
   /// - Returns: whether all that were sent are answered and, with `untilFinal`, no longer awaited.
   func holdCommands(untilFinal: Bool) -> Bool {
@@ -235,34 +269,40 @@ final class CallRouter: @unchecked Sendable {
   }
 
   /// Holds commands back until `endCatchingUp`.
-  func beginCatchingUp() { (holdsCommands, commandsInFlight) = (true, commandsInFlight + 1) }
+  func beginCatchingUp() {
+    (holdsCommands, commandsInFlight) = (true, commandsInFlight + 1)
+    connection.note(self, isCatchingUp: true)
+  }
 
   func endCatchingUp(hasSucceeded: Bool) {
     commandsInFlight -= 1
-    if hasSucceeded { retry() }
+    connection.note(self, isCatchingUp: false)
+    guard hasSucceeded else { return }
+    isUrgent = false
+    retry()
   }
 
   private func openLane(at node: RialtoClient) {
-    guard connection.isShared else { return attach(node) }
-    let opened = node.link.openLane(for: account) { [updates] in updates.deliver($0) }
-    if let opened { attach(opened) } else { connection.requestReview() }
+    guard connection.isShared else { return attach(node, at: node.link) }
+    let opened = node.link.openLane(for: account, endsLater: true) { [updates] in updates.deliver($0) }
+    if let opened { attach(opened, at: node.link) } else { connection.requestReview() }
   }
 
-  private func attach(_ next: RialtoClient) {
-    (lane, stampFloor) = (next, accepted.stamp)
+  private func attach(_ next: RialtoClient, at node: NodeLink) {
+    (lane, nodeLink, stampFloor) = (next, node, accepted.stamp)
     let link = next.link
     if !wantsUpdates || wantsRejections {
       if wantsRejections { _ = link.outbox.put(.ownRejections(Reply())) }
       _ = link.outbox.put(.ownUpdates(wantsUpdates))
     }
-    retry()
+    sendQueue()
     link.ended.whenComplete { _ in
       if let error = self.lane?.link.outbox.endReason { self.detach(error) }
     }
   }
 
   /// Ends the lane, and queues what must be sent again on the next one.
-  func detach(_ error: ClientError) {
+  private func detach(_ error: ClientError) {
     guard let link = lane.take()?.link else { return }
     connection.noteBusy(self)
     link.end(error)

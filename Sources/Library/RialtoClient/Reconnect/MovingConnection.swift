@@ -1,3 +1,4 @@
+import DequeModule
 import NIOCore
 import Synchronization
 
@@ -8,6 +9,10 @@ import Synchronization
 final class MovingConnection: @unchecked Sendable {
   private static let tickMilliseconds: Int64 = 250
   private static let ticksPerReview = 4
+  /// This many routers are retried between two polls of the event loop.
+  private static let routersPerSlice = 16
+  /// No idle account begins to move while this many catch up. Otherwise the node's answers could all arrive at once.
+  static let catchingUpMax = 256
 
   struct Situation: Sendable {
     let node: RialtoClient?
@@ -45,6 +50,12 @@ final class MovingConnection: @unchecked Sendable {
   private var routers: [ObjectIdentifier: CallRouter] = [:]
   /// The routers that may have work for a timer. Ticks and reviews skip the others, of which there may be thousands.
   private var busy: [CallRouter] = []
+  /// The routers that wait for a slice, with and without requests.
+  private var urgent: Deque<CallRouter> = []
+  private var idle: [CallRouter] = []
+  /// The routers whose feeds catch up at the current node.
+  private var catchingUp: Set<ObjectIdentifier> = []
+  private var isSliceScheduled = false
   private var lostAt = NIODeadline.now()
   private var wasRefused = false
   private var nextTicket: UInt64 = 1
@@ -87,6 +98,17 @@ final class MovingConnection: @unchecked Sendable {
     if endReason == nil, !exchange(&router.isListedAsBusy, with: true) { busy.append(router) }
   }
 
+  func retryFirst(_ router: CallRouter) {
+    guard endReason == nil else { return }
+    urgent.append(router)
+    scheduleSlice()
+  }
+
+  func note(_ router: CallRouter, isCatchingUp: Bool) {
+    if isCatchingUp { catchingUp.insert(ObjectIdentifier(router)) } else { catchingUp.remove(ObjectIdentifier(router)) }
+    scheduleSlice()
+  }
+
   func remove(_ router: CallRouter, _ error: ClientError) {
     routers[ObjectIdentifier(router)] = nil
     if !isShared { end(error) }
@@ -114,10 +136,30 @@ final class MovingConnection: @unchecked Sendable {
       isWaiting: busy.contains { $0.isWaiting && $0.endReason == nil }, ticket: nextTicket)
   }
 
-  /// Sends the calls that wait again.
+  /// Moves the routers that have lost their node, and sends the calls that wait again. It works in slices, and begins
+  /// with the routers that have requests.
   func retry() {
-    for router in Array(routers.values) { router.retry() }
+    (urgent, idle) = ([], [])
+    for router in routers.values where router.isWaiting {
+      if router.hasRequests { urgent.append(router) } else { idle.append(router) }
+    }
+    runSlice()
     if node == nil { requestReview() }
+  }
+
+  private var hasDueRouters: Bool { !urgent.isEmpty || !idle.isEmpty && catchingUp.count < Self.catchingUpMax }
+
+  private func runSlice() {
+    for _ in 0..<Self.routersPerSlice where hasDueRouters { (urgent.popFirst() ?? idle.popLast())?.retry() }
+    scheduleSlice()
+  }
+
+  private func scheduleSlice() {
+    guard hasDueRouters, !exchange(&isSliceScheduled, with: true) else { return }
+    loop.afterPoll(while: { self.endReason == nil }) { [self] in
+      isSliceScheduled = false
+      runSlice()
+    }
   }
 
   /// Stops sending commands.
@@ -131,9 +173,11 @@ final class MovingConnection: @unchecked Sendable {
     if let link = node?.link {
       link.end(.connectionLost(reason: "the client left \(link.welcome.nodeName) (\(reason))"))
     }
-    noticeLoss()
     ticketMin = 0
-    return routers.values.reduce(.zero) { max($0, $1.accepted.stamp, $1.reportedStamp) }
+    noticeLoss()
+    // A router that still waits for its slice has not seen the connection's last position.
+    let reported = isShared ? latestLink?.reportedPosition?.stamp : nil
+    return routers.values.reduce(reported ?? .zero) { max($0, $1.accepted.stamp, $1.reportedStamp) }
   }
 
   func move(to next: RialtoClient) {
@@ -152,10 +196,9 @@ final class MovingConnection: @unchecked Sendable {
 
   private func noticeLoss() {
     guard let link = node?.link, let error = link.outbox.endReason else { return }
-    (node, lostAt, currentUntil) = (nil, .now(), .distantPast)
-    for router in Array(routers.values) { router.detach(error) }
+    (node, lostAt, currentUntil, catchingUp) = (nil, .now(), .distantPast, [])
+    retry()
     policy.onEvent?(.disconnected(link.address, error))
-    requestReview()
   }
 
   private func scheduleTick() {
@@ -182,7 +225,7 @@ final class MovingConnection: @unchecked Sendable {
     guard endReason == nil else { return }
     endReason = error
     timer.cancel()
-    busy = []
+    (busy, urgent, idle) = ([], [], [])
     let link = node.take()?.link
     for router in Array(routers.values) { router.end(error) }
     link?.end(error)

@@ -90,6 +90,7 @@ final class RoutedAccount: RoutedCall, @unchecked Sendable {
   let ticket: UInt64
   private(set) var deadline: NIODeadline
   var isCommand: Bool { false }
+  var isFeed: Bool { true }
 
   private let notify: (AccountFeedEvent) -> Void
   private let router: CallRouter
@@ -133,11 +134,8 @@ final class RoutedAccount: RoutedCall, @unchecked Sendable {
     var events = spareEvents.take()
     defer { spareEvents.keep(&events) }
     feed.release(at: position, into: &events)
-    for event in events {
-      if case .entries(let entries) = event, let last = entries.last { router.reportedStamp = last.stamp }
-      if case .moreEntries = event { router.reportedStamp = position.stamp }
-      notify(event)
-    }
+    router.reportedStamp = max(router.reportedStamp, position.stamp)
+    for event in events { notify(event) }
     if !wasLive { router.endCatchingUp(hasSucceeded: true) }
   }
 
@@ -146,7 +144,6 @@ final class RoutedAccount: RoutedCall, @unchecked Sendable {
     if feed.isLive { deadline = router.deadline } else { router.endCatchingUp(hasSucceeded: false) }
     lastError = error
     feed.interrupt(reported: link.reportedPosition).forEach(notify)
-    router.reportedStamp = max(router.reportedStamp, feed.position?.stamp ?? .zero)
     if router.mayRetry(self, after: error) { router.requeue(self, after: error) } else { giveUp(error) }
   }
 

@@ -4,6 +4,7 @@ import NIOCore
 final class RoutedRead<Value: Sendable>: RoutedCall, @unchecked Sendable {
   let ticket: UInt64
   let deadline: NIODeadline
+  let isFeed: Bool
   var isCommand: Bool { false }
 
   private let reply: Reply<Value>
@@ -11,8 +12,8 @@ final class RoutedRead<Value: Sendable>: RoutedCall, @unchecked Sendable {
   private let router: CallRouter
   private var lastError: ClientError?
 
-  init(_ reply: Reply<Value>, _ make: @escaping (Reply<Value>) -> ClientCall, _ router: CallRouter) {
-    (self.reply, self.make, self.router) = (reply, make, router)
+  init(_ reply: Reply<Value>, isFeed: Bool, _ make: @escaping (Reply<Value>) -> ClientCall, _ router: CallRouter) {
+    (self.reply, self.isFeed, self.make, self.router) = (reply, isFeed, make, router)
     ticket = router.takeTickets(1)
     // A query that waits at the node has its timeout extended by that wait.
     var patience: UInt64 = 0

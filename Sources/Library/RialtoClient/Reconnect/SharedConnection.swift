@@ -9,7 +9,7 @@ import NIOCore
 /// A failover holds new commands back, and lets the old node answer those in flight. It then waits for the new node to
 /// catch up, resumes each account's feed, and resends in order the commands whose callers still wait. If the new node
 /// has not caught up in time, an accepted amend or cancel-all is not resent: it may still become final, so its outcome
-/// is unknown.
+/// is unknown. Accounts move in slices, those with requests first.
 package final class SharedConnection: @unchecked Sendable {
   package enum Event: Sendable {
     /// A node was dialled; with the error if that failed.
@@ -161,6 +161,12 @@ package struct AccountLane {
     guard commands.hasWholeGroups else { return onOutcome(.refused(.partOfList), waiter) }
     router.route(awaited: AwaitedCommand(commands, for: waiter, until: deadline, router, onOutcome: onOutcome))
   }
+
+  /// Whether the account has yet to move to the next node. Its feed reports the interruption only when its turn comes.
+  package var hasLostNode: Bool { router.hasLostNode }
+
+  /// Moves the account before the idle ones, because a request waits for its feed.
+  package func hurry() { router.hurry() }
 
   /// Writes the commands of all lanes without waiting for the end of the event loop's turn.
   /// - Precondition: not called from a callback of the connection.
