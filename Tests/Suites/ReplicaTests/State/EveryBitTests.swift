@@ -50,6 +50,7 @@ import Testing
       let venue = Venue(like: original)
       target.flip(bit, of: venue.market, in: &venue.engine)
       for isRaw in [true, false] { _ = BookImage(&venue.engine, isRaw: isRaw) }
+      _ = venue.engine.imageBytes(isRaw: true, levels: [], namesMax: .max) + venue.engine.secondBookBytes
       #expect(venue.engine.damage == nil, "bit \(bit)")
     }
   }
