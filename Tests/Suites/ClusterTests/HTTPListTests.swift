@@ -48,7 +48,8 @@ import Testing
           for within in [10_000, 0] {
             let again = try await send(second, "POST", "orderList/oco", terms, within: within)
             #expect(again["orderListId"] == id && again.column("orderId", in: "orderReports") == orders, "\(again)")
-            let other = try await send(second, "POST", "orderList/oco", "quantity=1&" + terms, within: within)
+            let smaller = terms.replacing("quantity=30", with: "quantity=1")
+            let other = try await send(second, "POST", "orderList/oco", smaller, within: within)
             #expect(other["msg"] == "Duplicate order sent.", "\(other)")
           }
           #expect(try await second.get("openOrders", as: 7).column("orderListId") == [id, id])
@@ -71,7 +72,8 @@ import Testing
           // The ids of two nodes need not ascend, but they serve as a cursor.
           var ids = [id]
           for http in [first, second, first] {
-            ids.append(try await send(http, "POST", "orderList/oco", "abovePrice=120&" + oco)["orderListId"])
+            ids.append(
+              try await send(http, "POST", "orderList/oco", oco.replacing("=110", with: "=120"))["orderListId"])
           }
           for index in ids.indices {
             let page = try await first.ask("GET", "allOrderList", "fromId=\(ids[index])", as: 7)
@@ -114,9 +116,9 @@ import Testing
     try await withNode { cluster in
       try await cluster.withGateway(at: "n1", configure: { ($0.checksFunds, $0.credit) = (true, 200) }) { http in
         try await trade(http, at: 100)
-        let beside = try await send(http, "POST", "orderList/oco", "belowStopPrice=100&" + oco)
+        let beside = try await send(http, "POST", "orderList/oco", oco.replacing("=90", with: "=100"))
         #expect(beside["msg"] == "The relationship of the prices for the orders is not correct.", "\(beside)")
-        let large = "quantity=200&aboveClientOrderId=a&" + oco
+        let large = "aboveClientOrderId=a&" + oco.replacing("quantity=30", with: "quantity=200")
         #expect(try await send(http, "POST", "orderList/oco", large).status == 200)
         #expect(try await send(http, "POST", "orderList/oco", oco)["msg"].contains("insufficient balance"))
         #expect(try await send(http, "POST", "orderList/otoco", bracket).status == 200)

@@ -124,6 +124,6 @@ import Testing
     var one = Self.book()
     let found = try await Self.search(Self.held("n1", &one), Held(label: "n2"))
     #expect(found.verdict == .undetermined && found.cause == nil)
-    #expect(found.remarks.contains { $0.contains("books were not compared") })
+    #expect(found.remarks.contains { $0.contains("books cannot be compared") })
   }
 }
