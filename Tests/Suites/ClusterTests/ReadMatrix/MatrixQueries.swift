@@ -69,7 +69,13 @@ extension MatrixItems {
       all += [.listings(after: .none, level), .funds(account, after: nil, level)]
       all.append(.conditions(account, instrument: market, level))
     }
-    all += [true, false].map { .externalTransfers(ExternalTransferSearch(account: account, isDeposit: $0)) }
+    for isDeposit in [true, false] {
+      for isStateCurrency in [nil, true, false] {
+        var search = ExternalTransferSearch(account: account, isDeposit: isDeposit)
+        search.isStateCurrency = isStateCurrency
+        all.append(.externalTransfers(search))
+      }
+    }
     let ids = transfers.map(\.id) + [Self.absent]
     return all + ids.flatMap { [.transfer($0, owner: nil), .transfer($0, owner: nil, of: account)] }
   }
