@@ -7,7 +7,7 @@ import Testing
 
 /// A shared connection moves its accounts to the next node a few at a time.
 @Suite(.takesTurns, .endsIfItHangs) struct SlicedFailoverTests {
-  private static let accounts = (1...UInt64(600)).map { AccountID($0) }
+  private static let accounts = (1...UInt64(2 * MovingConnection.catchingUpMax)).map { AccountID($0) }
 
   private final class Accounts: @unchecked Sendable {
     private let loop = MultiThreadedEventLoopGroup.singleton.next()

@@ -9,10 +9,11 @@ import Synchronization
 final class MovingConnection: @unchecked Sendable {
   private static let tickMilliseconds: Int64 = 250
   private static let ticksPerReview = 4
-  /// This many routers are retried between two polls of the event loop.
-  private static let routersPerSlice = 16
+  /// This many routers are retried between two polls of the event loop. A busy loop polls seldom, and every feed must
+  /// move while the nodes still remember what it has missed.
+  private static let routersPerSlice = 256
   /// No idle account begins to move while this many catch up. Otherwise the node's answers could all arrive at once.
-  static let catchingUpMax = 256
+  static let catchingUpMax = 1_024
 
   struct Situation: Sendable {
     let node: RialtoClient?
@@ -143,6 +144,8 @@ final class MovingConnection: @unchecked Sendable {
     for router in routers.values where router.isWaiting {
       if router.hasRequests { urgent.append(router) } else { idle.append(router) }
     }
+    // The last ones go first. Otherwise the same feeds could miss their turn in several failovers.
+    idle.sort { $0.reportedStamp > $1.reportedStamp }
     runSlice()
     if node == nil { requestReview() }
   }
