@@ -14,6 +14,7 @@ from venue import ADMIN, CLIENT_IDS, HONEST, MAKER_FEE, RICH, TAKER_FEE
 NOT_READY = 1
 OF_A_LIMIT = re.compile(r"(?i)too many|already waiting|limit")
 ENDINGS = {"FILLED": ("filled", None), "CANCELED": ("cancelled", "requested")}
+PAYEE = 99
 
 
 def limit(side, price, quantity, name):
@@ -28,7 +29,7 @@ def stop(name):
 
 
 def payment(name):
-    return {"type": "PAYMENT", "id": name, "asset": "USD", "amount": "0.01", "toAccount": 99}
+    return {"type": "PAYMENT", "id": name, "asset": "USD", "amount": "0.01", "toAccount": PAYEE}
 
 
 class Customers:
@@ -69,6 +70,7 @@ class Customers:
 
     async def begin(self):
         self.venue.admin("client-ids", "--max", CLIENT_IDS)
+        self.venue.admin("account", "add", "payee", "--account", PAYEE)
         admin = await self.connect(HTTP, ADMIN)
         for account, asset in itertools.product((RICH, *HONEST), ("USD", "BTC")):
             terms = {"type": "DEPOSIT", "id": next(self.names), "asset": asset, "amount": 10**6, "account": account}
