@@ -48,7 +48,7 @@ package actor Gateway {
 
     sessions = AccountSessions(
       upstream, SessionMonitor(upstream, catalog, executor), AccountReporter(marketData, credit: configuration.credit),
-      silence, listsVoidOrders: configuration.isInNode)
+      silence, configuration)
     let freshness = Freshness(sessions, upstream, catalog)
     let (credit, finder) = (CreditCheck(configuration, sessions, marketData), OrderFinder(sessions, freshness))
     let repeats = RepeatFinder(sessions, freshness, ClientIDWindow(sessions, tasks), catalog)
@@ -67,7 +67,7 @@ package actor Gateway {
     let cancels = CancelRoutes(sessions, finder, marketData, access)
     let previews = PreviewRoutes(sessions, freshness, admission, marketData)
     let replacements = ReplaceRoutes(orders, cancels, previews, freshness, admission, repeats, marketData)
-    let queries = OrderQueryRoutes(sessions, freshness, finder, marketData, memoryUse: configuration.memoryUse)
+    let queries = OrderQueryRoutes(sessions, freshness, finder, marketData)
     router = Router(
       access: access, freshness: freshness, window: repeats.window, marketData: marketData, orders: orders,
       lists: ListRoutes(sessions, admission, credit, repeats, marketData), cancels: cancels,

@@ -1,3 +1,5 @@
+import Resources
+
 /// The gateway's state for one account: its open orders, and its commands that are not final yet.
 ///
 /// Belongs to the gateway's event loop. The account's lane (its channel on the shared connection to the node) runs on
@@ -14,6 +16,7 @@ final class AccountSession: @unchecked Sendable {
   /// Whether an answered order stays listed after a move has shown that it is void. The gateway's own node is alive,
   /// and will resubmit or reject it.
   private let listsVoidOrders: Bool
+  private let claimMemory: (_ bytes: Int) -> MemoryClaim?
   private let upstream: Upstream
   private let onClose: () -> Void
   private(set) var book = AccountBook()
@@ -63,10 +66,10 @@ final class AccountSession: @unchecked Sendable {
 
   init(
     _ account: AccountID, _ upstream: Upstream, _ monitor: SessionMonitor, _ reporter: AccountReporter,
-    listsVoidOrders: Bool, onClose: @escaping () -> Void
+    listsVoidOrders: Bool, claimMemory: @escaping (_ bytes: Int) -> MemoryClaim?, onClose: @escaping () -> Void
   ) {
     (self.account, self.upstream, self.monitor, self.reporter) = (account, upstream, monitor, reporter)
-    (self.listsVoidOrders, self.onClose) = (listsVoidOrders, onClose)
+    (self.listsVoidOrders, self.claimMemory, self.onClose) = (listsVoidOrders, claimMemory, onClose)
     lane = upstream.connection.open(account) { [self] updates in
       // A tentative state must not overtake the final entries before it.
       backlog.run(updates) { self.apply($0) }
@@ -112,7 +115,17 @@ final class AccountSession: @unchecked Sendable {
     }
     // Most events are entries, which leave the phase as it is.
     if case .entries(let entries) = event, phase != .closed, backlog.isEmpty { return apply(entries) }
+    guard case .opened(let orders, _, let more) = event, phase == .opening else { return perform(phase.handle(event)) }
+    guard let claim = claimMemory((orders.count + more.count * AccountUpdate.eventsMax) * OpenOrders.bytesPerOrder)
+    else {
+      // The lane must not close inside its own callback.
+      return backlog.append {
+        self.refuseWaitingRequests(.accountExceedsMemory)
+        self.close()
+      }
+    }
     perform(phase.handle(event))
+    backlog.run { withExtendedLifetime(claim) {} }
   }
 
   private func apply(_ entries: [AccountEntry]) { for entry in entries { apply(entry) } }
@@ -261,7 +274,7 @@ final class AccountSession: @unchecked Sendable {
     }
     guard let submission else { return }
     if entry.isTruncated || !submission.events.isEmpty { submission.keep(entry, openOrders: book.orders.count) }
-    if !lists.isEmpty { submission.changedLists += lists }
+    if !lists.isEmpty, submission.omittedCancels == nil { submission.changedLists += lists }
     if entry.isTruncated { return }
     var whole = entry
     if !submission.events.isEmpty { whole.events = submission.events }

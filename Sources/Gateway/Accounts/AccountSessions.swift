@@ -1,4 +1,5 @@
 import NIOCore
+import Resources
 
 /// The registry of account sessions. It opens a session for each account that trades or has subscribers, and sends
 /// queries and commands on the account's lane (its channel on the shared connection to the node).
@@ -17,7 +18,8 @@ final class AccountSessions: @unchecked Sendable {
   let silence: SilenceWatch
   private let upstream: Upstream
   private let reporter: AccountReporter
-  private let listsVoidOrders: Bool
+  private let isInNode: Bool
+  private let memoryUse: @Sendable () -> MemoryUse?
   private(set) var all = AccountTable<AccountSession>()
   private var outgoing = 0
   /// The last generated client order id. Its upper half distinguishes gateways, its lower half counts.
@@ -25,10 +27,10 @@ final class AccountSessions: @unchecked Sendable {
 
   init(
     _ upstream: Upstream, _ monitor: SessionMonitor, _ reporter: AccountReporter, _ silence: SilenceWatch,
-    listsVoidOrders: Bool
+    _ configuration: GatewayConfiguration
   ) {
-    self.silence = silence
-    (self.upstream, self.monitor, self.reporter, self.listsVoidOrders) = (upstream, monitor, reporter, listsVoidOrders)
+    (self.upstream, self.monitor, self.reporter, self.silence) = (upstream, monitor, reporter, silence)
+    (isInNode, memoryUse) = (configuration.isInNode, configuration.memoryUse)
     (executor, slicer) = (monitor.executor, TimeSlicer(on: monitor.executor.loop))
   }
 
@@ -40,6 +42,9 @@ final class AccountSessions: @unchecked Sendable {
     for reader in readers { await reader.waitForEnd() }
     await monitor.waitForEnd()
   }
+
+  /// - Returns: nil if the process is too near its memory limit.
+  func claim(bytes: Int) -> MemoryClaim? { MemoryClaim.make(bytes: bytes, memoryUse()) }
 
   // MARK: Opening
 
@@ -100,9 +105,10 @@ final class AccountSessions: @unchecked Sendable {
       guard let idle else { throw .unavailable("Too many accounts are in use.") }
       idle.close()
     }
-    let session = AccountSession(account, upstream, monitor, reporter, listsVoidOrders: listsVoidOrders) { [self] in
-      all[account] = nil
-    }
+    // A node reserves the memory for its gateway's copy of all open orders.
+    let session = AccountSession(
+      account, upstream, monitor, reporter, listsVoidOrders: isInNode,
+      claimMemory: { [self] in claim(bytes: isInNode ? 0 : $0) }, onClose: { [self] in all[account] = nil })
     all[account] = session
     monitor.add(session)
     return session

@@ -50,6 +50,10 @@ final class InFlightCommand: FinalityWaiter, @unchecked Sendable {
   var events: [AccountEvent] = []
   /// The lists that those events have started or ended.
   var changedLists: [ListDetail] = []
+  /// False for a cancel-all whose answer cannot list many orders. Its completion then has only the entry's last part.
+  var keepsEvents = true
+  /// How many orders it has cancelled in the earlier parts; nil if no part is omitted.
+  private(set) var omittedCancels: Int?
   /// Its index in the `InFlightCommandSet` that has it.
   fileprivate var place: Int?
 
@@ -70,6 +74,10 @@ final class InFlightCommand: FinalityWaiter, @unchecked Sendable {
   /// Keeps the events of a part of its entry, as far as its answer needs them.
   /// - Parameter openOrders: how many the account has left.
   func keep(_ part: AccountEntry, openOrders: Int) {
+    guard keepsEvents else {
+      omittedCancels = (omittedCancels ?? 0) + part.cancelledByCancelAll
+      return
+    }
     if case .order = command, replacement == nil {
       return events += part.events.lazy.filter { $0.order.dot == part.entry }
     }
@@ -106,6 +114,10 @@ final class InFlightCommand: FinalityWaiter, @unchecked Sendable {
     if case .order(let order) = command { return [AccountOrder(tentative: order, acceptance, symbol)] }
     return list?.tentativeOrders(acceptance, symbol) ?? []
   }
+}
+
+extension AccountEntry {
+  var cancelledByCancelAll: Int { events.count { $0.order.detail.cancelCause == .cancelAll } }
 }
 
 /// An unordered set of in-flight commands that needs no hashing: each command stores its own index. So a command can be

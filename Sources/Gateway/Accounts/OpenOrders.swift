@@ -1,5 +1,8 @@
 /// An account's open orders. Each is stored once, under its order id; the indexes hold only order ids.
 struct OpenOrders: Sendable {
+  /// With the indexes, and their growth.
+  static let bytesPerOrder = 640
+
   /// A boxed state of an order. Orders are large, so growing hash tables and queued lists copy only references.
   ///
   /// Only the repair of a flipped bit changes it, on the gateway's event loop.
@@ -28,6 +31,7 @@ struct OpenOrders: Sendable {
   var nextExpiry: Stamp? { byExpiry.values.min() }
 
   subscript(dot: Dot) -> AccountOrder? { rows[dot]?.order }
+  func count(in instrument: Dot) -> Int { byInstrument[instrument]?.count ?? 0 }
   func dot(of id: ClientOrderID) -> Dot? { byClientID[id] }
 
   /// Records an order's state, or forgets the order if it has ended.

@@ -286,7 +286,9 @@ actor FIXOrderEntry: LoopActor {
     _ request: FIXRequest, _ market: Market?, _ session: AccountSession
   ) throws(APIError) {
     let all = CancelAll(account: session.account, instrument: market?.dot ?? .none)
-    try send(submission(.cancelAll(all), request, market), request, session) { entry, wasSentBefore in
+    let command = submission(.cancelAll(all), request, market)
+    command.keepsEvents = false
+    try send(command, request, session) { entry, wasSentBefore in
       if let cause = entry.rejectCause { return request.client.refuse(request, cause.apiError) }
       let report = FIXBody(.massCancelReport) { report in
         report.echo(.clOrdID, .massCancelRequestType, .symbol, of: request.message)
@@ -295,7 +297,7 @@ actor FIXOrderEntry: LoopActor {
         report.add(.transactTime, FIXTime(entry.stamp))
         // An earlier copy may have cancelled more.
         if wasSentBefore { return }
-        report.add(.totalAffectedOrders, entry.events.count { $0.order.detail.cancelCause == .cancelAll })
+        report.add(.totalAffectedOrders, (command.omittedCancels ?? 0) + entry.cancelledByCancelAll)
       }
       request.client.finish(request, report)
     }

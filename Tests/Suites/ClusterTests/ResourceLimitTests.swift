@@ -116,7 +116,7 @@ import Testing
       let instrument = try await cluster.defineInstrument()
       let clients = [try await cluster.connect("n1"), try await cluster.connect("n2")]
       try await clients[0].accepted(.limit(instrument, .buy, 7, 1))
-      for _ in 0..<8 {
+      for _ in 0..<20 {
         _ = try await clients[0].submit(Array(repeating: EngineCommand.limit(instrument, .buy, 7, 1), count: 500))
       }
       _ = try await clients.rested()
@@ -128,9 +128,58 @@ import Testing
         #expect(list.status == 503 && list["msg"].contains("memory limit"), "\(list.status)")
         #expect(try await trader.ask("GET", "openOrders", "", as: 2).status == 200)
       }
+      #expect(try await refusalCode { _ = try await clients[0].accountUpdates() } == .busy)
+      try await cluster.withGateway(at: "n2", configure: { $0.memoryUse = use }) { trader in
+        let refused = try await trader.ask("GET", "account", "", as: 1)
+        #expect(refused.status == 503 && refused["msg"].contains("memory limit"), "\(refused)")
+        #expect(try await trader.ask("GET", "account", "", as: 2).status == 200)
+      }
+      // The first copy of the read model is reserved, until it is fetched.
+      let (first, second) = (try await cluster.connect("n1"), try await cluster.connect("n1"))
+      let piece = Query.readModel(.piece(offset: 0))
+      _ = try await first.record(piece)
+      #expect(try await refusalCode { _ = try await second.record(piece) } == .busy)
+      await first.close()
+      _ = try await eventually("the next copy") { try? await second.record(piece) }
+
       let (quick, deep) = (try await rialto(diff), try await rialto(diff + ["--deep"]))
       #expect(quick.output.contains("only kept hashes"), "\(quick)")
       #expect(deep.code != 0 && deep.output.contains("for a copy of"), "\(deep)")
+    }
+  }
+
+  @Test func aCustomerCancelsManyOrdersAtAFullGateway() async throws {
+    let percent = Gauge(10)
+    let use: @Sendable () -> MemoryUse? = { Self.use(percent.value) }
+    try await withCluster(1) { cluster in
+      try await cluster.start("n1")
+      let instrument = try await cluster.defineInstrument()
+      let client = try await cluster.connect("n1")
+      func place() async throws {
+        for _ in 0..<4 {
+          _ = try await client.submit(Array(repeating: EngineCommand.limit(instrument, .buy, 7, 1), count: 500))
+        }
+        _ = try await [client].rested()
+      }
+      func configure(_ gateway: inout GatewayConfiguration) {
+        (gateway.memoryUse, gateway.isInNode, gateway.fix) = (use, true, gateway.listen)
+      }
+      try await place()
+      try await cluster.withOwnGateway(at: "n1", configure: configure) { gateway, trader in
+        let address = try await eventually("a FIX port") { await gateway.fixAddress }
+        let fix = try await FIXTrader.loggedOn(to: address)
+        await fix.send("q", "11=ID|530=7|60=\(FIXTrader.now)")
+        let report = try await eventually("the mass cancel's report") { await fix.messages().first { $0[35] == "r" } }
+        #expect(report[533] == "2000", "\(report)")
+      }
+      try await place()
+      try await cluster.withGateway(at: "n1", configure: configure) { trader in
+        percent.value = 95
+        let reply = try await trader.ask(
+          "DELETE", "openOrders", "symbol=\(TestCluster.symbol)&finalWithin=10000", as: 1)
+        #expect(reply.status == 504 && reply["msg"].contains("orders are cancelled"), "\(reply.status)")
+        #expect(try await client.openOrders().isEmpty)
+      }
     }
   }
 

@@ -1,4 +1,5 @@
 import NIOCore
+import Resources
 
 /// The result of a cancel: one cancelled order, or the cancelled orders of one list.
 struct Cancellation: Sendable {
@@ -135,10 +136,16 @@ actor CancelRoutes: LoopActor {
     let all = EngineCommand.cancelAll(CancelAll(account: account, instrument: market.dot)).with(requestID: request)
     let session = if let ready = sessions.readySession(account) { ready } else { try await sessions.session(account) }
     await session.completeLists()
-    let completion = try await sessions.connectedSession(account)
-      .submit(InFlightCommand(all, market.instrument.symbol, withinMilliseconds: milliseconds))
+    // The answer is copied once, for the socket.
+    let bytesEach = MemoryLayout<AccountEvent>.stride + 2 * OrderQueryRoutes.orderBytes
+    let claim: MemoryClaim? = sessions.claim(bytes: session.book.orders.count(in: market.dot) * bytesEach)
+    defer { withExtendedLifetime(claim) {} }
+    let command = InFlightCommand(all, market.instrument.symbol, withinMilliseconds: milliseconds)
+    command.keepsEvents = claim != nil
+    let completion = try await sessions.connectedSession(account).submit(command)
     let (entry, wasSentBefore) = try completion.finalEntry()
     if entry.rejectCause == .repeated { throw .earlierCopy }
+    if command.omittedCancels != nil { throw .cancelsExceedMemory }
     // A cancel-after that was due ends the orders of other instruments, too.
     let ended = entry.events.indices.filter {
       entry.events[$0].kind == .cancelled && entry.events[$0].order.isIn(market)

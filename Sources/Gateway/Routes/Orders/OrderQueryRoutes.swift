@@ -10,14 +10,9 @@ actor OrderQueryRoutes: LoopActor {
   private let freshness: Freshness
   private let finder: OrderFinder
   private let marketData: MarketData
-  private let memoryUse: @Sendable () -> MemoryUse?
   nonisolated var executor: LoopExecutor { sessions.executor }
 
-  init(
-    _ sessions: AccountSessions, _ freshness: Freshness, _ finder: OrderFinder, _ marketData: MarketData,
-    memoryUse: @escaping @Sendable () -> MemoryUse?
-  ) {
-    self.memoryUse = memoryUse
+  init(_ sessions: AccountSessions, _ freshness: Freshness, _ finder: OrderFinder, _ marketData: MarketData) {
     (self.sessions, self.freshness, self.finder, self.marketData) = (sessions, freshness, finder, marketData)
   }
 
@@ -119,7 +114,7 @@ actor OrderQueryRoutes: LoopActor {
       var rest: ArraySlice<OpenOrders.Row>?
       var json = JSON()
       var claim: MemoryClaim?
-      let isTaken = sessions.slicer.run(for: session.account) { [catalog = marketData.catalog, memoryUse] in
+      let isTaken = sessions.slicer.run(for: session.account) { [catalog = marketData.catalog, sessions] in
         func end(_ attempt: Attempt) -> Bool {
           waiter.resume(returning: attempt)
           return true
@@ -130,7 +125,7 @@ actor OrderQueryRoutes: LoopActor {
         if claim == nil {
           if rows.first?.order.detail.stamp == .zero { return end(.done(.failure(.lacksTimes))) }
           // The answer is copied once, for the socket.
-          claim = MemoryClaim.make(bytes: 2 * rows.count * Self.orderBytes, memoryUse())
+          claim = sessions.claim(bytes: 2 * rows.count * Self.orderBytes)
           if claim == nil { return end(.done(.failure(.listExceedsMemory))) }
           json = .beginArray(reserving: rows.count * Self.orderBytes)
         }

@@ -1,6 +1,7 @@
 import Logging
 import NIOCore
 import Replica
+import Resources
 import RialtoClient
 import Transport
 
@@ -42,7 +43,7 @@ final class ClientSession {
   private var waitingSubscriptions: [UInt64: Bool] = [:]
   private var arrivals = Arrivals()
   /// The copy of the node's read model that the client fetches piece by piece.
-  private var readModel: [UInt8] = []
+  private var readModel: (bytes: [UInt8], claim: MemoryClaim)?
   /// At most this much of the connection's queue is its own.
   private var unsentBytes = 0
   private let logger: Logger
@@ -63,7 +64,7 @@ final class ClientSession {
   /// The account whose quota in the node's queues this session uses. A key gains nothing by naming another account.
   var holder: AccountID { confinement ?? account }
 
-  func close() { (isClosed, readModel) = (true, []) }
+  func close() { (isClosed, readModel) = (true, nil) }
   func force(_ transfer: Transfer) { forced = forced.suffix(Limits.requestsPerFrameMax - 1) + [transfer] }
   func setReports(_ isOn: Bool) { wantsReports = isOn }
   func subscribeToRejections() { wantsRejections = true }
@@ -111,12 +112,13 @@ final class ClientSession {
     arrivals.answer(requests, take)
   }
 
-  func hold(readModel bytes: [UInt8]) { readModel = bytes }
+  func hold(readModel bytes: [UInt8], _ claim: MemoryClaim) { readModel = (bytes, claim) }
 
   /// Releases the copy with its last piece.
   func readModelPiece(at offset: UInt64) -> [UInt8] {
-    let piece = Array(readModel.dropFirst(Int(clamping: offset)).prefix(ReadModelQuery.pieceBytes))
-    if piece.count < ReadModelQuery.pieceBytes { readModel = [] }
+    let bytes = readModel?.bytes ?? []
+    let piece = Array(bytes.dropFirst(Int(clamping: offset)).prefix(ReadModelQuery.pieceBytes))
+    if piece.count < ReadModelQuery.pieceBytes { readModel = nil }
     return piece
   }
 

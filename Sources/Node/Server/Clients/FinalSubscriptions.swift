@@ -2,6 +2,7 @@ import Membership
 import NIOCore
 import ReadModel
 import Replica
+import Resources
 import RialtoClient
 
 /// Subscriptions to final events: the orders or the funds of an account, the catalog, or all trades.
@@ -13,6 +14,7 @@ final class FinalSubscriptions {
   private static let positionInterval = TimeAmount.milliseconds(100)
 
   private let readModel: NodeReadModel
+  private let memoryUse: @Sendable () -> MemoryUse?
   private var recent = RecentEntries<EncodedEntry>()
   private var followers: [SessionID: Follower] = [:]
   /// The subscriptions to orders and funds, and those to the tape and the catalog.
@@ -27,7 +29,9 @@ final class FinalSubscriptions {
   private var spareUpdates = Spare<EncodedUpdate>()
   private var spareTurns = Spare<Follower>()
 
-  init(readModel: NodeReadModel) { self.readModel = readModel }
+  init(readModel: NodeReadModel, memoryUse: @escaping @Sendable () -> MemoryUse?) {
+    (self.readModel, self.memoryUse) = (readModel, memoryUse)
+  }
 
   /// Whether a subscriber to funds or to the catalog needs a read of the final book.
   var awaitsLedger: Bool { !stale.isEmpty }
@@ -71,6 +75,11 @@ final class FinalSubscriptions {
   ) {
     guard call.isOpen else { return }
     let (subscription, session) = (Subscription(call, content, isResumable: isResumable), call.session)
+    // A customer's cancel needs the gateway's subscription. So that may lack times, and its memory is reserved.
+    let isForGateway = isResumable && session.confinement == nil
+    guard let claim = MemoryClaim.make(bytes: isForGateway ? 0 : draft?.finishedBytes ?? 0, memoryUse()) else {
+      return call.refuse(.busy, "this node is too near its memory limit for so many orders; retry, or ask another node")
+    }
     let follower = followers[session.id] ?? Follower(session)
     followers[session.id] = follower
     follower.subscriptions.append(subscription)
@@ -92,7 +101,7 @@ final class FinalSubscriptions {
         OpeningDraft(of: session.account, in: readModel.state)
       }
     let updates = missed.map { EncodedUpdate.parts(of: $0) } ?? opening.finish(readModel.tradeIDs)
-    follower.queue(updates, through: position, for: subscription)
+    follower.queue(updates, through: position, for: subscription, claim: claim)
     while follower.sendNext() {}
     if follower.isWaiting { _ = turn(of: subscription) }
   }

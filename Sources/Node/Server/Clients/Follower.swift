@@ -50,6 +50,7 @@ final class Follower {
     var content: Content?
     var weight = 1
     var position: FeedPosition?
+    var claim: MemoryClaim?
   }
 
   let session: ClientSession
@@ -74,10 +75,14 @@ final class Follower {
     weight += update.weight
   }
 
-  func queue(_ updates: [EncodedUpdate], through position: FeedPosition, for subscription: Subscription) {
+  /// - Parameter claim: lives until the last of them is sent.
+  func queue(
+    _ updates: [EncodedUpdate], through position: FeedPosition, for subscription: Subscription,
+    claim: MemoryClaim? = nil
+  ) {
     let call = subscription.call
     for update in updates {
-      queue(Update(call: call, content: .entries(update), weight: update.weight ?? 1))
+      queue(Update(call: call, content: .entries(update), weight: update.weight ?? 1, claim: claim))
     }
     openingParts = max(openingParts, updates.count { $0.weight == nil })
     guard subscription.isResumable else { return }

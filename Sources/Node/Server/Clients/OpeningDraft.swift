@@ -22,6 +22,9 @@ final class OpeningDraft {
 
   init(of account: AccountID, in readModel: ReadModelState) { (self.account, self.readModel) = (account, readModel) }
 
+  /// About the memory of the result of `finish`, once `advance` has passed all orders.
+  var finishedBytes: Int { ranges.count * EncodedUpdate.usualEventBytes }
+
   /// - Returns: whether it has passed all orders.
   func advance(by count: Int = ordersPerStep) -> Bool {
     let slots = rest ?? readModel.openSlots(of: account)[...]

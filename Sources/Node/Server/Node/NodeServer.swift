@@ -84,7 +84,7 @@ public final class NodeServer: NodePart, @unchecked Sendable {
     reads = Gatekeeper(driver, life, disk, health)
     history = HistoryKeeper(disk, configuration)
     readModel = NodeReadModel(configuration.genesis.tradeIDs)
-    followers = FinalSubscriptions(readModel: readModel)
+    followers = FinalSubscriptions(readModel: readModel, memoryUse: configuration.memoryUse)
     let dials = DialHistory(logger: logger)
     let peerQueries = PeerQueries(configuration, group: group)
     let historyRepair = HistoryRepair(disk, history, reads, peerQueries, logger: logger)

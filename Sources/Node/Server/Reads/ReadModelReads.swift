@@ -1,18 +1,21 @@
 import Membership
 import ReadModel
 import Replica
+import Resources
 import RialtoClient
 
 /// Serves candles, the extents of the logs, and copies of the read model for members whose own read model is
 /// incomplete.
 final class ReadModelReads: NodePart {
+  /// For a copy of an open order, and its encoding.
+  private static let copyBytesPerOrder = 640
+
   let driver: ReplicaDriver
   private let readModel: NodeReadModel
   private let readiness: Readiness
   private let reads: Gatekeeper
-  /// Lives until a copy for a member is encoded. The `MemoryGuard` reserves the memory of one copy.
-  private final class Copying {}
-  private weak var copying: Copying?
+  /// The claim of the one copy whose memory the `MemoryGuard` reserves. It lives until the member has fetched the copy.
+  private weak var reserved: MemoryClaim?
 
   init(_ driver: ReplicaDriver, _ readModel: NodeReadModel, _ readiness: Readiness, _ reads: Gatekeeper) {
     (self.driver, self.readModel, self.readiness, self.reads) = (driver, readModel, readiness, reads)
@@ -27,10 +30,11 @@ final class ReadModelReads: NodePart {
       call.answer(.record(readModel.tradeIDs.shown(page).bytes))
     case .piece(offset: 0):
       if let imageRefusal { return call.refuse(imageRefusal) }
-      let (isFree, token) = (copying == nil || configuration.memoryUse() == nil, copying ?? Copying())
-      copying = token
-      let isWaiting = isFree && readModel.awaitImage { [weak self] in self?.send($0, to: call, token) }
-      if !isWaiting { call.refuse(.crowded("for open orders and trades")) }
+      let bytes = replica.status.restingOrders * Self.copyBytesPerOrder + readModel.state.accountImageBytes
+      guard let claim = MemoryClaim.make(bytes: reserved == nil ? 0 : bytes, configuration.memoryUse()),
+        readModel.awaitImage(then: { [weak self] in self?.send($0, to: call, claim) })
+      else { return call.refuse(.crowded("for open orders and trades")) }
+      if reserved == nil { reserved = claim }
     case .piece(let offset): call.answer(.record(call.session.readModelPiece(at: offset)))
     }
   }
@@ -39,11 +43,11 @@ final class ReadModelReads: NodePart {
     readModel.state.beginning == nil ? nil : RequestRefusal(.notFound, "this node's read model is incomplete")
   }
 
-  private func send(_ image: ReadModelImage, to call: ClientCall, _ token: Copying) {
+  private func send(_ image: ReadModelImage, to call: ClientCall, _ claim: MemoryClaim) {
     guard call.isOpen else { return }
     if let refusal = readiness.readModelRefusal ?? imageRefusal { return call.refuse(refusal) }
     reads.readForClient(.bulkRows, call, { _ in image.bytes }) { bytes in
-      withExtendedLifetime(token) { call.session.hold(readModel: bytes) }
+      call.session.hold(readModel: bytes, claim)
       call.answer(.record(call.session.readModelPiece(at: 0)))
     }
   }
