@@ -1,3 +1,4 @@
+import Gateway
 import NIOCore
 import OrderBook
 import Primitives
@@ -43,7 +44,15 @@ import Testing
       #expect(try await refusalCode { _ = try await client.openOrders() } == .notReady)
       #expect(try await refusalCode { _ = try await client.order(.dot(first.dot)) } == .notReady)
       #expect(try await refusalCode { _ = try await client.finalOrder(.dot(first.dot)) } == .notReady)
-      try await cluster.withGateway(at: "n1") { trader in
+      #expect(try await refusalCode { _ = try await client.accountUpdates() } == .notReady)
+      try await cluster.withOwnGateway(at: "n1", configure: { $0.fix = $0.listen }) { gateway, trader in
+        let port = try await eventually("a FIX port") { await gateway.fixAddress }
+        let fix = try await FIXTrader.loggedOn(to: port)
+        let order = "11=none|37=\(first.dot.orderNumber)|790=ID|55=\(TestCluster.symbol)|54=1"
+        for (type, fields) in [("H", order), ("AF", "584=ID|585=7")] {
+          let answer = try await fix.ask(type, fields).first ?? [:]
+          #expect(answer[35] == "j" && answer[380] == "4" && answer[58]?.contains("another node") == true, "\(answer)")
+        }
         let terms = "symbol=\(TestCluster.symbol)&orderId=\(first.dot.orderNumber)"
         for (path, query) in [("openOrders", ""), ("order", terms)] {
           let reply = try await trader.ask("GET", path, query, as: 1)

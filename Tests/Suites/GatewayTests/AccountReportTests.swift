@@ -36,6 +36,14 @@ import Testing
     #expect(report.contains(#""t":-1"#))
   }
 
+  @Test func aTriggeredStopFromASnapshotShowsNoStopPrice() {
+    var order = Self.order
+    order.detail.stamp = .zero
+    #expect(Self.report(AccountEvent(.amended, order)).contains(#""P":"0.00""#))
+    order.detail.type = .stopLimit
+    #expect(!Self.report(AccountEvent(.amended, order)).contains(#""P":"#))
+  }
+
   @Test func onlyACancelHasAnotherName() {
     let expired = Self.report(
       AccountEvent(.cancelled, Self.order.cancelled(.immediateOrCancel)), cancel: "rialto-0-2002")

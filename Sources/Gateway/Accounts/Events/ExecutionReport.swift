@@ -36,7 +36,7 @@ struct ExecutionReport: Sendable {
       json["f"] = APINames.word(detail.timeInForce)
       json["q"] = market.quantity(order.originalLots)
       json["p"] = market.price(detail.priceTicks)
-      json["P"] = market.price(detail.stopPriceTicks)
+      if !order.lacksStopPrice { json["P"] = market.price(detail.stopPriceTicks) }
       json["F"] = market.quantity(detail.displayLots)
       json.write(list: detail.list, as: "g")
       // Libraries take it for the order's own name, unless it is empty.

@@ -32,6 +32,9 @@ extension AccountOrder {
   /// Whether the node lacks its first fills. A node of protocol version 7 shows that by a zero timestamp.
   var lacksFills: Bool { detail.filledLots > 0 && (filledValue == 0 || detail.stamp == .zero) }
 
+  /// A snapshot keeps no stop price of a triggered stop.
+  var lacksStopPrice: Bool { detail.stamp == .zero && detail.isStop && detail.stopPriceTicks == 0 }
+
   /// Milliseconds since 1970 at which it was placed; -1 if no member knows that.
   var placedTime: Int { detail.stamp == .zero ? -1 : Int(detail.stamp.milliseconds) }
 

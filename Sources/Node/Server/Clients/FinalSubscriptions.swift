@@ -76,6 +76,9 @@ final class FinalSubscriptions {
     guard call.isOpen else { return }
     let (subscription, session) = (Subscription(call, content, isResumable: isResumable), call.session)
     // A customer's cancel needs the gateway's subscription. So that may lack times, and its memory is reserved.
+    if content == .accountOrders, !isResumable, readModel.lacksTimes(of: session.account) {
+      return call.refuse(RequestRefusal.lacksTimes)
+    }
     let isForGateway = isResumable && session.confinement == nil
     guard let claim = MemoryClaim.make(bytes: isForGateway ? 0 : draft?.finishedBytes ?? 0, memoryUse()) else {
       return call.refuse(.busy, "this node is too near its memory limit for so many orders; retry, or ask another node")

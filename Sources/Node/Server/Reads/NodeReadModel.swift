@@ -134,8 +134,10 @@ final class NodeReadModel {
   var awaitsMember: Bool { state.beginning != nil && pauseMilliseconds < Self.awaitedPauseMillisecondsMax }
 
   /// Whether a read of the account's open orders should wait for that member.
-  func awaitsTimes(of account: AccountID) -> Bool {
-    awaitsMember && state.openSlots(of: account).contains { state.order(at: $0).state.stamp == .zero }
+  func awaitsTimes(of account: AccountID) -> Bool { awaitsMember && lacksTimes(of: account) }
+
+  func lacksTimes(of account: AccountID) -> Bool {
+    state.beginning != nil && state.openSlots(of: account).contains { state.order(at: $0).state.stamp == .zero }
   }
 
   /// - Returns: whether to ask the members now.
