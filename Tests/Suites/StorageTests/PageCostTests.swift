@@ -101,6 +101,22 @@ import Testing
       #expect(long.steps < 2 * short.steps, "\(short.list)")
     }
   }
+
+  @Test(arguments: [0, 490, 980]) func theTotalAndTheOffsetOfDepositsReadFewBlocks(offset: Int) throws {
+    let directory = try TemporaryDirectory()
+    let store = try directory.open()
+    defer { withExtendedLifetime(directory) { store.close() } }
+    // One chunk has the postings of all transfers, and the deposits of one kind fill over 60 blocks.
+    store.history.index.sizes = IndexSizes(chunk: 3_000 * TransferPostings.count, block: 16)
+    try store.history.writeHistory(history(length: 1_000))
+    _ = store.reader.takeBlockReads()
+    let page = try store.reader.externalTransfers(
+      of: Self.taker, isDeposit: true, from: .zero, through: Stamp(.max), asset: nil, isStateCurrency: true, id: nil,
+      offset: UInt64(offset), count: 20)
+    #expect(page.total == 1_000 && page.records.count == 20)
+    #expect(page.records.first?.entry.sequence == UInt64(4 * (1_000 - offset)))
+    #expect((1...10).contains(store.reader.takeBlockReads()))
+  }
 }
 
 extension StoreReader {
@@ -112,5 +128,11 @@ extension StoreReader {
       statement = sqlite3_next_stmt(database.handle, statement)
     }
     return steps
+  }
+
+  /// The blocks of postings that were read since the last call.
+  fileprivate func takeBlockReads() -> Int {
+    guard let read = try? database.statement("SELECT postings FROM index_blocks WHERE id = ?") else { return 0 }
+    return Int(sqlite3_stmt_status(read.handle, SQLITE_STMTSTATUS_RUN, 1))
   }
 }

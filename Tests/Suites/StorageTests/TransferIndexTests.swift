@@ -278,7 +278,7 @@ extension StoreReader {
         (first...last).contains($0.stamp) && $0.transfer.asset == asset ?? $0.transfer.asset
           && $0.transfer.id == id ?? $0.transfer.id
       }
-      let offset = generator.below(3)
+      let offset = generator.below(UInt64(meant.count) + 3)
       let page = try externalTransfers(
         of: account, isDeposit: isDeposit, from: first, through: last, asset: asset, isStateCurrency: isFiat, id: id,
         offset: offset, count: count)

@@ -62,8 +62,9 @@ struct PostingKeys {
     key(account, sum: factors[2] &* UInt128(Posting.number(of: instrument)))
   }
 
-  func key(_ account: AccountID, _ list: TransferList) -> UInt64 {
-    key(account, sum: factors[2] &* UInt128(list.rawValue))
+  /// Deposits and withdrawals of state currencies have a group of their own, so that a block holds only one kind.
+  func key(_ account: AccountID, _ list: TransferList, isStateCurrency: Bool = false) -> UInt64 {
+    key(account, sum: factors[2] &* UInt128(list.rawValue)) | (isStateCurrency ? 1 : 0)
   }
 
   func key(_ account: AccountID, _ list: TransferList, _ asset: Asset) -> UInt64 {

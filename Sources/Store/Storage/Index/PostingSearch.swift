@@ -55,20 +55,43 @@ struct PostingSearch {
     return isFromEnd ? rows.reversed() : rows
   }
 
-  /// How many postings match. It does not read a block whose postings all do.
-  func count(in chunks: PostingChunks) throws(StoreError) -> Int {
-    var (total, postings) = (0, [Posting]())
+  /// The number and the timestamps of the matching postings in one block.
+  struct Span {
+    var count = 0
+    var oldest = UInt64.max
+    var newest: UInt64 = 0
+  }
+
+  /// It does not read a block whose postings all match.
+  func spans(in chunks: PostingChunks) throws(StoreError) -> [Span] {
+    var (spans, postings) = ([Span](), [Posting]())
     func matches(_ posting: Posting) -> Bool { overlaps(low: posting, high: posting) }
     for block in try chunks.blocks(where: { overlaps(low: $0.low, high: $0.high) }) {
       if block.low.key == block.high.key, matches(block.low), matches(block.high) {
-        total += block.count
+        spans.append(Span(count: block.count, oldest: block.low.stamp, newest: block.high.stamp))
         continue
       }
       postings.removeAll(keepingCapacity: true)
       try chunks.read(block, keys: keys, into: &postings)
-      for posting in postings where matches(posting) { total += 1 }
+      var span = Span()
+      for posting in postings where matches(posting) {
+        span = Span(
+          count: span.count + 1, oldest: min(span.oldest, posting.stamp), newest: max(span.newest, posting.stamp))
+      }
+      if span.count > 0 { spans.append(span) }
     }
-    return total
+    return spans
+  }
+
+  /// Narrows the search, so that it leaves out whole spans of the newest postings.
+  /// - Returns: how many postings it leaves out.
+  mutating func skipNewest(atMost count: Int, of spans: [Span]) -> Int {
+    var (skipped, passed, oldest) = (0, 0, UInt64.max)
+    for span in spans.sorted(by: { $0.newest > $1.newest }) where passed <= count {
+      if span.newest < oldest { (skipped, stamps) = (passed, stamps.lowerBound...span.newest) }
+      (passed, oldest) = (passed + span.count, min(oldest, span.oldest))
+    }
+    return skipped
   }
 
   /// - Parameter blocks: sorted by the best rank that each may hold.

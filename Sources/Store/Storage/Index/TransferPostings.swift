@@ -50,8 +50,9 @@ struct TransferPostings {
       post(0)
     } else if from == nil || to == nil, let account = from ?? to {
       let list: TransferList = from == nil ? .deposits : .withdrawals
-      let tag = Self.tag(account, isStateCurrency: asset?.isStateCurrency ?? false)
-      post(keys.key(account, list), tag: tag)
+      let isStateCurrency = asset?.isStateCurrency ?? false
+      let tag = Self.tag(account, isStateCurrency: isStateCurrency)
+      post(keys.key(account, list, isStateCurrency: isStateCurrency), tag: tag)
       post(asset.map { keys.key(account, list, $0) } ?? 0, tag: tag)
     } else {
       post(from, .paymentsOut)

@@ -68,12 +68,15 @@ extension StoreReader {
     _ makeSearch: (PostingKeys) -> PostingSearch, offset: Int, count: Int, _ read: (Int64) throws -> TransferRecord?
   ) throws(StoreError) -> (records: [TransferRecord], total: UInt64)? {
     try withIndex(.transfers) { state -> (records: [TransferRecord], total: UInt64) in
-      let (search, chunks) = (makeSearch(state.keys), try countedTransferChunks())
-      let total = try search.count(in: chunks)
+      var search = makeSearch(state.keys)
+      let chunks = try countedTransferChunks()
+      let spans = try search.spans(in: chunks)
+      let total = spans.reduce(0) { $0 + $1.count }
       guard offset < total else { return ([], UInt64(total)) }
-      let numbers = try search.rows(in: chunks, count: offset + count) { (number, _) -> Int64? in number }
+      let rest = offset - search.skipNewest(atMost: offset, of: spans)
+      let numbers = try search.rows(in: chunks, count: rest + count) { (number, _) -> Int64? in number }
       var records: [TransferRecord] = []
-      for number in numbers.reversed().dropFirst(offset) {
+      for number in numbers.reversed().dropFirst(rest) {
         guard let record = try read(number) else { throw StoreError.damagedIndex }
         records.append(record)
       }

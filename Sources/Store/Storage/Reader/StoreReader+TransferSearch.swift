@@ -40,7 +40,8 @@ private struct TransferSearch {
 
   init(_ lists: [TransferList], of account: AccountID) {
     condition = "(" + lists.map { "\($0.owner) = ?2 AND \($0.condition)" }.joined(separator: " OR ") + ")"
-    (values, keys) = ([account], { keys in lists.map { keys.key(account, $0) } })
+    values = [account]
+    keys = { keys in lists.flatMap { [keys.key(account, $0), keys.key(account, $0, isStateCurrency: true)] } }
   }
 
   init(_ id: TransferID, owner: AccountID?) {
@@ -96,7 +97,7 @@ extension StoreReader {
 
   /// Returns deposits or withdrawals newest first, and their total number without `offset` and `count`.
   /// - Parameter isStateCurrency: nil for both state currencies and coins.
-  /// - Complexity: O(`count`) rows, and O(`offset`) postings besides those that it counts.
+  /// - Complexity: O(`count`) rows. The total reads the open chunk, and the first and last block in each other chunk.
   package func externalTransfers(
     of account: AccountID, isDeposit: Bool, from first: Stamp, through last: Stamp, asset: Asset?,
     isStateCurrency: Bool?, id: TransferID?, offset: UInt64, count: Int
@@ -112,6 +113,7 @@ extension StoreReader {
       search.require("id = ?", id)
       search.keys = { [$0.key(owner: nil, id)] }
     } else {
+      if let isStateCurrency { search.keys = { [$0.key(account, list, isStateCurrency: isStateCurrency)] } }
       if let asset { search.keys = { [$0.key(account, list, asset)] } }
       let low = TransferPostings.tag(account, isStateCurrency: isStateCurrency ?? false)
       search.tags = low...TransferPostings.tag(account, isStateCurrency: isStateCurrency ?? true)
