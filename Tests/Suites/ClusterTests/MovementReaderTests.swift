@@ -7,6 +7,7 @@ import TestSupport
 import Testing
 
 @testable import OrderBook
+@testable import ReadModel
 @testable import RialtoClient
 @testable import Server
 @testable import Storage
@@ -20,6 +21,9 @@ import Testing
     var engine = MatchingEngine()
     var instruments: [Dot] = []
     var rowsMax = 3
+    let sums = HistorySums()
+    /// The movements that pages have held.
+    var sent = 0
     private var entries: UInt64 = 0
     private var run = AppliedRun()
 
@@ -80,8 +84,10 @@ import Testing
 
     private func answer(_ query: MoneyQuery, _ ledger: LedgerTotals) throws -> MoneyAnswer {
       guard case .movements(let range) = query else { return .totals(ledger) }
-      let reader = MovementReader(store: store.reader, range: range, rowsMax: rowsMax)
-      return try MoneyAnswer(bytes: store.reader.withTables(reader.answer).bytes)
+      let reader = MovementReader(store: store.reader, range: range, rowsMax: rowsMax, sums: sums)
+      let answer = try MoneyAnswer(bytes: store.reader.withTables(reader.answer).bytes)
+      if case .movements(let page) = answer { sent += page.movements.count }
+      return answer
     }
   }
 
@@ -106,6 +112,57 @@ import Testing
       kinds.formUnion(all.map { "\($0.kind) \($0.isCredit)" })
     }
     #expect(kinds.count == 12, "\(kinds)")
+  }
+
+  @Test(arguments: [false, true]) func statementsOfAllPeriodsReadEachMovementOnlyAFewTimes(
+    isBackwards: Bool
+  ) async throws {
+    let (venue, account) = (try Venue(isIndexed: false), AccountID(1))
+    venue.trade(until: 4_000, seed: 1)
+    let all = try await venue.statement(of: account).movements()
+    venue.sent = 0
+    let starts = Array(stride(from: UInt64(1_000), to: 2_000, by: 50))
+    for since in isBackwards ? Array(starts.reversed()) : starts {
+      let part = try await venue.statement(of: account, since: since, until: since + 50)
+      #expect(try await part.movements() == all.filter { (since..<since + 50).contains($0.stamp.milliseconds) })
+      #expect(part.isVerified)
+    }
+    // A period is read twice for its own statement, and its sums once before that and once after.
+    #expect(all.count > 500 && venue.sent < 6 * all.count, "\(venue.sent) for \(all.count)")
+  }
+
+  @Test func sumsOfARowThatWasWrongDoNotOutliveIt() async throws {
+    let (venue, account) = (try Venue(), AccountID(1))
+    venue.trade(until: 400, seed: 1)
+    let opening = try await venue.statement(of: account, since: 1_090).opening
+    _ = try await venue.statement(of: account)
+    let point = try venue.ledger(of: account).point
+    var asked = MovementRange(account: account, after: MovementPosition(.zero), before: Stamp(.max), point: point)
+    var wrong = MovementPage()
+    asked.takesSums = true
+    wrong.movements = [AccountStatement.Movement(.zero, .deposit, usd, Amount(units: 1), isCredit: true)]
+    wrong.next = MovementPosition(Stamp(milliseconds: 1_050))
+    _ = venue.sums.page(of: asked) { _ in wrong }
+    #expect(venue.sums.page(of: asked) { _ in MovementPage() }.next == wrong.next)
+    let statement = try await venue.statement(of: account, since: 1_090)
+    #expect(statement.isVerified && statement.opening == opening)
+    #expect(venue.sums.page(of: asked) { _ in MovementPage() }.next == nil)
+  }
+
+  @Test func aListedOrderReadsOnlyItsNewFills() throws {
+    let venue = try Venue()
+    let (market, reader) = (venue.instruments[2], HistoryReader(store: venue.store.reader, beginning: nil))
+    let large = venue.apply(.limit(market, .sell, 7, 300, account: 1))
+    for round in 1...3 {
+      for _ in 0..<100 { venue.apply(.limit(market, .buy, 7, 1, account: 2)) }
+      _ = try venue.ledger(of: .fees)
+      let row = try #require(try venue.store.reader.order(large))
+      let order = try reader.withSums(row)
+      #expect(order.filledValue == UInt128(700 * round) && order.fillCount == UInt64(100 * round))
+      // The next answer would be wrong if it read these rows.
+      try venue.store.file.database.execute("UPDATE fills SET price = 8")
+      #expect(try reader.withSums(row) == order)
+    }
   }
 
   @Test func longRunsOfOwnAndOtherFillsTakeSeveralPages() async throws {

@@ -16,6 +16,7 @@
 /// | 14 | as 3, but only a transfer of this account; needs protocol version 6 | id · [owner] · account |
 /// | 15 | no bytes. This lane may then send the transfer although its asset or payee is unknown | `Transfer` |
 /// | 16 | as 9, but only state currencies or only coins | `ExternalTransferSearch` · whether state currencies |
+/// | 17 | as 8, for a client that needs only their sums | `MovementRange` |
 package enum MoneyQuery: Equatable, Sendable, ByteMessage {
   case listings(after: Dot, ReadLevel)
   case funds(AccountID, after: Asset?, ReadLevel)
@@ -48,7 +49,7 @@ package enum MoneyQuery: Equatable, Sendable, ByteMessage {
     case .audit(let after): writer.writeKind(5, after)
     case .usage(let account): writer.writeKind(6, account)
     case .totals(let account): writer.writeKind(7, account)
-    case .movements(let range): writer.writeKind(8, range)
+    case .movements(let range): writer.writeKind(range.takesSums ? 17 : 8, range)
     case .externalTransfers(let search):
       if let flag = search.isStateCurrency { writer.writeKind(16, search, flag) } else { writer.writeKind(9, search) }
     case .retention: writer.write(UInt8(13))
@@ -78,6 +79,10 @@ package enum MoneyQuery: Equatable, Sendable, ByteMessage {
       var search: ExternalTransferSearch = try reader.readField()
       search.isStateCurrency = .some(try reader.readField() as Bool)
       self = .externalTransfers(search)
+    case 17:
+      var range: MovementRange = try reader.readField()
+      range.takesSums = true
+      self = .movements(range)
     case let kind: throw .unknown(field: "money query", value: UInt64(kind))
     }
   }

@@ -21,9 +21,9 @@ public struct AccountStatement: AsyncSequence, Sendable {
   public let closing: [Total]
   /// Whether the sum of all the account's movements, from its very first, was verified against the ledger.
   ///
-  /// It is false if no member that answered retains the movements before the period, or if there are more than two
-  /// million of them. The opening balances are then computed as the ledger's balances minus all later movements,
-  /// without independent confirmation.
+  /// It is false if no member that answered retains the movements before the period, or if the node has yet to sum
+  /// more than two million of them. The opening balances are then computed as the ledger's balances minus all later
+  /// movements, without independent confirmation.
   public let isVerified: Bool
   private let pages: MovementPages
 
@@ -41,15 +41,23 @@ public struct AccountStatement: AsyncSequence, Sendable {
     guard since <= last else {
       throw .requestRefused(RequestRefusal(.malformed, "the period starts in the future; give an earlier time, in UTC"))
     }
-    func pages(from first: Stamp, before: Stamp) -> MovementPages {
-      let range = MovementRange(account: account, after: MovementPosition(first), before: before, point: ledger.point)
+    func pages(from first: Stamp, before: Stamp, takesSums: Bool = false) -> MovementPages {
+      var range = MovementRange(account: account, after: MovementPosition(first), before: before, point: ledger.point)
+      range.takesSums = takesSums
       return MovementPages(rest: first < before ? range : nil, source: source)
     }
     let (start, end) = (Stamp(milliseconds: since), Stamp(milliseconds: last))
     let within = try await pages(from: start, before: end).sums()
-    let closing = try await AssetSums(ledger.totals).less(pages(from: end, before: Stamp(.max)).sums())
-    let opening = closing.less(within)
-    let earlier = try await pages(from: .zero, before: start).sumsIfKept(countMax: Self.checkedMovementsMax)
+    var (opening, closing, earlier): (AssetSums, AssetSums, AssetSums?) = (within, within, nil)
+    // A node's cached sums count only if the ledger confirms them. Otherwise the rows decide.
+    for takesSums in [true, false] {
+      earlier = try await pages(from: .zero, before: start, takesSums: takesSums)
+        .sumsIfKept(countMax: Self.checkedMovementsMax)
+      let later = try await pages(from: end, before: Stamp(.max), takesSums: takesSums && earlier != nil).sums()
+      closing = AssetSums(ledger.totals).less(later)
+      opening = closing.less(within)
+      if earlier?.less(opening).held.first == nil { break }
+    }
     if let asset = earlier?.less(opening).held.first ?? opening.overdrawn ?? closing.overdrawn {
       throw .unbalanced(asset)
     }
@@ -190,7 +198,7 @@ extension ClientError {
 extension RialtoClient {
   /// Returns an account's statement. It covers everything in the period that was final at any node when the call began.
   ///
-  /// The call returns once it has summed the account's movements, which takes time proportional to their number.
+  /// The call returns once it has summed the period's movements, and all others whose sums the node has not cached.
   /// - Parameters:
   ///   - account: nil for this connection's account. Another account requires the scope `admin`.
   ///   - sinceMilliseconds: the start of the period, in milliseconds since 1970, inclusive.
@@ -207,6 +215,13 @@ extension RialtoClient {
 
   /// For the queries `totals`, `movements` and `externalTransfers`.
   package func askAboutMovements(_ query: MoneyQuery) async throws(ClientError) -> MoneyAnswer {
-    try await ask(query) { $0 }
+    do throws(ClientError) {
+      return try await ask(query) { $0 }
+    } catch {
+      // A node of 0.7.0 has no sums.
+      guard error.refusalCode == .unsupported, case .movements(var range) = query, range.takesSums else { throw error }
+      range.takesSums = false
+      return try await askAboutMovements(.movements(range))
+    }
   }
 }

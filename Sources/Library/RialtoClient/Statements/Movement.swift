@@ -68,6 +68,6 @@ extension AccountStatement {
     }
 
     /// In units of 10^-18; negated for a debit.
-    var change: UInt128 { isCredit ? amount.units : 0 &- amount.units }
+    package var change: UInt128 { isCredit ? amount.units : 0 &- amount.units }
   }
 }

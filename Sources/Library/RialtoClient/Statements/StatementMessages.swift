@@ -70,6 +70,8 @@ package struct MovementRange: Equatable, Sendable, ByteRecord {
   package var after: MovementPosition
   package var before: Stamp
   package var point: LedgerPoint
+  /// The node may replace movements by credits that have the same wrapping sum in each asset. `MoneyQuery` encodes it.
+  package var takesSums = false
 
   init(account: AccountID, after: MovementPosition, before: Stamp, point: LedgerPoint) {
     (self.account, self.after, self.before, self.point) = (account, after, before, point)

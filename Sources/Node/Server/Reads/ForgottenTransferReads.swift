@@ -87,8 +87,8 @@ final class ForgottenTransferReads: NodePart {
     let history = HistoryRead(read) {
       .record(MoneyAnswer.transfers(try await search.ask($0, booksPaidOut: booksPaidOut)).bytes)
     }
-    orderReads.readHistory(.listRows, history) {
-      try search.run(in: $0, finalEntries: entries)
+    orderReads.readHistory(.listRows, history) { store, _ in
+      try search.run(in: store, finalEntries: entries)
     } then: { [self] finding in
       guard read.call.session.name != ClientSession.peerName else {
         return then(finding.gap.map { .failure(.lacks(transfers: $0)) } ?? .success(finding.page))

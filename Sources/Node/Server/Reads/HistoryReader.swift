@@ -51,6 +51,7 @@ struct HistoryReader {
   let store: StoreReader
   /// Nil if the query cannot concern anything older than the history tables.
   let beginning: HistoryBeginning?
+  var sums = HistorySums()
 
   // MARK: Trades
 
@@ -168,7 +169,11 @@ struct HistoryReader {
   }
 
   func withSums(_ state: OrderState) throws -> FinalOrder {
-    FinalOrder(state, summing: state.filledLots > 0 ? try store.fills(of: state.dot) : [])
+    var order = FinalOrder(state)
+    let fills = try sums.fills(of: state, in: store)
+    (order.filledValue, order.fillCount) = (fills.value, fills.count)
+    if fills.lots < state.filledLots { order.noteMissingFills() }
+    return order
   }
 }
 

@@ -24,6 +24,7 @@ struct MovementReader {
   /// The rows of one list that a page reads.
   var rowsMax = 600
   var tradeIDs = TradeIDs()
+  var sums = HistorySums()
 
   /// - Returns: `movements`, or `historyBegins` if the range starts too early for these tables.
   /// - Throws: `HistoryGap.behind`.
@@ -41,12 +42,16 @@ struct MovementReader {
       begins = max(begins ?? .zero, beginning.stamp)
     }
     if let begins { return .historyBegins(begins, lasting: begins) }
-    var parts = [try fills(after: start)]
+    return .movements(try sums.page(of: range) { try page(after: start, through: $0) })
+  }
+
+  private func page(after start: MovementPosition, through last: MovementPosition?) throws -> MovementPage {
+    var parts = [Part(reached: last), try fills(after: start)]
     for (list, rank) in Self.lists {
       // The page ends where the first list does, so the others need not be searched further.
       parts.append(try transfers(list, rank, through: parts.compactMap(\.reached?.stamp).min() ?? range.before))
     }
-    return .movements(Self.merge(parts))
+    return Self.merge(parts)
   }
 
   private static func merge(_ parts: [Part]) -> MovementPage {

@@ -30,6 +30,7 @@ final class OrderReads: NodePart {
   private let peerQueries: PeerQueries
   private let reads: Gatekeeper
   private let quorum: QuorumReads
+  private var cache = (edition: 0, sums: HistorySums())
 
   init(
     _ driver: ReplicaDriver, _ disk: NodeDisk, _ history: HistoryKeeper, _ readModel: NodeReadModel, _ links: PeerLinks,
@@ -95,7 +96,7 @@ final class OrderReads: NodePart {
       case .deny(let answer): quorum.deny(read.asked) { read.call.answer(answer) }
       case .readHistory(let earliest, let body):
         readHistory(.listRows, read) {
-          try body(HistoryReader(store: $0, beginning: try $0.historyBeginning(asking: earliest)))
+          try body(HistoryReader(store: $0, beginning: try $0.historyBeginning(asking: earliest), sums: $1))
         } then: {
           read.call.answer($0)
         }
@@ -108,7 +109,7 @@ final class OrderReads: NodePart {
         }
       }
     } catch let search as HistorySearch {
-      readHistory(.orderRows, read, mayWait: mayWait) { store in
+      readHistory(.orderRows, read, mayWait: mayWait) { store, _ in
         var rows = searched
         try search.run(store, &rows)
         return rows
@@ -130,11 +131,13 @@ final class OrderReads: NodePart {
 
   func readHistory<Value: Sendable>(
     _ worker: ReadWorker, _ read: HistoryRead, mayWait: Bool = true,
-    _ body: @escaping @Sendable (StoreReader) throws -> Value, then: @escaping (Value) -> Void
+    _ body: @escaping @Sendable (StoreReader, HistorySums) throws -> Value, then: @escaping (Value) -> Void
   ) {
+    if cache.edition != reads.edition { cache = (reads.edition, HistorySums()) }
+    let sums = cache.sums
     reads.readForClient(worker, read.call) { store -> Result<Value, HistoryGap> in
       do {
-        return .success(try store.withTables { try body(store) })
+        return .success(try store.withTables { try body(store, sums) })
       } catch let gap as HistoryGap {
         return .failure(gap)
       }

@@ -29,7 +29,7 @@ final class StatementReads: NodePart {
   func answer(_ range: MovementRange, _ read: ClientRead) {
     let (call, ids) = (read.call, configuration.genesis.tradeIDs)
     orderReads.readHistory(.bulkRows, HistoryRead(.movements(range), read)) {
-      try MovementReader(store: $0, range: range, tradeIDs: ids).answer()
+      try MovementReader(store: $0, range: range, tradeIDs: ids, sums: $1).answer()
     } then: { [self] answer in
       guard case .historyBegins(let stamp, _) = answer else { return call.answer(.record(answer.bytes)) }
       let margin = min(Self.adviceMillisecondsMax, (configuration.keepMilliseconds ?? 0) / 2)
@@ -78,7 +78,7 @@ final class StatementReads: NodePart {
       let page = try await peer.externalTransfers(search)
       return .record(MoneyAnswer.externalTransfers(page.records, total: page.total).bytes)
     }
-    orderReads.readHistory(.listRows, history) { store -> Result<ExternalPage, RequestRefusal> in
+    orderReads.readHistory(.listRows, history) { store, _ -> Result<ExternalPage, RequestRefusal> in
       guard store.historyPosition.stamp > newest || store.counts().entries >= entries else {
         throw HistoryGap.behind(entries: entries)
       }

@@ -64,6 +64,15 @@ extension StoreReader {
     try fills("WHERE maker = ?1 UNION ALL \(Self.fillsSQL) WHERE taker = ?1 ORDER BY 1", [dot])
   }
 
+  /// The same after a number, in any order, without holding them in memory.
+  package func forEachFill(of dot: Dot, after number: UInt64, _ body: (StoredFill) -> Void) throws(StoreError) {
+    let row = try database.statement(
+      "\(Self.fillsSQL) WHERE maker = ?1 AND number > ?2 UNION ALL \(Self.fillsSQL) WHERE taker = ?1 AND number > ?2",
+      [dot, number])
+    defer { row.reset() }
+    while try row.step() { body(try StoredFill(row)) }
+  }
+
   /// Why a command other than an order had no effect; nil if it had, or is not final yet.
   public func rejection(_ dot: Dot) throws(StoreError) -> HistoryRejection? {
     try database.first("SELECT stamp, reason, target, account FROM rejections WHERE dot = ?", [dot]) { row in

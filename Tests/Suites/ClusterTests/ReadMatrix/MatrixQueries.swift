@@ -60,10 +60,12 @@ extension MatrixItems {
 
   var moneyQueries: [MoneyQuery] {
     let (account, point) = (Self.account, LedgerPoint(key: .zero, entries: 0, fills: 0))
+    let range = MovementRange(account: account, after: MovementPosition(.zero), before: .zero, point: point)
+    var summed = range
+    summed.takesSums = true
     var all: [MoneyQuery] = [
       .transfers(account, before: nil, count: 100), .audit(after: nil), .usage(account), .totals(account),
-      .movements(MovementRange(account: account, after: MovementPosition(.zero), before: .zero, point: point)),
-      .retention,
+      .movements(range), .movements(summed), .retention,
     ]
     for level in [ReadLevel.tentative, .final] {
       all += [.listings(after: .none, level), .funds(account, after: nil, level)]
