@@ -8,12 +8,11 @@ extension ReadModelState {
   /// The client id of an order's list; none if memory has no such order or list.
   package func listClientID(of order: Dot) -> ClientOrderID { orders.slot(of: order).map(listClientID(at:)) ?? .none }
 
-  /// The account's first open lists after an entry id, ascending.
-  /// - Complexity: O(n log n) for the n orders of the account that are in memory.
-  package func openLists(of account: AccountID, after: Dot, count: Int) -> [ListState] {
+  /// The `slotKey` of each open list of the account, in any order.
+  /// - Complexity: O(n) for the n orders of the account that are in memory.
+  package func openListKeys(of account: AccountID) -> [UInt64] {
     let open = listSlots(of: account, changedAfter: nil) { !orders.records[$0].state.status.isTerminal }
-    let later = open.map { (dot: orders.lists[$0].dot, slot: $0) }.filter { after < $0.dot }
-    return later.sorted { $0.dot < $1.dot }.prefix(count).map { list(at: $0.slot) }
+    return open.reversed().map { orders.lists[$0].dot.slotKey }
   }
 
   /// The account's lists in memory that changed after the first `entries` final entries, the last change first.

@@ -42,17 +42,14 @@ extension ReadModelState {
     return open.map(\.slot)
   }
 
-  /// The account's first open orders after an order id, ascending, without those that have expired as of `stamp`.
-  /// - Complexity: O(n log `count`) for the n orders of the account that are in memory.
-  package func openOrders(of account: AccountID, after: Dot, count: Int, asOf stamp: Stamp) -> [OrderState] {
-    var page = LowestSlots(count: count)
-    for slot in slots(of: account).reversed() {
-      let key = orders.links[slot].key
-      guard after.slotKey < key, page.wants(key), orders.records[slot].state.status.isOpen else { continue }
-      var state = orders.records[slot].state
-      if after < state.dot, !state.expire(asOf: stamp) { page.add(slot, key: key) }
+  /// The `slotKey` of each of `openOrders`, in any order.
+  /// - Complexity: O(n) for the n orders of the account that are in memory.
+  package func openOrderKeys(of account: AccountID) -> [UInt64] {
+    var keys: [UInt64] = []
+    for slot in slots(of: account).reversed() where orders.records[slot].state.status.isOpen {
+      keys.append(orders.links[slot].key)
     }
-    return page.slots().map { orders.records[$0].state }
+    return keys
   }
 
   private func slots(of account: AccountID) -> [Int] { orders.owner(account).map { orders.slots(of: $0) } ?? [] }

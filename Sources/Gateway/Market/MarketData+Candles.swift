@@ -69,20 +69,31 @@ extension MarketData {
     return true
   }
 
-  /// Makes candles that are too old for memory from their trades.
+  /// Makes candles that are too old for memory from the node's candles, or else from their trades.
   func oldCandles(
     of asked: Market, _ grid: CandleGrid, _ periods: ClosedRange<UInt64>
   ) async throws(APIError) -> [Candle] {
+    var old = OldCandles(grid, periods)
+    while let next = old.next {
+      guard let client else { throw unreachable }
+      do throws(ClientError) {
+        let page = try await client.candles(of: asked.dot, old.length, before: next)
+        old.add(page)
+      } catch {
+        throw APIError(reading: error)
+      }
+    }
+    guard let until = old.tradesUntil else { return old.rows(after: []) }
     let opening = grid.opening(of: periods.lowerBound)
     func joined(_ trades: [StoredFill]) -> [Candle] { grid.join([Candle](trades, length: 1_000), of: .second) }
     // The close before them.
     var candles = joined(try await trades(of: asked, HistoryWindow(until: max(opening, 1) - 1, count: 1)))
-    let window = HistoryWindow(since: max(opening, 1), until: grid.closing(of: periods.upperBound))
+    let window = HistoryWindow(since: max(opening, 1), until: until)
     try await readTrades(of: asked, window) { page in
       for candle in joined(page) { candles.add(candle) }
       return true
     }
-    return candles.filled(periods)
+    return old.rows(after: candles)
   }
 }
 

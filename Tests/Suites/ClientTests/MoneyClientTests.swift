@@ -57,6 +57,35 @@ import Testing
     #expect(page.records == [records[2]] && page.total == 3)
   }
 
+  @Test func aNodeOf070SendsMovementsForSumsAndAllKeysForAnAccount() async throws {
+    let records = [7, 8].map { (number: UInt64) -> KeyRecord in
+      let key = AccountKey(key: "k\(number)", secret: [97], account: AccountID(number), scopes: .read)
+      return .key(key, comment: "", version: 1)
+    }
+    let node = try await StandInNode { request, link, _ in
+      guard case .query(let number, let query) = request else { return false }
+      switch query {
+      case .money(.movements(let range)) where !range.takesSums:
+        link.send(.answer(request: number, .record(MoneyAnswer.movements(MovementPage()).bytes)))
+      case .keys(let bytes) where bytes.first == 6:
+        link.send(.answer(request: number, .record(KeyPage(through: 2, isLast: true, records: records).bytes)))
+      case .money, .keys: link.refuse(number, .unsupported, "unknown kind")
+      default: return false
+      }
+      return true
+    }
+    let client = try await RialtoClient.connect(
+      to: node.address, account: AccountID(7), timeoutMilliseconds: Patience.milliseconds,
+      requestTimeoutMilliseconds: Patience.milliseconds)
+    let point = LedgerPoint(key: .zero, entries: 0, fills: 0)
+    var range = MovementRange(account: AccountID(7), after: MovementPosition(.zero), before: .zero, point: point)
+    range.takesSums = true
+    #expect(try await client.askAboutMovements(.movements(range)) == .movements(MovementPage()))
+    #expect(try await client.keys(of: AccountID(7)).map(\.key) == ["k7"])
+    await client.close()
+    withExtendedLifetime(node) {}
+  }
+
   @Test func theLongestAnswersFit() throws {
     let (name, last) = (String(repeating: "X", count: 16), Dot(origin: OriginIndex(65_535), sequence: .max))
     let (asset, most, rate) = (Asset(name)!, Amount(units: .max), FeeRate(billionths: FeeRate.billionthsMax)!)

@@ -77,9 +77,9 @@ import Testing
       #expect(copies.allSatisfy { $0.order(order.dot)?.state == row && $0.list(row.list) == readModel.list(row.list) })
     }
     for account in Self.accounts {
-      let lists = readModel.openLists(of: account, after: .none, count: .max)
+      let lists = readModel.openLists(of: account)
       #expect(try lists == allLists(whole.store, of: account).filter { !$0.isDone }.sorted { $0.dot < $1.dot })
-      let seeded = fromBook.openLists(of: account, after: .none, count: .max)
+      let seeded = fromBook.openLists(of: account)
       #expect(seeded.map(\.dot) == lists.map(\.dot) && seeded.map(\.clientID) == lists.map(\.clientID))
     }
 

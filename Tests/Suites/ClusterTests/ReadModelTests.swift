@@ -35,9 +35,7 @@ import Testing
     #expect((one.position, one.entries, one.fills) == (other.position, other.entries, other.fills))
     for account in Self.accounts {
       #expect(one.openOrders(of: account) == other.openOrders(of: account))
-      #expect(
-        one.openLists(of: account, after: .none, count: .max) == other.openLists(of: account, after: .none, count: .max)
-      )
+      #expect(one.openLists(of: account) == other.openLists(of: account))
       #expect(one.holdings(of: account) == other.holdings(of: account) && !one.holdings(of: account).isEmpty)
     }
     for length in CandleLength.allCases {

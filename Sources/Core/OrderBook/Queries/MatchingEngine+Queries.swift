@@ -204,16 +204,12 @@ extension MatchingEngine {
     return slots(of: account.value, in: book).map { resting($0.slot) }.filter { !$0.isDue(asOf: stamp) }
   }
 
-  /// A page of the account's orders in all instruments: the first ones after an order id.
-  package mutating func orders(of account: AccountID, after: Dot, count: Int, asOf stamp: Stamp) -> [RestingOrder] {
+  /// The `slotKey` of each of the account's orders in all instruments, in any order.
+  package mutating func orderKeys(of account: AccountID) -> [UInt64] {
     keepAccountIndex()
-    var page = LowestSlots(count: count)
-    accounts.forEachSlot(of: account.value, in: nil) { slot in
-      let dot = orders[slot].dot
-      guard check(order: slot), after < dot, page.wants(dot.slotKey) else { return }
-      if !hasDueOrders(asOf: stamp) || !resting(slot).isDue(asOf: stamp) { page.add(Int(slot), key: dot.slotKey) }
-    }
-    return page.slots().map { resting(UInt32($0)) }
+    var keys: [UInt64] = []
+    accounts.forEachSlot(of: account.value, in: nil) { if check(order: $0) { keys.append(orders[$0].dot.slotKey) } }
+    return keys
   }
 
   /// Every order that is open, stops that wait included.

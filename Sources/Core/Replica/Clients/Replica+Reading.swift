@@ -126,11 +126,8 @@ extension Replica {
     return orderedLog.engine.preview(order, replacing: replaced, at: stamp)
   }
 
-  /// The account's first open orders after an order id, ascending, as of `viewStamp`.
-  package mutating func openOrders(of account: AccountID, after: Dot, count: Int) -> [RestingOrder] {
-    let stamp = viewStamp
-    return orderedLog.engine.orders(of: account, after: after, count: count, asOf: stamp)
-  }
+  /// The `slotKey` of each of the account's orders in the book, in any order.
+  package mutating func openOrderKeys(of account: AccountID) -> [UInt64] { orderedLog.engine.orderKeys(of: account) }
 
   /// The number of the account's orders that views show as open.
   /// - Complexity: O(orders that are due, and that no entry has ended yet).

@@ -67,7 +67,8 @@ actor KeyRoutes: LoopActor {
   /// A long list must not block the event loop.
   @concurrent
   private static func list(of account: AccountID?, from client: RialtoClient) async throws(ClientError) -> JSON {
-    let keys = try await client.keys().filter { $0.account == account ?? $0.account }
+    let keys: [ListedKey]
+    if let account { keys = try await client.keys(of: account) } else { keys = try await client.keys() }
     return JSON.object { json in json.array("keys") { for key in keys { $0.element { key.write(to: &$0) } } } }
   }
 

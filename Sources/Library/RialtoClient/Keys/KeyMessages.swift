@@ -37,8 +37,8 @@ package enum KeyRequest: Equatable, Sendable, ByteMessage {
   /// 4. The answer is a `KeyPage`; that of the kinds above is a `KeyOutcome`.
   /// - Parameter waits: if nothing is new, the node answers at the next change, or after a second.
   case changes(after: UInt64, waits: Bool)
-  /// 6. The answer is a `KeyPage` without removals.
-  case inForce(after: UInt64)
+  /// 6, or 9 for the records of one account. The answer is a `KeyPage` without removals.
+  case inForce(after: UInt64, of: AccountID? = nil)
   /// 8. The answer is a `KeyOutcome`.
   case confirm(key: String)
 
@@ -56,7 +56,8 @@ package enum KeyRequest: Equatable, Sendable, ByteMessage {
       caller?.write(to: &writer)
     case .limit(let account, let limits): writer.writeKind(3, account.value, limits)
     case .changes(let serial, let waits): writer.writeKind(4, serial, waits)
-    case .inForce(let serial): writer.writeKind(6, serial)
+    case .inForce(let serial, nil): writer.writeKind(6, serial)
+    case .inForce(let serial, let account?): writer.writeKind(9, serial, account.value)
     case .confirm(let key): writer.writeKind(8, key)
     }
   }
@@ -86,6 +87,7 @@ package enum KeyRequest: Equatable, Sendable, ByteMessage {
     case 4: self = try .changes(after: reader.readField(), waits: reader.readField())
     case 6: self = try .inForce(after: reader.readField())
     case 8: self = try .confirm(key: reader.readWord("key", max: AccountKey.nameBytesMax))
+    case 9: self = try .inForce(after: reader.readField(), of: AccountID(reader.readVarint("account")))
     default: throw .invalid(field: "kind")
     }
   }

@@ -90,11 +90,22 @@ extension RialtoClient {
     try KeyPage(received: try await record(.keys(KeyRequest.changes(after: serial, waits: waits).bytes)))
   }
 
-  /// The valid keys and the limits.
-  package func keysInForce() async throws(ClientError) -> SharedKeys {
+  /// The keys of one account, sorted by name.
+  package func keys(of account: AccountID) async throws(ClientError) -> [ListedKey] {
+    do throws(ClientError) {
+      return try await keysInForce(of: account).listed
+    } catch {
+      // A node of 0.7.0 lists only all keys.
+      guard error.refusalCode == .unsupported else { throw error }
+    }
+    return try await keys().filter { $0.account == account }
+  }
+
+  /// The valid keys and the limits, of one account or of all.
+  package func keysInForce(of account: AccountID? = nil) async throws(ClientError) -> SharedKeys {
     var (keys, serial): (SharedKeys, UInt64) = (SharedKeys(), 0)
     while true {
-      let page = try KeyPage(received: try await record(.keys(KeyRequest.inForce(after: serial).bytes)))
+      let page = try KeyPage(received: try await record(.keys(KeyRequest.inForce(after: serial, of: account).bytes)))
       keys.merge(page.records)
       if page.isLast { return keys }
       serial = page.through

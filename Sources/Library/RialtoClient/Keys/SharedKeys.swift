@@ -14,6 +14,8 @@ package struct SharedKeys: Sendable {
   private var records: [KeyRecord.Subject: (record: KeyRecord, serial: UInt64)] = [:]
   /// By ascending serial number. An entry loses its record when the subject changes again.
   private var history: [Change] = []
+  /// The serial numbers of each account's `records`, ascending.
+  private var serials: [AccountID: [UInt64]] = [:]
   private var removedKeys: Set<String> = []
   /// By ascending serial number.
   private var removals: [(serial: UInt64, key: String)] = []
@@ -57,6 +59,10 @@ package struct SharedKeys: Sendable {
       if let old = records.removeValue(forKey: record.subject) {
         let index = history.leadingCount { $0.serial < old.serial }
         history[index].record = nil
+        if let account = old.record.owner, let place = serials[account]?.leadingCount(where: { $0 < old.serial }) {
+          serials[account]?.remove(at: place)
+          if serials[account]?.isEmpty == true { serials[account] = nil }
+        }
         if old.record.isKey { validKeyCount -= 1 }
         if case .key(let key, _, _) = old.record { keyedAccounts.remove(key) }
       }
@@ -66,6 +72,7 @@ package struct SharedKeys: Sendable {
       } else {
         records[record.subject] = (record, serial)
         history.append((serial, record))
+        if let account = record.owner { serials[account, default: []].append(serial) }
         if record.isKey { validKeyCount += 1 }
         if case .key(let key, _, _) = record { keyedAccounts.add(key) }
       }
@@ -113,8 +120,13 @@ package struct SharedKeys: Sendable {
   }
 
   /// A page without removals. It serves a listing; a follower would keep the keys that were removed.
-  package func pageInForce(after start: UInt64) -> KeyPage {
-    let rest = history(after: start)
+  package func pageInForce(after start: UInt64, of account: AccountID? = nil) -> KeyPage {
+    var rest = history(after: start)
+    if let account {
+      let own = serials[account] ?? []
+      let next = own[own.leadingCount { $0 <= start }...].prefix(KeyPage.recordsMax + 1)
+      rest = ArraySlice(next.compactMap { history(after: $0 - 1).first })
+    }
     let entries = rest.prefix(KeyPage.recordsMax)
     return KeyPage(
       through: entries.last?.serial ?? start, isLast: entries.count == rest.count,
@@ -151,6 +163,16 @@ package struct SharedKeys: Sendable {
       var key = key
       key.limits = limits(of: key.account, andOfFile: fileLimits[key.account])
       return key
+    }
+  }
+}
+
+extension KeyRecord {
+  fileprivate var owner: AccountID? {
+    switch self {
+    case .key(let key, _, _), .unconfirmed(let key, _, _): key.account
+    case .limit(let account, _, _): account
+    case .removal: nil
     }
   }
 }

@@ -32,6 +32,7 @@ final class ClientSession {
   private(set) var forced: [Transfer] = []
   /// The assets of the funded instruments that it has sent. The book may not have those yet.
   var definedAssets: Set<Asset> = []
+  private(set) lazy var listing = OpenListing()
   private(set) var wantsReports = true
   /// Whether the client gets final rejections even while reports are off.
   private(set) var wantsRejections = false

@@ -143,7 +143,8 @@ final class KeySharing: NodePart, @unchecked Sendable {
     case .changes(let serial, let waits):
       if waits, serial == access.policy.shared.serial { return try exchange.calls.follow(call, after: serial) }
       return call.answer(.record(access.policy.shared.pageForGateways(after: serial).bytes))
-    case .inForce(let serial): return call.answer(.record(access.policy.shared.pageInForce(after: serial).bytes))
+    case .inForce(let serial, let owner):
+      return call.answer(.record(access.policy.shared.pageInForce(after: serial, of: owner).bytes))
     case .add(let label, let owner, let scopes, let comment, let limits, let publicKey, let caller, let seed):
       let new = AccountKey(label: label, account: owner, scopes: scopes, publicKey: publicKey, seed: seed)
       guard access.policy.shared[.key(new.key)] == nil else { throw .repeatedKey }

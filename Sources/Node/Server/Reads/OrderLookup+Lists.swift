@@ -11,10 +11,13 @@ extension OrderLookup {
       if found.isEmpty { return .deny(answer) }
       return found.first?.stamp == .zero ? .askPeers(fallback: nil) : .answer(answer)
     case .open(let after):
-      let lists = readModel.state.openLists(of: account, after: after, count: ListPage.countMax + 1)
+      listing.prepare(.lists, after: after) { readModel.state.openListKeys(of: account) }
+      let (lists, isTruncated) = listing.page(after: after, count: ListPage.countMax) { dot -> ListState? in
+        readModel.state.list(dot).flatMap { $0.account == account && !$0.isDone ? $0 : nil }
+      }
       if lists.contains(where: { $0.stamp == .zero }) { throw RequestRefusal.lacksTimes }
-      var page = ListPage(Array(lists.prefix(ListPage.countMax)), readModel.state.symbol(of:))
-      page.isTruncated = page.lists.count < lists.count
+      var page = ListPage(lists, readModel.state.symbol(of:))
+      page.isTruncated = isTruncated
       return .answer(page.answer)
     case .all(let window):
       let recent = RecentRows(

@@ -66,6 +66,8 @@ struct OrderLookup {
   let readModel: NodeReadModel
   let admission: Admission
   var searched = SearchedRows()
+  /// That of the client's session.
+  var listing = OpenListing()
 
   func symbol(of instrument: Dot, _ replica: borrowing Replica) -> Symbol? {
     readModel.state.symbol(of: instrument) ?? replica.withBook { $0.listing(instrument) }?.instrument.symbol
@@ -110,13 +112,13 @@ struct OrderLookup {
     return .askPeers(fallback: .order(detail))
   }
 
-  func openOrders(after: Dot, isFinal: Bool, _ replica: inout Replica) throws -> QueryAnswer {
-    let (stamp, count) = (replica.viewStamp, ClientLimits.ordersPerPageMax + 1)
-    let orders: [(state: OrderState, isFinal: Bool)] =
-      isFinal
-      ? readModel.state.openOrders(of: account, after: after, count: count, asOf: stamp).map { ($0, true) }
-      : replica.openOrders(of: account, after: after, count: count).map { state(of: $0, replica) }
-    let page = orders.prefix(ClientLimits.ordersPerPageMax)
+  func openOrders(after: Dot, _ level: ReadLevel, isFinal: Bool, _ replica: inout Replica) throws -> QueryAnswer {
+    listing.prepare(.orders(level, isFinal: isFinal), after: after) {
+      isFinal ? readModel.state.openOrderKeys(of: account) : replica.openOrderKeys(of: account)
+    }
+    let (page, isTruncated) = listing.page(after: after, count: ClientLimits.ordersPerPageMax) {
+      openOrder($0, isFinal: isFinal, replica)
+    }
     if page.contains(where: { $0.state.stamp == .zero }) { throw RequestRefusal.lacksTimes }
     let isOfBook = !isFinal || !replica.hasTentative
     var details = page.map { state, isFinal in
@@ -128,7 +130,20 @@ struct OrderLookup {
       return detail
     }
     addTentativeTracking(to: &details, replica)
-    return .orders(details, isTruncated: page.count < orders.count)
+    return .orders(details, isTruncated: isTruncated)
+  }
+
+  private func openOrder(_ dot: Dot, isFinal: Bool, _ replica: borrowing Replica) -> (state: OrderState, isFinal: Bool)?
+  {
+    let stamp = replica.viewStamp
+    if isFinal {
+      guard var final = readModel.state.order(dot)?.state, final.order.account == account else { return nil }
+      let hasExpired = final.expire(asOf: stamp)
+      return hasExpired || final.status.isTerminal ? nil : (final, true)
+    }
+    let found = replica.withBook { $0.order(dot, asOf: stamp) }
+    guard let resting = found, resting.account == account else { return nil }
+    return state(of: resting, replica)
   }
 
   /// Only the book follows the extreme of a trailing stop.

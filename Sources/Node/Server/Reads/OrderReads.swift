@@ -48,11 +48,12 @@ final class OrderReads: NodePart {
     serve(read, admission) { [self] in try $0.order(reference, isFinal: isFinal, replica) }
   }
 
-  func sendOpenOrders(after: Dot, isFinal: Bool, _ call: ClientCall, _ admission: Admission) {
+  func sendOpenOrders(after: Dot, _ level: ReadLevel, isFinal: Bool, _ call: ClientCall, _ admission: Admission) {
     afterTimes(call, admission) { [self] in
-      let lookup = OrderLookup(account: call.session.account, readModel: readModel, admission: $0)
+      let session = call.session
+      let lookup = OrderLookup(account: session.account, readModel: readModel, admission: $0, listing: session.listing)
       do {
-        call.answer(try lookup.openOrders(after: after, isFinal: isFinal, &replica))
+        call.answer(try lookup.openOrders(after: after, level, isFinal: isFinal, &replica))
       } catch {
         call.refuse(RequestRefusal(reading: error))
       }
@@ -89,7 +90,8 @@ final class OrderReads: NodePart {
     _ plan: @escaping (OrderLookup) throws -> ReadPlan
   ) {
     let lookup = OrderLookup(
-      account: read.call.session.account, readModel: readModel, admission: admission, searched: searched)
+      account: read.call.session.account, readModel: readModel, admission: admission, searched: searched,
+      listing: read.call.session.listing)
     do {
       switch try plan(lookup) {
       case .answer(let answer): read.call.answer(answer)

@@ -81,7 +81,8 @@ final class QueryRouter: NodePart {
       switch read.query {
       case .book(let symbol, let depth, _): sendBook(symbol, depth: depth, isFinal: isFinal, call)
       case .order(let reference, _): orderReads.sendOrder(reference, isFinal: isFinal, read, admission)
-      case .openOrders(let after, _): orderReads.sendOpenOrders(after: after, isFinal: isFinal, call, admission)
+      case .openOrders(let after, let level):
+        orderReads.sendOpenOrders(after: after, level, isFinal: isFinal, call, admission)
       case .trades(let symbol, let count, _): orderReads.sendTrades(symbol, count, isFinal: isFinal, read, admission)
       case .status: try statusReporter.send(call, admission)
       case .peers:

@@ -53,7 +53,7 @@ extension RialtoClient {
     case .readModel(.logs): return .answer(try LogExtents(bytes: await record(query)).held)
     case .readModel(.piece):
       let state = try ReadModelState(bytes: await record(query))
-      return .answer((state.entries, state.fills, state.openLists(of: account, after: .none, count: 100)))
+      return .answer((state.entries, state.fills, state.openLists(of: account)))
     case .backup:
       let summary = try await backup { _ in }
       return .answer((summary.orders, summary.fills, summary.transfers))

@@ -158,7 +158,9 @@ struct FlipMarket {
     switch number {
     case 0: return Side.allCases.map { engine.levels(of: funded, $0, limit: .max) }
     case 1: return Kind.allCases.map { engine.order(self[$0]) }
-    case 2: return owners.map { engine.orders(of: $0, after: .none, count: 100, asOf: .zero) }
+    case 2:
+      let keys = owners.map { engine.orderKeys(of: $0).sorted() }
+      return [AnyHashable(keys), AnyHashable(owners.map { engine.orders(of: $0) })]
     case 3: return owners.map { engine.balances(of: $0) }
     case 4: return engine.auditFunds()
     default: return engine.levels(of: funded, .sell, limit: 2, asOf: Stamp(milliseconds: milliseconds + 7_200_000))
