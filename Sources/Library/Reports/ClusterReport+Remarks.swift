@@ -30,7 +30,13 @@ extension ClusterReport {
     let holders = state?.reason == .rotation ? [] : oldSecretHolders
     let rotation = holders.isEmpty ? [] : ["\(Judge.rotationWords) at \(holders.listed): delete the old secret there"]
     let warnings = (writers?.remarks ?? []) + NodeStatus.warnings(of: statuses)
-    return [lock, absences, cuts, reasons, rotation, warnings].flatMap(\.self)
+    var other: [String] = []
+    if let otherCluster, state?.reason != .otherCluster { other = ["\(otherCluster): \(Judge.otherClusterAdvice)"] }
+    return [other, lock, absences, cuts, reasons, rotation, warnings].flatMap(\.self)
+  }
+
+  var otherCluster: String? {
+    nodes.compactMap { $0.reading?.status.condition.otherCluster }.first.map { "\($0) belongs to another cluster" }
   }
 
   var oldSecretHolders: [String] {

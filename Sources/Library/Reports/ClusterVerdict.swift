@@ -23,6 +23,7 @@ package struct ClusterVerdict: Equatable, Sendable {
     case noAddress = "no_address"
     /// Of a partition.
     case injected, network
+    case otherCluster = "other_cluster"
     /// Of a node that is behind.
     case lagging, starting, rotation
     case notWriting = "not_writing"

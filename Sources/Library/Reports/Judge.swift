@@ -10,6 +10,8 @@ struct Judge {
   private static let undatedMillisecondsMax: UInt64 = 12 * 3_600_000
 
   static let rotationWords = "a rotation of the cluster secret is unfinished"
+  static let otherClusterAdvice =
+    "stop all nodes of the cluster that you do not want, move their directories aside, and start them again"
 
   let report: ClusterReport
   let inspection: ClusterVerdict.Inspection
@@ -56,7 +58,7 @@ struct Judge {
 
   private func state(besides incidents: [Incident]) -> ClusterVerdict? {
     var rules: [() -> ClusterVerdict?] = [
-      { undecided(besides: incidents) }, diskOutage, partition, unreachable, noOrigins, restoreLock,
+      { undecided(besides: incidents) }, diskOutage, otherCluster, partition, unreachable, noOrigins, restoreLock,
     ]
     // A wrong node is out of service too, which its incident explains.
     if !incidents.contains(where: \.isOpen) { rules += [outOfService, lagging, uncompared, rotation] }
@@ -127,10 +129,20 @@ struct Judge {
     guard !nodes.isEmpty else { return nil }
     var verdict = ClusterVerdict(.locked, .secondCluster, nodes: nodes)
     verdict.summary = nodes.subject("has", "have") + " founded a second cluster"
-    verdict.cause = "it started with --expect 1 and an empty directory, and members of its first cluster still run"
+    verdict.cause = "it began with empty directories, and nodes of an older cluster with the same secret still run"
     (verdict.impact, verdict.effect) = (.locked, "it refuses requests; what it has confirmed is in no other cluster")
     verdict.step = .restart
-    verdict.next = "stop it, move its directory aside, and start it again; `rialto log DIR` shows what to repeat"
+    verdict.next =
+      "stop all its nodes, move their directories aside, and start them again; `rialto log DIR` shows what to repeat"
+    return verdict
+  }
+
+  private func otherCluster() -> ClusterVerdict? {
+    guard let cause = report.otherCluster else { return nil }
+    var verdict = ClusterVerdict(.partitioned, .otherCluster, nodes: names { $1.otherCluster != nil })
+    (verdict.summary, verdict.cause) = ("a second cluster has the same secret", cause)
+    verdict.effect = "what one cluster confirms is not in the other"
+    (verdict.step, verdict.next) = (.check, Self.otherClusterAdvice)
     return verdict
   }
 

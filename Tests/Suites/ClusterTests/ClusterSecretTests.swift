@@ -16,7 +16,7 @@ import Wire
   private let addresses: [Address]
 
   init() throws {
-    (place, addresses) = (try TemporaryDirectory(), try ReservedPort.forServers(4))
+    (place, addresses) = (try TemporaryDirectory(), try ReservedPort.forServers(5))
     try write(Self.first, to: "secret")
   }
 
@@ -111,7 +111,7 @@ import Wire
     try await waitUntilWriting([0], at: 0)
     others = [try start(1, peers: 0..<1, expect: nil)]
     try await eventually("n0 stops serving") { await status(0)?.obstacle == NodeStatus.secondCluster }
-    try await eventually("n0 stores that") { SecondClusterFile(in: path("n0")).exists }
+    try await eventually("n0 stores that") { try FirstStartFile.load(from: path("n0"))?.isSecondCluster == true }
 
     for node in others + [again] { node.signal(SIGKILL) }
     for node in others + [again] { _ = try await node.outcome() }
@@ -126,6 +126,24 @@ import Wire
       #expect(outcome.code != 0 && "\(outcome)".contains("second cluster"), "\(outcome)")
     }
     withExtendedLifetime(again) {}
+  }
+
+  @Test func foundersJoinARestoredNodeThatDialsThem() async throws {
+    let old = try start(0, peers: 0..<0, expect: 1)
+    try await waitUntilWriting([0], at: 0)
+    let admin = ["--to", "\(addresses[0])", "--cluster-secret", path("secret")]
+    try #require(try await rialto(["instrument", "define", "A-B", "--unfunded"] + admin).code == 0)
+    try #require(try await rialto(["backup", path("backup")] + admin).code == 0)
+    try await wipe(0, old)
+    try #require(try await rialto("restore", path("backup"), "--data", path("n3"), "--name", "n3").code == 0)
+    let restored = try start(3, expect: nil)
+    try await waitUntilWriting([3], at: 3)
+    // It then misses nobody, and is not alone.
+    let joiner = try start(4, peers: 3..<4, expect: nil)
+    try await waitUntilWriting([3, 4], at: 3)
+    let founders = try (0..<3).map { try start($0) }
+    try await waitUntilWriting([0, 1, 2, 3, 4], at: 3)
+    withExtendedLifetime((restored, joiner, founders)) {}
   }
 
   @Test func aWrongSecretIsNamedAndCanBeCorrected() async throws {

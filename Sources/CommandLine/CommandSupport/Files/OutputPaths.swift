@@ -11,7 +11,7 @@ package enum OutputPaths {
       [
         "key", TokenFile.name, Store.lockFileName, "secure", "invitation", "expelled", "running.json", "node.log",
         "accounts", memberList, AddressFile.name, LeftFile.name, LastBackupFile.name, IncidentFile.name,
-        SecondClusterFile.name, SecretRecords.fileName,
+        FirstStartFile.name, SecretRecords.fileName,
       ]
     ),
     (["settings.json"], ["settings.json", "settings.lock", "removed.json", "remove.lock", memberList]),

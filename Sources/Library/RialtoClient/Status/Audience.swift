@@ -46,7 +46,7 @@ extension NodeStatus {
     var summary = self
     let unreported = condition.findingsTotal == 0 ? "" : "finding \(condition.findingsTotal): \(Audience.withheldNote)"
     summary.lastFinding = finding?.summary.text ?? unreported
-    summary.incidents = nil
+    (summary.incidents, summary.condition.otherCluster) = (nil, nil)
     (summary.condition.oldSecretHolders, summary.condition.hasSeveralSecrets) = (nil, nil)
     if cluster.payoutLock != nil {
       summary.payoutLock = "funds are locked until an admin has reconciled the ledger; \(Audience.withheldNote)"

@@ -29,10 +29,10 @@ extension NodeStatus {
   package static let syncMillisecondsMax: UInt64 = 1_000
   /// How a shortage of memory begins as an `obstacle`, in every version. Any other obstacle takes its place.
   package static let memoryWords = "this node is near its memory limit"
-  /// The `obstacle` of a node that has founded a cluster while its old one still ran.
+  /// The `obstacle` of a node whose cluster was founded while an older one still ran.
   package static let secondCluster =
-    "this node has founded a second cluster, and members of its first one still run: stop it, move its directory "
-    + "aside, and start it again to rejoin them"
+    "this node is in a second cluster, and the first one still runs: stop all nodes of the second, move their "
+    + "directories aside, and start them again"
   package static let memoryAdvice =
     "cancel orders, raise the limit, or free the memory of old transfers with \(ClusterLimit.retention)"
 

@@ -92,6 +92,10 @@ extension NodeStatus {
     public var isObserver = false
     /// Whether the node is a writer, whose log is open.
     public var isWriter = false
+    /// The time since the node started with the cluster secret and an empty log; nil if it never has.
+    package var ageMilliseconds: UInt64?
+    /// The ids of the clusters from which this one was restored.
+    package var restoredFrom: [String]?
   }
 
   /// The entries that the node holds, and the state of its book.
@@ -308,6 +312,8 @@ extension NodeStatus {
     package var oldSecretHolders: [String]?
     /// Whether the node's file has more than one cluster secret, as during a rotation. Only an admin gets it.
     package var hasSeveralSecrets: Bool?
+    /// The name and address of a node of another cluster that has just proved the secret. Only an admin gets it.
+    package var otherCluster: String?
     /// A warning for operators if the node is not secure and other hosts can reach it.
     public var exposure: String?
     /// In a secure cluster, former members that are not expelled and so may rejoin. The newest 256.

@@ -80,14 +80,17 @@ package struct ClusterSearch {
     var (changed, logged) = (ContinuousClock.now, ContinuousClock.now)
     var quietUntil = changed
     let startEnd = changed + Self.reminder
-    // No peer could tell a lone founder of its old cluster. But nobody dials a port that the system has just picked.
-    let isAlone = expected == 1
-    let listeningEnd = changed + (isAlone && listen.port != 0 ? Self.redialTime : .zero)
+    // All peers may be empty while an earlier cluster runs. But nobody dials a port that the system has just picked.
+    let listeningEnd = changed + (listen.port != 0 ? Self.redialTime : .zero)
+    let prefersVersion4 = listeners.hosts.allSatisfy(\.isVersion4)
     while true {
       founding.isListening = .now < listeningEnd
-      let asked = peers + (isAlone ? listener.callers.filter { !peers.contains($0) } : [])
       let survey = PeerSurvey(secret: state.secret, key: key, group: group)
-      let replies = await survey.replies(of: asked, prefersVersion4: listeners.hosts.allSatisfy(\.isVersion4))
+      var replies = await survey.replies(of: peers, prefersVersion4: prefersVersion4)
+      // A stray caller must not keep a node from the cluster of its peers.
+      if expected != nil, !replies.contains(where: \.isRunning) {
+        replies += await survey.replies(of: listener.callers.filter { !peers.contains($0) }, prefersVersion4: false)
+      }
       var obstacle: FoundingObstacle?
       switch founding.decide(replies) {
       case .start(let genesis): return .founded(genesis)

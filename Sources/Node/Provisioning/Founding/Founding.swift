@@ -23,6 +23,8 @@ struct Founding {
 
     var address: String
     var content: Content
+
+    var isRunning: Bool { if case .running = content { true } else { false } }
   }
 
   enum Step: Equatable {

@@ -90,7 +90,7 @@ public final class NodeServer: NodePart, @unchecked Sendable {
     let historyRepair = HistoryRepair(disk, history, reads, peerQueries, logger: logger)
 
     payouts = PayoutLock(driver, links, incidents)
-    lostDisks = LostDisks(driver, links, access, SecondCluster(driver, group, disk, addresses, access))
+    lostDisks = LostDisks(driver, links, access, SecondCluster(driver, group, disk, links, access))
     extents = ExtentExchange(driver, disk, links, payouts, lostDisks)
     let readiness = Readiness(driver, disk, health, lostDisks, life.leaving)
     outline = OutlineReporter(driver, links, health, readiness)
@@ -122,7 +122,7 @@ public final class NodeServer: NodePart, @unchecked Sendable {
       driver, reads: reads, hashReads: hashReads, tradesHash: tradesHash,
       sources: [
         disk, history, retention, backups, addresses, links, access, keys, lostDisks, payouts, sessions, orders,
-        commands, reads, health, rotation, readiness,
+        commands, reads, health, rotation, lostDisks.secondCluster, readiness,
       ])
     let readModelReads = ReadModelReads(driver, readModel, readiness, reads)
     let queries = QueryRouter(

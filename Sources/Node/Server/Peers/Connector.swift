@@ -44,8 +44,9 @@ final class Connector: NodePart, ConnectionOwner, @unchecked Sendable {
   }
 
   /// Tries an address once. A name is looked up each time, and its addresses take turns.
-  func dial(_ text: String) {
-    guard !phase.isStopping else { return }
+  /// - Parameter isOfReplica: the replica waits for the result, even if every address is linked already.
+  func dial(_ text: String, isOfReplica: Bool = true) {
+    guard !phase.isStopping, !lostDisks.secondCluster.isFound else { return }
     guard let target = Address(text) else {
       logger.error("'\(text)' is not an address of the form host:port")
       return
@@ -53,7 +54,7 @@ final class Connector: NodePart, ConnectionOwner, @unchecked Sendable {
     HostLookup.places(of: target, on: driver.loop).whenComplete { [self] result in
       guard !phase.isStopping else { return }
       switch result {
-      case .success(let places): dial(places, as: text)
+      case .success(let places): dial(places, as: text, isOfReplica: isOfReplica)
       case .failure(let error):
         dials.warn("cannot look up a peer", "\(error)", about: text)
         driver.input(.dialFailed(text, isRefused: false))
@@ -61,11 +62,12 @@ final class Connector: NodePart, ConnectionOwner, @unchecked Sendable {
     }
   }
 
-  private func dial(_ places: [SocketAddress], as text: String) {
+  private func dial(_ places: [SocketAddress], as text: String, isOfReplica: Bool) {
     let own = configuration.key.publicKey
     let chosen = dials.next(of: places.compactMap(\.address), called: text, own: own, isLinked: links.isLinked)
     guard let chosen, let place = places.first(where: { $0.address == chosen }) else {
-      return driver.input(.dialFailed(text, isRefused: false))
+      if isOfReplica { driver.input(.dialFailed(text, isRefused: false)) }
+      return
     }
     logger.debug("dialling", metadata: ["address": "\(text)", "at": "\(chosen)"])
     let usesTLS = configuration.isSecure || place.ip?.isLoopback != true
@@ -83,6 +85,16 @@ final class Connector: NodePart, ConnectionOwner, @unchecked Sendable {
         metadata: ["address": "\(text)", "at": "\(chosen)", "error": "\(Sockets.reason(error))"])
       driver.input(.dialFailed(text, isRefused: Sockets.isRefusal(error)))
     }
+  }
+
+  /// A replica that has links and misses no member dials nobody. But empty nodes among a restored node's peers would
+  /// then found another cluster.
+  private func dialPeersOfRestore() {
+    guard configuration.genesis.restores.last?.publicKey == configuration.key.publicKey,
+      configuration.clusterSecret != nil, !links.all.isEmpty,
+      Set(links.connectedKeys).isSuperset(of: access.roster.members.map(\.node.publicKey))
+    else { return }
+    for peer in configuration.peers { dial(peer.description, isOfReplica: false) }
   }
 
   func accept(_ channel: any Channel) {
@@ -129,7 +141,7 @@ final class Connector: NodePart, ConnectionOwner, @unchecked Sendable {
     if life.leaving.mark != nil, connection.refusal == Denial.departed.refusal { return life.stopAsLeft() }
     access.countFailure(of: connection)
     renewal.renew(after: connection)
-    lostDisks.secondCluster.checkCaller(of: connection)
+    lostDisks.secondCluster.check(after: connection)
     if let refusal = connection.refusal, !phase.isStopping {
       lostDisks.noteIfReplaced(refusal)
       stopIfShutOut(by: refusal, wasDialled: connection.dialedAddress != nil)
@@ -260,6 +272,7 @@ final class Connector: NodePart, ConnectionOwner, @unchecked Sendable {
     lastSweep = now
     access.reviewConnections()
     linkHandler.review(at: now)
+    dialPeersOfRestore()
     sessions.dropSilent(at: now)
     sessions.dropSlowAccounts()
   }

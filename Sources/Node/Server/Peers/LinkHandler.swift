@@ -45,7 +45,7 @@ final class LinkHandler: NodePart {
 
   func add(_ connection: Connection, to key: PublicKey, boot: UInt64) {
     if links.isCut(from: key) { return connection.abort(reason: PeerLinks.cutReason) }
-    if let outage = phase.outage { return connection.abort(reason: outage.text) }
+    if let text = phase.outage?.text ?? lostDisks.secondCluster.refusal?.text { return connection.abort(reason: text) }
     if links.isOutdated(key, boot: boot) { return connection.abort(reason: "its program is too old") }
     if connection.dialedAddress != nil { dials.meet(key, at: connection.remote) }
     switch links.add(connection, to: key, boot: boot) {

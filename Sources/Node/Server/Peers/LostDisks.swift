@@ -22,7 +22,7 @@ final class LostDisks: NodePart {
   let driver: ReplicaDriver
   private let links: PeerLinks
   private let access: AccessControl
-  /// A lone founder's way to find that it has lost its disk.
+  /// A founder's way to find that it has lost its disk.
   let secondCluster: SecondCluster
   private var claims: [PublicKey: (name: String, at: NIODeadline)] = [:]
   private var lostSince: NIODeadline?

@@ -1,61 +1,109 @@
+import Formats
 import NIOCore
 import NIOPosix
 import RialtoClient
 import Transport
 
-/// Detects that this node has founded a cluster alone although its old one runs, as after a lost disk while the other
-/// members were down. The node then stops serving, also after a restart.
-///
-/// Anybody can dial a node. So the caller must prove the cluster secret, and must miss this node's name or address.
+/// Detects another cluster with this node's secret, and reports it in the status. If this node's cluster was founded by
+/// mistake, as after lost disks, the node stops serving, also after a restart.
+/// - Source: `docs/internals/protocol.md`, "Founding".
 final class SecondCluster: NodePart, @unchecked Sendable {
-  private static let pauseMilliseconds: Int64 = 200
+  /// A cluster that has run for longer has too much to lose, so no other cluster stops it.
+  static let newMilliseconds: UInt64 = 86_400_000
+  private static let pauseSeconds: Int64 = 1
+  /// Another cluster is reported for this long after its last answer.
+  private static let reportSeconds: Int64 = 15
 
   let driver: ReplicaDriver
   private let group: MultiThreadedEventLoopGroup
   private let disk: NodeDisk
-  private let addresses: NodeAddresses
+  private let links: PeerLinks
   private let access: AccessControl
-  private let file: SecondClusterFile
+  /// Nil if this node began with a log: after a restore, or under an earlier release.
+  private var firstStart: FirstStartFile?
+  private var other: (node: String, address: String, until: NIODeadline)?
   private var isAsking = false
-  private(set) var isFound: Bool
 
   init(
-    _ driver: ReplicaDriver, _ group: MultiThreadedEventLoopGroup, _ disk: NodeDisk, _ addresses: NodeAddresses,
+    _ driver: ReplicaDriver, _ group: MultiThreadedEventLoopGroup, _ disk: NodeDisk, _ links: PeerLinks,
     _ access: AccessControl
   ) {
-    (self.driver, self.group, self.disk, self.addresses, self.access) = (driver, group, disk, addresses, access)
-    file = SecondClusterFile(in: driver.configuration.dataDirectory)
-    isFound = file.exists
+    (self.driver, self.group, self.disk, self.links, self.access) = (driver, group, disk, links, access)
   }
 
+  func start() throws(StartError) {
+    firstStart = try FirstStartFile.load(from: configuration.dataDirectory)
+    guard firstStart == nil, configuration.clusterSecret != nil, disk.history.heads.isEmpty else { return }
+    let isFounder = replica.member != nil && configuration.genesis.restores.isEmpty
+    firstStart = FirstStartFile(milliseconds: configuration.wallClock(), isFounder: isFounder)
+    try firstStart?.save(in: configuration.dataDirectory)
+  }
+
+  var isFound: Bool { firstStart?.isSecondCluster == true }
   var refusal: RequestRefusal? { isFound ? RequestRefusal(.notReady, NodeStatus.secondCluster) : nil }
 
-  /// The nodes of a cluster that was restored as this one dial it too, and they are the ones to stop.
-  private var isLoneFounder: Bool {
-    replica.isOnlyMember && configuration.genesis.members.count == 1 && configuration.genesis.restores.isEmpty
-  }
+  private var age: UInt64? { firstStart.map { max(configuration.wallClock(), $0.milliseconds) - $0.milliseconds } }
+  private var restoredFrom: [String] { configuration.genesis.earlierClusterIDs.map(\.description) }
 
-  /// Asks the node at the other end of a failed handshake, if it is of another cluster.
-  func checkCaller(of connection: Connection) {
-    guard let caller = connection.foreignCaller, let secret = access.policy.clusterSecret, !isFound, !isAsking,
-      !phase.isStopping, isLoneFounder
+  /// Asks the node at the other end of a failed handshake, if it claims to be of another cluster or to have stopped.
+  /// Anybody can claim that, so the node must prove the cluster secret.
+  func check(after connection: Connection) {
+    let isRefused = connection.refusal.map { $0.code == .cluster || $0.text == NodeStatus.secondCluster } == true
+    let caller = connection.foreignCaller
+    guard let address = caller ?? (isRefused && connection.dialedAddress != nil ? connection.remote : nil),
+      let secret = access.policy.clusterSecret, !isFound, !isAsking, !phase.isStopping
     else { return }
     isAsking = true
     let survey = PeerSurvey(secret: secret, key: configuration.key, group: group)
-    let own = addresses.advertised(over: connection)?.description
-    driver.loop.makeFutureWithTask { try await survey.status(at: caller) }.whenComplete { [self] result in
+    driver.loop.makeFutureWithTask { try await survey.status(at: address) }.whenComplete { [self] result in
       guard !phase.isStopping else { return }
-      driver.after(.milliseconds(Self.pauseMilliseconds)) { [self] in isAsking = false }
-      guard let status = try? result.get(), status.clusterID != driver.cluster.description, isLoneFounder,
-        status.missingNodes.contains(where: { $0.name == configuration.name || $0.address == own })
-      else { return }
-      isFound = true
-      logger.critical("\(NodeStatus.secondCluster)", metadata: ["member": "\(status.name)", "address": "\(caller)"])
-      do {
-        try disk.writeSmallFile { [file] () throws(StartError) in try file.create() }
-      } catch {
-        logger.error("\(error)")
-      }
+      driver.after(.seconds(Self.pauseSeconds)) { [self] in isAsking = false }
+      if let status = try? result.get() { meet(status, at: address, isCaller: caller != nil) }
     }
+  }
+
+  private func meet(_ status: NodeStatus, at address: Address, isCaller: Bool) {
+    let (own, node) = (driver.cluster.description, "\(status.name.printable) at \(address)")
+    guard status.clusterID != own else {
+      if status.obstacle == NodeStatus.secondCluster { stopIfNew(after: node) }
+      return
+    }
+    let isRelated = restoredFrom.contains(status.clusterID) || status.restoredFrom?.contains(own) == true
+    // The nodes that a restore has left behind report that themselves, unless they still trade.
+    guard !isRelated || status.notReadyReason == nil else { return }
+    if other.map({ $0.until < .now() }) ?? true {
+      logger.error("a node of another cluster has this cluster's secret", metadata: ["other": "\(node)"])
+    }
+    other = (node, address.description, .now() + .seconds(Self.reportSeconds))
+    guard isCaller, !isRelated, firstStart?.isFounder == true, let age else { return }
+    if (status.ageMilliseconds ?? UInt64.max) > age { stopIfNew(after: node) }
+  }
+
+  private func stopIfNew(after node: String) {
+    guard var file = firstStart, let age, age < Self.newMilliseconds else { return }
+    file.isSecondCluster = true
+    firstStart = file
+    logger.critical("\(NodeStatus.secondCluster)", metadata: ["other": "\(node)"])
+    do {
+      try disk.writeSmallFile { [file, directory = configuration.dataDirectory] () throws(StartError) in
+        try file.save(in: directory)
+      }
+    } catch {
+      logger.error("\(error)")
+    }
+    // The other members dial again, and learn the reason from the refusal.
+    for (_, link) in links.all { link.abort(reason: NodeStatus.secondCluster) }
+  }
+}
+
+extension SecondCluster: StatusSource {
+  func addStatus(to status: inout NodeStatus, _: StatusContext) {
+    status.ageMilliseconds = age
+    if !configuration.genesis.restores.isEmpty { status.restoredFrom = restoredFrom }
+    // The node there may have joined this cluster since.
+    guard let other, .now() < other.until,
+      !status.peers.contains(where: { $0.connected && $0.address == other.address })
+    else { return }
+    status.otherCluster = other.node
   }
 }

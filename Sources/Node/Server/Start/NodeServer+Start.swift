@@ -52,6 +52,7 @@ extension NodeServer {
       expelled: expelled, incidents: incidents, secrets: secrets)
     do {
       try server.recoverAtStart(settings)
+      try server.lostDisks.secondCluster.start()
       if turnsSecure {
         try secureFile.create()
         disk.markSecure()
