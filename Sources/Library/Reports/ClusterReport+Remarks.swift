@@ -27,8 +27,10 @@ extension ClusterReport {
     let reasons = unready.map { "\($0.name): \($0.notReadyReason ?? "")" }
     let cuts = state?.kind == .partitioned ? [] : injectedCuts
     let lock = awaitsReconciliationOfRestore && state?.reason != .payouts ? [Self.restoreLock] : []
-    let holders = state?.reason == .rotation ? [] : oldSecretHolders
-    let rotation = holders.isEmpty ? [] : ["\(Judge.rotationWords) at \(holders.listed): delete the old secret there"]
+    var rotation: [String] = []
+    if state?.reason != .rotation, let found = Judge(self, .init()).rotation(), let next = found.next {
+      rotation = ["\(found.summary): \(next)"]
+    }
     let warnings = (writers?.remarks ?? []) + NodeStatus.warnings(of: statuses)
     var other: [String] = []
     if let otherCluster, state?.reason != .otherCluster { other = ["\(otherCluster): \(Judge.otherClusterAdvice)"] }

@@ -9,7 +9,7 @@ struct Judge {
   /// A time that is longer ago than this gets its date.
   private static let undatedMillisecondsMax: UInt64 = 12 * 3_600_000
 
-  static let rotationWords = "a rotation of the cluster secret is unfinished"
+  private static let rotationWords = "a rotation of the cluster secret is unfinished"
   static let otherClusterAdvice =
     "stop all nodes of the cluster that you do not want, move their directories aside, and start them again"
 
@@ -254,14 +254,22 @@ struct Judge {
     return verdict
   }
 
-  private func rotation() -> ClusterVerdict? {
-    let nodes = report.oldSecretHolders
-    guard !nodes.isEmpty else { return nil }
-    var verdict = ClusterVerdict(.behind, .rotation, nodes: nodes)
-    verdict.summary = Self.rotationWords + " at " + nodes.listed
-    verdict.cause = nodes.subject("still has", "still have") + " a secret that other members have deleted"
-    verdict.effect = "the old secret is an admin's until a majority of the members has deleted it"
-    (verdict.step, verdict.next) = (.check, "leave only the current secret in the file of every member")
+  func rotation() -> ClusterVerdict? {
+    let (refusing, holders) = (names { $1.hasRefusedSecret == true }, report.oldSecretHolders)
+    guard !refusing.isEmpty || !holders.isEmpty else { return nil }
+    var verdict = ClusterVerdict(.behind, .rotation, nodes: refusing.isEmpty ? holders : refusing)
+    let subject = verdict.nodes.subject("has", "have")
+    (verdict.step, verdict.next) = (.check, "give every member the same file, with only the current secret")
+    if refusing.isEmpty {
+      verdict.summary = subject + " a cluster secret that another member has deleted"
+      verdict.cause = Self.rotationWords + ", or a member was given the wrong file"
+      verdict.effect = "the secret is an admin's until a majority of the members has deleted it"
+    } else {
+      verdict.summary = subject + " a cluster secret that is no longer valid"
+      verdict.cause = "a majority of the members has deleted it from their files"
+      verdict.effect = verdict.nodes.subject("refuses", "refuse") + " it, for commands and for new nodes"
+      verdict.next? += "; if that one is still refused, make a new one"
+    }
     return verdict
   }
 

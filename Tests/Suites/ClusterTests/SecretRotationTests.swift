@@ -58,11 +58,50 @@ import Testing
     }
   }
 
+  @Test func aWrongFileIsUndoneButARotationIsNot() async throws {
+    let (old, wrong, new) = (try Self.secret("a"), try Self.secret("w"), try Self.secret("b"))
+    try await withCluster(1) { cluster in
+      func restart(with secrets: ClusterSecret...) async throws {
+        for secret in secrets {
+          try await cluster.stop("n1")
+          try await start("n1", in: cluster, with: secret, peers: [])
+        }
+      }
+      try await restart(with: old, wrong, old)
+      #expect(await refusal(of: old, at: "n1", in: cluster) == nil)
+      #expect(await refusal(of: wrong, at: "n1", in: cluster) != nil)
+      try await waitForVerdict(cluster) { $0.isGood }
+
+      // The stale file returns in the middle of the rotation, and after it.
+      try await restart(with: Self.secret("b", "a"), old, Self.secret("b", "a"), new, old)
+      #expect(await refusal(of: old, at: "n1", in: cluster) == .refused(Denial.withdrawnSecret.refusal))
+      try await waitForVerdict(cluster) { $0.reason == .rotation && $0.summary.contains("no longer valid") }
+      try await restart(with: new)
+      #expect(await refusal(of: new, at: "n1", in: cluster) == nil)
+      try await waitForVerdict(cluster) { $0.isGood }
+    }
+  }
+
+  @Test func aReplacedSecretIsRefusedUntilAMajorityHasItAgain() async throws {
+    let (old, new) = (try Self.secret("a"), try Self.secret("b"))
+    try await withCluster(3) { cluster in
+      for name in cluster.names { try await start(name, in: cluster, with: old, peers: name == "n1" ? [] : ["n1"]) }
+      try await cluster.waitForMembers(cluster.names)
+      for name in ["n1", "n2"] { try cluster.server(name).setClusterSecret(new) }
+      try await eventually("n3 refuses it") { await refusal(of: old, at: "n3", in: cluster) != nil }
+      for name in ["n1", "n2"] { try cluster.server(name).setClusterSecret(old) }
+      for name in cluster.names {
+        try await eventually("\(name) accepts it") { await refusal(of: old, at: name, in: cluster) == nil }
+      }
+      try await waitForVerdict(cluster) { $0.isGood }
+    }
+  }
+
   @Test func onlyMembersWithASecretCount() throws {
     let keys = try (1...4).map { try #require(Ed25519(seed: Array(repeating: UInt8($0), count: 32))).publicKey }
     let (old, new) = (SHA256().hash([1]), SHA256().hash([2]))
     var records = SecretRecords()
-    records.hold([old])
+    records.hold([old, new])
     records.hold([new])
     records.note(records.own, of: keys[0])
     records.settle(among: keys)

@@ -48,6 +48,7 @@ extension NodeStatus {
     summary.lastFinding = finding?.summary.text ?? unreported
     (summary.incidents, summary.condition.otherCluster) = (nil, nil)
     (summary.condition.oldSecretHolders, summary.condition.hasSeveralSecrets) = (nil, nil)
+    summary.condition.hasRefusedSecret = nil
     if cluster.payoutLock != nil {
       summary.payoutLock = "funds are locked until an admin has reconciled the ledger; \(Audience.withheldNote)"
     }

@@ -310,6 +310,8 @@ extension NodeStatus {
     public var isSecure = false
     /// The members whose files still have a cluster secret that other members have deleted. Only an admin gets it.
     package var oldSecretHolders: [String]?
+    /// Whether the node refuses a line of its own file, because a majority has deleted it. Only an admin gets it.
+    package var hasRefusedSecret: Bool?
     /// Whether the node's file has more than one cluster secret, as during a rotation. Only an admin gets it.
     package var hasSeveralSecrets: Bool?
     /// The name and address of a node of another cluster that has just proved the secret. Only an admin gets it.

@@ -74,7 +74,8 @@ extension Denial {
     "this is a public key, which works only over HTTP and WebSocket; the native protocol needs a key with a secret")
   package static let wrongSecret = Denial(.wrongKey, .badProof, "this node has another cluster secret")
   package static let withdrawnSecret = Denial(
-    .wrongKey, .badProof, "the members have withdrawn this cluster secret for good; use the current one")
+    .wrongKey, .badProof,
+    "this cluster secret was deleted from the cluster; use the current one, or see `rialto status` on a member's host")
   package static let noSecret = Denial(.wrongKey, .badProof, "this node runs without --cluster-secret")
   package static let staleKeys = Denial(
     .staleKeys, .notReady,

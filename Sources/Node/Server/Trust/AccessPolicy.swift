@@ -41,7 +41,7 @@ struct AccessPolicy {
   var sharesKeys = false
   /// Since its start, this node has not learnt which shared keys were added or removed while it was down.
   var awaitsKeys = false
-  /// The lines of this node's file that are valid, and those that the members have withdrawn.
+  /// The lines of this node's file that are valid, and those that the members have withdrawn or suspended.
   var clusterSecret: ClusterSecret?
   var withdrawnSecret: ClusterSecret?
   /// Nodes, tickets of invitations and marks of departures; in the order in which they became known here.

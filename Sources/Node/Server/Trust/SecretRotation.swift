@@ -49,7 +49,9 @@ final class SecretRotation: NodePart {
   }
 
   /// Called at the start, and every second.
-  func tend() { if !heard.isEmpty || reviewedView != replica.viewValue.number { review() } }
+  func tend() {
+    if !heard.isEmpty || reviewedView != replica.viewValue.number || access.policy.withdrawnSecret != nil { review() }
+  }
 
   private var others: [RegisteredOrigin] {
     access.roster.members.map(\.node).filter { $0.publicKey != configuration.key.publicKey }
@@ -63,10 +65,8 @@ final class SecretRotation: NodePart {
     for (key, report) in heard where access.policy.knows(key, view) { records.note(report, of: key) }
     heard = heard.filter { !access.policy.knows($0.key, view) && links.isLinked(to: $0.key) }
     // A node that is no member may know only the founders.
-    if replica.member != nil {
-      records.forgetPeers { !access.policy.knows($0, view) }
-      records.settle(among: others.map(\.publicKey))
-    }
+    if replica.member != nil { records.forgetPeers { !access.policy.knows($0, view) } }
+    records.settle(among: replica.member == nil ? nil : others.map(\.publicKey))
     enforce()
     guard records != before, !phase.isStopping else { return }
     do {
@@ -80,13 +80,13 @@ final class SecretRotation: NodePart {
   }
 
   private func enforce() {
-    let ended = records.own.withdrawn
+    let ended = records.refusedSecrets(hearing: others.map(\.publicKey).filter(links.isLinked))
     let valid = given?.filter(in: driver.cluster) { !ended.contains($0) }
     let withdrawn = given?.filter(in: driver.cluster) { ended.contains($0) }
     guard valid != access.policy.clusterSecret || withdrawn != access.policy.withdrawnSecret else { return }
     // While a rotation is on its way through the members, the file has the new secret too.
     if valid == nil {
-      logger.error("the members have withdrawn this node's cluster secret, so it is refused; update its file")
+      logger.error("this node's cluster secret was deleted from the cluster, so it is refused; update its file")
     }
     access.setClusterSecret(valid, withdrawn: withdrawn)
     access.reviewConnections()
@@ -100,6 +100,7 @@ extension SecretRotation: StatusSource {
     let keys = others.map(\.publicKey)
     let own = records.hasOldSecret(nil, among: keys) ? [status.name] : []
     status.oldSecretHolders = own + others.filter { records.hasOldSecret($0.publicKey, among: keys) }.map(\.name)
+    status.hasRefusedSecret = access.policy.withdrawnSecret != nil
     status.hasSeveralSecrets = records.own.held.count > 1
   }
 }
