@@ -90,6 +90,15 @@ package struct NodeDirectory {
     running?.cluster.flatMap { Hash256(hex: $0) } ?? (try? GenesisFile.load(genesisPath))?.clusterID
   }
 
+  /// Whether the node here knows a key as one of its cluster. Anybody may join an open cluster, so there every key is.
+  package func trusts(_ key: PublicKey) -> Bool {
+    if SecureFile(in: path).isOfOpenNode { return true }
+    if let file = AddressFile.load(from: path) {
+      return file.trusted?.contains(key.description) ?? (file.members[key.description] != nil)
+    }
+    return GenesisFile.paths(near: path).first.flatMap { try? GenesisFile.load($0) }?.founderName(of: key) != nil
+  }
+
   package func removeRunning() { try? FileManager.default.removeItem(atPath: runningPath) }
 
   /// Removes the record of a node that has stopped, but not that of another node which has the directory by now.

@@ -20,12 +20,37 @@ import Testing
           let arguments = [own.directory("n1") + "/key", "\(try cluster.address("n1"))"]
           return try await shell(#"RIALTO_KEY_FILE=$1 "$0" instrument list --to "$2""#, arguments)
         }
-        #expect(try await list(at: other).errors.contains("does not know the key"))
+        #expect(try await list(at: other).errors.contains("does not list this node"))
         try FileManager.default.copyItem(atPath: own.path + "/genesis.json", toPath: own.path + "/n1/genesis.json")
         let refused = try await list(at: other)
         #expect(refused.code == 2 && refused.errors.contains("another cluster than the node whose key"), "\(refused)")
         #expect(try await list(at: own).code == 0)
       }
+    }
+  }
+
+  @Test func onlyNodesThatTheKeysDirectoryListsAreBelieved() async throws {
+    try await withCluster(1) { cluster in
+      func list(at name: String) async throws -> CommandOutcome {
+        let arguments = [cluster.directory("n1") + "/key", "\(try cluster.address(name))"]
+        return try await shell(#"RIALTO_KEY_FILE=$1 "$0" instrument list --to "$2""#, arguments)
+      }
+      try await cluster.start("n1", configure: { ($0.isSecure, $0.remembersAddresses) = (true, true) })
+      try await cluster.waitForMembers(["n1"])
+      for name in ["observer", "joiner", "stranger"] {
+        try FileManager.default.createDirectory(atPath: cluster.directory(name), withIntermediateDirectories: true)
+      }
+      for name in ["observer", "joiner"] {
+        let invitation = try await cluster.invite(name)
+        try await cluster.start(
+          name, peers: ["n1"], follows: name == "observer",
+          configure: { ($0.isSecure, $0.invitation) = (true, invitation.accepted(by: $0.key.publicKey)) })
+        try await eventually("\(name) is believed") { try await list(at: name).code == 0 }
+      }
+      // It has the member list, and so the cluster's id, but nobody has admitted it.
+      try await cluster.start("stranger")
+      let refused = try await list(at: "stranger")
+      #expect(refused.code == 2 && refused.errors.contains("does not list this node"), "\(refused)")
     }
   }
 

@@ -12,10 +12,9 @@ package struct ClientKey: Sendable {
   /// Nil for the key of a node, and for the cluster secret.
   let account: AccountID?
   package private(set) var isAdmin = true
-  /// Whether a node must prove that it belongs to the cluster. A node's key only compares the cluster id.
-  package private(set) var checksNodes = true
+  package private(set) var isNodeKey = false
 
-  package var isClusterSecret: Bool { account == nil && checksNodes }
+  package var isClusterSecret: Bool { account == nil && !isNodeKey }
 
   /// The key of `--cluster-secret`, else of RIALTO_KEY_FILE, else of RIALTO_CLUSTER_SECRET, else of the shared
   /// cluster or the `HostNode` that the command has found.
@@ -47,8 +46,8 @@ package struct ClientKey: Sendable {
     guard !text.hasPrefix("-----BEGIN ") else { throw Self.needsSecret(path) }
     guard text.split(whereSeparator: \.isWhitespace).count > 1 else {
       let node = node ?? NodeDirectory(path: path.lastIndex(of: "/").map { String(path[..<$0]) } ?? ".")
-      (credential, account) = (Credential(node: try KeyFile.load(path), cluster: node.clusterID), nil)
-      checksNodes = false
+      (credential, account) = (Self.credential(of: try KeyFile.load(path), in: node.path), nil)
+      isNodeKey = true
       return
     }
     let first = try Self.onlyKey(in: text, path: path)
@@ -57,6 +56,18 @@ package struct ClientKey: Sendable {
       return (key.key, key.secret)
     }
     (account, isAdmin) = (first.account, first.scopes == .admin)
+  }
+
+  /// Reads the directory again for every connection, so that it knows the nodes that have joined meanwhile.
+  private static func credential(of key: Ed25519, in directory: String) -> Credential {
+    let own = key.publicKey
+    return Credential(node: key, cluster: NodeDirectory(path: directory).clusterID) { peer in
+      if peer == own || NodeDirectory(path: directory).trusts(peer) { return nil }
+      return Refusal(
+        .notAMember,
+        "the directory of the node whose key was given does not list this node: check the address, and use the key "
+          + "in a running member's directory, an admin key or --cluster-secret")
+    }
   }
 
   /// The key that the file has now, if it has the same scopes. So a gateway outlasts a rotation.

@@ -74,9 +74,9 @@ struct GatewayCommand: AsyncParsableCommand {
     configuration.credential = key?.credential
     // Demo keys would trade for everybody at nodes that ask for keys.
     if key != nil { configuration.keys = configuration.keys ?? [] }
-    // A false node must not be able to give this gateway keys.
-    configuration.awaitsKeys = key?.checksNodes == true && !configuration.isExposed
-    if key?.checksNodes == false {
+    // With the key of an open node, a false node could give this gateway keys.
+    configuration.awaitsKeys = key?.isNodeKey == false && !configuration.isExposed
+    if key?.isNodeKey == true {
       Output.note("with a node's key, this gateway does not follow the cluster's account keys; give it an admin key")
     } else if key != nil, configuration.isExposed {
       Output.note("without --tls-cert, this gateway accepts only the keys of --keys, not the cluster's account keys")

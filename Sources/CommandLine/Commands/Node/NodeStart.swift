@@ -24,8 +24,9 @@ struct NodeStart {
   func run(_ given: NodeConfiguration) async throws -> NodeServer {
     var configuration = given
     // A local cluster names the peers at each start, unless it is shared with other machines.
-    configuration.remembersAddresses = !given.isDemo || given.clusterSecret != nil
-    let saved = configuration.remembersAddresses ? AddressFile.load(from: given.dataDirectory) : nil
+    let usesSaved = !given.isDemo || given.clusterSecret != nil
+    configuration.remembersAddresses = usesSaved || given.isSecure
+    let saved = usesSaved ? AddressFile.load(from: given.dataDirectory) : nil
     configuration.peers += (saved?.peers ?? []).filter { !given.peers.contains($0) }
     guard !isListenGiven, given.listen.port == 0 else { return try await NodeServer.start(configuration) }
     // Only the port is reused: a forgotten option must not expose the node to the network.

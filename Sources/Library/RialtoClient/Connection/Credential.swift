@@ -10,9 +10,12 @@
 public struct Credential: Sendable {
   package typealias Login = (key: String, secret: [UInt8])
 
+  /// Why the node with this key must not be believed; nil if it may be.
+  package typealias NodeCheck = @Sendable (PublicKey) -> Refusal?
+
   fileprivate enum Kind {
     case account(@Sendable () -> Login)
-    case node(Ed25519, cluster: Hash256?, expected: PublicKey?)
+    case node(Ed25519, cluster: Hash256?, check: NodeCheck)
   }
 
   static let otherCluster = Refusal(
@@ -36,7 +39,14 @@ public struct Credential: Sendable {
   ///   - cluster: the node's. With nil, only nodes that know the key as a member's admit it.
   ///   - expected: the key of the node that is dialled; nil accepts any key.
   package init(node: Ed25519, cluster: Hash256? = nil, expected: PublicKey? = nil) {
-    kind = .node(node, cluster: cluster, expected: expected)
+    self.init(node: node, cluster: cluster) { key in
+      expected ?? key == key ? nil : Refusal(.notAMember, "another node listens there")
+    }
+  }
+
+  /// - Parameter check: called in every handshake, once the node has proved its key.
+  package init(node: Ed25519, cluster: Hash256?, check: @escaping NodeCheck) {
+    kind = .node(node, cluster: cluster, check: check)
   }
 
   /// The only cluster in which it may be used, if that is known.
@@ -73,8 +83,8 @@ extension Credential: HandshakeGate {
   package func examine(_ peer: Hello, _ evidence: [UInt8], binding: Hash256?) throws(Refusal) -> [UInt8] {
     guard binding != nil else { throw Refusal(.version, "a key is proved over TLS only") }
     guard cluster ?? peer.clusterID == peer.clusterID else { throw Self.otherCluster }
-    if case .node(_, _, let expected?) = kind, case .member(let key, _, _) = peer.sender, key != expected {
-      throw Refusal(.notAMember, "another node listens there")
+    if case .node(_, _, let check) = kind, case .member(let key, _, _) = peer.sender, let refusal = check(key) {
+      throw refusal
     }
     return []
   }

@@ -4,8 +4,8 @@ import Wire
 
 /// The file `addresses` in a node's directory: the node's port, and the last known addresses of the other members.
 ///
-/// It lets nodes that were started without `--listen` and `--peer` find each other after all of them have stopped. The
-/// file is only a hint: a node ignores it if it is damaged, and keeps running if it cannot write it.
+/// It lets nodes that were started without `--listen` and `--peer` find each other after all of them have stopped. To
+/// the node it is only a hint: it ignores it if it is damaged, and keeps running if it cannot write it.
 package struct AddressFile: Codable, Equatable, Sendable {
   package static let name = "addresses"
   private static let writer = DispatchQueue(label: "addresses")
@@ -13,6 +13,8 @@ package struct AddressFile: Codable, Equatable, Sendable {
   package var port: UInt16
   /// By the member's public key.
   package var members: [String: String]
+  /// The public keys of the nodes that a command with this node's key believes; nil in the files of earlier versions.
+  package var trusted: [String]?
 
   package init(port: UInt16, members: [String: String] = [:]) { (self.port, self.members) = (port, members) }
 

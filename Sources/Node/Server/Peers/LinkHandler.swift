@@ -62,6 +62,7 @@ final class LinkHandler: NodePart {
     dials.meet(key, at: Address(ends.there))
     if let dialed = link.dialedAddress { dials.succeeded(dialed) }
     health.noteLink(to: key)
+    if !access.policy.knows(key, replica.viewValue) { members.rememberAddresses() }
     keys.offer(over: link, to: key)
     driver.input(.linkUp(peer, key: key, address: link.dialedAddress ?? "", ends))
     logger.info("link up", metadata: ["node": "\(links.name(of: peer))", "from": "\(link.remoteAddress)"])

@@ -206,7 +206,14 @@ final class MemberChanges: NodePart {
 
   // MARK: Addresses
 
-  /// Saves the members' addresses if they have changed.
+  /// The nodes that need no invitation, and the observers and joiners that have shown one on a link.
+  private var trustedKeys: [PublicKey] {
+    let roster = access.roster
+    let members = roster.members.map(\.node.publicKey).filter { access.policy.knows($0, roster.view) }
+    return members + roster.dropped.prefix(Limits.membersMax).map(\.node.publicKey) + links.connectedKeys
+  }
+
+  /// Saves the members' addresses and the trusted keys, if they have changed.
   func rememberAddresses() {
     guard let old = savedAddresses else { return }
     var new = AddressFile(port: addresses.listeners.port)
@@ -216,6 +223,7 @@ final class MemberChanges: NodePart {
       let known = replica.member == nil || links.isLinked(to: node.publicKey) ? nil : old.members[key]
       new.members[key] = known ?? links.address(of: origin) ?? old.members[key]
     }
+    if configuration.isSecure { new.trusted = Set(trustedKeys.map(\.description)).sorted() }
     guard new != old else { return }
     savedAddresses = new
     new.save(in: configuration.dataDirectory, logger: logger)
