@@ -86,7 +86,9 @@ struct KeyRing {
   func withHint(_ error: APIError) -> APIError {
     guard !takesDemoKeys else { return error }
     var error = error
-    error.hint = "An admin makes a key with `rialto account add NAME --account N`; --scopes sets its permissions."
+    error.hint =
+      "An admin makes a key with `rialto account add NAME --account N`; --scopes sets its permissions. After a "
+      + "restore, an admin key needs `rialto account confirm NAME`."
     return error
   }
 

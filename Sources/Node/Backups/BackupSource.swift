@@ -66,7 +66,9 @@ package final class BackupSource {
       takenMilliseconds: UInt64(max(0, Date().timeIntervalSince1970 * 1_000)), finalStamp: try file.finalStamp(),
       fills: store.counts().fills, notes: store.journalFault.map { ["\($0)"] } ?? [])
     if isSecure, accounts == nil, file.nodeName == nil {
-      summary.notes.append("an observer has no account keys unless it runs with the cluster secret; this copy has none")
+      summary.notes.append(
+        "an observer has no account keys unless it has the cluster secret, and it and the members run 0.8.0 or later; "
+          + "this copy has none")
     } else if isSecure, accounts == nil {
       summary.notes.append("the node had no file `accounts`, so this copy has no keys of `rialto account`")
     }
