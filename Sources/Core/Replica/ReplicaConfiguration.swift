@@ -97,8 +97,10 @@ public enum RecordKey {
   public static let checkpoint = "checkpoint"
   /// Eight bytes, little-endian: `ReplicaConfiguration.finalTransfer`.
   package static let finalTransfer = "final transfer"
+  /// Eight bytes, little-endian: `DiskWrite.final`. Only a restore relies on it.
+  package static let finalStamp = "final stamp"
   /// These say how far the stored log is final. They MUST be removed when it loses entries.
-  package static let ofFinality = [checkpoint, finalTransfer]
+  package static let ofFinality = [checkpoint, finalTransfer, finalStamp]
   /// `FindingLog.bytes`.
   public static let findings = "findings"
   /// `FindingLog.detailsBytes`.

@@ -10,6 +10,8 @@ package struct DiskWrite: Sendable {
   package var ends: [(origin: OriginIndex, sequence: UInt64)] = []
   package var records: [(key: String, value: [UInt8])] = []
   package var checkpoints: CheckpointList?
+  /// Everything up to here is final, and is in this write or an earlier one.
+  package var final = Stamp.zero
 
   init() {}
 }

@@ -78,8 +78,10 @@ struct DiskQueue {
   mutating func next() -> Job? {
     guard inFlight == nil, !jobs.isEmpty else { return nil }
     let job = jobs.removeFirst()
-    if case .commit(let number, _) = job { inFlight = number }
-    return job
+    guard case .commit(let number, var write) = job else { return job }
+    inFlight = number
+    write.final = (milestones.last { $0.commit <= number && $0.final != nil }?.final ?? storedFinal).key.stamp
+    return .commit(number, write)
   }
 
   /// The commit that was in flight is durable.

@@ -13,6 +13,17 @@ extension StoreReader {
   /// Whether a repair of the book is unfinished, so that the history tables may hold wrong rows.
   package var isUnderRepair: Bool { (try? record(RecordKey.findings).map(FindingLog.init(bytes:)))?.openOfBook != nil }
 
+  /// The newest timestamp that a commit has recorded as final. A backup's log may end before it.
+  package var recordedFinal: Stamp {
+    func stamp(_ key: String) -> Stamp {
+      let value = try? record(key)?.withReader { (reader) throws(CodecError) in
+        try reader.readFixed("stamp", as: UInt64.self)
+      }
+      return Stamp(value ?? 0)
+    }
+    return max(stamp(RecordKey.finalStamp), stamp(RecordKey.finalTransfer))
+  }
+
   /// Whether a snapshot covers every entry that the log has dropped.
   package func isCovered(by snapshot: Snapshot) -> Bool {
     logBase.enumerated().allSatisfy { place, dropped in

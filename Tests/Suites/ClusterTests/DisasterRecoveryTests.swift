@@ -117,6 +117,63 @@ import Testing
     }
   }
 
+  @Test func killedNodesShowNoTradeUnderAnotherID() async throws {
+    let first = try await start("n1", "--expect 1")
+    let members = [first, try await start("n2", "--peer \(first.address)")]
+    let observer = try await start("far", "--observe --peer \(first.address)")
+    let instrument = try await connect(first).openMarket()
+    var tape = try await connect(first).tape().makeAsyncIterator()
+    _ = try await tape.next()
+    let (buyer, seller) = (try await connect(first), try await connect(members[1], as: 2))
+    let flows = [
+      Task { while true { try await buyer.settled(.limit(instrument, .buy, 100, 1)) } },
+      Task { while true { try await seller.settled(.limit(instrument, .sell, 100, 1, account: 2)) } },
+    ]
+    defer { for flow in flows { flow.cancel() } }
+    try await eventually("the observer has stored a trade") {
+      try await rialto(arguments("export fills --data @far")).output.contains("{")
+    }
+    // The members continue, so customers see as final what the observer holds as tentative.
+    try await observer.kill()
+    var seen: [StoredFill] = []
+    let killed = Stamp(milliseconds: UInt64(Date().timeIntervalSince1970 * 1_000) + 500)
+    while seen.last?.stamp ?? .zero < killed { seen += try #require(try await tape.next()).trades }
+    for node in members { node.process.signal(SIGKILL) }
+    for node in members { _ = try await node.process.outcome() }
+
+    for source in ["far", "n2"] {
+      let result = try await succeed("restore @\(source) --data @new-\(source) --name new --json").json()
+      let proven = try #require(result["first_fill"] as? Int) - 1
+      let count = try #require(result["renumbered_fills"] as? Int) + proven
+      let new = try await start("new-" + source)
+      let client = try await connect(new)
+      let trades = try await eventually("the copy's trades are final") { () -> [StoredFill]? in
+        var trades: [StoredFill] = []
+        while case let window = HistoryWindow(first: (trades.last?.number ?? 0) + 1),
+          case let page = try await client.tradeHistory(of: instrument, window), !page.isEmpty
+        { trades += page }
+        return trades.count >= count ? trades : nil
+      }
+      let common = min(proven, seen.count)
+      #expect(proven > 0 && trades.count == count && trades.prefix(common) == seen.prefix(common))
+      // In a cluster of two, each member holds all that was confirmed.
+      #expect(source == "far" ? count == proven : trades.map(\.taker).starts(with: seen.map(\.taker)))
+      try await new.kill()
+    }
+  }
+
+  @Test func theOnlyMemberKeepsTheIDsOfItsLastTrades() async throws {
+    let old = try await start("old", "--expect 1")
+    let instrument = try await connect(old).openMarket()
+    let trades = [try await trade(in: instrument, at: old), try await trade(in: instrument, at: old)]
+    try await old.kill()
+    let new = try await restore("old", as: "new")
+    let client = try await connect(new)
+    try await eventually("both are final") { try await client.tradeHistory(of: instrument).count == trades.count }
+    #expect(try await client.tradeHistory(of: instrument) == trades)
+    try await new.kill()
+  }
+
   @Test func anAdminKeyWaitsForItsOwnConfirmation() async throws {
     let old = try await start("old", "--expect 1")
     var keys: [AccountKey] = []

@@ -88,12 +88,11 @@ struct RestoreCommand: ParsableCommand, ReviewsOptions {
     let earlier = DataDirectory.isDirectory(source) ? try DataDirectory.genesis(genesis, near: source) : nil
     let summary = try Backup.unpackShowingProgress(source, into: work, genesis: earlier, dropsDamagedKeys: unverified)
     let key = try KeyFile.loadOrCreate(work + "/key")
-    let (fills, warning) = try verify(work, summary.genesis)
+    let warning = try verify(work, summary.genesis)
     let file = try NodeFile(work, genesis: summary.genesis)
     defer { file.store.close() }
     let founding = try Refounding(
       file, of: summary.genesis, key: key.publicKey, name: name ?? NodeName.ofHost, firstOrigin: firstOrigin,
-      fills: max(fills, file.store.counts().fills),
       now: Stamp(milliseconds: UInt64(Date().timeIntervalSince1970 * 1_000)))
     file.store.close()
     try founding.rewrite(work, founder: key, token: .random())
@@ -103,8 +102,8 @@ struct RestoreCommand: ParsableCommand, ReviewsOptions {
   }
 
   /// Leaves a sound file in `work`. Nobody could join a node whose log has a hole, so `--unverified` drops that part.
-  /// - Returns: the number of final fills, and a warning if it did that, or if forgotten transfers are damaged.
-  private func verify(_ work: String, _ genesis: Genesis) throws -> (fills: UInt64, warning: String?) {
+  /// - Returns: a warning if it did that, or if forgotten transfers are damaged.
+  private func verify(_ work: String, _ genesis: Genesis) throws -> String? {
     var options = Verification.Options()
     options.threads = ProcessInfo.processInfo.activeProcessorCount
     let file = try NodeFile(work, genesis: genesis)
@@ -116,7 +115,7 @@ struct RestoreCommand: ParsableCommand, ReviewsOptions {
     var report = try Verification.runShowingProgress(file, options)
     guard let damage = report.damages.first(where: isFatal) else {
       let flaw = report.damages.first.map { "\($0.isMajorityClaim ? "outvoted" : "damaged"): \($0.text)" }
-      return (report.counts.fills, flaw.map { "warning: \(source) is \($0)" })
+      return flaw.map { "warning: \(source) is \($0)" }
     }
     func refusal(_ text: String, _ more: String = "") -> any Error {
       ExitCode.notGood(
@@ -134,10 +133,8 @@ struct RestoreCommand: ParsableCommand, ReviewsOptions {
     if let later = report.damages.first(where: isFatal) {
       throw refusal("\(later.text); its newest intact snapshot, of \(time), does not cover that")
     }
-    let warning =
-      "warning: \(source) is damaged: \(damage.text). The log before its snapshot of \(time) is left out; the "
+    return "warning: \(source) is damaged: \(damage.text). The log before its snapshot of \(time) is left out; the "
       + "orders and fills until then are kept, unverified"
-    return (report.counts.fills, warning)
   }
 
   // MARK: Output
@@ -148,7 +145,17 @@ struct RestoreCommand: ParsableCommand, ReviewsOptions {
     if founding.laterEntries > 0 {
       lines.append(
         "also kept: \(founding.laterEntries.counted("entry")) up to \(EntryText.time(founding.newestStamp)), which the "
-          + "copy did not know to be final; other nodes' may be missing among them, so their trades get new ids")
+          + "copy did not know to be final; other nodes' may be missing among them")
+    }
+    if founding.droppedFills > 0 {
+      lines.append(
+        "left out: the last \(founding.droppedFills.counted("trade")), after \(EntryText.time(founding.newestStamp)); "
+          + "the observer did not know all entries of their batches to be final")
+    }
+    if founding.renumberedFills > 0 {
+      lines.append(
+        "warning: these entries make \(founding.renumberedFills.counted("trade")) with new ids; customers may have "
+          + "seen the same trades under other ids")
     }
     lines.append("restored as cluster \(founding.genesis.clusterID.prefix(12)), with the one member \(restore.name)")
     if let jump = restore.jump {
@@ -178,6 +185,8 @@ struct RestoreCommand: ParsableCommand, ReviewsOptions {
     ])
     line.add("first_trade_id", founding.restore.jump?.firstID)
     line.add("first_fill", founding.restore.jump.map { $0.fills + 1 })
+    line.add("dropped_fills", founding.droppedFills)
+    line.add("renumbered_fills", founding.renumberedFills)
     line.add("unconfirmed_keys", keys.unconfirmed.count)
     line.add("seconds", time)
     return line

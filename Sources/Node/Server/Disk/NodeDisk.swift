@@ -25,6 +25,8 @@ final class NodeDisk {
   /// How long a node waits for a small file, and for its files to close, unless a commit is in progress.
   private static let smallFileMilliseconds = 250
   private static let closeMilliseconds = 10_000
+  /// Commits record the final timestamp at most this often, so that single orders do not pay for it.
+  private static let finalStampInterval = TimeAmount.milliseconds(20)
 
   private(set) var journal: OpenJournal
   private var thread: HistoryThread
@@ -41,6 +43,8 @@ final class NodeDisk {
   private var heldSave: (entries: UInt64, chore: HistoryThread.Chore)?
   /// The highest mark that was asked for.
   private var mark = FileMark.plain
+  /// The value of `RecordKey.finalStamp`, and when a commit may write it again.
+  private var recorded: (final: Stamp, nextWrite: NIODeadline)
   private var isTruncating: () -> Bool = { false }
   private var isReadOnly: () -> Bool = { false }
   private var onFailure: (String, any Error) -> Void = { _, _ in }
@@ -51,6 +55,7 @@ final class NodeDisk {
   init(_ store: Store, _ configuration: NodeConfiguration, loop: any EventLoop) throws(StoreError) {
     self.configuration = configuration
     self.loop = loop
+    recorded = (store.reader.recordedFinal, .now())
     do throws(StoreError) {
       (journal, reader, thread) = try Self.begin(store, configuration)
     } catch {
@@ -365,8 +370,15 @@ extension NodeDisk: Disk {
   // MARK: While the node runs
 
   func write(_ write: DiskWrite) -> DiskProgress {
+    var records = write.records
+    if !write.batches.isEmpty, write.final > recorded.final, .now() >= recorded.nextWrite {
+      recorded = (write.final, .now() + Self.finalStampInterval)
+      var record = ByteWriter(reserving: 8)
+      record.writeFixed(write.final.value)
+      records.append((RecordKey.finalStamp, record.bytes))
+    }
     let commit = JournalCommit(
-      batches: write.batches, ends: write.ends, records: write.records, checkpoints: write.checkpoints)
+      batches: write.batches, ends: write.ends, records: records, checkpoints: write.checkpoints)
     if commit.isEmpty { return .durable }
     raiseMark(to: FileMark(write.batches))
     do throws(StoreError) {

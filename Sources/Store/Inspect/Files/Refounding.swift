@@ -3,11 +3,12 @@ import Membership
 import Primitives
 import Replica
 import Storage
+import StoredReplica
 
 /// Restores a cluster: turns a copy of a node's file into the file of a new cluster's only member.
 ///
-/// It keeps every entry of the copy, including entries that were still tentative there. Another node may already have
-/// reported those entries to a client as final.
+/// It keeps the entries that were still tentative in a member's copy: a quorum with that member may have confirmed
+/// them. No confirmation rests on an observer, so its copy ends before the first of its `UnprovenFills`.
 /// - Source: `docs/internals/views.md`, rule 38.
 package struct Refounding {
   /// A restore skips at least this many origins, which the old cluster may have used since the copy was made.
@@ -22,6 +23,10 @@ package struct Refounding {
   package let laterEntries: UInt64
   /// The newest timestamp of an entry that is kept.
   package let newestStamp: Stamp
+  /// How many fills of a member's copy get new trade ids, although customers may have seen them as final.
+  package private(set) var renumberedFills: UInt64 = 0
+  /// How many fills of an observer's copy are left out.
+  package private(set) var droppedFills: UInt64 = 0
 
   private let last: ViewValue
   private let identity: StoreIdentity
@@ -30,12 +35,10 @@ package struct Refounding {
   /// Reads the end of the log. It changes nothing.
   /// - Parameters:
   ///   - firstOrigin: nil draws one.
-  ///   - fills: how many the file knows to be final. Later ones may differ from those that clients have seen.
   ///   - now: batches beyond it that are not final are dropped, since the cluster would have to wait for their time.
   /// - Throws: `Inconclusive`, `StoreError`.
   package init(
-    _ file: NodeFile, of earlier: Genesis, key: PublicKey, name: String, firstOrigin: Int?, fills: UInt64,
-    now: Stamp
+    _ file: NodeFile, of earlier: Genesis, key: PublicKey, name: String, firstOrigin: Int?, now: Stamp
   ) throws {
     var records = ViewRecords(store: .none, genesis: Decision(genesis: earlier), publicKey: key)
     if let decision = file.decision { records.view = decision }
@@ -56,8 +59,21 @@ package struct Refounding {
         "the first origin cannot be \(origin.grouped): the old cluster has used \(known.grouped), and the limit is "
           + "\(ViewLimits.admissionsMax.grouped); choose one between them with --first-origin")
     }
-    let final = try file.finalStamp()
-    let ends = try LogEnds(file, final: final, through: max(final, now))
+    var complete = try file.finalStamp()
+    let final = max(complete, file.store.historyPosition.stamp, file.store.recordedFinal)
+    var limit = max(final, now)
+    let members = records.view.value.members.map { records.view.value.origins[$0.origin.int].origin.node }
+    // No entry can be missing among those of the only writer.
+    let unproven = try UnprovenFills(file, final: members == [identity.node] ? limit : final, through: limit)
+    var fills = unproven.proven
+    if members.contains(identity.node) {
+      renumberedFills = unproven.count
+    } else if unproven.count > 0 {
+      (limit, fills) = unproven.cut
+      complete = min(complete, limit)
+      droppedFills = unproven.proven + unproven.count - fills
+    }
+    let ends = try LogEnds(file, final: final, through: limit)
     // Even an unused cluster has an entry, which sets its protocol version.
     guard !ends.heads.isEmpty else {
       throw Inconclusive(
@@ -66,9 +82,9 @@ package struct Refounding {
     }
     (heads, laterEntries, newestStamp) = (ends.heads, ends.laterEntries, ends.newestStamp)
     // No later entry may fall into a second that a checkpoint has closed.
-    let floor = Checkpoint.lastStamp(Checkpoint.number(closing: max(ends.newestStamp, final, last.floor)))
+    let floor = Checkpoint.lastStamp(Checkpoint.number(closing: max(ends.newestStamp, complete, last.floor)))
     var restore = Restore(
-      publicKey: key, name: name, origin: OriginIndex(UInt32(origin)), completeThrough: final, floor: floor)
+      publicKey: key, name: name, origin: OriginIndex(UInt32(origin)), completeThrough: complete, floor: floor)
     restore.jump = earlier.tradeIDs.jump(after: fills, at: max(now, floor))
     self.restore = restore
     var genesis = earlier
@@ -93,6 +109,7 @@ package struct Refounding {
     }
     try store.log.raiseMark(to: FileMark(last.rules))
     try store.log.commit(batches: [], ends: ends)
+    if droppedFills > 0, store.reader.historyPosition.stamp > newestStamp { try deriveHistory(of: store) }
     let records: [ViewRecord] = [
       .store(token), .identity(ViewMember(origin: restore.origin, token: token)), .view(decision),
       .ceiling(restore.floor),
@@ -101,9 +118,19 @@ package struct Refounding {
       to: founder.publicKey.nodeID,
       removing: ViewRecord.Key.allCases.map(\.rawValue) + [
         RecordKey.ahead, RecordKey.findings, RecordKey.findingDetails, RecordKey.equivocations, RecordKey.finalTransfer,
+        RecordKey.finalStamp,
       ],
       records: records.map { ($0.key.rawValue, $0.bytes) }
         + decision.value.archiveRecords(after: ViewValue(genesis: genesis)))
+  }
+
+  /// Rewrites the history tables, as a repair does. They have rows of a dropped batch if its beginning was final.
+  private func deriveHistory(of store: Store) throws {
+    let file = try NodeFile(store.reader.directory, genesis: genesis)
+    defer { file.store.close() }
+    _ = try Verification.run(file)
+    guard let derived = file.store.derived else { throw Inconclusive("the history tables cannot be derived") }
+    _ = try store.history.replaceHistory(with: derived)
   }
 }
 
