@@ -8,21 +8,25 @@ import Replica
 /// The forced view is the one that ships. The founder keeps its machine's key, where the command makes a new one.
 extension Simulation {
   /// Kills every process, and starts the machines again later. The others then join the founder with empty disks.
-  /// - Returns: false if no disk has all that was final. Every machine keeps its disk then, as after a power loss.
+  /// - Parameter fault: with a `detail`, the disk may be missing final entries, which needs `Checkers.ofLosses`.
+  /// - Returns: false if no disk will do. Every machine keeps its disk then, as after a power loss.
   func restore(_ fault: Fault) -> Bool {
     for node in nodes where node.boots > 0 {
       end(node, "killed with all others")
       if node.isWanted { schedule(.start(node: node.index), after: fault.microseconds) }
     }
     let candidates = nodes[fault.node...] + nodes[..<fault.node]
-    guard let founder = candidates.first(where: mayFound), let value = refound(founder) else { return false }
+    let mayLose = fault.detail != 0
+    guard let founder = candidates.first(where: { mayFound($0) && (mayLose || hasAllFinal($0)) }) else { return false }
+    if mayLose { history.forget(after: founder.disk.knownFinal) }
+    guard let value = refound(founder) else { return false }
     founder.timeline.note(.said("restored as the only member of view \(value.number)"), at: now)
     // No member has decided this view, so the rules of a change of views do not hold for it.
     _ = views.entered(value)
     founder.viewNumber = value.number
     moments.restores.append(history.entries.count)
-    let fills = history.entries.reduce(0) { $0 + $1.fillCount }
-    tradeIDs = TradeIDs(tradeIDs.jumps + [tradeIDs.jump(after: fills, at: value.floor)])
+    let time = max(value.floor, Stamp(milliseconds: wallMilliseconds))
+    tradeIDs = TradeIDs(tradeIDs.jumps + [tradeIDs.jump(after: history.fillCount, at: time)])
     for node in nodes where node.boots > 0 {
       // The founder has forgotten its void tails.
       node.hasLostData = true
@@ -38,10 +42,13 @@ extension Simulation {
     node.wipeDisk()
   }
 
-  /// A restore from an older copy loses final entries, and no checker could distinguish that from a bug.
   private func mayFound(_ node: SimulatedNode) -> Bool {
-    node.isWanted && node.viewNumber == views.newest.number && !node.hasDamage
+    node.isWanted && !node.hasDamage
       && views.newest.members.contains { self.node(of: $0) === node && $0.token == node.token }
+  }
+
+  private func hasAllFinal(_ node: SimulatedNode) -> Bool {
+    node.viewNumber == views.newest.number
       && history.entries.allSatisfy { $0.dot.sequence <= node.disk.end(of: $0.dot.origin) }
   }
 

@@ -90,6 +90,8 @@ package enum Checkers {
   package static var ofBooks: [any Checker] { [ConvergenceChecker(), ConservationChecker()] }
   /// For runs with too many open orders for the others.
   package static var ofAgreement: [any Checker] { [ConvergenceChecker()] }
+  /// For runs whose restores lose final entries. The others could not distinguish that from a bug.
+  package static var ofLosses: [any Checker] { [ConvergenceChecker(), IDsChecker()] }
   /// For runs with too many origins for the others.
   package static var ofLimits: [any Checker] { [LimitsChecker()] }
 

@@ -70,6 +70,11 @@ struct FinalHistory {
 
   init(nodes: Int) { reported = Array(repeating: 0, count: nodes) }
 
+  var fillCount: UInt64 { entries.reduce(0) { $0 + $1.fillCount } }
+
+  /// A restore has lost the later entries, or makes them final again, perhaps with other events.
+  mutating func forget(after stamp: Stamp) { entries.removeAll { $0.entry.stamp > stamp } }
+
   /// A node does not report the entries that its snapshot covers.
   mutating func started(_ node: SimulatedNode) {
     reported[node.index] = Int(node.process?.replica.restoredEntries ?? 0)

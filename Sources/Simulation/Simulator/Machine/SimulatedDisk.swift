@@ -2,6 +2,7 @@ import EventLog
 import Gossip
 import Membership
 import Primitives
+import Replica
 import Runtime
 
 /// One machine's disk, simulated in memory, with injectable faults.
@@ -56,6 +57,11 @@ package final class SimulatedDisk: Disk {
     }
     seal(write.ends)
     keep(write.records, removing: [])
+    if write.final > knownFinal {
+      var record = ByteWriter()
+      record.writeFixed(write.final.value)
+      keep([(RecordKey.finalStamp, record.bytes)], removing: [])
+    }
     if let list = write.checkpoints { checkpoints = list }
     if let pendingHistory { history = pendingHistory }
     forgetUnsynced()
@@ -92,6 +98,9 @@ package final class SimulatedDisk: Disk {
   func number<Number: FixedWidthInteger>(_ key: String) -> Number? {
     try? record(key)?.withReader { (reader) throws(CodecError) in try reader.readFixed("record") }
   }
+
+  /// What a restore takes as final.
+  var knownFinal: Stamp { max(history.key.stamp, Stamp(number(RecordKey.finalStamp) ?? 0)) }
 
   /// The view that was written since the last call, if one was.
   func takeNewView() -> ViewValue? {
