@@ -157,7 +157,7 @@ extension APIError {
 
   static let lacksTimes = APIError(reading: .requestRefused(.lacksTimes))
   static let listExceedsMemory = notReady(
-    "This gateway is too near its memory limit for so many orders. Ask for one symbol, or use another gateway.")
+    "This gateway is too near its memory limit for this many orders. Ask for one symbol, or use another gateway.")
   static let accountExceedsMemory = notReady(
     "This gateway is too near its memory limit for the account's open orders. Use another gateway.")
   /// Libraries take every other error for a request without effect.

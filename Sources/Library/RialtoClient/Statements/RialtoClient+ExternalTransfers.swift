@@ -26,7 +26,7 @@ extension RialtoClient {
       let page = try await externalTransfers(all)
       guard page.total <= Self.filteredTransfersMax else {
         throw .requestRefused(
-          RequestRefusal(.notReady, "a node of 0.7.0 cannot search so many transfers; ask for a shorter period"))
+          RequestRefusal(.notReady, "a node of 0.7.0 cannot search this many transfers; ask for a shorter period"))
       }
       // A transfer that arrives meanwhile pushes rows of one page into the next.
       for record in page.records where seen.insert(record.entry).inserted {
