@@ -1,3 +1,4 @@
+import Foundation
 import Reports
 import RialtoClient
 import Testing
@@ -42,6 +43,23 @@ import Testing
         try await waitForVerdict(new, .secondCluster)
         try await waitForVerdict(old, .otherCluster)
         #expect(try await old.administrator().status().ready)
+      }
+    }
+  }
+
+  @Test(arguments: [false, true]) func theLeftoverOfADeadClusterStopsNothing(isObserver: Bool) async throws {
+    try await withCluster(3) { own in
+      try await withCluster(3, salt: 2) { dead in
+        try await start(own)
+        let (name, age) = (isObserver ? "observer" : "n1", SecondCluster.newMilliseconds / 2)
+        try FileManager.default.createDirectory(atPath: dead.directory(name), withIntermediateDirectories: true)
+        try FirstStartFile(milliseconds: NodeConfiguration.systemMilliseconds() - age, isFounder: !isObserver)
+          .save(in: dead.directory(name))
+        try await dead.start(
+          name, at: [try own.address("n1")], follows: isObserver,
+          configure: { ($0.isSecure, $0.clusterSecret) = (true, secret) })
+        try await waitForVerdict(own, .otherCluster)
+        #expect(try await own.administrator().status().obstacle != NodeStatus.secondCluster)
       }
     }
   }
