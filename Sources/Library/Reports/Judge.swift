@@ -133,7 +133,8 @@ struct Judge {
     (verdict.impact, verdict.effect) = (.locked, "it refuses requests; what it has confirmed is in no other cluster")
     verdict.step = .restart
     verdict.next =
-      "stop all its nodes, move their directories aside, and start them again; `rialto log DIR` shows what to repeat"
+      "stop all its nodes, move their directories aside, and start them again; `rialto log DIR` shows what to repeat. "
+      + "To keep it instead, stop both clusters, and delete the file `first-start` in each of its directories"
     return verdict
   }
 
@@ -228,7 +229,10 @@ struct Judge {
   }
 
   private func lagging() -> ClusterVerdict? {
-    let found = up.filter { $0.node.verdict == .behind }
+    // No member waits for an observer, so only its own word shows that its copy has stopped.
+    let found = up.filter { node, status in
+      node.verdict == .behind || status.isObserver && status.staleness != nil && !status.isStarting
+    }
     guard let first = found.first else { return nil }
     var verdict = ClusterVerdict(.behind, .lagging, nodes: found.map { label($0.node) })
     verdict.summary = verdict.nodes.subject("is", "are") + " behind"

@@ -40,6 +40,14 @@ import Testing
     }
   }
 
+  @Test func anObserverThatHearsNoMajorityIsBehind() {
+    func kind(staleness: String?) -> ClusterVerdict.Kind {
+      let observer = changed(busy(20)) { ($0.isObserver, $0.origin, $0.staleness) = (true, nil, staleness) }
+      return ClusterVerdict(observer, isWhole: false).kind
+    }
+    #expect(kind(staleness: nil) == .good && kind(staleness: "this node hears no majority") == .behind)
+  }
+
   private func idle(_ nodes: [Node], other: String? = nil) -> [Node] {
     changed(nodes) { ($0.vector, $0.tentative, $0.bookHash) = ([], 0, $0.name == other ? "other" : "same") }
   }
