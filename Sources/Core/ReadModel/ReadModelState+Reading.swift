@@ -54,12 +54,16 @@ extension ReadModelState {
 
   private func slots(of account: AccountID) -> [Int] { orders.owner(account).map { orders.slots(of: $0) } ?? [] }
 
+  /// The slots of `orders(of:changedAfter:where:)`, for a reader that copies few of them.
+  package func slots(of account: AccountID, changedAfter entries: UInt64) -> [Int] {
+    orders.owner(account).map { orders.slots(of: $0, changedAfter: entries) } ?? []
+  }
+
   /// The account's orders in memory that changed after the first `entries` final entries, the last change first.
   package func orders(
     of account: AccountID, changedAfter entries: UInt64, where isMeant: (borrowing OrderState) -> Bool
   ) -> [FinalOrder] {
-    guard let owner = orders.owner(account) else { return [] }
-    return orders.slots(of: owner, changedAfter: entries).compactMap {
+    slots(of: account, changedAfter: entries).compactMap {
       isMeant(orders.records[$0].state) ? orders.records[$0] : nil
     }
   }

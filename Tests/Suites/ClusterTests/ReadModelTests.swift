@@ -221,8 +221,7 @@ import Testing
       [$0.maker.account, $0.taker.account].contains(account) ? $0 : nil
     }
     let orders = RecentRows(
-      rows: readModel.orders(of: account, changedAfter: reader.store.counts().entries) { _ in true },
-      entriesForgotten: readModel.entriesForgotten(of: account))
+      of: account, in: Self.instrument, window, changedAfter: reader.store.counts().entries, from: readModel)
     return [
       try unlessBehind { all.isWhole ? all.rows : try reader.trades(of: Self.instrument, window, all) },
       try unlessBehind {

@@ -43,6 +43,31 @@ struct RecentRows<Row: Sendable>: Sendable {
   let entriesForgotten: UInt64
 }
 
+extension RecentRows<FinalOrder> {
+  /// Copies only what can be on the page: after a cancel-all, the history tables may lack the change of every order.
+  /// Repetitions and pending orders are left out.
+  init(
+    of account: AccountID, in instrument: Dot, _ window: HistoryWindow, changedAfter entries: UInt64,
+    from model: ReadModelState
+  ) {
+    var ranked: [(rank: UInt64, dot: Dot, slot: Int)] = []
+    // Only the tables can know where an order without a timestamp belongs.
+    var undated: [Int] = []
+    for slot in model.slots(of: account, changedAfter: entries) {
+      let state = model.order(at: slot).state
+      guard state.order.instrument == instrument, state.rejectCause != .repeated, state.status != .pending,
+        let rank = window.rank(name: state.name, placed: state.stamp)
+      else { continue }
+      if state.stamp == .zero { undated.append(slot) } else { ranked.append((rank, state.dot, slot)) }
+    }
+    ranked.sort { ($0.rank, $0.dot) < ($1.rank, $1.dot) }
+    let page = window.isFromEnd ? ranked.suffix(window.count) : ranked.prefix(window.count)
+    self.init(
+      rows: (undated + page.map { $0.slot }).map(model.order(at:)),
+      entriesForgotten: model.entriesForgotten(of: account))
+  }
+}
+
 /// Merges rows that were copied from the node's memory with its history tables. An answer is complete as of the moment
 /// of that copy; otherwise the reader throws a `HistoryGap`.
 ///
@@ -113,15 +138,11 @@ struct HistoryReader {
 
   // MARK: Orders and their lists
 
-  /// An account's orders in one instrument. Repetitions and pending orders are left out.
+  /// An account's orders in one instrument.
   func orders(
     of account: AccountID, in instrument: Dot, _ window: HistoryWindow, _ recent: RecentRows<FinalOrder>
   ) throws -> [FinalOrder] {
-    var recent = recent
-    recent.rows.removeAll {
-      $0.state.order.instrument != instrument || $0.state.rejectCause == .repeated || $0.state.status == .pending
-    }
-    return try join(window, recent, times: { ($0.state.dot, $0.state.name, $0.state.stamp, $0.state.changedStamp) }) {
+    try join(window, recent, times: { ($0.state.dot, $0.state.name, $0.state.stamp, $0.state.changedStamp) }) {
       try store.orders(
         of: account, in: instrument, $0, from: window.first, byNumber: $1, count: window.count,
         fromEnd: window.isFromEnd
@@ -144,16 +165,13 @@ struct HistoryReader {
     guard store.counts().entries >= recent.entriesForgotten else {
       throw HistoryGap.behind(entries: recent.entriesForgotten)
     }
-    let first = window.start ?? Stamp(milliseconds: window.first > 0 ? 0 : min(window.since, HistoryWindow.timeMax))
-    let last = Stamp(window.until << 16 | 0xffff)
-    let byNumber = window.first > 0 && window.start == nil
+    let (first, last, byNumber) = (window.firstStamp, window.lastStamp, window.isByNumber)
     guard first <= last else { return [] }
     var found: [Dot: Row] = [:]
     for row in try stored(first...last, byNumber) { found[times(row).dot] = row }
     for row in recent.rows {
       let (dot, name, placed, changed) = times(row)
-      guard (first...last).contains(placed), name.orderNumber >= window.first,
-        found[dot].map({ times($0).changed }) ?? .zero <= changed
+      guard window.rank(name: name, placed: placed) != nil, found[dot].map({ times($0).changed }) ?? .zero <= changed
       else { continue }
       found[dot] = row
     }
@@ -194,6 +212,16 @@ extension StoreReader {
 }
 
 extension HistoryWindow {
+  fileprivate var firstStamp: Stamp { start ?? Stamp(milliseconds: first > 0 ? 0 : min(since, Self.timeMax)) }
+  fileprivate var lastStamp: Stamp { Stamp(until << 16 | 0xffff) }
+  fileprivate var isByNumber: Bool { first > 0 && start == nil }
+
+  /// What a page sorts an order or a list by; nil if that is outside the window.
+  fileprivate func rank(name: Dot, placed: Stamp) -> UInt64? {
+    guard firstStamp <= placed, placed <= lastStamp, name.orderNumber >= first else { return nil }
+    return isByNumber ? name.orderNumber : placed.value
+  }
+
   /// Whether a trade is within its bounds, whatever its count.
   func holds(_ fill: StoredFill) -> Bool {
     (first > 0 ? fill.number >= first : fill.stamp.milliseconds >= since) && fill.stamp.milliseconds <= until

@@ -84,10 +84,7 @@ extension OrderLookup {
   private func orders(in instrument: Dot, _ window: HistoryWindow, _ replica: borrowing Replica) throws -> ReadPlan {
     let (account, symbol, stamp) = (account, symbol(of: instrument, replica), replica.viewStamp)
     let recent = RecentRows(
-      rows: readModel.state.orders(of: account, changedAfter: admission.history.counts().entries) {
-        $0.order.instrument == instrument
-      },
-      entriesForgotten: readModel.state.entriesForgotten(of: account))
+      of: account, in: instrument, window, changedAfter: admission.history.counts().entries, from: readModel.state)
     return .readHistory(earliest: earliest) { reader in
       let orders = try reader.orders(of: account, in: instrument, window, recent).map { order in
         var order = order
