@@ -9,11 +9,11 @@ struct MemoryGuard {
   /// While memory is short, a client that has this much to read is dropped.
   static let clientQueueBytesMax = 1 << 20
   /// A node cannot refuse a cancel-all or an expiry, and ending a whole book at once takes 640 bytes for each order.
-  /// The rest is for a gateway, which copies an account's open orders before it can cancel one. Members without a
+  /// As much is for a gateway, which copies an account's open orders before it can cancel one. Members without a
   /// gateway reserve that too, or they would accept more orders than the others can hold.
   ///
-  /// It also covers an order's share of a copy of the book or of the read model.
-  private static let reservedBytesPerOrder = 1_280
+  /// The last third is an order's share of a copy of the book or of the read model, which may exist at the same time.
+  private static let reservedBytesPerOrder = 1_920
   /// One part in this many of the limit lies above the critical pressure, so a copy may use it without a reservation.
   private static let spareParts = 10
 
