@@ -121,7 +121,9 @@ import Testing
     let first = try await start("n1", "--expect 1")
     let members = [first, try await start("n2", "--peer \(first.address)")]
     let observer = try await start("far", "--observe --peer \(first.address)")
-    let instrument = try await connect(first).openMarket()
+    // The flows must not run out of money, however long the observer takes.
+    let instrument = try await connect(first).openMarket(dollars: 1_000_000_000)
+    try await connect(first).done(.transfer(Transfer(.deposit, 10_000_000, btc, of: 2, id: "more")))
     var tape = try await connect(first).tape().makeAsyncIterator()
     _ = try await tape.next()
     let (buyer, seller) = (try await connect(first), try await connect(members[1], as: 2))

@@ -76,7 +76,7 @@ final class SecondCluster: NodePart, @unchecked Sendable {
     }
     other = (node, address.description, .now() + .seconds(Self.reportSeconds))
     guard isCaller, !isRelated, firstStart?.isFounder == true, let age else { return }
-    // A leftover of a dead cluster takes no orders. But a lone founder may be the member that the caller needs for that.
+    // A leftover of a dead cluster takes no orders. But a lone founder may be the member that the caller lacks.
     let isAlive = status.ready || !status.isObserver && replica.viewValue.members.count == 1
     if isAlive, (status.ageMilliseconds ?? UInt64.max) > age { stopIfNew(after: node) }
   }
