@@ -11,9 +11,9 @@ final class MovingConnection: @unchecked Sendable {
   private static let ticksPerReview = 4
   /// This many routers are retried between two polls of the event loop. A busy loop polls seldom, and every feed must
   /// move while the nodes still remember what it has missed.
-  private static let routersPerSlice = 256
+  private static let routersPerSlice = 96
   /// No idle account begins to move while this many catch up. Otherwise the node's answers could all arrive at once.
-  static let catchingUpMax = 1_024
+  static let catchingUpMax = 512
 
   struct Situation: Sendable {
     let node: RialtoClient?
