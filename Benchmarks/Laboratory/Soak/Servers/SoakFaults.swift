@@ -126,8 +126,9 @@ struct SoakFaults: Sendable {
       try await Task.sleep(for: time)
       if kind == .replace {
         try FileManager.default.removeItem(atPath: node.dataPath)
-        // Rialto 0.7.0 does not record lost data.
-        node.expectedFindings.store(node.isOld ? 0 : 1, ordering: .relaxed)
+        // Once their last old member is replaced, the others adopt a protocol version that its program lacks.
+        node.upgrade()
+        node.expectedFindings.store(1, ordering: .relaxed)
       }
       try servers.start(node)
     case .pause:
