@@ -81,7 +81,7 @@ final class FinalSubscriptions {
     }
     let isForGateway = isResumable && session.confinement == nil
     guard let claim = MemoryClaim.make(bytes: isForGateway ? 0 : draft?.finishedBytes ?? 0, memoryUse()) else {
-      return call.refuse(.busy, "this node is too near its memory limit for so many orders; retry, or ask another node")
+      return call.refuse(.busy, "this node is too near its memory limit for these orders; retry, or ask another node")
     }
     let follower = followers[session.id] ?? Follower(session)
     followers[session.id] = follower
